@@ -6,7 +6,7 @@ use crate::engine::Engine;
 use crate::logic::{GRACE_PERIODS, LOGIC_VERSION, LOGIC_VERSION_MIN, OWNERSHIP, VENUE_CONTROLS};
 use crate::protocol::command::Command;
 use crate::protocol::command::Sought;
-use crate::protocol::decode::{Refusal, decode};
+use crate::protocol::decode::{Refusal, decode, decode_new_order};
 use crate::protocol::event::{Event, RejectReason};
 use crate::protocol::rows::CommandRow;
 use crate::rules::Done;
@@ -31,9 +31,18 @@ impl Engine {
 
     /// Executes `body`, an SBE command with its header, padding allowed, for `session` and appends what happened to
     /// `events`. Any bytes give events; those that are no command give one reject.
+    #[inline(always)]
     pub fn execute(&mut self, session: u32, body: &[u8], events: &mut Vec<Event>) {
-        match decode(body, self.logic_version) {
-            Ok(command) => self.apply(session, &command, events),
+        match decode_new_order(body) {
+            Some(order) => self.apply(session, &Command::New(order), events),
+            None => self.execute_any(session, body, events),
+        }
+    }
+
+    #[inline(never)]
+    fn execute_any(&mut self, session: u32, body: &[u8], events: &mut Vec<Event>) {
+        match &decode(body, self.logic_version) {
+            Ok(command) => self.apply(session, command, events),
             Err(refusal) => self.sink(events).emit(Event::Rejected(refusal.rejected(session))),
         }
     }

@@ -62,7 +62,7 @@ pub const KEYS_FORGOTTEN_MAX: usize = 64;
 /// tenth of a millisecond to write.
 pub const LONG_FRAME_EVENTS: usize = 4 * PIECE_MAX as usize;
 
-/// Events of long frames that are kept for whoever has not read them, 96 bytes each: those of two orders that trade with all that can rest.
+/// Events of long frames that are kept for whoever has not read them, 104 bytes each: those of two orders that trade with all that can rest.
 pub const EVENTS_KEPT_MAX: usize = 2 * ORDERS_MAX as usize;
 
 /// While the node runs, two looks at the clock are never this far apart unless it or the machine was stopped: stop, ask a person.

@@ -85,7 +85,7 @@ impl Books {
     /// The slot of a session's live order.
     #[inline(always)]
     pub fn order(&self, session: u32, cl_ord_id: u64) -> Option<u32> {
-        self.by_cl_ord_id.find(self.hash_of(session, cl_ord_id), |slot| {
+        self.by_cl_ord_id.find(self.hash_of(session, cl_ord_id), move |slot| {
             let order = &self.orders[slot];
             order.cl_ord_id == cl_ord_id && order.session == session
         })
@@ -131,7 +131,7 @@ impl Books {
     }
 
     /// Whether an order with a price would find another to trade with.
-    #[inline]
+    #[inline(always)]
     pub fn meets(&self, book: u32, side: Side, price: i64) -> bool {
         let against = opposite(ladder_of(book, side));
         self.ladders.best_within(against, mirror(against, price as u64)) != NONE
@@ -336,7 +336,7 @@ impl Books {
     }
 
     /// Trades with the best opposite orders, the first to come first, until the order is filled or its limit reached.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn trade(&mut self, taker: &mut Taker, now_ns: i64, reporter: &mut Reporter) {
         let against = opposite(taker.ladder);
         while taker.leaves > 0 {

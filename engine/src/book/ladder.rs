@@ -6,7 +6,7 @@ mod ahead;
 
 use crate::book::orders::Orders;
 use crate::collections::NONE;
-use crate::collections::trie::Nodes;
+use crate::collections::trie::{Nodes, STRIDE_BITS};
 use crate::limits::{INSTRUMENTS_MAX, PRICE_BITS};
 use crate::protocol::command::Side;
 
@@ -53,22 +53,15 @@ struct Ladder {
     best_key: u64,
     best: u32,
     root: u32,
-    /// The leaf used last: most orders come near each other.
-    leaf: u32,
-    /// Another one, used before: prices that lie together may lie on both sides of a border.
-    leaf_before: u32,
+    /// The leaves used last, of even and of odd number: most orders come near each other, and may lie on both sides of a border.
+    leaves: [u32; 2],
     instrument: u32,
 }
 
-impl Ladder {
-    /// A leaf is gone.
-    fn forget(&mut self, leaf: u32) {
-        for recent in [&mut self.leaf, &mut self.leaf_before] {
-            if *recent == leaf {
-                *recent = NONE;
-            }
-        }
-    }
+/// Which of a ladder's recent leaves may be that of a key.
+#[inline(always)]
+fn recent(key: u64) -> usize {
+    (key >> STRIDE_BITS) as usize % 2
 }
 
 /// The ladders of all books, over one store of levels and nodes.
@@ -83,7 +76,7 @@ pub struct Ladders {
 /// The ladder with this side of a book.
 #[inline]
 pub fn ladder_of(book: u32, side: Side) -> u32 {
-    book * 2 + u32::from(side == Side::Sell)
+    book << 1 | u32::from(side == Side::Sell)
 }
 
 /// The ladder that an order in this ladder trades with.
@@ -120,7 +113,7 @@ impl Ladders {
     /// Adds the two ladders of a new book and returns the book's number.
     pub fn open(&mut self, instrument: u32) -> u32 {
         let book = self.ladders.len() as u32 / 2;
-        let empty = Ladder { best_key: u64::MAX, best: NONE, root: NONE, leaf: NONE, leaf_before: NONE, instrument };
+        let empty = Ladder { best_key: u64::MAX, best: NONE, root: NONE, leaves: [NONE; 2], instrument };
         self.ladders.extend([empty.clone(), empty]);
         book
     }
@@ -168,11 +161,7 @@ impl Ladders {
         let at = self.find_or_open(ladder, mirror(ladder, price as u64));
         let level = &mut self[at];
         let tail = std::mem::replace(&mut level.tail, slot);
-        if tail == NONE {
-            level.head = slot;
-        } else {
-            orders[tail].next = slot;
-        }
+        *orders.get_mut(tail).map_or(&mut level.head, |tail| &mut tail.next) = slot;
         let order = &mut orders[slot];
         order.level = at;
         order.prev = tail;
@@ -189,17 +178,9 @@ impl Ladders {
         let level = &mut self[at];
         level.orders -= 1;
         level.quantity -= shown;
-        if next == NONE {
-            level.tail = prev;
-        } else {
-            orders[next].prev = prev;
-        }
-        if prev == NONE {
-            level.head = next;
-        } else {
-            orders[prev].next = next;
-        }
-        if next == NONE && prev == NONE {
+        *orders.get_mut(next).map_or(&mut level.tail, |next| &mut next.prev) = prev;
+        *orders.get_mut(prev).map_or(&mut level.head, |prev| &mut prev.next) = next;
+        if level.orders == 0 {
             self.close(at);
         }
     }
@@ -221,16 +202,15 @@ impl Ladders {
     #[inline(always)]
     fn find_or_open(&mut self, ladder: u32, key: u64) -> u32 {
         let sides = &mut self.ladders[ladder as usize];
-        if !self.nodes.is_leaf_of(sides.leaf, key) {
-            std::mem::swap(&mut sides.leaf, &mut sides.leaf_before);
-            if !self.nodes.is_leaf_of(sides.leaf, key) {
-                sides.leaf = self.nodes.leaf(&mut sides.root, key);
-            }
+        let mut leaf = sides.leaves[recent(key)];
+        if !self.nodes.is_leaf_of(leaf, key) {
+            leaf = self.nodes.leaf(&mut sides.root, key);
+            sides.leaves[recent(key)] = leaf;
         }
-        let leaf = sides.leaf;
         self.nodes.level(leaf, key).unwrap_or_else(|| self.open_level(ladder, leaf, key))
     }
 
+    #[inline(always)]
     fn open_level(&mut self, ladder: u32, leaf: u32, key: u64) -> u32 {
         let level = Level {
             key_and_ladder: u64::from(ladder) << PRICE_BITS | key,
@@ -260,8 +240,8 @@ impl Ladders {
         let (key, leaf) = (self[at].key(), self[at].leaf);
         let ladder = &mut self.ladders[self.levels[at as usize].ladder() as usize];
         let leaf_stays = self.nodes.clear_level(&mut ladder.root, leaf, key);
-        if !leaf_stays {
-            ladder.forget(leaf);
+        if !leaf_stays && ladder.leaves[recent(key)] == leaf {
+            ladder.leaves[recent(key)] = NONE;
         }
         if ladder.best == at {
             (ladder.best_key, ladder.best) = if leaf_stays {

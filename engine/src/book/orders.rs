@@ -117,6 +117,12 @@ impl Orders {
         self.slots.get(slot as usize)
     }
 
+    /// The same, to change it.
+    #[inline(always)]
+    pub fn get_mut(&mut self, slot: u32) -> Option<&mut Order> {
+        self.slots.get_mut(slot as usize)
+    }
+
     /// Asks for an order, if there is one.
     #[inline]
     pub fn prefetch(&self, slot: u32) {

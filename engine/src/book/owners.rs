@@ -26,6 +26,8 @@ pub struct Owners {
     root: u32,
     /// The owner used last: commands of one session come in runs.
     recent: u32,
+    /// The owner whose last order has gone last. It alone stays without orders: its next one is likely to come soon.
+    emptied: u32,
     /// Places in the lists, each the slot of an order, that stay true while orders go; none at the end of a list.
     marks: Vec<u32>,
     /// By user: live orders. Of the operator nobody counts them, and empty as long as there is nobody else.
@@ -44,6 +46,7 @@ impl Owners {
             nodes: Nodes::new(),
             root: NONE,
             recent: NONE,
+            emptied: NONE,
             marks: Vec::new(),
             held: Vec::new(),
         }
@@ -90,7 +93,10 @@ impl Owners {
     /// The lowest session from one on that has live orders, and the oldest of these.
     pub fn first_from(&self, session: u32) -> Option<(u32, u32)> {
         let (session, owner) = self.nodes.first_from(self.root, session.into())?;
-        Some((session as u32, self.slots[owner as usize].oldest))
+        match self.slots[owner as usize].oldest {
+            NONE => self.first_from((session as u32).checked_add(1)?),
+            oldest => Some((session as u32, oldest)),
+        }
     }
 
     /// Puts an order that is younger than all others of its session, which is `user`'s, at the end of the session's list.
@@ -101,16 +107,11 @@ impl Owners {
         if !self.held.is_empty() {
             self.count(owner, 1);
         }
-        let youngest = std::mem::replace(&mut self.slots[owner as usize].youngest, slot);
+        let list = &mut self.slots[owner as usize];
+        let youngest = std::mem::replace(&mut list.youngest, slot);
         let order = &mut orders[slot];
-        order.owner = owner;
-        order.owner_next = NONE;
-        order.owner_prev = youngest;
-        if youngest == NONE {
-            self.slots[owner as usize].oldest = slot;
-        } else {
-            orders[youngest].owner_next = slot;
-        }
+        (order.owner, order.owner_next, order.owner_prev) = (owner, NONE, youngest);
+        *orders.get_mut(youngest).map_or(&mut list.oldest, |youngest| &mut youngest.owner_next) = slot;
     }
 
     /// Takes an order out of its session's list.
@@ -124,18 +125,25 @@ impl Owners {
         if !self.held.is_empty() {
             self.count(owner, -1);
         }
-        if next == NONE {
-            self.slots[owner as usize].youngest = prev;
-        } else {
-            orders[next].owner_prev = prev;
+        match orders.get_mut(next) {
+            Some(next) => next.owner_prev = prev,
+            None => self.slots[owner as usize].youngest = prev,
         }
-        if prev == NONE {
-            self.slots[owner as usize].oldest = next;
-        } else {
-            orders[prev].owner_next = next;
+        match orders.get_mut(prev) {
+            Some(prev) => prev.owner_next = next,
+            None => self.slots[owner as usize].oldest = next,
         }
-        if next == prev && next == NONE {
-            self.forget(owner);
+        if prev == NONE && next == NONE && owner != self.emptied {
+            self.keep_empty(owner);
+        }
+    }
+
+    /// Keeps an owner without orders, in the place of the one that was kept before.
+    #[inline(never)]
+    fn keep_empty(&mut self, owner: u32) {
+        let before = std::mem::replace(&mut self.emptied, owner);
+        if self.slots.get(before as usize).is_some_and(|before| before.oldest == NONE) {
+            self.forget(before);
         }
     }
 
@@ -173,7 +181,7 @@ impl Owners {
 
     #[inline(always)]
     fn find(&self, session: u32) -> Option<u32> {
-        if self.recent != NONE && self.slots[self.recent as usize].session == session {
+        if self.slots.get(self.recent as usize).is_some_and(|recent| recent.session == session) {
             return Some(self.recent);
         }
         self.nodes.find(self.root, session.into())

@@ -85,7 +85,7 @@ impl Index {
 
     /// The slot of the key with this hash; `is` tells whether a slot holds the key.
     #[inline(always)]
-    pub fn find(&self, hash: u32, is: impl Fn(u32) -> bool) -> Option<u32> {
+    pub fn find(&self, hash: u32, is: impl Fn(u32) -> bool + Copy) -> Option<u32> {
         self.table(hash).find(hash, is)
     }
 

@@ -6,7 +6,7 @@ use crate::collections::NONE;
 use prefetch::prefetch;
 
 /// Bits of the key that one node decides.
-const STRIDE_BITS: u32 = 6;
+pub const STRIDE_BITS: u32 = 6;
 
 /// Covers the 2^(shift + 6) keys from `base`; a leaf has shift 0, and its links are price levels.
 #[derive(Clone, Debug)]
@@ -23,11 +23,11 @@ struct Node {
 
 impl Node {
     fn covers(&self, key: u64) -> bool {
-        (key ^ self.base) >> (self.shift + STRIDE_BITS) == 0
+        (key ^ self.base).wrapping_shr(self.shift) >> STRIDE_BITS == 0
     }
 
     fn place_of(&self, key: u64) -> u32 {
-        (key >> self.shift) as u32 & 63
+        key.wrapping_shr(self.shift) as u32 & 63
     }
 
     fn child(&self, key: u64) -> Option<u32> {
@@ -76,7 +76,7 @@ impl Nodes {
     /// Whether the leaf is the one for the key.
     #[inline]
     pub fn is_leaf_of(&self, leaf: u32, key: u64) -> bool {
-        leaf != NONE && self.nodes[leaf as usize].base == key & !63
+        self.nodes.get(leaf as usize).is_some_and(|leaf| leaf.base == key & !63)
     }
 
     /// The level of the key, if its leaf has one.
@@ -112,7 +112,7 @@ impl Nodes {
     }
 
     /// Links a level into its leaf.
-    #[inline]
+    #[inline(always)]
     pub fn set_level(&mut self, leaf: u32, key: u64, level: u32) {
         self.nodes[leaf as usize].link(key, level);
     }
@@ -165,7 +165,7 @@ impl Nodes {
     }
 
     /// Takes the key's level out of its leaf. Returns false if the leaf was its last and is gone.
-    #[inline]
+    #[inline(always)]
     pub fn clear_level(&mut self, root: &mut u32, leaf: u32, key: u64) -> bool {
         let node = &mut self.nodes[leaf as usize];
         node.unlink(key);

@@ -33,7 +33,7 @@ macro_rules! wrap {
 }
 
 impl Fields<'_> {
-    #[inline]
+    #[inline(always)]
     pub fn new_order(&self) -> NewOrder {
         let message = wrap!(new_order_codec::NewOrderDecoder, self);
         NewOrder {

@@ -26,7 +26,7 @@ impl CommandRow {
     }
 
     /// The command, or the reject that a kind which is none deserves.
-    #[inline]
+    #[inline(always)]
     pub fn command(&self) -> Result<Command, Refusal> {
         Ok(match u16::from(self.kind) {
             new_order_codec::SBE_TEMPLATE_ID => Command::New(NewOrder {
@@ -64,7 +64,7 @@ impl CommandRow {
 ///
 /// # Panics
 /// If `buffer` is shorter than the body; [`crate::limits::COMMAND_BODY_BYTES_MAX`] is always enough.
-#[inline]
+#[inline(always)]
 pub fn encode_command(row: &CommandRow, buffer: &mut [u8]) -> usize {
     match row.command() {
         Ok(command) => encode_order_command(&command, buffer),

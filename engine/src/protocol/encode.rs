@@ -53,7 +53,7 @@ const _: () = assert!(
 ///
 /// # Panics
 /// If `buffer` is shorter than the body; [`EVENT_BODY_BYTES_MAX`] is always enough.
-#[inline]
+#[inline(always)]
 pub fn encode(event: &Event, recipient: Recipient, buffer: &mut [u8]) -> usize {
     match event {
         Event::Accepted(e) => accepted(e, buffer),
@@ -84,7 +84,7 @@ pub fn encode(event: &Event, recipient: Recipient, buffer: &mut [u8]) -> usize {
     }
 }
 
-#[inline]
+#[inline(always)]
 fn accepted(e: &Accepted, buffer: &mut [u8]) -> usize {
     message!(accepted_codec::AcceptedEncoder, buffer, |message| message
         .order_id(e.order_id)
@@ -106,7 +106,7 @@ fn rejected(e: &Rejected, buffer: &mut [u8]) -> usize {
         .reason(e.reason))
 }
 
-#[inline]
+#[inline(always)]
 fn filled(e: &Fill, recipient: Recipient, buffer: &mut [u8]) -> usize {
     let own: &Party;
     let (side, liquidity);
@@ -147,7 +147,7 @@ fn reduced(e: &Reduced, buffer: &mut [u8]) -> usize {
         .reason(e.reason))
 }
 
-#[inline]
+#[inline(always)]
 fn cancelled(e: &Cancelled, buffer: &mut [u8]) -> usize {
     message!(cancelled_codec::CancelledEncoder, buffer, |message| message
         .order_id(e.order_id)

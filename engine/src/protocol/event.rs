@@ -8,6 +8,7 @@ pub use messages::{
 
 /// One thing that happened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)] // a tag that is hidden in a field costs each look at an event five instructions more
 pub enum Event {
     /// An order has become live, or is about to be filled.
     Accepted(Accepted),
@@ -41,7 +42,7 @@ pub enum Event {
     TradeBusted(TradeBusted),
 }
 
-const _: () = assert!(size_of::<Event>() <= 96, "an event is written on the hot path");
+const _: () = assert!(size_of::<Event>() <= 104, "an event is written on the hot path");
 
 /// See [`Event::Accepted`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,12 +1,13 @@
 //! Events as rows, from the bytes that one session was told.
 
 use crate::protocol::event::{CancelReason, MassCancelResponse};
+use crate::protocol::message::current;
 use crate::protocol::rows::{EventRow, NO_PRICE};
 use messages::{
-    ReadBuf, SBE_SCHEMA_ID, accepted_codec, accepted_extended_codec, administered_codec, cancelled_codec, filled_codec,
-    instrument_defined_codec, mass_cancelled_codec, message_header_codec::ENCODED_LENGTH, phase_changed_codec,
-    reduced_codec, refreshed_codec, rejected_codec, replaced_codec, trade_busted_codec, triggered_codec,
-    uncrossed_codec,
+    ReadBuf, SBE_SCHEMA_ID, SBE_SCHEMA_VERSION, accepted_codec, accepted_extended_codec, administered_codec,
+    cancelled_codec, filled_codec, instrument_defined_codec, mass_cancelled_codec,
+    message_header_codec::ENCODED_LENGTH, phase_changed_codec, reduced_codec, refreshed_codec, rejected_codec,
+    replaced_codec, trade_busted_codec, triggered_codec, uncrossed_codec,
 };
 
 impl EventRow {
@@ -18,10 +19,25 @@ impl EventRow {
     }
 
     /// As [`EventRow::from_body`], written where the row is to be. False, and nothing was written, if the bytes are no event.
-    #[inline]
+    #[inline(always)]
     pub fn tell_body(&mut self, body: &[u8]) -> bool {
+        if let Some(fields) = Fields::current(body, accepted_codec::SBE_TEMPLATE_ID) {
+            *self = fields.accepted(fields.blank());
+        } else if let Some(fields) = Fields::current(body, filled_codec::SBE_TEMPLATE_ID) {
+            *self = fields.filled(fields.blank());
+        } else if let Some(fields) = Fields::current(body, cancelled_codec::SBE_TEMPLATE_ID) {
+            *self = fields.cancelled(fields.blank());
+        } else {
+            return self.tell_any_body(body);
+        }
+        true
+    }
+
+    /// As [`EventRow::tell_body`], of the rarer kinds and of every version of the schema.
+    #[inline(never)]
+    fn tell_any_body(&mut self, body: &[u8]) -> bool {
         let Some(fields) = Fields::of(body) else { return false };
-        let row = Self { kind: fields.template as u8, ..Self::default() };
+        let row = fields.blank();
         match fields.template {
             accepted_codec::SBE_TEMPLATE_ID => *self = fields.accepted(row),
             rejected_codec::SBE_TEMPLATE_ID => *self = fields.rejected(row),
@@ -46,6 +62,7 @@ impl EventRow {
 /// Blocks of these templates were shorter before this version of the schema.
 const VERSION_2: u16 = 2;
 
+#[inline(always)]
 fn event_block_length(template: u16, version: u16) -> Option<u16> {
     Some(match template {
         filled_codec::SBE_TEMPLATE_ID if version < VERSION_2 => 46,
@@ -85,6 +102,20 @@ macro_rules! wrap {
 }
 
 impl<'a> Fields<'a> {
+    /// Those of a body of this template, as this version of the schema writes it.
+    #[inline(always)]
+    fn current(body: &'a [u8], template: u16) -> Option<Self> {
+        let block = event_block_length(template, SBE_SCHEMA_VERSION)?;
+        let bytes = ReadBuf::new(&current(body, block, template)?[ENCODED_LENGTH..]);
+        Some(Self { bytes, template, block, version: SBE_SCHEMA_VERSION })
+    }
+
+    /// A row that says nothing but the kind.
+    #[inline(always)]
+    fn blank(&self) -> EventRow {
+        EventRow { kind: self.template as u8, ..EventRow::default() }
+    }
+
     /// Those of a body, if it is one of the engine's events.
     #[inline]
     fn of(body: &'a [u8]) -> Option<Self> {
@@ -96,7 +127,7 @@ impl<'a> Fields<'a> {
         is_event.then_some(Self { bytes: ReadBuf::new(fields), template, block, version })
     }
 
-    #[inline]
+    #[inline(always)]
     fn accepted(&self, row: EventRow) -> EventRow {
         let e = wrap!(accepted_codec::AcceptedDecoder, self);
         EventRow {
@@ -119,7 +150,7 @@ impl<'a> Fields<'a> {
         EventRow { cl_ord_id: e.cl_ord_id(), template: e.ref_template(), reason: e.reason() as u8, ..row }
     }
 
-    #[inline]
+    #[inline(always)]
     fn filled(&self, row: EventRow) -> EventRow {
         let e = wrap!(filled_codec::FilledDecoder, self);
         EventRow {
@@ -149,7 +180,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn cancelled(&self, row: EventRow) -> EventRow {
         let e = wrap!(cancelled_codec::CancelledDecoder, self);
         EventRow {

@@ -10,6 +10,14 @@ pub const fn header(block_length: u16, template: u16) -> [u8; ENCODED_LENGTH] {
     [a, b, c, d, e, f, g, h]
 }
 
+/// The message at the start of `bytes`, if it is of this template and exactly as this version of the schema writes it. Whoever reads
+/// fields from it needs no check for each.
+#[inline(always)]
+pub(crate) fn current(bytes: &[u8], block_length: u16, template: u16) -> Option<&[u8]> {
+    let is_current = *bytes.first_chunk()? == header(block_length, template);
+    bytes.get(..ENCODED_LENGTH + usize::from(block_length)).filter(|_| is_current)
+}
+
 /// Encodes a message to the front of `$buffer`: writes the header, sets the fields, gives the length of both. The slice of
 /// known length lets the compiler drop the check of each field. Panics if the buffer is shorter.
 #[macro_export]

@@ -7,7 +7,7 @@ use crate::protocol::command::{Command, ExtendedOrder};
 ///
 /// # Panics
 /// If `buffer` is shorter than the body; [`crate::limits::COMMAND_BODY_BYTES_MAX`] is always enough. And for what is no command about orders.
-#[inline]
+#[inline(always)]
 pub fn encode_order_command(command: &Command, buffer: &mut [u8]) -> usize {
     match command {
         Command::New(order) => message!(new_order_codec::NewOrderEncoder, buffer, |message| {

@@ -11,6 +11,7 @@ use crate::protocol::event::{CancelReason, Event, RejectReason, Replaced};
 use crate::rules::check;
 
 impl Engine {
+    #[inline(always)]
     fn find(&self, session: u32, cl_ord_id: u64) -> Result<u32, RejectReason> {
         self.books.order(session, cl_ord_id).ok_or(RejectReason::UnknownOrder)
     }
@@ -22,7 +23,7 @@ impl Engine {
     }
 
     /// Takes a live order off its book.
-    #[inline]
+    #[inline(always)]
     pub(super) fn cancel_live(&mut self, slot: u32, reason: CancelReason, events: &mut Vec<Event>) {
         let (books, mut reporter) = self.books_and_reporter(events);
         books.cancel(slot, reason, &mut reporter);

@@ -27,7 +27,7 @@ pub fn quantity(lots: i64) -> Checked {
 
 /// Cold, so that the compiler lays it out apart from what becomes of most commands.
 #[cold]
-fn refused(reason: RejectReason) -> Checked {
+pub fn refused(reason: RejectReason) -> Checked {
     Err(reason)
 }
 

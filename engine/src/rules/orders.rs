@@ -18,7 +18,9 @@ impl Engine {
     /// Not inlined: as part of the loop over rows it made orders for ten thousand books a tenth slower.
     #[inline(never)]
     pub(crate) fn new_order(&mut self, session: u32, order: &NewOrder, events: &mut Vec<Event>) -> Done {
-        let book = self.books.find(order.instrument).ok_or(RejectReason::UnknownInstrument)?;
+        let Some(book) = self.books.find(order.instrument) else {
+            return check::refused(RejectReason::UnknownInstrument);
+        };
         check::plain_terms(order, self.logic_version)?;
         self.enter(session, book, order, &Attributes::NONE, events, |order_id| {
             Event::Accepted(Accepted {
@@ -76,7 +78,7 @@ impl Engine {
     ) -> Done {
         self.check_cl_ord_id(order.cl_ord_id)?;
         if self.books.order(session, order.cl_ord_id).is_some() {
-            return Err(RejectReason::DuplicateClOrdId);
+            return check::refused(RejectReason::DuplicateClOrdId);
         }
         let user = self.users.of(session);
         self.check_names(user, order.account, attributes.self_trade_group)?;
@@ -91,7 +93,7 @@ impl Engine {
             && trades
             && self.books.would_meet(&self.taker(session, user, book, order, attributes), self.time_ns)
         {
-            return Err(RejectReason::WouldTrade);
+            return check::refused(RejectReason::WouldTrade);
         }
         self.last_order_id += 1;
         let order_id = self.last_order_id;
@@ -172,6 +174,6 @@ impl Engine {
     #[inline]
     pub(super) fn check_cl_ord_id(&self, cl_ord_id: u64) -> Done {
         let refused = cl_ord_id == 0 && self.logic_version >= CL_ORD_ID_ZERO_REFUSED;
-        if refused { Err(RejectReason::InvalidClOrdId) } else { Ok(()) }
+        if refused { check::refused(RejectReason::InvalidClOrdId) } else { Ok(()) }
     }
 }

@@ -19,6 +19,7 @@ impl Engine {
     }
 
     /// Trades with what is in the book, as far as the taker goes. True if there was a trade.
+    #[inline(always)]
     pub(super) fn trade(&mut self, taker: &mut Taker, events: &mut Vec<Event>) -> bool {
         let before = self.trades.count;
         let now_ns = self.time_ns;
@@ -42,6 +43,7 @@ impl Engine {
     }
 
     /// Trades, then looks for stops that the last price has reached. Returns what the taker has left, and what it has lost.
+    #[inline(always)]
     fn trade_and_search(&mut self, taker: &Taker, events: &mut Vec<Event>) -> (i64, i64) {
         let mut taker = *taker;
         if self.trade(&mut taker, events) && self.books.specials.any_waits() {

@@ -1,7 +1,7 @@
 //! What a coming command will read of the ladders: asked for, and looked up as far as it has come. Every number may be of something that
 //! is not there any more.
 
-use super::{Ladder, Ladders};
+use super::{Ladders, recent};
 use crate::collections::NONE;
 use prefetch::prefetch;
 
@@ -33,22 +33,14 @@ impl Ladders {
     /// Asks for the leaves of a ladder that were used last.
     #[inline]
     pub fn prefetch_leaves(&self, ladder: u32) {
-        let Ladder { leaf, leaf_before, .. } = self.ladders[ladder as usize];
-        [leaf, leaf_before].iter().for_each(|&leaf| self.nodes.prefetch(leaf));
+        self.ladders[ladder as usize].leaves.iter().for_each(|&leaf| self.nodes.prefetch(leaf));
     }
 
     /// The leaf of a key if it is one of those that were used last, or none.
     #[inline]
     pub fn recent_leaf(&self, ladder: u32, key: u64) -> u32 {
-        let Ladder { leaf, leaf_before, .. } = self.ladders[ladder as usize];
-        let is = |leaf| self.nodes.is_leaf_of(leaf, key);
-        if is(leaf) {
-            leaf
-        } else if is(leaf_before) {
-            leaf_before
-        } else {
-            NONE
-        }
+        let leaf = self.ladders[ladder as usize].leaves[recent(key)];
+        if self.nodes.is_leaf_of(leaf, key) { leaf } else { NONE }
     }
 
     /// Asks for the link of a leaf, if there is one, for a key.

@@ -156,7 +156,7 @@ impl Table {
     /// The bucket that a key with this hash is in, unless it went on.
     #[inline]
     pub fn home(&self, hash: u32) -> usize {
-        (hash >> self.shift) as usize
+        hash.wrapping_shr(self.shift) as usize
     }
 
     /// The lowest hash of those whose home is this bucket; behind the last bucket, one above all hashes.
@@ -177,10 +177,10 @@ impl Table {
 
     /// The slot of the key with this hash; `is` tells whether a slot holds the key.
     #[inline(always)]
-    pub fn find(&self, hash: u32, is: impl Fn(u32) -> bool) -> Option<u32> {
+    pub fn find(&self, hash: u32, is: impl Fn(u32) -> bool + Copy) -> Option<u32> {
         let (home, tag) = (self.home(hash), repeated(hash));
         let bucket = &self.buckets[home];
-        match bucket.place(tag, &is) {
+        match bucket.place(tag, is) {
             Some(place) => Some(bucket.slots[place]),
             None if bucket.has_sent_on() => self.find_beyond(home, tag, is),
             None => None,
@@ -243,7 +243,7 @@ impl Table {
     #[inline(always)]
     pub fn remove(&mut self, hash: u32, slot: u32) {
         let (home, tag) = (self.home(hash), repeated(hash));
-        match self.buckets[home].place(tag, |other| other == slot) {
+        match self.buckets[home].place(tag, move |other| other == slot) {
             Some(place) => self.buckets[home].clear(place),
             None => self.remove_beyond(home, tag, slot),
         }
