@@ -52,8 +52,8 @@ class MediaDriver:
     Without `dir` it gets a fresh directory of its own in shared memory, removed at close. Idle strategies are named
     ``noop``, ``spin``, ``yield``, ``sleeping``, ``backoff``, or ``backoff:spins,yields,min_ns,max_ns`` and
     ``sleeping:ns``; the default backs off to a park of 2 ms, under 2 % of a core when idle, and ``backoff`` to one of
-    1 ms, or of 2 to 8 ms while a driver with one thread has no socket. `idle` sets all agents, the others one each.
-    `settings` are those of :class:`DriverSettings`.
+    1 ms; while a driver with one thread has no socket, ``backoff`` only naps, from 0.1 ms up to 2 to 8 ms. `idle` sets
+    all agents, the others one each. `settings` are those of :class:`DriverSettings`.
 
     Raises :class:`DriverActiveError` when a driver runs in `dir`, :class:`ConfigurationError` for a setting that
     cannot work, :class:`StorageSpaceError` when there is no room for the driver's own files, :class:`AeronError` with

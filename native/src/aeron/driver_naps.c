@@ -1,8 +1,9 @@
 /* The naps of a driver without sockets.
  *
  * Aeron's idle strategies end in naps that are short enough for a packet that arrives meanwhile. Over shared memory no
- * message passes through the driver: it makes streams, and says how far their senders may go. So while it has no socket,
- * and had nothing to do for a while, it naps for longer.
+ * message passes through the driver: it makes streams, and says how far their senders may go. So while it has no socket
+ * it neither spins nor yields, which would take the core from those who send; and when it has had nothing to do for a
+ * while, it naps for longer.
  */
 
 #define _GNU_SOURCE /* as Aeron's own files do: its headers need `struct mmsghdr` */
@@ -11,8 +12,11 @@
 #include "aeron_driver.h"
 #include "../../include/seriatim/aeron.h"
 
-/* Turns without work in which Aeron's own strategy backs off, to naps of a millisecond: a fifth of a second, which no gap
- * lasts while somebody sends. */
+/* The first nap after work: a node at full speed fills the half MiB that a stream may be ahead in some 500 us. Each
+ * next one is twice as long, three times over. */
+#define NAP_NS_MIN 100000
+#define DOUBLINGS_MAX 3
+/* Turns without work after which naps are long: a fifth of a second, which no gap lasts while somebody sends. */
 #define QUIET_TURNS_MIN 250
 
 typedef struct
@@ -40,13 +44,17 @@ static void driver_idle(void *state, int work_count)
     if (work_count > 0 || has_sockets(napping->conductor))
     {
         napping->quiet_turns = 0;
+        napping->idle(napping->idle_state, work_count);
     }
     else if (++napping->quiet_turns > QUIET_TURNS_MIN)
     {
         napping->quiet_turns = napping->nap() ? 0 : QUIET_TURNS_MIN;
-        return;
     }
-    napping->idle(napping->idle_state, work_count);
+    else
+    {
+        int naps = napping->quiet_turns - 1;
+        aeron_nano_sleep(NAP_NS_MIN << (naps < DOUBLINGS_MAX ? naps : DOUBLINGS_MAX));
+    }
 }
 
 static int driver_do_work(void *state)
