@@ -100,7 +100,7 @@ def turnover(resting: np.ndarray) -> Flow:
 def load(client: Client, window: int, seconds: float, flow: Flow) -> Loaded:
     """Puts the flow on a node for so long with so many commands unanswered."""
     rows = flow.rest()
-    latencies_ns = np.zeros(LATENCIES_MAX, np.uint32)
+    latencies_ns = np.ones(LATENCIES_MAX, np.uint32)  # written to: a page that comes late is not the bus's
     result = ffi.new("seriatim_load_result_t *")
     check(
         lib.seriatim_session_load(

@@ -39,7 +39,8 @@ pub struct LoadResult {
 
 /// Commands written between two looks at the events, so that neither side waits for the other.
 const BATCH: usize = 512;
-const EVENTS_MAX: usize = 8192;
+/// Room for the events of one long message or two: they are still in the cache when they are counted.
+const EVENTS_MAX: usize = 3072;
 const PARK_MAX: Duration = Duration::from_micros(50);
 
 /// Puts `load` on the session. The latency of command n goes to `latencies_ns[n % its length]`.
@@ -71,7 +72,7 @@ struct Driver<'a, 'b> {
     shift: u64,
     sent: u64,
     answered: u64,
-    sent_at: Vec<Instant>,
+    sent_ns: Vec<u64>,
     events: Vec<EventRow>,
     batch: Vec<CommandRow>,
     result: LoadResult,
@@ -80,11 +81,11 @@ struct Driver<'a, 'b> {
 impl<'a, 'b> Driver<'a, 'b> {
     fn new(session: &'a mut Session, load: &'a Load<'b>) -> Self {
         let start = Instant::now();
-        let sent_at = vec![start; load.window.next_power_of_two() as usize];
+        let sent_ns = vec![0; load.window.next_power_of_two() as usize];
         let events = vec![EventRow::default(); EVENTS_MAX];
         let (place, shift, sent, answered) = (0, 0, 0, 0);
         let (batch, result) = (Vec::with_capacity(BATCH), LoadResult::default());
-        Self { session, load, start, place, shift, sent, answered, sent_at, events, batch, result }
+        Self { session, load, start, place, shift, sent, answered, sent_ns, events, batch, result }
     }
 
     #[inline]
@@ -95,20 +96,21 @@ impl<'a, 'b> Driver<'a, 'b> {
             return Ok(0);
         }
         self.batch.clear();
-        for _ in 0..count {
-            self.batch.push(shifted(&self.load.rows[self.place], self.shift));
-            self.place += 1;
+        while self.batch.len() < count {
+            let rows = self.load.rows[self.place..].iter().take(count - self.batch.len());
+            self.place += rows.len();
+            self.batch.extend(rows.map(|row| shifted(row, self.shift)));
             if self.place == self.load.rows.len() {
                 self.place = 0;
                 self.shift += self.load.id_stride;
             }
         }
-        let now = Instant::now();
+        let now_ns = self.start.elapsed().as_nanos() as u64;
         let taken = self.session.send(&self.batch)?;
         debug_assert_eq!(taken, count);
-        let mask = self.sent_at.len() as u64 - 1;
+        let mask = self.sent_ns.len() as u64 - 1;
         for number in self.sent..self.sent + taken as u64 {
-            self.sent_at[(number & mask) as usize] = now;
+            self.sent_ns[(number & mask) as usize] = now_ns;
         }
         self.sent += taken as u64;
         Ok(taken)
@@ -123,19 +125,19 @@ impl<'a, 'b> Driver<'a, 'b> {
             return Ok(0);
         }
         let answered = self.answered + (self.session.answered() - before);
-        let now = Instant::now();
-        let mask = self.sent_at.len() as u64 - 1;
+        let now_ns = self.start.elapsed().as_nanos() as u64;
+        let mask = self.sent_ns.len() as u64 - 1;
+        let mut place = self.answered as usize % latencies_ns.len();
         for number in self.answered..answered {
-            let latency = now.duration_since(self.sent_at[(number & mask) as usize]);
-            let place = number as usize % latencies_ns.len();
-            latencies_ns[place] = latency.as_nanos().min(u128::from(u32::MAX)) as u32;
+            latencies_ns[place] = u32::try_from(now_ns - self.sent_ns[(number & mask) as usize]).unwrap_or(u32::MAX);
+            place = if place + 1 == latencies_ns.len() { 0 } else { place + 1 };
         }
         self.answered = answered;
         self.result.events += count as u64;
         self.result.fills +=
             self.events[..count].iter().filter(|event| u16::from(event.kind) == filled_codec::SBE_TEMPLATE_ID).count()
                 as u64;
-        self.result.elapsed_ns = now.duration_since(self.start).as_nanos() as u64;
+        self.result.elapsed_ns = now_ns;
         Ok(count)
     }
 
