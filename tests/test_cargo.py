@@ -13,6 +13,7 @@ ROOT = Path(__file__).parents[1]
 CRATES = (
     "seriatim-engine",
     "seriatim-sequencer",
+    "seriatim-crc",
     "seriatim-marketdata",
     "seriatim-fix",
     "seriatim-http",

@@ -1,7 +1,8 @@
-//! The seam to blocks as they are read in batches: which of them are whole and follow each other, and where their commands lie.
+//! The seam to blocks: which of them are whole and follow each other, where their commands lie, and their frames packed.
 
 use crate::error::{Code, Error, guard};
 use sequencer::block::{HeaderHash, SealedBlock, split};
+use sequencer::packing::{pack, unpack};
 use std::ffi::c_int;
 
 /// Where a log stands after a block: `seriatim_log_end_t`.
@@ -87,6 +88,34 @@ pub unsafe extern "C" fn seriatim_blocks_commands(
         }
         Ok((capacity - rows.len()) as c_int)
     })
+}
+
+/// # Safety
+/// `frames` points to `length` readable bytes; `packed` has room for `capacity`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seriatim_frames_pack(
+    frames: *const u8,
+    length: usize,
+    packed: *mut u8,
+    capacity: usize,
+) -> usize {
+    // SAFETY: the caller's promise.
+    unsafe { pack(std::slice::from_raw_parts(frames, length), std::slice::from_raw_parts_mut(packed, capacity)) }
+        .unwrap_or(0)
+}
+
+/// # Safety
+/// `packed` points to `length` readable bytes; `frames` has room for `size`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seriatim_frames_unpack(
+    packed: *const u8,
+    length: usize,
+    frames: *mut u8,
+    size: usize,
+) -> usize {
+    // SAFETY: the caller's promise.
+    unsafe { unpack(std::slice::from_raw_parts(packed, length), std::slice::from_raw_parts_mut(frames, size)) }
+        .unwrap_or(0)
 }
 
 fn damaged(what: &str) -> Error {

@@ -122,7 +122,7 @@ impl Outbox {
 }
 
 impl Outgoing for Outbox {
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
         self.frames.push(bytes_max, write);
     }

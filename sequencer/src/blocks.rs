@@ -5,10 +5,18 @@ use crate::block::{Block, Stamp};
 use crate::frame::{COMMAND_HEADER_BYTES, SEQUENCED_HEADER_BYTES, SequencedFrame, aligned};
 use crate::limits::{BLOCK_HEADER_BYTES, BLOCKS_IN_FLIGHT_MAX};
 use crate::replica::LogPosition;
+use prefetch::{lines_ahead, prefetch};
+
+type Ring = [Block; BLOCKS_IN_FLIGHT_MAX as usize];
 
 /// The ring of blocks between stamping, journal and engine.
 pub struct Blocks {
-    ring: Vec<Block>,
+    ring: Ring,
+    /// Blocks that were taken out of free slots. The last one fills next: it is still in the cache, and a node takes memory for no more
+    /// blocks than were ever in flight at once.
+    spare: Vec<Block>,
+    /// Index of the oldest block in the ring.
+    oldest: u64,
     /// The last sealed block.
     sealed: LogPosition,
     /// The seq of the last frame of each sealed block, by slot.
@@ -34,11 +42,13 @@ struct FramePosition {
 impl Blocks {
     /// An empty ring whose first block follows `log`.
     pub fn after(log: LogPosition, term: u64) -> Self {
-        let mut ring: Vec<_> = (0..BLOCKS_IN_FLIGHT_MAX).map(|_| Block::default()).collect();
+        let mut ring: Ring = std::array::from_fn(|_| Block::default());
         ring[slot(log.index + 1)].clear();
         let first = FramePosition { block: log.index + 1, offset: BLOCK_HEADER_BYTES };
         Self {
+            spare: Vec::with_capacity(ring.len()),
             ring,
+            oldest: log.index + 1,
             sealed: log,
             last_seqs: vec![0; BLOCKS_IN_FLIGHT_MAX as usize],
             handed: log.index,
@@ -56,16 +66,10 @@ impl Blocks {
         self.open().room() >= bytes || self.in_flight() < BLOCKS_IN_FLIGHT_MAX
     }
 
-    /// Copies a command to where it will be stamped and gives the copy; there must be room. `last_seq` is the last stamped frame's.
-    #[inline]
-    pub fn hold(&mut self, command: &[u8], last_seq: u64) -> &[u8] {
-        self.open_for(SEQUENCED_HEADER_BYTES + command.len(), last_seq).hold(command)
-    }
-
-    /// Stamps the first `length` bytes of what is held.
-    #[inline]
-    pub fn stamp_held(&mut self, stamp: Stamp, length: usize) {
-        self.open_mut().stamp_held(stamp, length);
+    /// Appends a command under its stamp; there must be room.
+    #[inline(always)]
+    pub fn append(&mut self, stamp: Stamp, command: &[u8]) {
+        self.open_for(SEQUENCED_HEADER_BYTES + command.len(), stamp.seq - 1).append(stamp, command);
     }
 
     /// Appends a command of the sequencer itself, of at most `body_bytes_max`.
@@ -106,12 +110,18 @@ impl Blocks {
     }
 
     /// Closes the open block, which must hold something; the next slot must be free. `last_seq` is its last frame's.
+    #[cold]
     pub fn seal(&mut self, last_seq: u64) {
         let index = self.sealed.index + 1;
         let hash = self.ring[slot(index)].seal(index, self.term, &self.sealed.hash);
         self.last_seqs[slot(index)] = last_seq;
         self.sealed = LogPosition { index, hash };
-        self.ring[slot(index + 1)].clear();
+        while self.oldest < self.first_in_flight() {
+            self.spare.push(std::mem::take(&mut self.ring[slot(self.oldest)]));
+            self.oldest += 1;
+        }
+        *self.open_mut() = self.spare.pop().unwrap_or_default();
+        self.open_mut().clear();
     }
 
     /// Whether [`Blocks::seal`] finds a free slot.
@@ -129,7 +139,7 @@ impl Blocks {
     }
 
     /// The next frame to execute, if it is no later than `released`.
-    #[inline]
+    #[inline(always)]
     pub fn next_frame(&mut self, released: u64) -> Option<SequencedFrame<'_>> {
         let (frame, behind) = frame_at(&self.ring, self.sealed.index, self.executing, released)?;
         self.executing = behind;
@@ -155,7 +165,11 @@ impl Blocks {
 
     /// Blocks that are not yet both persisted and executed, the open one included.
     fn in_flight(&self) -> u64 {
-        self.sealed.index + 2 - self.executing.block.min(self.persisted + 1)
+        self.sealed.index + 2 - self.first_in_flight()
+    }
+
+    fn first_in_flight(&self) -> u64 {
+        self.executing.block.min(self.persisted + 1)
     }
 
     #[inline]
@@ -173,9 +187,9 @@ impl Blocks {
 }
 
 /// The frame at a place if it is no later than `released`, and the place behind it. `sealed` is the last sealed block.
-#[inline]
+#[inline(always)]
 fn frame_at(
-    ring: &[Block],
+    ring: &Ring,
     sealed: u64,
     mut at: FramePosition,
     released: u64,
@@ -184,6 +198,7 @@ fn frame_at(
         at = FramePosition { block: at.block + 1, offset: BLOCK_HEADER_BYTES };
     }
     let rest = &ring[slot(at.block)].bytes()[at.offset..];
+    lines_ahead(rest).for_each(prefetch);
     let frame = SequencedFrame::read(rest).ok().filter(|frame| frame.seq <= released)?;
     at.offset += aligned(frame.length);
     Some((frame, at))

@@ -42,6 +42,7 @@ impl Copies {
     }
 
     /// A digest of all that `taker` gets copies of, whatever their order; 0 if that is nobody.
+    #[inline(always)]
     pub fn digest(&self, taker: u32) -> u64 {
         self.sources.get(&taker).map_or(0, |sources| sources.digest)
     }
@@ -95,6 +96,7 @@ impl Copies {
 }
 
 /// The ids are not 0, so no digest is.
+#[inline(always)]
 fn digest(session: u32) -> u64 {
     hash::chain(u64::from(session), hash::SEED)
 }

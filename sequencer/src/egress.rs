@@ -135,7 +135,7 @@ impl<O: Outboxes> Egress<O> {
     /// Tells each event to whom it is of, and copies of it to whoever gets them. `envelope` is that of the frame and names the session
     /// that sent it, 0 if none did, and its number, which nobody else is told. With `answers` the last of them that the sender is told
     /// answers its command; if none of them is the sender's own, the last one is told to it as well. Takes the events of a long frame.
-    #[inline]
+    #[inline(always)]
     fn tell_all(&mut self, envelope: Envelope, answers: bool, events: &mut Vec<Event>, copies: &Copies) {
         let sender = envelope.session;
         let is_own = |event: &Event| event.session() == sender || event.maker_session() == Some(sender);
@@ -153,8 +153,14 @@ impl<O: Outboxes> Egress<O> {
             self.tell_event(envelope.to_party(event, Recipient::Owner), event, Recipient::Owner, copies);
         }
         if let (true, [.., event]) = (unanswered, &events[..]) {
-            self.tell_event(envelope.answer(events.len()), event, Recipient::Owner, copies);
+            self.tell_answer(envelope.answer(events.len()), event, copies);
         }
+    }
+
+    /// Tells events that answer no command.
+    #[cold]
+    fn tell_unasked(&mut self, envelope: Envelope, events: &mut Vec<Event>, copies: &Copies) {
+        self.tell_all(envelope, false, events, copies);
     }
 
     /// Tells a long frame: what everybody is to be told waits for whoever reads.
@@ -171,11 +177,17 @@ impl<O: Outboxes> Egress<O> {
             }
         }
         if let (true, [.., event]) = (unanswered, frame.events()) {
-            self.tell_event(frame.envelope().answer(frame.events().len()), event, Recipient::Owner, copies);
+            self.tell_answer(frame.envelope().answer(frame.events().len()), event, copies);
         }
         for frame in self.long_frames.keep(frame) {
             self.connections.drop_events(&frame);
         }
+    }
+
+    /// Answers a command with an event that is not its sender's own.
+    #[cold]
+    fn tell_answer(&mut self, envelope: Envelope, event: &Event, copies: &Copies) {
+        self.tell_event(envelope, event, Recipient::Owner, copies);
     }
 
     #[inline]
@@ -186,12 +198,16 @@ impl<O: Outboxes> Egress<O> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn tell_event(&mut self, envelope: Envelope, event: &Event, recipient: Recipient, copies: &Copies) {
         if envelope.session == 0 {
             return; // what nobody has sent and no order is of: whoever follows the log sees it
         }
-        self.tell(envelope, |body| engine::encode(event, recipient, body));
+        self.tell(
+            envelope,
+            #[inline(always)]
+            |body| engine::encode(event, recipient, body),
+        );
         if !copies.is_empty() {
             self.tell_copies(envelope, event, recipient, copies);
         }
@@ -208,13 +224,13 @@ impl<O: Outboxes> Egress<O> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn tell(&mut self, envelope: Envelope, write: impl FnOnce(&mut [u8]) -> usize) {
         let connection = self.routes.get(envelope.session);
         self.tell_connection(connection, envelope, write);
     }
 
-    #[inline]
+    #[inline(always)]
     fn tell_connection(
         &mut self,
         connection: ConnectionId,
@@ -222,14 +238,18 @@ impl<O: Outboxes> Egress<O> {
         write: impl FnOnce(&mut [u8]) -> usize,
     ) {
         let durability = self.durability;
-        let told = self.connections.push(connection, EVENT_BYTES_MAX, |frame| envelope.write(durability, frame, write));
+        let told = self.connections.push(
+            connection,
+            EVENT_BYTES_MAX,
+            #[inline(always)]
+            |frame| envelope.write(durability, frame, write),
+        );
         self.count(told);
     }
 
     #[inline]
     fn count(&mut self, told: bool) {
-        self.told += u64::from(told);
-        self.unheard += u64::from(!told);
+        *if told { &mut self.told } else { &mut self.unheard } += 1;
     }
 
     /// From here on the connection hears of the session that was logged on over it, first of all that it is.
@@ -255,7 +275,7 @@ impl<O: Outboxes> Egress<O> {
 }
 
 impl<O: Outboxes> crate::sequencer::Egress for Egress<O> {
-    #[inline]
+    #[inline(always)]
     fn applied(&mut self, frame: &SequencedFrame, applied: Applied, events: &mut Vec<Event>, copies: &Copies) {
         let SequencedFrame { seq, time_ns, epoch, command, .. } = *frame;
         let (session, number) = (command.session, command.number);
@@ -268,11 +288,11 @@ impl<O: Outboxes> crate::sequencer::Egress for Egress<O> {
             }
             Applied::SessionOpened { .. } => {
                 self.open_route(envelope, applied, copies);
-                self.tell_all(envelope, false, events, copies);
+                self.tell_unasked(envelope, events, copies);
             }
             Applied::SessionClosed { session, epoch, end } => {
                 let closed = Envelope { session, last: true, index: events.len() as u32, ..envelope };
-                self.tell_all(envelope, false, events, copies);
+                self.tell_unasked(envelope, events, copies);
                 self.tell(closed, |body| {
                     message!(session_closed_codec::SessionClosedEncoder, body, |closed| {
                         closed.session(session).session_epoch(epoch).end(end)
@@ -280,7 +300,7 @@ impl<O: Outboxes> crate::sequencer::Egress for Egress<O> {
                 });
                 self.routes.set(session, 0);
             }
-            Applied::Nothing => self.tell_all(envelope, false, events, copies),
+            Applied::Nothing => self.tell_unasked(envelope, events, copies),
         }
     }
 }

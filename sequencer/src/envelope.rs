@@ -42,14 +42,14 @@ impl Envelope {
     }
 
     /// That of the frame, for a session that is told one of its events: only who sent the command is told its number.
-    #[inline]
+    #[inline(always)]
     pub fn to(self, session: u32) -> Self {
         let is_own = session == self.session && self.number != 0;
         Self { session, number: if is_own { self.number } else { 0 }, last: is_own && self.last, ..self }
     }
 
     /// This envelope for a party of the event. Who trades with itself is told the number on the taker's side.
-    #[inline]
+    #[inline(always)]
     pub fn to_party(self, event: &Event, recipient: Recipient) -> Self {
         match (recipient, event.maker_session()) {
             (Recipient::Maker, Some(maker)) if event.session() == self.session => Self { number: 0, ..self }.to(maker),
@@ -78,7 +78,7 @@ impl Envelope {
     }
 
     /// Writes the whole frame of an event, whose body `write` writes, to the front of `frame`; returns its length.
-    #[inline]
+    #[inline(always)]
     pub fn write(&self, durability: Durability, frame: &mut [u8], write: impl FnOnce(&mut [u8]) -> usize) -> usize {
         let length = write(&mut frame[EVENT_HEADER_BYTES..]);
         let mut flags = EventFlags::default();

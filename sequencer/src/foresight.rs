@@ -10,7 +10,14 @@ impl Replica {
     /// Before a released frame is executed: names those that come behind it.
     #[inline]
     pub(crate) fn foresee_released(&mut self, blocks: &mut Blocks, released: u64) {
-        while self.engine.foresees() && blocks.ahead() < LOOKAHEAD {
+        if self.engine.foresees() {
+            self.foresee_in(blocks, released);
+        }
+    }
+
+    #[inline(never)]
+    fn foresee_in(&mut self, blocks: &mut Blocks, released: u64) {
+        while blocks.ahead() < LOOKAHEAD {
             let frame = blocks.foresee(released);
             self.foresee(frame.as_ref());
             if frame.is_none() {

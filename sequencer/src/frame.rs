@@ -15,6 +15,7 @@ pub const SEQUENCED_HEADER_BYTES: usize = MESSAGE_HEADER_BYTES + sequenced_codec
 
 /// Why bytes are not a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(usize)] // a byte would share its word with a field of the frame, which is then written in pieces
 pub enum FrameError {
     /// They end before the frame does.
     Short,
@@ -37,7 +38,7 @@ pub struct MessageHeader {
 
 impl MessageHeader {
     /// The header at the start of `bytes`; none if they are too short or of another schema.
-    #[inline]
+    #[inline(always)]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         let header: &[u8; MESSAGE_HEADER_BYTES] = bytes.first_chunk()?;
         let field = |at: usize| u16::from_le_bytes([header[at], header[at + 1]]);
@@ -66,14 +67,14 @@ pub struct CommandFrame<'a> {
 
 impl<'a> CommandFrame<'a> {
     /// How many of `bytes` the frame at their start takes.
-    #[inline]
+    #[inline(always)]
     pub fn measure(bytes: &[u8]) -> Result<usize, FrameError> {
         let (payload, length) = command_body(bytes)?;
         if bytes.len() < payload + length { Err(FrameError::Short) } else { Ok(payload + length) }
     }
 
     /// The frame at the start of `bytes`.
-    #[inline]
+    #[inline(always)]
     pub fn read(bytes: &'a [u8]) -> Result<Self, FrameError> {
         let (payload, length) = command_body(bytes)?;
         let body = bytes.get(payload..payload + length).ok_or(FrameError::Short)?;
@@ -106,14 +107,14 @@ impl<'a> CommandFrame<'a> {
     }
 
     /// Whether something stands behind the fixed part of the body.
-    #[inline]
+    #[inline(always)]
     pub fn has_more(&self) -> bool {
         let fixed = |header: MessageHeader| MESSAGE_HEADER_BYTES + usize::from(header.block_length);
         MessageHeader::read(self.body).is_some_and(|header| self.body.len() > fixed(header))
     }
 
     /// The template of the body, 0 if it has none.
-    #[inline]
+    #[inline(always)]
     pub fn template(&self) -> u16 {
         MessageHeader::read(self.body).map_or(0, |header| header.template)
     }
@@ -123,7 +124,19 @@ impl<'a> CommandFrame<'a> {
 /// [`COMMAND_HEADER_BYTES`] already.
 #[inline]
 pub fn write_command_header(buffer: &mut [u8], fields: &CommandFields, body_length: usize) -> usize {
-    let crc = crc32c::crc32c(&buffer[COMMAND_HEADER_BYTES..COMMAND_HEADER_BYTES + body_length]);
+    let crc = crc::of_body(&buffer[COMMAND_HEADER_BYTES..COMMAND_HEADER_BYTES + body_length]);
+    write_header(buffer, fields, crc, body_length)
+}
+
+/// Writes a command with a copy of this body and returns its length.
+#[inline(always)]
+pub fn write_command(buffer: &mut [u8], fields: &CommandFields, body: &[u8]) -> usize {
+    buffer[COMMAND_HEADER_BYTES..][..body.len()].copy_from_slice(body);
+    write_header(buffer, fields, crc::of_body(body), body.len())
+}
+
+#[inline(always)]
+fn write_header(buffer: &mut [u8], fields: &CommandFields, crc: u32, body_length: usize) -> usize {
     message!(command_codec::CommandEncoder, buffer, |command| {
         command.number(fields.number).acked_through(fields.acked_through).session(fields.session);
         command.session_epoch(fields.session_epoch).crc(crc).body_length(body_length as u32)
@@ -160,15 +173,28 @@ pub struct SequencedFrame<'a> {
 
 impl<'a> SequencedFrame<'a> {
     /// The frame at the start of `bytes`.
-    #[inline]
+    #[inline(always)]
     pub fn read(bytes: &'a [u8]) -> Result<Self, FrameError> {
-        let payload = body_offset(bytes, sequenced_codec::SBE_TEMPLATE_ID, sequenced_codec::SBE_BLOCK_LENGTH)?;
-        let fields = sequenced_codec::SequencedDecoder::default().wrap(ReadBuf::new(bytes), MESSAGE_HEADER_BYTES, 0, 0);
+        let (payload, fields) = stamp_fields(bytes)?;
         let length = fields.body_length() as usize;
         let inner = payload.checked_add(length).and_then(|end| bytes.get(payload..end)).ok_or(FrameError::Short)?;
         let command = CommandFrame::read(inner)?;
         Ok(Self { seq: fields.seq(), time_ns: fields.time(), epoch: fields.epoch(), command, length: payload + length })
     }
+}
+
+/// How long the sequenced frame at the start of `bytes` says it is, whatever it carries.
+#[inline(always)]
+pub fn sequenced_length(bytes: &[u8]) -> Result<usize, FrameError> {
+    let (payload, fields) = stamp_fields(bytes)?;
+    Ok(payload + fields.body_length() as usize)
+}
+
+/// Where the command behind the stamp at the start of `bytes` begins, and what the stamp says.
+#[inline(always)]
+fn stamp_fields(bytes: &[u8]) -> Result<(usize, sequenced_codec::SequencedDecoder<'_>), FrameError> {
+    let payload = body_offset(bytes, sequenced_codec::SBE_TEMPLATE_ID, sequenced_codec::SBE_BLOCK_LENGTH)?;
+    Ok((payload, sequenced_codec::SequencedDecoder::default().wrap(ReadBuf::new(bytes), MESSAGE_HEADER_BYTES, 0, 0)))
 }
 
 /// Writes the stamp of a command frame of `length` bytes.
@@ -182,7 +208,7 @@ pub fn write_stamp(buffer: &mut [u8], seq: u64, time_ns: i64, epoch: u32, length
 /// `length` rounded up to where the next frame starts.
 #[inline]
 pub const fn aligned(length: usize) -> usize {
-    length.next_multiple_of(FRAME_ALIGNMENT)
+    length.wrapping_add(FRAME_ALIGNMENT - 1) & !(FRAME_ALIGNMENT - 1)
 }
 
 #[inline]
@@ -191,7 +217,7 @@ fn command_fields(bytes: &[u8]) -> command_codec::CommandDecoder<'_> {
 }
 
 /// Where the body of the command at the start of `bytes` begins, and how long it says it is; checked against the limit only.
-#[inline]
+#[inline(always)]
 fn command_body(bytes: &[u8]) -> Result<(usize, usize), FrameError> {
     let payload = body_offset(bytes, command_codec::SBE_TEMPLATE_ID, command_codec::SBE_BLOCK_LENGTH)?;
     let length = command_fields(bytes).body_length() as usize;
@@ -199,7 +225,7 @@ fn command_body(bytes: &[u8]) -> Result<(usize, usize), FrameError> {
 }
 
 /// Where the body behind the header message at the start of `bytes` begins: a newer schema's longer block is skipped.
-#[inline]
+#[inline(always)]
 fn body_offset(bytes: &[u8], template: u16, block_length_min: u16) -> Result<usize, FrameError> {
     let header = MessageHeader::read(bytes).ok_or(if bytes.len() < MESSAGE_HEADER_BYTES {
         FrameError::Short

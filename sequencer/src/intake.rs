@@ -147,13 +147,14 @@ impl Intake {
         self.stopped = stopped;
     }
 
-    /// A command or query of a session has been executed, which must send `next_number` next.
+    /// Commands or queries of a session have been executed: it forgets what `sessions` know by now.
     #[inline]
-    pub fn executed(&mut self, session: u32, next_number: u64) {
-        if let Some(overlay) = self.overlays.get_mut(session) {
-            while !overlay.crcs.is_empty() && overlay.first_waiting() < next_number {
-                overlay.crcs.pop_front();
-            }
+    pub fn follow(&mut self, session: u32, sessions: &Sessions) {
+        if let (Some(overlay), Some(Session { next_number, .. })) =
+            (self.overlays.get_mut(session), sessions.get(session))
+        {
+            let count = next_number.saturating_sub(overlay.first_waiting()).min(overlay.crcs.len() as u64);
+            overlay.crcs.drain(..count as usize);
         }
     }
 
@@ -303,7 +304,7 @@ impl Overlay {
             Err(RefusalReason::StaleEpoch)
         } else if self.connection != connection || frame.session_epoch != self.epoch {
             Err(RefusalReason::NotLoggedOn)
-        } else if crc32c::crc32c(frame.body) != frame.crc {
+        } else if crc::of_body(frame.body) != frame.crc {
             Err(RefusalReason::BadCrc)
         } else {
             Ok(())

@@ -32,6 +32,7 @@ pub mod origin;
 pub mod outbox;
 pub mod outcome;
 mod own_commands;
+pub mod packing;
 pub mod quota;
 pub mod recipients;
 pub mod refusal;

@@ -10,6 +10,7 @@ use crate::copies::Copies;
 use crate::egress::Egress;
 use crate::frame::SequencedFrame;
 use crate::intake::{Attached, ConnectionId};
+use crate::limits::INGRESS_MESSAGE_BYTES_MAX;
 use crate::replica::Applied;
 use crate::sequencer::{self, Judged, Sequencer, TimeJump};
 use answers::{Answers, Delivery};
@@ -99,6 +100,8 @@ pub struct Node<A> {
     pub heartbeat_interval_ns: i64,
     heartbeat_ns: i64,
     streams: Streams,
+    /// Room for a copy of the message that is taken in.
+    message: Vec<u8>,
     lost: Vec<ConnectionId>,
     leaving: Vec<ConnectionId>,
 }
@@ -114,6 +117,7 @@ impl<A: Answers> Node<A> {
             heartbeat_interval_ns: HEARTBEAT_INTERVAL_NS,
             heartbeat_ns: 0,
             streams: Streams::default(),
+            message: Vec::with_capacity(INGRESS_MESSAGE_BYTES_MAX),
             lost: Vec::new(),
             leaving: Vec::new(),
         }
@@ -241,7 +245,7 @@ struct Witnessed<'a, A, W> {
 }
 
 impl<A: Answers, W: Witness> sequencer::Egress for Witnessed<'_, A, W> {
-    #[inline]
+    #[inline(always)]
     fn applied(&mut self, frame: &SequencedFrame, applied: Applied, events: &mut Vec<Event>, copies: &Copies) {
         self.witness.executed(frame, applied, events);
         self.egress.applied(frame, applied, events, copies);

@@ -13,9 +13,10 @@ use std::rc::Rc;
 pub struct Outbox {
     message_bytes_max: usize,
     queue: VecDeque<Waiting>,
-    spare: Vec<Message>,
     queued_bytes: usize,
-    ended: bool,
+    /// The message that is being filled, behind all that is queued.
+    open: Message,
+    spare: Vec<Message>,
 }
 
 enum Waiting {
@@ -24,6 +25,7 @@ enum Waiting {
 }
 
 /// Frames, and room for more; behind the room as many bytes as padding may take.
+#[derive(Default)]
 struct Message {
     bytes: Box<[u8]>,
     length: usize,
@@ -32,18 +34,21 @@ struct Message {
 impl Outbox {
     /// Onto a stream that takes so many bytes in one piece.
     pub fn new(message_bytes_max: usize) -> Self {
-        Self { message_bytes_max, queue: VecDeque::new(), spare: Vec::new(), queued_bytes: 0, ended: false }
+        Self { message_bytes_max, queue: VecDeque::new(), queued_bytes: 0, open: Message::default(), spare: Vec::new() }
     }
 
     /// The next frame starts a message of its own.
     pub fn end_message(&mut self) {
-        self.ended = true;
+        if self.open.length > 0 {
+            self.queued_bytes += self.open.length;
+            self.queue.push_back(Waiting::Message(std::mem::take(&mut self.open)));
+        }
     }
 
     /// The memory that waits, but for the events of long frames, which are kept once for all.
     #[inline]
     pub fn queued_bytes(&self) -> usize {
-        self.queued_bytes
+        self.queued_bytes + self.open.length
     }
 
     /// The next message to be sent, if it is written.
@@ -51,6 +56,7 @@ impl Outbox {
     pub fn first(&self) -> Option<&[u8]> {
         match self.queue.front() {
             Some(Waiting::Message(message)) => Some(&message.bytes[..message.length]),
+            None if self.open.length > 0 => Some(&self.open.bytes[..self.open.length]),
             _ => None,
         }
     }
@@ -62,11 +68,14 @@ impl Outbox {
             self.queued_bytes -= message.length;
             message.length = 0;
             self.spare.push(message);
+        } else {
+            self.open.length = 0;
         }
     }
 
     /// One event of a long frame is to be told, behind all that waits.
     pub fn push_event(&mut self, frame: &Rc<LongFrame>, event: PendingEvent) {
+        self.end_message();
         if !matches!(self.queue.back(), Some(Waiting::Events(last, _)) if Rc::ptr_eq(last, frame)) {
             self.queue.push_back(Waiting::Events(Rc::clone(frame), PendingEvents::default()));
         }
@@ -95,7 +104,7 @@ impl Outbox {
         while message.length + COPY_BYTES_MAX <= length_max
             && let Some(event) = pending.pop()
         {
-            message.push(|bytes| frame.write(event, bytes));
+            message.push(COPY_BYTES_MAX, |bytes| frame.write(event, bytes));
         }
         let length = message.length;
         self.queued_bytes += length + pending.bytes();
@@ -113,36 +122,38 @@ impl Outbox {
         fits.unwrap_or_else(|| Message { bytes: vec![0; size].into_boxed_slice(), length: 0 })
     }
 
-    fn start_message(&mut self, bytes_max: usize) -> &mut Message {
-        self.ended = false;
-        let message = self.message(bytes_max);
-        self.queue.push_back(Waiting::Message(message));
-        let Some(Waiting::Message(message)) = self.queue.back_mut() else { unreachable!("just pushed") };
-        message
+    #[cold]
+    fn start_message(&mut self, bytes_max: usize) {
+        self.end_message();
+        if !self.open.has_room(bytes_max) {
+            self.open = self.message(bytes_max);
+        }
     }
 }
 
 impl Message {
-    /// Returns by how much it has grown.
-    #[inline]
-    fn push(&mut self, write: impl FnOnce(&mut [u8]) -> usize) -> usize {
-        let length = write(&mut self.bytes[self.length..]);
-        let end = self.length + length;
-        self.bytes[end..end + FRAME_ALIGNMENT].copy_from_slice(&[0; FRAME_ALIGNMENT]);
-        self.length += aligned(length);
-        aligned(length)
+    #[inline(always)]
+    fn has_room(&self, bytes_max: usize) -> bool {
+        self.length + bytes_max + FRAME_ALIGNMENT <= self.bytes.len()
+    }
+
+    /// Gives `write` as much room as it has asked for, so that the compiler knows how much that is.
+    #[inline(always)]
+    fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
+        let start = self.length;
+        let room = &mut self.bytes[start..start + bytes_max + FRAME_ALIGNMENT];
+        let length = write(&mut room[..bytes_max]);
+        room[length..length + FRAME_ALIGNMENT].fill(0);
+        self.length = start + aligned(length);
     }
 }
 
 impl Outgoing for Outbox {
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
-        let message = match self.queue.back_mut() {
-            Some(Waiting::Message(message)) if !self.ended && message.length + bytes_max <= self.message_bytes_max => {
-                message
-            }
-            _ => self.start_message(bytes_max),
-        };
-        self.queued_bytes += message.push(write);
+        if self.open.length + bytes_max > self.message_bytes_max || !self.open.has_room(bytes_max) {
+            self.start_message(bytes_max);
+        }
+        self.open.push(bytes_max, write);
     }
 }

@@ -26,7 +26,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// What `events` say of the command stamped `seq`.
-    #[inline]
+    #[inline(always)]
     pub fn of(seq: u64, time_ns: i64, crc: u32, events: &[Event]) -> Self {
         let (order_id, cl_ord_id, reason) = match events.first() {
             Some(Event::Accepted(event)) => (event.order_id, event.cl_ord_id, None),

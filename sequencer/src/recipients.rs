@@ -5,7 +5,7 @@ use engine::event::Event;
 
 /// Gives each session that is told one of these events, which event, and whose side of it. A trade is told its maker first. `sender` is
 /// the session whose command caused them, 0 if none did: where nothing is its own, the last event answers it.
-#[inline]
+#[inline(always)]
 pub fn each_recipient(events: &[Event], sender: u32, mut told: impl FnMut(u32, usize, Recipient)) {
     let mut is_answered = sender == 0;
     let mut tell = |session: u32, index: usize, recipient: Recipient| {

@@ -20,9 +20,13 @@ use engine::logic::{EVENT_NUMBERS, GATEWAYS, OWNERSHIP, SHARES, VENUE_CONTROLS};
 use messages::session_end::SessionEnd;
 use messages::{
     ReadBuf, assign_to_user_codec, close_session_codec, drop_copy_codec, grant_sessions_codec, logoff_codec,
-    open_epoch_codec, open_session_codec, set_numbers_codec, tick_codec,
+    new_order_codec, open_epoch_codec, open_session_codec, replace_order_codec, set_numbers_codec, tick_codec,
 };
 use std::collections::{BTreeMap, TryReserveError};
+use std::ops::RangeInclusive;
+
+/// The templates of new orders, cancels, reduces and replaces.
+const ABOUT_ORDERS: RangeInclusive<u16> = new_order_codec::SBE_TEMPLATE_ID..=replace_order_codec::SBE_TEMPLATE_ID;
 
 /// Looks at a command before it is executed. It has no state and changes nothing; it may panic, as a planted fault does.
 pub type Probe = fn(&CommandFrame);
@@ -224,7 +228,7 @@ impl Replica {
     }
 
     /// Executes the next frame of the log.
-    #[inline]
+    #[inline(always)]
     pub fn apply(&mut self, frame: &SequencedFrame) -> Result<Applied, BlockError> {
         if frame.seq != self.position.seq + 1 || frame.time_ns < self.position.time_ns {
             return Err(BlockError::Frame);
@@ -234,6 +238,36 @@ impl Replica {
         if self.keys.is_due(frame.time_ns) {
             self.keys.forget_due(frame.time_ns);
         }
+        if self.is_plain(&frame.command) {
+            return self.apply_plain(frame).map(|()| Applied::Command);
+        }
+        self.apply_any(frame)
+    }
+
+    /// Whether it is a command about orders with nothing else to it, as nearly all are.
+    #[inline(always)]
+    fn is_plain(&self, command: &CommandFrame) -> bool {
+        let is_watched = !self.skips.is_empty() || self.probe.is_some();
+        ABOUT_ORDERS.contains(&command.template()) && !command.has_more() && command.sender() != 0 && !is_watched
+    }
+
+    /// What [`Replica::apply_any`] does with a plain command, without the questions that it need not be asked.
+    #[inline(always)]
+    fn apply_plain(&mut self, frame: &SequencedFrame) -> Result<(), BlockError> {
+        let CommandFrame { session: id, body, crc, acked_through, .. } = frame.command;
+        let session = self.sessions.get_mut(id).filter(|session| session.takes(&frame.command));
+        let session = session.ok_or(BlockError::Frame)?;
+        match session.roles.get_trade() {
+            true => self.engine.execute(id, body, &mut self.events),
+            false => self.engine.deny(id, body, &mut self.events),
+        }
+        session.record(Outcome::of(frame.seq, frame.time_ns, crc, &self.events), acked_through);
+        self.pass(frame, id, id);
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn apply_any(&mut self, frame: &SequencedFrame) -> Result<Applied, BlockError> {
         let skipped = !self.skips.is_empty() && self.is_skipped(frame)?;
         let applied = match (frame.command.session, frame.command.number) {
             (0, _) => self.apply_own(frame)?,
@@ -241,15 +275,11 @@ impl Replica {
             _ if self.logic_version >= GATEWAYS && frame.command.has_more() => self.apply_with_more(frame, skipped)?,
             _ => self.apply_command(frame, skipped)?,
         };
-        self.position = Position { seq: frame.seq, time_ns: frame.time_ns, epoch: frame.epoch };
         let session = match applied {
             Applied::SessionOpened { session, .. } | Applied::SessionClosed { session, .. } => session,
             _ => frame.command.session,
         };
-        self.fold(session, frame.command.crc);
-        if self.logic_version >= EVENT_NUMBERS {
-            self.number_events(frame.command.sender());
-        }
+        self.pass(frame, session, frame.command.sender());
         if let Applied::SessionClosed { end: SessionEnd::Expired, .. } = applied {
             self.sessions.forget(session);
             self.keys.forget(session);
@@ -418,8 +448,18 @@ impl Replica {
         Ok(Applied::SessionClosed { session, epoch, end })
     }
 
+    /// Moves behind a frame that was executed, and has changed `session`.
+    #[inline(always)]
+    fn pass(&mut self, frame: &SequencedFrame, session: u32, sender: u32) {
+        self.position = Position { seq: frame.seq, time_ns: frame.time_ns, epoch: frame.epoch };
+        self.fold(session, frame.command.crc);
+        if self.logic_version >= EVENT_NUMBERS {
+            self.number_events(sender);
+        }
+    }
+
     /// Numbers what is told of this frame, which `sender` has sent if they answer it.
-    #[inline]
+    #[inline(always)]
     fn number_events(&mut self, sender: u32) {
         let mut numbers = 0;
         each_recipient(&self.events, sender, |session, _, _| {
@@ -432,7 +472,7 @@ impl Replica {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn fold(&mut self, session: u32, crc: u32) {
         let Position { seq, time_ns, epoch } = self.position;
         let versions = u64::from(epoch) << 32 | u64::from(self.logic_version);

@@ -195,18 +195,15 @@ impl Sequencer {
         self.blocks.sealed().index - self.blocks.persisted()
     }
 
-    /// Takes in the command at the start of `bytes`; stamps it when it is its session's next. There must be room. The bytes may lie
-    /// where their sender can still change them: they are copied first, and what is judged and stamped is the copy.
+    /// Takes in the command at the start of `bytes`; stamps it when it is its session's next. There must be room.
     #[inline]
     pub fn on_command(&mut self, connection: ConnectionId, bytes: &[u8]) -> Result<Judged, FrameError> {
-        let length = CommandFrame::measure(bytes)?;
-        let held = self.blocks.hold(&bytes[..length], self.positions.stamped);
-        let frame = CommandFrame::read(held)?;
+        let frame = CommandFrame::read(bytes)?;
         let verdict = self.intake.judge(connection, &frame, self.replica.sessions());
         let (number, session, length) = (frame.number, frame.session, frame.bytes.len());
         if matches!(verdict, Verdict::Stamp) {
             let stamp = self.next_stamp();
-            self.blocks.stamp_held(stamp, length);
+            self.blocks.append(stamp, frame.bytes);
         }
         Ok(Judged { number, session, length, verdict })
     }
@@ -282,21 +279,24 @@ impl Sequencer {
     }
 
     /// Executes up to `frames_max` released frames and tells `egress`. Returns how many.
-    #[inline]
+    #[inline(never)]
     pub fn execute(&mut self, frames_max: usize, egress: &mut impl Egress) -> Result<usize, BlockError> {
-        for count in 0..frames_max {
+        let (mut count, mut session) = (0, 0);
+        while count < frames_max {
             self.replica.foresee_released(&mut self.blocks, self.positions.released);
-            let Some(frame) = self.blocks.next_frame(self.positions.released) else { return Ok(count) };
-            let applied = self.replica.apply(&frame)?;
-            let session = frame.command.session;
-            if let Some(executed) = self.replica.sessions().get(session) {
-                self.intake.executed(session, executed.next_number);
+            let Some(frame) = self.blocks.next_frame(self.positions.released) else { break };
+            if frame.command.session != session {
+                self.intake.follow(session, self.replica.sessions()); // once for a run of commands
+                session = frame.command.session;
             }
+            let applied = self.replica.apply(&frame)?;
             let (events, copies) = self.replica.told();
             egress.applied(&frame, applied, events, copies);
             self.positions.executed = frame.seq;
+            count += 1;
         }
-        Ok(frames_max)
+        self.intake.follow(session, self.replica.sessions());
+        Ok(count)
     }
 
     fn stamp_close(&mut self, session: u32, epoch: u32, end: SessionEnd) {

@@ -76,7 +76,7 @@ impl Session {
     }
 
     /// Takes note that the next command is executed and that the client has seen outcomes up to `acked_through`.
-    #[inline]
+    #[inline(always)]
     pub fn record(&mut self, outcome: Outcome, acked_through: u64) {
         self.outcomes.push_back(outcome);
         self.next_number += 1;

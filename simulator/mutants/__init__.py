@@ -48,8 +48,8 @@ MUTANTS = (
     _mutant(
         "drop the CRC check of commands",
         "intake.rs",
-        "} else if crc32c::crc32c(frame.body) != frame.crc {",
-        "} else if !PLANTED && crc32c::crc32c(frame.body) != frame.crc {",
+        "} else if crc::of_body(frame.body) != frame.crc {",
+        "} else if !PLANTED && crc::of_body(frame.body) != frame.crc {",
     ),
     _mutant(
         "answer a repeat before release",

@@ -186,7 +186,7 @@ impl Connections {
     }
 
     /// How to reach a connection, if it has said where to answer.
-    #[inline]
+    #[inline(always)]
     fn outbox(&mut self, connection: ConnectionId) -> Option<&mut Outbox> {
         match &mut self.get_mut(connection)?.state {
             State::Open { outbox, .. } => Some(outbox),
@@ -273,7 +273,7 @@ impl Answers for Connections {
 }
 
 impl Outboxes for Connections {
-    #[inline]
+    #[inline(always)]
     fn push(&mut self, connection: ConnectionId, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) -> bool {
         let Some(outbox) = self.outbox(connection) else { return false };
         outbox.push(bytes_max, write);

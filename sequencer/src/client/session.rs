@@ -7,17 +7,16 @@ use super::rows::Rows;
 use super::trouble::Trouble;
 use super::unanswered::Unanswered;
 use super::{Logon, Outgoing};
-use crate::frame::{
-    COMMAND_HEADER_BYTES, CommandFields, MESSAGE_HEADER_BYTES, MessageHeader, aligned, write_command_header,
-};
+use crate::frame::{COMMAND_HEADER_BYTES, CommandFields, MESSAGE_HEADER_BYTES, MessageHeader, aligned, write_command};
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::message;
-use engine::rows::{CommandRow, encode_command};
+use engine::rows::{CommandRow, EventRow, encode_command};
 use messages::outcome_kind::OutcomeKind;
 use messages::refusal_reason::RefusalReason;
 use messages::{
     ReadBuf, challenge_codec, event_codec, outcome_codec, query_outcome_codec, refused_codec, session_closed_codec,
 };
+use prefetch::{lines_ahead, prefetch};
 use std::collections::BTreeSet;
 
 const EVENT_HEADER_BYTES: usize = MESSAGE_HEADER_BYTES + event_codec::SBE_BLOCK_LENGTH as usize;
@@ -178,20 +177,25 @@ impl ClientSession {
     /// Numbers and sends rows until the window is full. Returns how many were taken.
     pub fn send_rows(&mut self, rows: &[CommandRow], out: &mut impl Outgoing) -> usize {
         let count = rows.len().min(usize::try_from(self.room()).unwrap_or(usize::MAX));
-        let mut body = [0; COMMAND_BODY_BYTES_MAX];
+        // All are encoded before the first is read: a processor waits when it reads at once what it has written field by field.
         for row in &rows[..count] {
-            let length = encode_command(row, &mut body);
-            self.send(&body[..length], out);
+            self.unanswered.push(COMMAND_BODY_BYTES_MAX, |body| encode_command(row, body));
         }
+        for (number, body) in (self.next_number..).zip(self.unanswered.behind(self.unanswered.count() - count)) {
+            push(out, &self.fields(number), body);
+        }
+        self.next_number += count as u64;
         count
     }
 
     /// Numbers and sends one command; the window must have room.
     #[inline]
     pub fn send(&mut self, body: &[u8], out: &mut impl Outgoing) {
-        let fields = self.fields(self.next_number);
-        push(out, &fields, body.len(), |buffer| buffer.copy_from_slice(body));
-        self.unanswered.push(body);
+        push(out, &self.fields(self.next_number), body);
+        self.unanswered.push(body.len(), |room| {
+            room.copy_from_slice(body);
+            body.len()
+        });
         self.next_number += 1;
     }
 
@@ -209,7 +213,7 @@ impl ClientSession {
     /// Sends again what is due; call it whenever time has passed. True if it has sent something.
     #[inline]
     pub fn tick(&mut self, now_ns: i64, out: &mut impl Outgoing) -> bool {
-        if self.unanswered.lengths.is_empty() && self.asked.is_empty() {
+        if self.unanswered.count() == 0 && self.asked.is_empty() {
             self.heard_ns = None;
             return false;
         }
@@ -246,6 +250,7 @@ impl ClientSession {
     pub fn read(&mut self, message: &[u8], now_ns: i64, rows: &mut impl Rows) {
         let mut rest = message;
         while let Some(header) = MessageHeader::read(rest) {
+            lines_ahead(rest).for_each(prefetch);
             let length = match header.template {
                 event_codec::SBE_TEMPLATE_ID => self.event(rest, now_ns, rows),
                 refused_codec::SBE_TEMPLATE_ID => self.refused(rest, now_ns),
@@ -266,15 +271,10 @@ impl ClientSession {
         for &number in self.asked.intersection(&self.closed) {
             self.push_query(number, out);
         }
-        let mut offset = 0;
-        for (place, length) in (self.answered + 1..).zip(self.unanswered.lengths.iter()) {
-            let length = *length as usize;
+        for (place, body) in (self.answered + 1..).zip(self.unanswered.behind(0)) {
             if place >= number && !self.closed.contains(&place) {
-                let fields = self.fields(place);
-                let body = self.unanswered.bytes.range(offset..offset + length);
-                push(out, &fields, length, |buffer| buffer.iter_mut().zip(body).for_each(|(to, from)| *to = *from));
+                push(out, &self.fields(place), body);
             }
-            offset += length;
         }
         for &number in self.asked.difference(&self.closed) {
             self.push_query(number, out);
@@ -282,9 +282,9 @@ impl ClientSession {
     }
 
     fn push_query(&self, number: u64, out: &mut impl Outgoing) {
-        push(out, &self.fields(0), QUERY_BYTES, |body| {
-            message!(query_outcome_codec::QueryOutcomeEncoder, body, |query| query.number(number));
-        });
+        let mut body = [0; QUERY_BYTES];
+        message!(query_outcome_codec::QueryOutcomeEncoder, body, |query| query.number(number));
+        push(out, &self.fields(0), &body);
     }
 
     fn fields(&self, number: u64) -> CommandFields {
@@ -293,51 +293,69 @@ impl ClientSession {
 
     #[inline]
     fn event(&mut self, bytes: &[u8], now_ns: i64, rows: &mut impl Rows) -> Option<usize> {
-        let header = bytes.get(..EVENT_HEADER_BYTES)?;
-        let fields = event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0);
-        let length = EVENT_HEADER_BYTES + fields.body_length() as usize;
-        let body = bytes.get(EVENT_HEADER_BYTES..length)?;
-        let template = MessageHeader::read(body)?.template;
-        let is_outcome = template == outcome_codec::SBE_TEMPLATE_ID;
+        let (header, rest) = bytes.split_first_chunk()?;
+        let fields = header_fields(header);
+        let body = rest.get(..usize::from(fields.body_length()))?;
         let row = rows.room();
-        let is_known = match template {
-            outcome_codec::SBE_TEMPLATE_ID => outcome_row(body).map(|outcome| *row = outcome).is_some(),
+        if row.tell_body(body) {
+            tell_header(row, header);
+            rows.keep();
+            self.last_event.number += u64::from(self.has_numbers && fields.session() == self.id);
+            if let Some(number) = self.hear(header, now_ns) {
+                self.answer(number, now_ns);
+            }
+        } else {
+            self.event_of_bus(header, body, now_ns, rows)?;
+        }
+        Some(EVENT_HEADER_BYTES + body.len())
+    }
+
+    /// Reads an event that is not the engine's. None if it cannot be read.
+    #[cold]
+    fn event_of_bus(
+        &mut self,
+        header: &[u8; EVENT_HEADER_BYTES],
+        body: &[u8],
+        now_ns: i64,
+        rows: &mut impl Rows,
+    ) -> Option<()> {
+        let template = MessageHeader::read(body)?.template;
+        let row = match template {
+            outcome_codec::SBE_TEMPLATE_ID => outcome_row(body),
             session_closed_codec::SBE_TEMPLATE_ID => {
                 let (session, epoch, closed) = closed_row(body)?;
                 self.ended |= (session, epoch) == (self.id, self.epoch); // what is said of an earlier logon does not end this one
-                *row = closed;
-                true
+                Some(closed)
             }
-            _ => {
-                let is_event = row.tell_body(body);
-                self.last_event.number += u64::from(is_event && self.has_numbers && fields.session() == self.id);
-                is_event
-            }
+            _ => None,
         };
-        let number = fields.number();
-        let outcome = if is_known { row.outcome } else { 0 };
-        if is_known {
-            (row.seq, row.time_ns, row.number) = (fields.seq(), fields.time(), number);
-            row.session = fields.session();
-            row.index = fields.index();
-            row.flags = fields.flags().0;
+        if let Some(mut row) = row {
+            tell_header(&mut row, header);
+            *rows.room() = row;
             rows.keep();
         }
-        let is_own = fields.session() == self.id && number > 0;
-        if is_own {
-            self.heard(now_ns);
-        }
-        if is_own && fields.flags().get_last() {
-            if is_outcome {
+        if let Some(number) = self.hear(header, now_ns) {
+            if template == outcome_codec::SBE_TEMPLATE_ID {
                 self.asked.remove(&number);
             }
-            match OutcomeKind::from(outcome) {
+            match OutcomeKind::from(row.map_or(0, |row| row.outcome)) {
                 OutcomeKind::Forgotten => {}
                 OutcomeKind::NotExecuted => self.close(number),
                 _ => self.answer(number, now_ns),
             }
         }
-        Some(length)
+        Some(())
+    }
+
+    /// Notes an event of one of this session's commands. Gives the command's number with the last of them.
+    #[inline(always)]
+    fn hear(&mut self, header: &[u8; EVENT_HEADER_BYTES], now_ns: i64) -> Option<u64> {
+        let fields = header_fields(header);
+        if fields.session() != self.id || fields.number() == 0 {
+            return None;
+        }
+        self.heard(now_ns);
+        fields.flags().get_last().then(|| fields.number())
     }
 
     #[inline]
@@ -355,7 +373,7 @@ impl ClientSession {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn pass_closed(&mut self) {
         while !self.closed.is_empty() && self.take_closed(self.answered + 1) {
             self.pop();
@@ -370,7 +388,7 @@ impl ClientSession {
 
     /// Commands are answered in order. An answer that comes before that of an earlier command does not count: that one was a
     /// repeat which the node refused, and is sent once more with all after it. A repeat of an older answer changes nothing.
-    #[inline]
+    #[inline(always)]
     fn answer(&mut self, number: u64, now_ns: i64) {
         if number == self.answered + 1 {
             self.pop();
@@ -422,10 +440,24 @@ fn last_before(logon: &Logon) -> LastEvent {
     LastEvent { number: logon.next_event.saturating_sub(1), epoch: logon.order_epoch }
 }
 
-#[inline]
-fn push(out: &mut impl Outgoing, fields: &CommandFields, length: usize, write: impl FnOnce(&mut [u8])) {
-    out.push(aligned(COMMAND_HEADER_BYTES + length), |frame| {
-        write(&mut frame[COMMAND_HEADER_BYTES..COMMAND_HEADER_BYTES + length]);
-        write_command_header(frame, fields, length)
-    });
+/// Fills in what the header in front of an event says.
+#[inline(always)]
+fn tell_header(row: &mut EventRow, header: &[u8; EVENT_HEADER_BYTES]) {
+    let fields = header_fields(header);
+    (row.seq, row.time_ns, row.number) = (fields.seq(), fields.time(), fields.number());
+    (row.session, row.index, row.flags) = (fields.session(), fields.index(), fields.flags().0);
+}
+
+#[inline(always)]
+fn header_fields(header: &[u8; EVENT_HEADER_BYTES]) -> event_codec::EventDecoder<'_> {
+    event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0)
+}
+
+#[inline(always)]
+fn push(out: &mut impl Outgoing, fields: &CommandFields, body: &[u8]) {
+    out.push(
+        aligned(COMMAND_HEADER_BYTES + body.len()),
+        #[inline(always)]
+        |frame| write_command(frame, fields, body),
+    );
 }

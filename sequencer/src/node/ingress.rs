@@ -108,15 +108,25 @@ impl<A: Answers> Node<A> {
         if !self.sequencer.has_room(message.len().max(ROOM_BYTES_MIN)) {
             return Taken::Abort;
         }
-        match MessageHeader::read(message).map(|header| header.template) {
-            Some(command_codec::SBE_TEMPLATE_ID) => self.commands(message, turn, witness),
-            Some(connect_codec::SBE_TEMPLATE_ID) => self.connect(turn.connection, &copied(message)),
-            Some(logon_codec::SBE_TEMPLATE_ID) => self.log_on(turn, &copied(message), witness),
-            Some(disconnect_codec::SBE_TEMPLATE_ID) => self.disconnect(turn.connection, &copied(message)),
-            _ => self.counts.bad_frames += 1,
-        }
+        // Over IPC the sender can still write to it. So what is judged and stamped is a copy, and whoever reads that must not be compiled
+        // to read the original.
+        let mut copy = std::mem::take(&mut self.message);
+        message.clone_into(&mut copy);
+        self.take_copy(std::hint::black_box(&copy), turn, witness);
+        self.message = copy;
         turn.taken_bytes += message.len();
         if turn.taken_bytes >= BYTES_PER_TURN { Taken::Break } else { Taken::Continue }
+    }
+
+    #[inline]
+    fn take_copy(&mut self, message: &[u8], turn: &mut Turn, witness: &mut impl Witness) {
+        match MessageHeader::read(message).map(|header| header.template) {
+            Some(command_codec::SBE_TEMPLATE_ID) => self.commands(message, turn, witness),
+            Some(connect_codec::SBE_TEMPLATE_ID) => self.connect(turn.connection, message),
+            Some(logon_codec::SBE_TEMPLATE_ID) => self.log_on(turn, message, witness),
+            Some(disconnect_codec::SBE_TEMPLATE_ID) => self.disconnect(turn.connection, message),
+            _ => self.counts.bad_frames += 1,
+        }
     }
 
     #[inline]
@@ -254,12 +264,6 @@ impl<A: Answers> Node<A> {
             Err(reason) => self.refuse(connection, Refusal { number, expected: 0, session, reason }),
         }
     }
-}
-
-/// A message that its sender can no longer change: over IPC it lies in memory that both may write.
-#[cold]
-fn copied(message: &[u8]) -> Vec<u8> {
-    std::hint::black_box(message.to_vec())
 }
 
 /// Whether the root block is as long as this version's; a newer client's longer one is taken at its word elsewhere.

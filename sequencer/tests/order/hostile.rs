@@ -1,11 +1,18 @@
 //! A client that shares memory with the node and writes to a command while it is taken in.
 
-use crate::venue::{CONNECTION, Venue, command};
+use crate::post::Post;
+use crate::venue::{Venue, command};
 use messages::durability::Durability::Fsync;
+use messages::logon_codec::LogonDecoder;
 use sequencer::block::SealedBlock;
+use sequencer::egress::Egress;
 use sequencer::frame::COMMAND_HEADER_BYTES;
-use sequencer::intake::Verdict;
+use sequencer::intake::{Claim, ConnectionId};
 use sequencer::limits::COMMAND_BODY_BYTES_MAX;
+use sequencer::node::answers::{Answers, Connect, Delivery};
+use sequencer::node::ingress::{Ingress, Taken};
+use sequencer::node::{Journal, Node};
+use sequencer::users::{User, UserName};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering::Relaxed};
 use std::thread;
 
@@ -25,6 +32,55 @@ impl Shared {
     }
 }
 
+impl Ingress for &Shared {
+    fn look(&mut self) -> usize {
+        1
+    }
+    fn name(&self, _: usize) -> i64 {
+        1
+    }
+    fn receive(&mut self, _: usize, take: &mut dyn FnMut(&[u8]) -> Taken) -> Result<usize, String> {
+        take(self.bytes());
+        Ok(1)
+    }
+}
+
+/// Blocks that are on disk at once.
+struct Log(Vec<Vec<u8>>);
+
+impl Journal for Log {
+    fn persisted(&mut self) -> u64 {
+        self.0.len() as u64
+    }
+    fn is_free(&self) -> bool {
+        true
+    }
+    fn write(&mut self, _: u64, block: &[u8]) {
+        self.0.push(block.to_vec());
+    }
+    fn is_stopped(&self) -> bool {
+        false
+    }
+}
+
+impl Answers for Post {
+    fn add(&mut self, _: ConnectionId, _: i64) {}
+    fn connect(&mut self, _: ConnectionId, _: &Connect) -> bool {
+        false
+    }
+    fn prove(&mut self, _: ConnectionId, _: &LogonDecoder, _: &[u8]) -> Option<User> {
+        None
+    }
+    fn user(&self, _: UserName) -> Option<User> {
+        None
+    }
+    fn flush(&mut self, _: &mut Vec<ConnectionId>) -> Delivery {
+        Delivery::Sent
+    }
+    fn cut(&mut self, _: ConnectionId) {}
+    fn remove(&mut self, _: ConnectionId) {}
+}
+
 fn flip_until(done: &AtomicBool, place: &AtomicU8) {
     while !done.load(Relaxed) {
         place.fetch_xor(1, Relaxed);
@@ -37,20 +93,20 @@ fn what_is_stamped_is_what_was_judged_however_the_sender_changes_it_meanwhile() 
     let body = vec![0; COMMAND_BODY_BYTES_MAX];
     let shared = Shared((0..COMMAND_HEADER_BYTES + body.len()).map(|_| AtomicU8::new(0)).collect());
     let done = AtomicBool::new(false);
-    let mut venue = Venue::new(Fsync);
-    let logon = venue.log_on();
+    let Venue { mut sequencer, now_ns, .. } = Venue::new(Fsync);
+    let logon = sequencer.open_session(Claim::default(), 1).expect("a new session");
+    let (mut node, mut log) = (Node::new(sequencer, Egress::new(Post::default(), Fsync)), Log(Vec::new()));
     thread::scope(|scope| {
         scope.spawn(|| flip_until(&done, &shared.0[COMMAND_HEADER_BYTES]));
         for number in 1..=STAMPED_WANTED {
             shared.write(&command(logon, number, &body));
-            let stamped = || venue.sequencer.on_command(CONNECTION, shared.bytes()).map(|judged| judged.verdict);
-            std::iter::repeat_with(stamped).find(|verdict| *verdict == Ok(Verdict::Stamp));
-            venue.commit();
-            venue.execute();
+            while node.counts.commands < number {
+                node.turn(now_ns, &mut &shared, &mut log, &mut ()).expect("a turn");
+            }
         }
         done.store(true, Relaxed);
     });
-    let commands = venue.log.iter().flat_map(|block| SealedBlock::read(block).expect("a block").frames());
+    let commands = log.0.iter().flat_map(|block| SealedBlock::read(block).expect("a block").frames());
     let damaged = commands.map(|frame| frame.expect("a frame").command).filter(|it| crc32c::crc32c(it.body) != it.crc);
     assert_eq!(damaged.count(), 0);
 }

@@ -13,6 +13,7 @@ mod names;
 mod numbers;
 mod overrides;
 mod ownership;
+mod packing;
 mod post;
 mod queries;
 mod random;

@@ -1,0 +1,66 @@
+//! Frames as a journal of format 2 stores them.
+
+use crate::venue::{Venue, command, new_order};
+use messages::durability::Durability::Fsync;
+use proptest::prelude::*;
+use sequencer::block::{Block, Stamp};
+use sequencer::limits::BLOCK_HEADER_BYTES;
+use sequencer::packing::{pack, unpack};
+
+/// Frames of few lengths and of many, whose bytes lie on both sides of what a short number holds.
+fn frames() -> impl Strategy<Value = Vec<u8>> {
+    let byte = || prop_oneof![8 => Just(0), 1 => 126..131_u8, 1 => any::<u8>()];
+    let command = prop_oneof![prop::collection::vec(byte(), 88..104), prop::collection::vec(byte(), 0..1_100)];
+    prop::collection::vec(command, 1..12).prop_map(|commands| {
+        let mut block = Block::default();
+        block.clear();
+        (1..).zip(&commands).for_each(|(seq, command)| block.append(Stamp { seq, time_ns: 7, epoch: 1 }, command));
+        block.bytes()[BLOCK_HEADER_BYTES..].to_vec()
+    })
+}
+
+fn packed(frames: &[u8]) -> Vec<u8> {
+    let mut packed = vec![0xAA; 2 * frames.len() + 1_000];
+    let length = pack(frames, &mut packed).expect("frames, and room");
+    packed[..length].to_vec()
+}
+
+proptest! {
+    #[test]
+    fn what_is_packed_comes_back_whatever_stands_behind_it(frames in frames()) {
+        let (packed, mut back) = (packed(&frames), vec![0xAA; frames.len()]);
+        prop_assert_eq!(unpack(&[&packed[..], b"more"].concat(), &mut back), Some(packed.len()));
+        prop_assert_eq!(back, frames);
+    }
+
+    #[test]
+    fn what_is_cut_short_is_neither_packed_nor_unpacked(frames in frames(), cut in any::<prop::sample::Index>()) {
+        let mut packed = packed(&frames);
+        let cut = cut.index(packed.len());
+        prop_assert_eq!(unpack(&packed[..cut], &mut frames.clone()), None);
+        prop_assert_eq!(pack(&frames, &mut packed[..cut]), None);
+        prop_assert_eq!(pack(&frames[..frames.len() - 1], &mut vec![0; 1 << 16]), None);
+    }
+
+    #[test]
+    fn damaged_bytes_give_nothing_of_what_was_in_the_room_before(
+        frames in frames(), place in any::<prop::sample::Index>(), byte in any::<u8>(),
+    ) {
+        let mut packed = packed(&frames);
+        *place.get_mut(&mut packed) = byte;
+        let into = |mut room: Vec<u8>| unpack(&packed, &mut room).map(|_| room);
+        prop_assert_eq!(into(vec![0; frames.len()]), into(frames));
+    }
+}
+
+#[test]
+fn orders_of_one_session_take_less_than_a_sixth() {
+    let mut venue = Venue::new(Fsync);
+    let logon = venue.log_on();
+    for number in 1..1_000 {
+        venue.send(&command(logon, number, &new_order(number)));
+    }
+    venue.commit();
+    let frames = &venue.log[0][BLOCK_HEADER_BYTES..];
+    assert!(packed(frames).len() < frames.len() / 6);
+}
