@@ -22,6 +22,7 @@ from seriatim.journal.errors import JournalDamaged, JournalFull, NotAJournal
 from seriatim.journal.layout import KEY, new_path, scan, segment_path, snapshot_path, sync_folder
 from seriatim.journal.lock import WriterLock, kept_whole
 from seriatim.journal.meta import Meta, copy_meta
+from seriatim.journal.packing import stored
 from seriatim.journal.position import Position
 from seriatim.journal.prepare import adopt, discard
 from seriatim.journal.reader import JournalReader
@@ -46,6 +47,7 @@ class Copied:
     blocks: int
     """Blocks in the segments that were copied now."""
     bytes: int
+    """The length of those blocks; packed they take less."""
     snapshots_copied: int
     """Snapshots that are in the copy now."""
 
@@ -148,6 +150,9 @@ class _Backup:
         if self._reader.run(last_index) is None:
             return False  # nothing new, or nothing yet
         self._reader.seek(first_index)
+        format_version = self._reader.meta.format_version
+        with Meta(self._target) as meta:
+            meta.raise_format(format_version)
         path = segment_path(self._target, first_index)
         unfinished = new_path(path)
         map_bytes = 2 * segment_path(self._reader.folder, first_index).stat().st_size + BATCH_BYTES
@@ -155,7 +160,7 @@ class _Backup:
             str(unfinished), subdir=False, lock=False, map_size=map_bytes, max_dbs=0, mode=PRIVATE
         )
         try:
-            while batch := self._batch(last_index):
+            while batch := self._batch(last_index, format_version):
                 with environment.begin(write=True) as transaction, transaction.cursor() as cursor:
                     cursor.putmulti(batch, append=True)
         finally:
@@ -164,12 +169,12 @@ class _Backup:
         adopt(unfinished, path)
         return True
 
-    def _batch(self, last_index: int | None) -> list[tuple[bytes, memoryview]]:
+    def _batch(self, last_index: int | None, format_version: int) -> list[tuple[bytes, memoryview]]:
         """The next blocks by their keys."""
         batch: list[tuple[bytes, memoryview]] = []
         until_bytes = self._bytes + BATCH_BYTES
         while self._bytes < until_bytes and (run := self._reader.run(last_index)) is not None:
-            batch += [(KEY.pack(block.index), block.data) for block in run]
+            batch += [(KEY.pack(block.index), stored(block, format_version)) for block in run]
             self._bytes += len(run.data)
             self._on_progress(run.end.next_seq - 1)
         self._blocks += len(batch)

@@ -26,6 +26,9 @@ from pathlib import Path
 from seriatim.journal.errors import NotAJournal, NotReadable
 
 FORMAT_VERSION = 1
+"""The format that a journal begins with."""
+PACKED_FORMAT = 2
+"""The newest one, in which blocks may be packed."""
 KEY = struct.Struct(">Q")
 
 META_NAME = "meta.lmdb"

@@ -37,7 +37,7 @@ from seriatim.journal.errors import (
     SchemaMismatch,
     UnknownFormat,
 )
-from seriatim.journal.layout import FORMAT_VERSION, META_NAME, new_path
+from seriatim.journal.layout import FORMAT_VERSION, META_NAME, PACKED_FORMAT, new_path
 from seriatim.journal.prepare import adopt, discard, write_zeros
 from seriatim.journal.space import remedy
 
@@ -79,9 +79,18 @@ class Meta:
             raise
 
     def _check_format(self) -> None:
-        (version,) = _U32.unpack(self._required(b"format"))
-        if version != FORMAT_VERSION:
-            raise UnknownFormat(f"{self.path} has format {version}; this version of Seriatim reads {FORMAT_VERSION}")
+        if not FORMAT_VERSION <= (version := self.format_version) <= PACKED_FORMAT:
+            known = f"{FORMAT_VERSION} to {PACKED_FORMAT}"
+            raise UnknownFormat(f"{self.path} has format {version}; this version of Seriatim reads {known}")
+
+    @property
+    def format_version(self) -> int:
+        return _U32.unpack(self._required(b"format"))[0]
+
+    def raise_format(self, version: int) -> None:
+        """Says that blocks may be stored in that format, before the first one is. It never falls."""
+        if version > self.format_version:
+            self._put(b"format", _U32.pack(version))
 
     @property
     def cluster_id(self) -> bytes:
@@ -235,7 +244,11 @@ def create_meta(
 def copy_meta(meta: Meta, target: Path, *, first_segment: int, newest_segment: int, committed_index: int) -> None:
     """Makes `meta.lmdb` for a copy of a journal, which has these segments and ends there."""
     own = {b"first": first_segment, b"newest": newest_segment, b"commit": committed_index}
-    _write_meta(target, meta.entries() | {key: _U64.pack(value) for key, value in own.items()})
+    entries = meta.entries() | {key: _U64.pack(value) for key, value in own.items()}
+    if (target / META_NAME).exists():
+        with Meta(target) as before:  # the copy may hold packed blocks where this journal has none
+            entries[b"format"] = _U32.pack(max(before.format_version, meta.format_version))
+    _write_meta(target, entries)
 
 
 def _write_meta(folder: Path, entries: dict[bytes, bytes]) -> None:

@@ -24,7 +24,7 @@ from seriatim.journal.space import make_lock_file
 
 STEP_BYTES = 1 << 20
 PAUSE_S = 0.004
-BUSY_BYTES_PER_S = 100e6
+BUSY_BYTES_PER_S = 12e6
 """While the log grows faster than this, nothing is prepared: the zeros would take the disk and the core that it
 needs, and a commit into a segment that is only reserved costs less than one that waits for them."""
 BUSY_PAUSE_S = 0.05

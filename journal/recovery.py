@@ -57,7 +57,7 @@ def recover(folder: Path, meta: Meta) -> Recovery:
         raise JournalDamaged(f"the journal in {folder} is damaged: {'; '.join(report.problems)}")
     position = _find_end(folder, contents.segments)
     if unclean:
-        position = file_again(folder, contents.segments, position)
+        position = file_again(folder, contents.segments, position, meta.format_version)
     position = _file_tail(folder, contents.segments, position, meta)
     # Segments behind the last block's are empty: the writer stopped before their first one.
     written = [first_index for first_index in scan(folder).segments if first_index <= position.index]

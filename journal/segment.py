@@ -1,14 +1,17 @@
 """A segment: one LMDB environment that holds consecutive blocks, keyed by log index."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Self
 
 import lmdb
 
-from seriatim.journal.block import Block
+from seriatim.journal.block import HEADER, HEADER_BYTES, Block, block_bytes
 from seriatim.journal.environment import Environment, open_environment
 from seriatim.journal.errors import JournalDamaged
-from seriatim.journal.layout import KEY, segment_path
+from seriatim.journal.layout import FORMAT_VERSION, KEY, segment_path
+from seriatim.journal.packing import restored, stored
 
 
 class Segment:
@@ -24,12 +27,15 @@ class Segment:
         """The room that it was made with."""
         return self.environment.handle.info()["map_size"]
 
-    def put(self, blocks: list[Block]) -> None:
-        """Commits blocks in one transaction. Their pages are on disk on return; what names them is after the next
-        `put`, or after `sync` (see `unfiled`). Raises as `Environment.writing`."""
-        with self.environment.writing(sum(map(len, blocks))) as transaction:
-            for block in blocks:
-                transaction.put(KEY.pack(block.index), block.data, append=True, overwrite=False)
+    def put(self, blocks: list[Block], format_version: int = FORMAT_VERSION) -> int:
+        """Commits blocks in one transaction; gives the bytes that they take. Their pages are on disk on return; what
+        names them is after the next `put`, or after `sync` (see `unfiled`). Raises as `Environment.writing`."""
+        values = [stored(block, format_version) for block in blocks]
+        size_bytes = sum(map(len, values))
+        with self.environment.writing(size_bytes) as transaction:
+            for block, value in zip(blocks, values, strict=True):
+                transaction.put(KEY.pack(block.index), value, append=True, overwrite=False)
+        return size_bytes
 
     def sync(self) -> None:
         """Flushes what names the last block. Raises what py-lmdb raises."""
@@ -40,6 +46,11 @@ class Segment:
         if end_index is None:
             return self._copy(lambda cursor: cursor.last())
         return self._copy(lambda cursor: cursor.prev() if cursor.set_range(KEY.pack(end_index)) else cursor.last())
+
+    def holds(self, index: int) -> bool:
+        """Whether it has the block of that index, which is not read for this. Raises `JournalDamaged`."""
+        with self._cursor() as cursor:
+            return cursor.set_key(KEY.pack(index))
 
     def first(self) -> Block | None:
         """The first block, as a copy; None if there is none."""
@@ -58,19 +69,22 @@ class Segment:
             if index == end_index or not cursor.set_key(KEY.pack(index)):
                 return b""
             for key, value in cursor:
-                left -= len(value)
+                left -= len(value) if len(value) < HEADER_BYTES else block_bytes(value)
                 if key != KEY.pack(index) or index == end_index or (found and left < 0):
                     break
-                found.append(value)
+                found.append(restored(value))
                 index += 1
             return b"".join(found)
 
     def _copy(self, seek: Any) -> Block | None:
+        with self._cursor() as cursor:
+            return self.decode(cursor.key(), cursor.value()) if seek(cursor) else None
+
+    @contextmanager
+    def _cursor(self) -> Iterator[Any]:
         try:
             with self.environment.reading() as transaction, transaction.cursor() as cursor:
-                if not seek(cursor):
-                    return None
-                return self.decode(cursor.key(), cursor.value())
+                yield cursor
         except lmdb.Error as error:
             raise JournalDamaged(f"its pages are damaged: {error}", self.path) from error
 
@@ -78,14 +92,15 @@ class Segment:
         """The first sequence number of a block that the segment holds, from its unchecked header."""
         with self.environment.reading(buffers=True) as transaction:
             value = transaction.get(KEY.pack(index))
-            if value is None:
+            if value is None or len(value) < HEADER_BYTES:
                 raise JournalDamaged(f"block {index} is missing", self.path, index)
-            return Block(value).first_seq
+            _length, _template, _schema, _version, _index, _term, first_seq, *_ = HEADER.unpack_from(value)
+            return first_seq
 
     def decode(self, key: bytes, value: Any) -> Block:
         """A record as a block. Raises `JournalDamaged` unless header, checksum and key agree."""
         try:
-            block = Block(value)
+            block = Block(restored(value))
             block.check_crc()
         except JournalDamaged as error:
             raise JournalDamaged(error.detail, self.path, int.from_bytes(key, "big")) from None

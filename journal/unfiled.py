@@ -15,11 +15,12 @@ from seriatim.journal.access import open_new
 from seriatim.journal.block import BLOCK_TEMPLATE, HEADER, HEADER_BYTES, SBE_HEADER_BYTES, SCHEMA_ID, Block, block_bytes
 from seriatim.journal.errors import JournalDamaged, OutOfOrder
 from seriatim.journal.layout import UNFILED_NAME, new_path, segment_path, sync_folder
+from seriatim.journal.packing import unpacked
 from seriatim.journal.position import Position
 from seriatim.journal.segment import Segment
 
 
-def file_again(folder: Path, segments: list[int], position: Position) -> Position:
+def file_again(folder: Path, segments: list[int], position: Position, format_version: int) -> Position:
     """Looks for the block that follows `position` and files it in its segment; gives where the log ends then. Raises
     OSError and what py-lmdb raises."""
     copy = folder / UNFILED_NAME
@@ -27,7 +28,7 @@ def file_again(folder: Path, segments: list[int], position: Position) -> Positio
     if block is not None:
         _write(copy, block)
         with Segment(folder, _segment_behind(segments, position)) as segment:
-            segment.put([block])
+            segment.put([block], format_version)
             segment.sync()
         position = Position.after(block)
     copy.unlink(missing_ok=True)
@@ -54,8 +55,10 @@ def _find(path: Path, position: Position) -> Block | None:
     with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as pages:
         for start in [found.start() for found in _header_of(position.index + 1).finditer(pages)]:
             header = pages[start : start + HEADER_BYTES]
-            if len(header) == HEADER_BYTES:
-                block = _following(pages[start : start + block_bytes(header)], position)
+            # A command may look like a header and say any length, but cannot know the last block's hash.
+            if len(header) == HEADER_BYTES and position.hash in header:
+                data = pages[start : start + block_bytes(header)]
+                block = _following(data, position) or _following(unpacked(data)[0], position)
                 if block is not None:
                     return block
     return None

@@ -28,7 +28,7 @@ from seriatim.journal.errors import (
     UsedAfterFork,
 )
 from seriatim.journal.growth import grown_bytes, next_bytes
-from seriatim.journal.layout import META_NAME, TAIL_NAME, check_name, scan, segment_path, sync_folder
+from seriatim.journal.layout import META_NAME, PACKED_FORMAT, TAIL_NAME, check_name, scan, segment_path, sync_folder
 from seriatim.journal.lock import WriterLock, clear_running, mark_running
 from seriatim.journal.meta import Meta, create_meta, renew_meta
 from seriatim.journal.position import START, Position
@@ -58,6 +58,8 @@ class WriterCounters:
     bytes: int = 0
     segments: int = 0
     unprepared: int = 0
+    stored_bytes: int = 0
+    """What the blocks take in segments."""
 
 
 class JournalWriter:
@@ -136,6 +138,7 @@ class JournalWriter:
             renew_meta(self.folder)
             self.meta = Meta(self.folder)
         self._closers.append(self.meta.close)
+        self._format_version = self.meta.format_version
         self.meta.add_schema(schema_version, schema_ir)
         if self.meta.segment_bytes != self._segment_bytes:
             self.meta.set_segment_bytes(self._segment_bytes)
@@ -162,7 +165,7 @@ class JournalWriter:
         self._closers.append(self._tail.close)
 
     def _log_bytes(self) -> int:
-        return self.recovery.log_bytes + self.counters.bytes
+        return self.recovery.log_bytes + self.counters.stored_bytes
 
     @property
     def position(self) -> Position:
@@ -173,8 +176,15 @@ class JournalWriter:
         """Waits until `count` segments are prepared ahead; False after the timeout or when one cannot be made."""
         return self._preparer.wait_ready(count, timeout_s)
 
+    def pack_blocks(self) -> None:
+        """Raises the journal to format 2 for good: large blocks are stored packed, and a release that knows format 1
+        alone refuses it. Raises `JournalFull` and `JournalFailed`."""
+        self._check_usable()
+        self.meta.raise_format(PACKED_FORMAT)
+        self._format_version = PACKED_FORMAT
+
     def append(self, index: int, block: Any, on_durable: Callable[[int], object] = _nobody) -> None:
-        """Commits a block (any contiguous buffer; not copied before LMDB does) as log entry `index`.
+        """Commits a block (any contiguous buffer) as log entry `index`.
 
         `on_durable` is told the index as soon as it is on disk, before the writer has done its books: from then on the
         buffer may change.
@@ -227,7 +237,6 @@ class JournalWriter:
     def _count(self, blocks: int, size_bytes: int) -> None:
         self.counters.blocks += blocks
         self.counters.bytes += size_bytes
-        self._segment_grown_bytes += size_bytes
         if self._handover is not None:
             self._handover.follow(self._segment_grown_bytes)
 
@@ -272,8 +281,7 @@ class JournalWriter:
         """Files the blocks of the tail in a segment. Raises as `append`."""
         if self._tail is None or not self._unfiled:
             return
-        last = self._segment.last() if self._segment is not None else None
-        if last is not None and last.index >= self._unfiled[0].index:
+        if self._segment is not None and self._segment.holds(self._unfiled[0].index):
             self._roll()  # a Ctrl-C came behind the commit: a new segment takes the place of what that has filed
         self._commit(self._unfiled)
         self._sync_segment()
@@ -303,7 +311,7 @@ class JournalWriter:
     def _put(self, blocks: list[Block]) -> None:
         assert self._segment is not None
         try:
-            self._segment.put(blocks)
+            size_bytes = self._segment.put(blocks, self._format_version)
         except lmdb.MapFullError:
             raise
         except (lmdb.Error, OSError) as error:
@@ -311,6 +319,8 @@ class JournalWriter:
             self._drop_segment()
             code = error.code if isinstance(error, lmdb.Error) else error.errno or 0
             raise self._refused(code, str(error)) from error
+        self.counters.stored_bytes += size_bytes
+        self._segment_grown_bytes += size_bytes
 
     def _refused(self, code: int, reason: str) -> JournalError:
         if code in NO_ROOM:

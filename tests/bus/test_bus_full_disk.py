@@ -47,7 +47,7 @@ with Venue(journal, options=("--segment-mib", "2")) as venue:
                 batch += 1
                 assert client.send(flow(batch, 200, first_id=200 * batch)) == 200
             client.poll()
-            assert batch < 2_000, "the disk never became full"
+            assert batch < 10_000, "the disk never became full"
 """
 
 GOES_ON = """
@@ -143,7 +143,7 @@ main()
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_a_flow_whose_journal_may_not_grow_tells_what_the_node_said(tmp_path: Path):
-    flow = ("flow", "synthetic", "--operations", "200000", "--segment-mib", "2", "--journal", str(tmp_path / "journal"))
+    flow = ("flow", "synthetic", "--operations", "999999", "--segment-mib", "2", "--journal", str(tmp_path / "journal"))
     done = on_a_small_disk(tmp_path, "-c", IMPATIENT, *flow)
     assert (done.returncode, done.stdout) == (1, "")
     said = done.stderr

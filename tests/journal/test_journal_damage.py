@@ -187,15 +187,16 @@ def test_a_log_that_ends_before_its_commit_position_is_damaged(folder: Path):
     assert said in journal_info(folder).missing[0]
 
 
-def test_another_format_is_refused_by_verify_as_by_readers(folder: Path):
+@pytest.mark.parametrize("version", [0, 3])
+def test_another_format_is_refused_by_verify_as_by_readers(folder: Path, version: int):
     write_blocks(folder, 3)
     with (
         lmdb.open(str(folder / "meta.lmdb"), subdir=False, lock=False) as environment,
         environment.begin(write=True) as transaction,
     ):
-        transaction.put(b"format", (2).to_bytes(4, "little"))
+        transaction.put(b"format", version.to_bytes(4, "little"))
     for refuses in (verify, journal_info, JournalReader):
-        with pytest.raises(UnknownFormat, match="has format 2; this version of Seriatim reads 1"):
+        with pytest.raises(UnknownFormat, match=f"has format {version}; this version of Seriatim reads 1 to 2"):
             refuses(folder)
 
 
