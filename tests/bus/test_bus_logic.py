@@ -1,6 +1,7 @@
 """The rules that the log follows are part of the log: an epoch opens with them, and they never go back."""
 
 import json
+import socket
 from pathlib import Path
 from typing import Any
 
@@ -12,9 +13,11 @@ from seriatim.errors import NodeFailed, UnknownLogic
 from seriatim.journal import Block, JournalReader, JournalWriter
 from seriatim.schemas import SCHEMA, Command, Durability, OpenEpoch, RejectReason
 from seriatim.schemas.dynamic import bundled_ir
+from seriatim.tools.drill.coverage import packed_blocks
+from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.venue import Venue
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order
+from seriatim.tools.venue import UDP_INGRESS, Venue
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all
 
 
 def run(journal: Path, aeron_dir: str, *options: str) -> tuple[dict[str, object], list[int]]:
@@ -86,3 +89,38 @@ def test_an_order_of_a_newer_release_is_refused_by_name(journal: Path, aeron_dir
         assert sum(1 for _ in reader) == block.index
     with pytest.raises(NodeFailed, match="with the release that wrote it, or a newer one"):
         run(journal, aeron_dir)
+
+
+def raised_formats(journal: Path, aeron_dir: str, *options: str) -> list[tuple[int, int]]:
+    """Sends a node large blocks; gives from which format to which its log says that it raised the journal."""
+    with Venue(journal, aeron_dir=aeron_dir, options=(*SMALL_SEGMENTS, *options)) as venue:
+        lines = [json.loads(line) for line in venue.log if "journal format raised" in line]
+        with Client(venue.client_config(timeout_s=20.0)) as client:
+            client.call(instrument())
+            send_all(client, flow(1, 2_000))
+        venue.stop()
+    return [(line["from_version"], line["to_version"]) for line in lines]
+
+
+def test_a_start_raises_the_format_and_says_so_once_unless_it_holds_the_rules(journal: Path, aeron_dir: str):
+    held = ("--logic-version", str(LOGIC_VERSION))
+    assert raised_formats(journal, aeron_dir, *held) == []
+    assert (journal_info(journal).format_version, packed_blocks(journal)) == (1, 0)
+    assert raised_formats(journal, aeron_dir) == [(1, 2)]
+    assert packed_blocks(journal) > 0
+    assert raised_formats(journal, aeron_dir) == raised_formats(journal, aeron_dir, *held) == []
+    assert journal_info(journal).format_version == 2
+
+
+def test_a_new_journal_has_format_2_without_a_word(journal: Path, aeron_dir: str):
+    assert raised_formats(journal, aeron_dir) == []
+    assert journal_info(journal).format_version == 2
+
+
+def test_a_start_that_is_refused_leaves_the_format(journal: Path, aeron_dir: str):
+    run(journal, aeron_dir, "--logic-version", "1")
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as taken:
+        taken.bind(("127.0.0.1", 0))
+        with pytest.raises(NodeFailed, match="in use"):
+            run(journal, aeron_dir, "--ingress", UDP_INGRESS.format(port=taken.getsockname()[1]))
+    assert journal_info(journal).format_version == 1

@@ -10,6 +10,7 @@ kill and a restart. `day`: version 3, see `day.py`; with a snapshot of a full bo
 `halts`: begins under version 3 and goes on under 4, see `halts.py`; with a snapshot of what is halted.
 `owned`: begins under version 4 and goes on under 5, see `owned.py`; with a snapshot of what belongs to users.
 `numbered`: begins under version 5 and goes on under 6, see `numbered.py`; with a snapshot.
+`packed`: version 6; begins in format 1 and goes on in format 2, with packed blocks and a kill.
 """
 
 import io
@@ -252,6 +253,25 @@ def write_numbered(venue: Venue) -> int:
     return kept
 
 
+def write_packed(venue: Venue) -> None:
+    with Client(config(venue)) as first:
+        for number, symbol in ((1, "OAK"), (2, "ELM")):
+            first.call(instrument(number, symbol))
+        trade(first, 21, count=200)
+    venue.stop()
+    restart_with_newest_rules(venue)
+    with Client(config(venue)) as second:
+        trade(second, 22)
+        corners(second, 900)
+        venue.kill()
+        venue.start()
+        trade(second, 23)
+        for number in range(1, 60):  # frames of several pieces
+            second.submit(bytes(new_order(number)) + b"padding" * (number % 5 * 20))
+        second.wait_all()
+    venue.stop()
+
+
 WRITERS = {
     "fsync": (write_fsync, "fsync", 1),
     "relaxed": (write_relaxed, "relaxed", 2),
@@ -259,6 +279,7 @@ WRITERS = {
     "halts": (write_halts, "fsync", 3),
     "owned": (write_owned, "fsync", 4),
     "numbered": (write_numbered, "fsync", 5),
+    "packed": (write_packed, "fsync", 6),
 }
 """By name: who writes it, its durability, and the logic version that it begins with."""
 
@@ -267,6 +288,13 @@ def restart(venue: Venue, logic_version: int) -> None:
     """Starts it again under other rules."""
     place = venue.command.index("--logic-version") + 1
     venue.command[place] = str(logic_version)
+    venue.start()
+
+
+def restart_with_newest_rules(venue: Venue) -> None:
+    """Starts it again without a logic version, so that it raises the journal's format too."""
+    place = venue.command.index("--logic-version")
+    del venue.command[place : place + 2]
     venue.start()
 
 

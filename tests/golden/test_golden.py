@@ -21,6 +21,7 @@ from seriatim.journal import JournalReader, verify
 from seriatim.journal.event_log import EventLog
 from seriatim.schemas import SCHEMA, Command
 from seriatim.sequencer.settings import venue_settings
+from seriatim.tools.drill.coverage import packed_blocks
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state, replayed_journal
@@ -31,7 +32,7 @@ from tests.golden.plain import PlainOrder
 HERE = Path(__file__).parent
 KEY = b"golden"
 NAMES = sorted(path.name.removesuffix(".tar.xz") for path in HERE.glob("*.tar.xz"))
-SCHEMA_VERSIONS = {"day": 2, "halts": 3, "owned": 4, "numbered": 5}
+SCHEMA_VERSIONS = {"day": 2, "halts": 3, "owned": 4, "numbered": 5, "packed": 5}
 """Of the schema that a journal was written with, if not the first."""
 BYTES_MAX = 1 << 20
 
@@ -68,6 +69,11 @@ def test_a_replay_gives_what_it_gave_when_it_was_written(name: str, journal: Pat
     state = journal_state(journal, key=KEY)
     assert {field: str(state[field]) for field in said(name)} == said(name)
     assert verify(journal).whole
+
+
+def test_the_journal_of_format_2_holds_packed_blocks_and_the_older_ones_none(name: str, journal: Path):
+    found = journal_info(journal).format_version, packed_blocks(journal) > 0
+    assert found == ((2, True) if name == "packed" else (1, False))
 
 
 def frames(journal: Path):
@@ -216,5 +222,5 @@ def test_a_node_of_today_continues_it(name: str, journal: Path, tmp_path: Path):
 
 
 def test_there_is_a_golden_journal_of_each_durability_and_they_are_small():
-    assert {"fsync", "relaxed", "day", "halts", "owned", "numbered"} <= set(NAMES)
+    assert {"fsync", "relaxed", "day", "halts", "owned", "numbered", "packed"} <= set(NAMES)
     assert sum(path.stat().st_size for path in HERE.iterdir() if path.is_file()) < BYTES_MAX

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from seriatim.journal.claims import Claim, readers
+from seriatim.tools.drill.coverage import filled_segments
 from seriatim.tools.journal.snapshot import write_snapshot
 from tests.bus.bus_help import outside_driver
 from tests.recorder.recorder_help import make_journal, record_once
@@ -14,9 +15,10 @@ from tests.recorder.recorder_help import make_journal, record_once
 
 @pytest.fixture(scope="session")
 def recorded(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A folder with `journal` (two epochs) and `log`; not to be changed."""
+    """A folder with `journal` (two epochs of two segments each) and `log`; not to be changed."""
     folder = tmp_path_factory.mktemp("recorded")
-    make_journal(folder / "journal", starts=2)
+    make_journal(folder / "journal", starts=2, noise_commands=120)
+    assert filled_segments(folder / "journal") == 2
     record_once(folder / "journal", folder / "log")
     return folder
 

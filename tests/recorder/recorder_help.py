@@ -16,6 +16,7 @@ from seriatim.journal import JournalReader
 from seriatim.journal.event_log import EventLog
 from seriatim.sequencer.follow import Follow
 from seriatim.sequencer.recording import RecordingReplica
+from seriatim.tools.drill.orders import noise
 from seriatim.tools.journal import command
 from seriatim.tools.venue import Venue
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all, wait_for
@@ -93,13 +94,17 @@ def record_once(journal: Path, log: Path) -> tuple[dict[str, Any], list[dict[str
     return result, recorder.said
 
 
-def make_journal(journal: Path, commands: int = 20_000, starts: int = 1) -> None:
-    """A journal of that many commands in each of some epochs, written by real nodes."""
+def make_journal(journal: Path, commands: int = 20_000, starts: int = 1, noise_commands: int = 0) -> None:
+    """A journal of that many commands in each of some epochs, written by real nodes. Each epoch also has so much noise,
+    spread over it, to fill segments."""
+    rng, parts = np.random.default_rng(1), -(-commands // COMMANDS_PER_BLOCK)
     for start in range(starts):
         with Venue(journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
             client.call(instrument())
-            for part in np.array_split(flow(start, commands), -(-commands // COMMANDS_PER_BLOCK)):
+            for part in np.array_split(flow(start, commands), parts):
                 send_all(client, part)
+                for _ in range(-(-noise_commands // parts)):
+                    client.call(noise(rng))
             venue.stop()
 
 

@@ -39,6 +39,8 @@ def test_a_node_killed_under_load_loses_and_repeats_nothing(tmp_path: Path):
     assert (verdict["lost"], verdict["repeated"], verdict["differing"]) == (0, 0, 0)
     assert verdict["kills"] == 3
     assert verdict["acknowledged"] > 500
+    assert verdict["filled_segments"] > 0
+    assert verdict["packed_blocks"] > 0
     assert verdict["recovery_ms"]["p99"] > verdict["recovery_ms"]["p50"] / 2 > 0
 
 
@@ -76,6 +78,8 @@ def test_no_power_cut_takes_what_was_acknowledged(tmp_path: Path):
     assert verdict["images"] >= 40
     assert {"certain", "everything", "prefix", "subset", "torn"} <= set(verdict["kinds"])
     assert verdict["acknowledged"] > 5_000
+    assert verdict["filled_segments"] > 0
+    assert verdict["packed_blocks"] > 20
 
 
 @pytest.mark.timeout(600)

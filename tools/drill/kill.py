@@ -27,7 +27,9 @@ from seriatim.config import IPC
 from seriatim.errors import NodeFailed
 from seriatim.journal.backup import backup
 from seriatim.journal.ends import journal_start
+from seriatim.journal.layout import scan
 from seriatim.schemas import Decimal, DefineInstrument
+from seriatim.tools.drill.coverage import filled_segments, packed_blocks
 from seriatim.tools.drill.driver import outside_driver
 from seriatim.tools.drill.judge import History, judge, read_history
 from seriatim.tools.drill.keepers import RecorderProcess, await_truncated
@@ -43,7 +45,7 @@ UNDER_LOAD_S_MAX = 0.3
 ANSWER_TIMEOUT_S = 60.0
 FINISH_TIMEOUT_S = 120.0
 POLL_S = 0.005
-SEGMENT_MIB = 4
+SEGMENT_MIB = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,6 +88,7 @@ def kill_drill(options: Options, folder: Path, on_progress: Callable[[int], None
         keeper = stack.enter_context(RecorderProcess(venue.journal, folder / "log"))
         run = Run(venue, *_start_traders(stack, options, folder, venue, ipc_and_udp))
         _await_answers(run, time.monotonic_ns())
+        _await_second_segment(run)
         _kill_all(run, options, on_progress)
         await_truncated(venue.journal, keeper)
         _finish(run.traders)
@@ -158,6 +161,13 @@ def _await_answers(run: Run, since_ns: int) -> None:
         time.sleep(POLL_S)
 
 
+def _await_second_segment(run: Run) -> None:
+    """Lets the first node fill a segment: the later ones may all be killed too soon for that."""
+    deadline = time.monotonic() + ANSWER_TIMEOUT_S
+    while scan(run.venue.journal).segments == [1] and time.monotonic() < deadline:
+        _await_answers(run, time.monotonic_ns())
+
+
 def _last_told_ns(record: Path) -> int:
     """When the last event was written down, 0 if none was."""
     rows = record.stat().st_size // TOLD.itemsize
@@ -192,6 +202,8 @@ def _judged(options: Options, run: Run, state: dict[str, Any], told: np.ndarray,
         },
         "recoveries": len(recovered),
         "answered_again": verdict.answered_again,
+        "filled_segments": filled_segments(archive),
+        "packed_blocks": packed_blocks(archive),
         "truncated_seqs": journal_start(run.venue.journal) - 1,
         "clients": options.clients,
         "udp_loss": options.loss,

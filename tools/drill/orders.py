@@ -6,6 +6,7 @@ from seriatim.engine import COMMAND, CommandKind
 from seriatim.schemas import OrdType, Side, TimeInForce
 
 MID_TICKS = 10_000
+NOISE_BYTES = 16_000
 
 
 def orders(rng: np.random.Generator, count: int, first_id: int) -> np.ndarray:
@@ -26,3 +27,8 @@ def orders(rng: np.random.Generator, count: int, first_id: int) -> np.ndarray:
     commands["kind"][cancels] = CommandKind.CANCEL_ORDER
     commands["orig_cl_ord_id"][cancels] = np.maximum(commands["cl_ord_id"][cancels] - 5, 1)
     return commands
+
+
+def noise(rng: np.random.Generator) -> bytes:
+    """A long command of no template, which is journaled and rejected. It cannot be packed, so it fills segments."""
+    return bytes(8) + rng.bytes(NOISE_BYTES)

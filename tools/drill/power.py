@@ -30,9 +30,10 @@ from seriatim.journal.backup import backup
 from seriatim.journal.ends import journal_start
 from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.sequencer.replica import Replica
+from seriatim.tools.drill.coverage import filled_segments, packed_blocks
 from seriatim.tools.drill.disk import Disk, Image
 from seriatim.tools.drill.keepers import RecorderProcess, await_truncated
-from seriatim.tools.drill.orders import orders
+from seriatim.tools.drill.orders import noise, orders
 from seriatim.tools.drill.trace import Acknowledgements, Record, read_trace
 from seriatim.tools.scratch import remove_left_behind, scratch_folder
 from seriatim.tools.venue import Venue
@@ -41,6 +42,8 @@ IMAGES_PREFIX = "seriatim-images-"
 RECORDER = "libseriatim_recorder.so"
 BATCHES = 200
 BATCH_MAX = 400
+NOISE_EVERY, NOISE_COMMANDS = 10, 7
+"""Before every tenth batch come seven commands of noise: `BATCHES` then take more than a segment."""
 ANSWER_TIMEOUT_S = 30.0
 IMAGES_PER_CUT = 5
 RECOVERERS = 2
@@ -96,6 +99,8 @@ def power_drill(
             note(cuts, written, *entry)
     return {
         "images": cuts.images,
+        "filled_segments": filled_segments(archive),
+        "packed_blocks": packed_blocks(archive),
         "truncated_seqs": journal_start(journal) - 1,
         "lost": cuts.lost,
         "repeated": cuts.repeated,
@@ -159,6 +164,9 @@ def trade(
             events = administer(client, DefineInstrument(instrument=1, symbol="OAK", tick_size=one, lot_size=one))
             acknowledgements.note(int(events["seq"].max()))
         for number in range(batches):
+            if number % NOISE_EVERY == 0:
+                for _ in range(NOISE_COMMANDS):
+                    client.submit(noise(rng))
             count = 1 + int(BATCH_MAX * rng.random() ** 4)
             client.send(orders(rng, count, first_id=1 + number * BATCH_MAX))
             last = client.next_number - 1

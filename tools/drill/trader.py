@@ -15,9 +15,9 @@ from typing import BinaryIO
 import numpy as np
 
 from seriatim.client import Client
-from seriatim.config import ClientConfig
+from seriatim.config import IPC, ClientConfig
 from seriatim.engine import COMMAND
-from seriatim.tools.drill.orders import orders
+from seriatim.tools.drill.orders import noise, orders
 from seriatim.tools.drill.settings import Settings
 from seriatim.tools.drill.told import TOLD
 from seriatim.tools.parent import die_with_parent
@@ -25,6 +25,8 @@ from seriatim.tools.signals import stop_signals
 from seriatim.trust import read_key
 
 BATCHES_PER_S = 100
+NOISE_SHARE = 0.5
+"""The share of batches over IPC before which comes a command of noise."""
 UNANSWERED_MAX = 4_000
 FINISH_S = 60.0
 RECONNECT_S = 120.0
@@ -36,6 +38,7 @@ class Trader:
 
     def __init__(self, settings: Settings, client: Client, record: BinaryIO) -> None:
         self._rate = settings.rate
+        self._fills_segments = settings.ingress == IPC
         self._client = client
         self._record = record
         self._rng = np.random.default_rng(settings.seed)
@@ -47,6 +50,9 @@ class Trader:
         client = self._client
         if client.next_number - client.answered > UNANSWERED_MAX:
             return
+        # Noise does not pile up while the node is away, which would add to the time that a recovery takes.
+        if self._fills_segments and not self.waits and self._rng.random() < NOISE_SHARE:
+            client.submit(noise(self._rng))
         if not len(self._left):
             count = max(self._rate // BATCHES_PER_S, 1)
             self._left = orders(self._rng, count, self._next_id)

@@ -56,6 +56,7 @@ class JournalInfo:
     term: int
     voted_for: int
     commit_index: int
+    format_version: int
     schema_versions: tuple[int, ...]
     skipped: tuple[int, ...]
     """The seqs that operators want skipped; whether they may is for a replay to check, which has the key."""
@@ -112,6 +113,7 @@ def journal_info(folder: Path) -> JournalInfo:
             term=max(meta.vote.term, filled[-1].last_term if filled else 0),
             voted_for=meta.vote.voted_for,
             commit_index=max(last_index, committed.index) if committed.alone else committed.index,
+            format_version=meta.format_version,
             schema_versions=tuple(meta.schemas()),
             skipped=tuple(meta.skips()),
             running=is_marked_running(folder),
@@ -189,6 +191,7 @@ def show_info(info: JournalInfo) -> RenderableType:
         ("cluster", info.cluster_id),
         ("node", f"{info.node_id}, one of {len(info.membership)}; term {info.term}"),
         ("skipped", ", ".join(f"seq {seq:,}" for seq in info.skipped) or "nothing"),
+        ("format", f"version {info.format_version}"),
         ("schema", "version " + ", ".join(map(str, info.schema_versions))),
     ):
         facts.add_row(name, value)

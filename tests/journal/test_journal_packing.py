@@ -1,0 +1,271 @@
+"""Format 2: a segment holds large blocks packed, and no reader can tell."""
+
+import io
+import os
+import random
+import struct
+import tempfile
+import tracemalloc
+from collections.abc import Iterable
+from pathlib import Path
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+from journal_chain import fill, indices, killed, open_writer, write_blocks
+
+from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter, Meta, verify
+from seriatim.journal.backup import backup
+from seriatim.journal.environment import used_bytes
+from seriatim.journal.layout import KEY, scan, segment_path
+from seriatim.journal.segment import Segment
+from seriatim.journal.writer import SEGMENT_BYTES_MIN
+
+META_BYTES = 2 * os.sysconf("SC_PAGE_SIZE")
+
+
+def packing_writer(folder: Path, **options: int) -> JournalWriter:
+    writer = open_writer(folder, spares=0, **options)
+    writer.pack_blocks()
+    return writer
+
+
+def append(writer: JournalWriter, commands: list[bytes]) -> bytes:
+    end = writer.position
+    block = Block.build(end.index + 1, end.next_seq, commands, time_ns=end.time_ns + 1, previous_hash=end.hash)
+    writer.append(block.index, block.data)
+    return bytes(block.data)
+
+
+def write_packed(folder: Path, batches: Iterable[list[bytes]], **options: int) -> list[bytes]:
+    with packing_writer(folder, **options) as writer:
+        return [append(writer, commands) for commands in batches]
+
+
+def orders(count: int) -> list[bytes]:
+    """Commands that differ as orders do."""
+    draw = random.Random(count)
+    return [struct.pack("<8xQ32xqQ24x", number, draw.randrange(300), draw.randrange(99)) for number in range(count)]
+
+
+def read(folder: Path) -> list[bytes]:
+    with JournalReader(folder) as reader:
+        return [bytes(block.data) for block in reader]
+
+
+def values(folder: Path) -> list[bytes]:
+    """The blocks as LMDB holds them."""
+    found = []
+    for first_index in scan(folder).segments:
+        with Segment(folder, first_index) as segment, segment.environment.reading() as transaction:
+            found += [value for _, value in transaction.cursor()]
+    return found
+
+
+def replace_value(folder: Path, index: int, value: bytes) -> None:
+    with Segment(folder, 1) as segment, segment.environment.writing(len(value)) as transaction:
+        transaction.put(KEY.pack(index), value)
+
+
+def format_of(folder: Path) -> int:
+    with Meta(folder) as meta:
+        return meta.format_version
+
+
+def as_documented(value: bytes) -> bytes:
+    """The block that a value is, by docs/JOURNAL.md."""
+    (body_bytes,) = struct.unpack_from("<I", value, 76)
+    if len(value) == 88 + body_bytes:
+        return value
+    packed, words = io.BytesIO(value[88:]), []
+
+    def number() -> int:
+        first = packed.read(1)
+        return int.from_bytes(packed.read(4) if first == b"\x80" else first, "little", signed=True)
+
+    while 4 * len(words) < body_bytes:
+        length, distance = 2 * number(), 2 * number()
+        frame = words[-distance:][:length] if distance else [0] * length
+        for piece in range(0, length, 32):
+            (mask,) = struct.unpack("<I", packed.read(4))
+            for place in (piece + bit for bit in range(32) if mask >> bit & 1):
+                frame[place] = (frame[place] + number()) % 2**32
+        words += frame
+    assert not packed.read()
+    return value[:88] + struct.pack(f"<{len(words)}I", *words)
+
+
+@st.composite
+def batches(draw: st.DrawFn) -> list[bytes]:
+    """Commands of a few lengths, from all alike to all noise. Lengths that are 512 apart share a model."""
+    length = st.integers(0, 300) | st.sampled_from([88, 96, 97, 600, 984, 992, 5_000])
+    lengths, noise = draw(st.lists(length, min_size=1, max_size=5)), draw(st.sampled_from([0, 0.02, 0.3, 1]))
+    rng = random.Random(draw(st.integers(0, 2**32)))
+    kinds = [rng.choice([bytes, rng.randbytes])(length) for length in lengths]
+    chosen = rng.choices(kinds, k=draw(st.sampled_from([0, 1, 35, 120])))
+    return [bytes(rng.randrange(256) if rng.random() < noise else byte for byte in kind) for kind in chosen]
+
+
+@settings(max_examples=60, deadline=None)
+@given(st.lists(batches(), min_size=1, max_size=4))
+def test_any_block_is_read_as_it_was_written_and_stored_as_documented(written: list[list[bytes]]):
+    with tempfile.TemporaryDirectory() as name:
+        blocks = write_packed(Path(name), written)
+        assert read(Path(name)) == blocks
+        assert list(map(as_documented, values(Path(name)))) == blocks
+
+
+EDGES = [0, 127, 0, 128, 0, 2**31, 0, 2**31 - 1, 0, 2**32 - 1]
+
+
+@pytest.mark.parametrize(
+    ("commands", "is_packed"),
+    [
+        pytest.param([bytes(3_976)], False, id="4,096 bytes"),
+        pytest.param([bytes(3_984)], True, id="4,104 bytes"),
+        pytest.param([random.Random(1).randbytes(9_000)], False, id="noise"),
+        pytest.param([bytes(900_000)], True, id="what shrinks most"),
+        pytest.param([struct.pack("<I", word) for word in EDGES * 20], True, id="the edges of numbers"),
+    ],
+)
+def test_a_block_is_packed_if_it_is_large_and_shrinks(folder: Path, commands: list[bytes], is_packed: bool):
+    (block,), (value,) = write_packed(folder, [commands]), values(folder)
+    assert (len(value) < len(block)) == is_packed
+    assert read(folder) == [block] == [as_documented(value)]
+
+
+def test_seeks_and_runs_go_over_packed_and_plain_blocks_and_segments(folder: Path):
+    blocks = write_packed(folder, map(orders, [50, 2, 100, 3_000, 40] * 12), segment_bytes=SEGMENT_BYTES_MIN)
+    assert len(scan(folder).segments) > 1
+    assert 5 * sum(map(len, values(folder))) < sum(map(len, blocks))
+    with JournalReader(folder) as reader:
+        runs = list(iter(reader.run, None))
+        assert [bytes(block.data) for run in runs for block in run] == blocks
+        assert 0 < max(len(run.data) for run in runs if run.end.index > run.first_index) <= 64 << 10
+        for block in map(Block, reversed(blocks)):
+            for seq in (block.first_seq, block.next_seq - 1):
+                reader.seek_seq(seq)
+                assert reader.next_index == block.index
+            reader.seek(block.index)
+            run = reader.run(block.index)
+            assert run is not None
+            assert bytes(run.data) == bytes(block.data)
+
+
+def flipped(value: bytes, place: int, bit: int) -> bytes:
+    return value[:place] + bytes([value[place] ^ 1 << bit]) + value[place + 1 :]
+
+
+def test_a_flipped_bit_or_another_length_is_damage_of_that_block(folder: Path):
+    blocks, value = write_packed(folder, [orders(35)] * 3), values(folder)[1]
+    damaged = [flipped(value, place, place % 8) for place in range(len(value))]
+    for wrong in (*damaged, value[:40], value[:88], value[:89], value[:-1], value + b"\0"):
+        replace_value(folder, 2, wrong)
+        with JournalReader(folder) as reader:
+            assert bytes(next(iter(reader)).data) == blocks[0]
+            with pytest.raises(JournalDamaged) as raised:
+                reader.step()
+        assert (raised.value.path, raised.value.index) == (segment_path(folder, 1), 2)
+
+
+@pytest.mark.parametrize("place", [79, 88, 90, 300], ids=["bodyLength", "length", "mask", "further on"])
+def test_verify_names_a_damaged_block_and_the_seqs_before_it_are_found(folder: Path, place: int):
+    write_packed(folder, [orders(100)] * 5)
+    replace_value(folder, 3, flipped(values(folder)[2], place, 6))
+    report = verify(folder)
+    assert report.last_good_index == 2
+    assert report.problems[0].startswith(f"{segment_path(folder, 1).name}: block 3")
+    with JournalReader(folder) as reader:
+        reader.seek_seq(150)
+        assert next(iter(reader)).index == 2
+
+
+def after_a_power_cut(folder: Path, count: int, commands: list[bytes]) -> tuple[Path, list[bytes]]:
+    """A journal of so many blocks in one segment, without the meta page of the last one."""
+    with packing_writer(folder, segment_bytes=SEGMENT_BYTES_MIN) as writer:
+        blocks = [append(writer, commands) for _ in range(count - 1)]
+        meta_pages = segment_path(folder, 1).read_bytes()[:META_BYTES]
+        blocks.append(append(writer, commands))
+        cut = killed(folder)
+    with segment_path(cut, 1).open("r+b") as file:
+        file.write(meta_pages)
+    assert read(cut) == blocks[:-1]
+    return cut, blocks
+
+
+@pytest.mark.parametrize("messages", [40, 3_000], ids=["in a leaf", "in pages of its own"])
+@pytest.mark.parametrize("count", [1, 3])
+def test_a_packed_last_block_is_found_without_the_page_that_names_it(folder: Path, count: int, messages: int):
+    cut, blocks = after_a_power_cut(folder, count, orders(messages))
+    assert verify(cut).last_good_index == count
+    open_writer(cut, spares=0).close()
+    assert read(cut) == blocks
+    assert len(values(cut)[-1]) < len(blocks[-1])
+
+
+@pytest.mark.parametrize("messages", [100, 500, 3_000])
+def test_the_last_block_that_a_segment_has_room_for_is_found_and_fits_again(folder: Path, messages: int):
+    with packing_writer(folder.with_name("trial"), segment_bytes=SEGMENT_BYTES_MIN) as writer:
+        while writer.counters.segments == 1:
+            append(writer, orders(messages))
+    cut, blocks = after_a_power_cut(folder, writer.position.index - 1, orders(messages))
+    assert SEGMENT_BYTES_MIN - used_bytes(segment_path(cut, 1)) < len(blocks[-1])
+    open_writer(cut, spares=0).close()
+    assert read(cut) == blocks
+
+
+def test_a_packed_block_that_was_not_written_whole_is_none(folder: Path):
+    cut, blocks = after_a_power_cut(folder, 3, orders(500))
+    segment, value = segment_path(cut, 1), values(folder)[-1]
+    segment.write_bytes(segment.read_bytes().replace(value, value[:-512] + bytes(512)))
+    open_writer(cut, spares=0).close()
+    assert read(cut) == blocks[:-1]
+
+
+def test_a_command_that_looks_like_the_header_of_a_huge_block_costs_a_start_no_memory(folder: Path):
+    header = bytearray(Block.build(2, 2, []).data)
+    struct.pack_into("<I", header, 76, 200 << 20)
+    with packing_writer(folder, segment_bytes=8 << 20) as writer:
+        append(writer, [bytes(header) + random.Random(1).randbytes(9_000)])
+        left = killed(folder)
+    tracemalloc.start()
+    try:
+        open_writer(left, spares=0).close()
+        assert tracemalloc.get_traced_memory()[1] < 4 << 20
+    finally:
+        tracemalloc.stop()
+    assert indices(left) == [1]
+
+
+def test_a_writer_packs_once_it_is_told_to_and_the_format_never_falls(folder: Path):
+    plain = write_blocks(folder, 2, messages=100)
+    assert (format_of(folder), values(folder)) == (1, plain)
+    with JournalReader(folder) as reader:
+        with packing_writer(folder) as writer:
+            fill(writer, 1, messages=100)
+            writer.meta.raise_format(1)
+        write_blocks(folder, 1, messages=100)
+        shrunk = [len(value) < len(block) for value, block in zip(values(folder), reader, strict=True)]
+    assert (format_of(folder), shrunk) == (2, [False, False, True, True])
+
+
+def test_a_backup_stays_packed_and_raises_an_older_copy_before_its_first_packed_block(folder: Path):
+    copy, formats = folder.with_name("copy"), set()
+    plain = write_blocks(folder, 2, messages=100)
+    backup(folder, copy)
+    assert (format_of(copy), values(copy)) == (1, plain)
+    packed = write_packed(folder, [orders(500)] * 3)
+    backup(folder, copy, lambda _: formats.add(format_of(copy)))
+    assert formats == {format_of(copy)} == {2}
+    assert values(copy) == values(folder) != read(copy) == plain + packed
+
+
+def test_a_backup_of_an_older_copy_does_not_lower_the_format_of_a_packed_one(folder: Path):
+    older, newer = folder.with_name("older"), folder.with_name("newer")
+    plain = write_blocks(folder, 2, messages=100)
+    backup(folder, older)
+    packing_writer(folder).close()
+    backup(folder, newer)
+    assert values(newer) != plain
+    backup(older, newer)
+    assert format_of(newer) == 2

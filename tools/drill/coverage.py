@@ -1,0 +1,26 @@
+"""What a drill has made its journal do: a drill that fills no segment says nothing of the change to the next."""
+
+from pathlib import Path
+
+from seriatim.journal.block import block_bytes
+from seriatim.journal.layout import scan
+from seriatim.journal.segment import Segment
+
+
+def packed_blocks(journal: Path) -> int:
+    """How many blocks are stored packed."""
+    count = 0
+    for first_index in scan(journal).segments:
+        with Segment(journal, first_index) as segment, segment.environment.reading(buffers=True) as transaction:
+            count += sum(len(value) < block_bytes(value) for _, value in transaction.cursor())
+    return count
+
+
+def filled_segments(journal: Path) -> int:
+    """How often a running node went on in another segment: that one begins in the same epoch as the one before."""
+    epochs: list[int] = []
+    for first_index in scan(journal).segments:
+        with Segment(journal, first_index) as segment:
+            if (first := segment.first()) is not None:
+                epochs += first.frame_table().epoch[:1].tolist()
+    return len(epochs) - len(set(epochs))
