@@ -24,8 +24,8 @@ from seriatim.journal.space import make_lock_file
 
 STEP_BYTES = 1 << 20
 PAUSE_S = 0.004
-BUSY_BYTES_PER_S = 12e6
-"""While the log grows faster than this, nothing is prepared: the zeros would take the disk and the core that it
+BUSY_BYTES_PER_S = 100e6
+"""While blocks come faster than this, nothing is prepared: the zeros would take the disk and the core that it
 needs, and a commit into a segment that is only reserved costs less than one that waits for them."""
 BUSY_PAUSE_S = 0.05
 RETRY_S = 1.0
@@ -117,17 +117,24 @@ class Preparer:
     """Keeps `spares` prepared files at hand, made by a thread that sleeps in the kernel while it writes. A process
     of its own would take more of two cores from the log than this thread's moments with the GIL do.
 
-    `log_bytes` says how large the log is by now: the files grow with it, up to `segment_bytes`, and the thread rests
-    while it grows fast.
+    `log_bytes` says how large the log is by now: the files grow with it, up to `segment_bytes`. The thread rests while
+    `appended_bytes`, which counts blocks before they are packed, grows fast.
 
     A spare that an earlier run left is used again: it got its name only when it was whole. `failure` holds the error
     that keeps the thread from making one; it tries again every second, and whenever one is asked for.
     """
 
     def __init__(
-        self, folder: Path, segment_bytes: int, spares: int, leftovers: list[Path], log_bytes: Callable[[], int]
+        self,
+        folder: Path,
+        segment_bytes: int,
+        spares: int,
+        leftovers: list[Path],
+        log_bytes: Callable[[], int],
+        appended_bytes: Callable[[], int],
     ) -> None:
         self._log_bytes = log_bytes
+        self._appended_bytes = appended_bytes
         self.failure: OSError | None = None
         self._folder = folder
         self._segment_bytes = segment_bytes
@@ -212,9 +219,9 @@ class Preparer:
         with self._changed:
             pause_s = PAUSE_S
             while not (self._stopping or self._awaited):
-                before_bytes = self._log_bytes()
+                before_bytes = self._appended_bytes()
                 self._changed.wait_for(lambda: self._stopping or self._awaited, pause_s)
-                if self._log_bytes() - before_bytes < BUSY_BYTES_PER_S * pause_s:
+                if self._appended_bytes() - before_bytes < BUSY_BYTES_PER_S * pause_s:
                     break
                 pause_s = BUSY_PAUSE_S
             if self._stopping:

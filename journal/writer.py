@@ -146,7 +146,9 @@ class JournalWriter:
         self._position = self.recovery.position
         self._open_tail()
         mark_running(self.folder)
-        self._preparer = Preparer(self.folder, self._segment_bytes, spares, self.recovery.spares, self._log_bytes)
+        self._preparer = Preparer(
+            self.folder, self._segment_bytes, spares, self.recovery.spares, self._log_bytes, lambda: self.counters.bytes
+        )
         self._closers += [self._preparer.close, self._drop_segment]
         if spares:
             self._preparer.wait_ready(1, _FIRST_SPARE_TIMEOUT_S)
