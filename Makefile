@@ -3,6 +3,7 @@ PYTHON ?= python3
 SECONDS ?= 20
 BIN := .venv/bin
 PARTS := aeron engine gateways journal marketdata schemas sequencer simulator sinks tools
+CRATES := $(addprefix --package=seriatim-,engine prefetch challenge sequencer crc marketdata gateways fix http native simulator)
 SOURCES := pyproject.toml constraints.txt CMakeLists.txt Cargo.toml Cargo.lock \
            $(shell find aeron engine gateways marketdata native schemas sequencer simulator -name '*.rs' -o -name '*.c' -o -name '*.h' -o -name 'Cargo.*' -o -name 'build_cffi.py')
 
@@ -40,8 +41,8 @@ lint: setup
 	cp -rs $(CURDIR)/src/seriatim $(foreach part,$(PARTS),$(CURDIR)/$(part)) build/typing/
 	mv $(foreach part,$(PARTS),build/typing/$(part)) build/typing/seriatim/
 	$(BIN)/pyright
-	cargo fmt --check --package seriatim-engine --package seriatim-prefetch --package seriatim-sequencer --package seriatim-crc --package seriatim-marketdata --package seriatim-gateways --package seriatim-fix --package seriatim-http --package seriatim-native --package seriatim-simulator
-	cargo clippy --locked --all-targets --package seriatim-engine --package seriatim-prefetch --package seriatim-sequencer --package seriatim-crc --package seriatim-marketdata --package seriatim-gateways --package seriatim-fix --package seriatim-http --package seriatim-native --package seriatim-simulator -- -D warnings
+	cargo fmt --check $(CRATES)
+	cargo clippy --locked --all-targets $(CRATES) -- -D warnings
 
 setup: .venv/installed
 

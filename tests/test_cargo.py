@@ -12,6 +12,7 @@ import pytest
 ROOT = Path(__file__).parents[1]
 CRATES = (
     "seriatim-engine",
+    "seriatim-challenge",
     "seriatim-sequencer",
     "seriatim-crc",
     "seriatim-marketdata",
