@@ -31,6 +31,7 @@ from seriatim.journal.lock import check_unlocked
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
 from seriatim.sequencer.channel_lock import INGRESS, refuse_beside_node, take_channels
+from seriatim.sequencer.cores import keeping_off
 from seriatim.sequencer.ingress import check_channels, open_ingress
 from seriatim.sequencer.kept_snapshots import started_replica
 from seriatim.sequencer.log import Log
@@ -83,6 +84,10 @@ class Node:
     def start(self) -> None:
         """Recovers and begins. Raises what stands in the way: a journal or channel in use, damage, no driver."""
         self._pid = os.getpid()
+        with keeping_off(self.config.core):
+            self._start()
+
+    def _start(self) -> None:
         try:
             sys.setswitchinterval(SWITCH_INTERVAL_S)
             check_channels(self.config.ingress)
@@ -127,6 +132,9 @@ class Node:
                 lib.seriatim_node_abort(self._native)  # without the journal's, the agent would wait for commits
                 raise
             self._threads.append(thread)
+        if self.config.core is not None and (agent := self._threads[0].native_id) is not None:
+            with suppress(ProcessLookupError):  # it has failed already, and says so itself
+                os.sched_setaffinity(agent, {self.config.core})
 
     def _end(self) -> State | None:
         """Stops what runs, frees everything, and says where the log stands if it was recovered."""

@@ -54,6 +54,12 @@ POLL_S = 0.25
 )
 @click.option("--low-latency", is_flag=True, help="Spin when idle: the lowest latency, for one core or more.")
 @click.option(
+    "--core",
+    type=Whole(0),
+    show_default="any",
+    help="Take in and execute on this core alone; the node's other threads keep off it.",
+)
+@click.option(
     "--room-orders",
     type=Whole(0, ORDERS_MAX),
     default=1 << 16,
@@ -75,7 +81,8 @@ POLL_S = 0.25
     "--logic-version",
     type=Whole(1),
     show_default="the newest",
-    help="The rules that the engine follows from this start on; never older than those of the journal.",
+    help="The rules that the engine follows from this start on; never older than those of the journal, which "
+    "then keeps its format.",
 )
 @click.option(
     "--keep",
@@ -101,6 +108,7 @@ def command(
     users_file: Path | None,
     listen_beyond_loopback: bool,
     low_latency: bool,
+    core: int | None,
     room_orders: int,
     segment_mib: int,
     session_expiry_s: int,
@@ -136,6 +144,7 @@ def command(
         users=read_users(users_file),
         listen_beyond_loopback=listen_beyond_loopback,
         low_latency=low_latency,
+        core=core,
         room_orders=room_orders,
         segment_bytes=segment_mib << 20,
         session_expiry_ns=session_expiry_s * 1_000_000_000,

@@ -90,6 +90,7 @@ class NodeConfig:
     users: Who else may log on, each with a key and roles; `read_users` reads them from a file.
     listen_beyond_loopback: Take commands on, and answer to, addresses that are not this machine's own loopback.
     low_latency: Spin when idle: the lowest latency, for one core.
+    core: The thread that takes in and executes runs on this core alone, and the node's other threads keep off it.
     tick_interval_ns: A tick is stamped when nothing else was for so long.
     session_expiry_ns: A session that has no orders in a book and that nobody was logged on to for so long is over;
         0 for never.
@@ -102,7 +103,7 @@ class NodeConfig:
     segment_bytes: Up to which size the journal's segments grow, at least 2 MiB: docs/JOURNAL.md says how much disk that
         makes.
     logic_version: The rules that the engine follows from this start on, not older than the log's; without it the
-        newest.
+        newest. With it the journal keeps its format, too.
     keep_bytes: The oldest segments of the journal are removed as long as the others have so much, and nobody needs
         them: docs/JOURNAL.md says who does. None keeps all.
     archive: Folder of a backup that has them by then.
@@ -127,6 +128,7 @@ class NodeConfig:
     logic_version: int | None = None
     keep_bytes: int | None = None
     archive: Path | None = None
+    core: int | None = None
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", one_key(self.key, key_file))
@@ -150,6 +152,8 @@ class NodeConfig:
             raise ConfigError(f"park_max_ns is {self.park_max_ns}; at least 1000, or set low_latency")
         if self.segment_bytes < NODE_SEGMENT_BYTES_MIN:
             raise ConfigError(f"segment_bytes is {self.segment_bytes}; at least {NODE_SEGMENT_BYTES_MIN}")
+        if self.core is not None and (not isinstance(self.core, int) or self.core < 0):
+            raise ConfigError(f"core is {self.core!r}; the number of one, from 0, or None for any")
         self._check_keep()
 
     def _check_keep(self) -> None:

@@ -1,0 +1,45 @@
+"""A node whose agent has a core of its own."""
+
+import os
+import threading
+from pathlib import Path
+
+import pytest
+
+from seriatim import Node, NodeConfig
+from seriatim.errors import ConfigError
+from seriatim.tools.venue import Venue, fresh_aeron_dir
+
+CORES = os.sched_getaffinity(0)
+CORE = max(CORES)
+several_cores = pytest.mark.skipif(len(CORES) < 2, reason="there is one core")
+
+
+def threads(pid: int) -> set[int]:
+    return {int(path.name) for path in Path(f"/proc/{pid}/task").iterdir()}
+
+
+@several_cores
+def test_the_agent_has_the_core_and_the_other_threads_keep_off_it_and_the_caller_stays_as_it_was(journal: Path):
+    before = threads(os.getpid())
+    with Node(NodeConfig(journal=journal, aeron_dir=fresh_aeron_dir(), core=CORE)):
+        cores = {thread: os.sched_getaffinity(thread) for thread in threads(os.getpid()) - before}
+        (agent,) = (t.native_id for t in threading.enumerate() if t.name == "seriatim-agent" and t.native_id in cores)
+        assert cores.pop(agent) == {CORE}
+        assert len(cores) >= 3
+        assert all(others == CORES - {CORE} for others in cores.values())
+        assert os.sched_getaffinity(0) == CORES
+
+
+@several_cores
+def test_the_command_line_names_the_core(journal: Path):
+    with Venue(journal, options=("--core", str(CORE))) as venue:
+        assert [os.sched_getaffinity(thread) for thread in threads(venue.process.pid)].count({CORE}) == 1
+
+
+@pytest.mark.parametrize("core", [-1, "0", 100_000, 1 << 70])
+def test_a_core_that_is_not_there_is_refused_and_nothing_is_left(journal: Path, core):
+    with pytest.raises(ConfigError, match="core"):
+        Node(NodeConfig(journal=journal, aeron_dir=fresh_aeron_dir(), core=core)).start()
+    assert not journal.exists()
+    assert os.sched_getaffinity(0) == CORES
