@@ -11,6 +11,7 @@ RUNS = {
     "seriatim/_native.pyi": "type checkers read it",
     "seriatim/py.typed": "the same",
     "seriatim/tools/bench/peers/driver.cpp": "`seriatim bench engine --peers` compiles it",
+    "seriatim/tools/bench/peers/ClusterEcho.java": "`seriatim bench path --peer` runs it",
 }
 PAGE = "seriatim/gateways/http/page/"
 

@@ -37,14 +37,24 @@ folder_option = click.option(
     show_default="here",
     help="Where the journal is written: decides which disk is measured.",
 )
+core_option = click.option("--core", type=Whole(0), show_default="any", help="As `seriatim node --core`.")
 
 
 @click.group("bench", invoke_without_command=True)
 @click.option("--seconds", type=Number(0.5), default=3, show_default=True, help="How long each headline figure takes.")
+@core_option
+@click.option(
+    "--peers",
+    "with_peers",
+    is_flag=True,
+    help="Also what others have written, from PyPI and Maven Central. Needs a C++ compiler, a JDK and Maven.",
+)
 @folder_option
 @click.option("--json", "as_json", is_flag=True, help="One line of JSON.")
 @click.pass_context
-def command(context: click.Context, *, seconds: float, folder: Path, as_json: bool) -> None:
+def command(
+    context: click.Context, *, seconds: float, core: int | None, with_peers: bool, folder: Path, as_json: bool
+) -> None:
     """Measures this machine: without a command the headline figures, in about a minute. Every figure is printed beside
     the limit that it ran against, from the same run.
 
@@ -53,13 +63,14 @@ def command(context: click.Context, *, seconds: float, folder: Path, as_json: bo
     \b
     Examples:
       seriatim bench
+      seriatim bench --peers --core 0
       seriatim bench path --durability relaxed
       seriatim bench engine --json
       seriatim bench journal commit .
     """
     if context.invoked_subcommand is None:
         with scratch_folder("seriatim-bench-", folder) as scratch:
-            headline.show(headline.measure(seconds, scratch), as_json)
+            headline.show(headline.measure(seconds, scratch, core, with_peers), as_json)
 
 
 @command.command("path", short_help="Orders per second and round trips through a node.")
@@ -96,6 +107,13 @@ def command(context: click.Context, *, seconds: float, folder: Path, as_json: bo
     type=Span(),
     help="Measure single orders from Python instead, with such a pause before each: 10ms.",
 )
+@core_option
+@click.option(
+    "--peer",
+    "with_peer",
+    is_flag=True,
+    help="Also an Aeron Cluster of one node that only echoes. Needs a JDK and Maven.",
+)
 @folder_option
 @click.option("--json", "as_json", is_flag=True, help="One line of JSON.")
 def path_command(
@@ -106,6 +124,8 @@ def path_command(
     window: int,
     resting: int,
     pause_s: float | None,
+    core: int | None,
+    with_peer: bool,
     folder: Path,
     as_json: bool,
 ) -> None:
@@ -120,6 +140,7 @@ def path_command(
     Examples:
       seriatim bench path --durability relaxed
       seriatim bench path --durability fsync --seconds 30 --json
+      seriatim bench path --window 8192 --core 0 --peer
       seriatim bench path --resting 1000000
       seriatim bench path --pause 10ms
     """
@@ -127,9 +148,11 @@ def path_command(
         raise click.UsageError(
             "--pause has one order in flight and an empty book: it goes without --window and --resting"
         )
+    if pause_s is not None and (core is not None or with_peer):
+        raise click.UsageError("--pause measures a node on its defaults: it goes without --core and --peer")
     with scratch_folder("seriatim-bench-", folder) as scratch:
         if pause_s is None:
-            setting = path.Setting(durability or "fsync", idle_mode or "hot", seconds, window, resting)
+            setting = path.Setting(durability or "fsync", idle_mode or "hot", seconds, window, resting, core, with_peer)
             result = path.measure(setting, scratch)
         else:
             durabilities = (durability,) if durability else tuple(DURABILITIES)

@@ -1,18 +1,20 @@
 """The headline figures of this machine, in one run: the table of docs/PERFORMANCE.md, measured here."""
 
 import json
+import math
 import shutil
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from seriatim.tools.bench import campaign, engine_flow, fix, path
-from seriatim.tools.bench.engine_curves import opened
+from rich.text import Text
+
+from seriatim.tools.bench import campaign, engine, engine_flow, fix, path, peers
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.figures import human
 from seriatim.tools.tables import console, plain_table
 
-PIPELINE, FIX_WINDOW = 65_536, 4_096
+PIPELINE, FIX_WINDOW = 8_192, 4_096
 
 
 class Row(NamedTuple):
@@ -21,14 +23,15 @@ class Row(NamedTuple):
     what: str
     figure: str
     beside: str
-    """What it stands on, or a limit, from the same run."""
+    """What it stands on, and a peer, from the same run: a line each."""
     command: str
     """`seriatim bench` has more with this one."""
 
 
-def measure(seconds: float, folder: Path) -> dict[str, Any]:
+def measure(seconds: float, folder: Path, core: int | None = None, with_peers: bool = False) -> dict[str, Any]:
     """Each figure for so long."""
-    rows = [*_bus(seconds, folder), _engine(), *_fix(seconds, folder), *_http(seconds, folder)]
+    rows = [*_bus(seconds, folder, core, with_peers), _engine(with_peers)]
+    rows += [*_fix(seconds, folder, with_peers), *_http(seconds, folder)]
     return {"figures": [row._asdict() for row in rows], "machine": machine()}
 
 
@@ -39,28 +42,34 @@ def show(result: dict[str, Any], as_json: bool) -> None:
         return
     table = plain_table("what", "figure", "beside it", "more with bench")
     for row in result["figures"]:
-        table.add_row(*row.values())
+        table.add_row(*map(Text, row.values()))
     console.print(table)
 
 
-def _bus(seconds: float, folder: Path) -> Iterator[Row]:
+def _bus(seconds: float, folder: Path, core: int | None, with_peer: bool) -> Iterator[Row]:
     for durability, limit, name in (("fsync", "write_us", "write and flush"), ("relaxed", "aeron_ipc_rtt_us", "Aeron")):
-        found = path.measure(path.Setting(durability, "hot", seconds, PIPELINE, 0), folder / durability)
-        journal = f"journal alone {_millions(found['journal_messages_per_second'])}"
-        yield Row(f"orders, {durability}", _millions(found["orders_per_second"]), journal, "path")
-        yield Row("one at a time, p50", _us(found["rtt_us"]["p50"]), f"{name} {_us(found[limit]['p50'])}", "path")
+        setting = path.Setting(durability, "hot", seconds, PIPELINE, 0, core, with_peer)
+        found = path.measure(setting, folder / durability)
+        many = [f"Aeron {_millions(found['aeron_ipc_messages_per_second'])}"]
+        many += _peer("Aeron Cluster", found.get("cluster"), "messages_per_second", _millions)
+        one = [f"{name} {_p50(found[limit])}", *_peer("Aeron Cluster", found.get("cluster"), "rtt_us", _p50)]
+        yield Row(f"orders, {durability}", _millions(found["orders_per_second"]), "\n".join(many), "path")
+        yield Row("one at a time, p50", _p50(found["rtt_us"]), "\n".join(one), "path")
 
 
-def _engine() -> Row:
+def _engine(with_peers: bool) -> Row:
     commands = engine_flow.generate(engine_flow.OPERATIONS, lambda _: None)
-    took_ns = min(opened().measure(commands)[0] for _ in range(3))
-    return Row("engine alone", _millions(len(commands) / took_ns * 1e9), "", "engine")
+    with peers.made(commands, with_peers, lambda: None) as others:
+        found = engine.measure(commands, others, math.inf, lambda: None)
+    key = "operations_per_second"
+    beside = [line for name, its in found.get("peers", {}).items() for line in _peer(name, its, key, _millions)]
+    return Row("engine alone", _millions(found[key]), "\n".join(beside), "engine")
 
 
-def _fix(seconds: float, folder: Path) -> Iterator[Row]:
-    found = fix.measure(FIX_WINDOW, seconds, False, False, folder / "fix")
-    yield Row("orders over FIX", f"{human(found['orders_per_second'])}/s", "", "fix")
-    yield Row("one at a time, p50", _us(found["rtt_us"]["p50"]), "", "fix")
+def _fix(seconds: float, folder: Path, with_peer: bool) -> Iterator[Row]:
+    found = fix.measure(FIX_WINDOW, seconds, with_peer, False, folder / "fix")
+    for what, key, said in (("orders over FIX", "orders_per_second", _rate), ("one at a time, p50", "rtt_us", _p50)):
+        yield Row(what, said(found[key]), "".join(_peer("QuickFIX", found.get("quickfix"), key, said)), "fix")
 
 
 def _http(seconds: float, folder: Path) -> Iterator[Row]:
@@ -68,13 +77,24 @@ def _http(seconds: float, folder: Path) -> Iterator[Row]:
         return  # it is the client
     found = campaign.measure(6 * seconds, folder / "http")
     ten, bare = found["ten_connections"], found["does_nothing"]
-    beside = f"doing nothing {human(bare['orders_per_second'])}/s"
-    yield Row("orders over HTTP", f"{human(ten['orders_per_second'])}/s", beside, "campaign")
+    beside = f"doing nothing {_rate(bare['orders_per_second'])}"
+    yield Row("orders over HTTP", _rate(ten["orders_per_second"]), beside, "campaign")
+
+
+def _peer(name: str, figures: dict[str, Any] | None, key: str, said: Callable[[Any], str]) -> list[str]:
+    """A line with one figure of a peer, or with why it was not measured; none if it was not asked for."""
+    if figures is None:
+        return []
+    return [f"{name} {said(figures[key])}" if key in figures else f"{name}: {figures['not_measured']}"]
+
+
+def _rate(per_second: int) -> str:
+    return f"{human(per_second)}/s"
 
 
 def _millions(per_second: float) -> str:
     return f"{per_second / 1e6:.2f} M/s"
 
 
-def _us(time_us: float) -> str:
-    return f"{human(float(time_us))} µs"
+def _p50(times_us: dict[str, float]) -> str:
+    return f"{human(float(times_us['p50']))} µs"

@@ -27,6 +27,7 @@ from seriatim.tools.bench.disk import measure_write
 from seriatim.tools.bench.journal import measure_sustained
 from seriatim.tools.bench.load import load, resting_orders, terms, trading, turnover
 from seriatim.tools.bench.machine import machine
+from seriatim.tools.bench.peers import cluster
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.output import progress
 from seriatim.tools.venue import Venue
@@ -50,6 +51,9 @@ class Setting:
     window: int
     resting: int
     """So many orders in the book, cancelled while others are entered; with none, orders trade with each other."""
+    core: int | None = None
+    """The one that the node's agent has for itself."""
+    with_peer: bool = False
 
 
 def measure(setting: Setting, folder: Path) -> dict[str, Any]:
@@ -59,7 +63,8 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
         commit_us, write_us = measure_commit(folder), measure_write(folder)
         ipc = measure_ipc()
         advance_to(seconds / 2)
-        with Venue(folder / "journal", durability=durability, low_latency=setting.idle_mode == "hot") as venue:
+        is_hot, options = setting.idle_mode == "hot", () if setting.core is None else ("--core", str(setting.core))
+        with Venue(folder / "journal", durability=durability, low_latency=is_hot, options=options) as venue:
             with Client(venue.client_config(timeout_s=30)) as client:
                 administer(client, terms())
                 wait_prepared(venue.journal)
@@ -73,9 +78,10 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
         journal = measure_sustained(folder, JOURNAL_BLOCK_MESSAGES, seconds / 2, SEGMENT_BYTES, SPARES)
     orders_per_second = throughput.commands / throughput.seconds
     limit_us = write_us if durability == "fsync" else ipc["rtt_us"]
-    return {
+    own = {
         "durability": durability,
         "idle_mode": setting.idle_mode,
+        "core": setting.core,
         "window": setting.window,
         "resting_orders": resting,
         "orders_per_second": round(orders_per_second),
@@ -91,8 +97,8 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
         "rtt_over_limit": round(rtt_us["p50"] / limit_us["p50"], 2),
         "orders": state["seq"],
         "outcome_hash": state["outcome_hash"],
-        "machine": machine(),
     }
+    return {**own, **(cluster.beside(own, seconds, folder) if setting.with_peer else {}), "machine": machine()}
 
 
 def enter(client: Client, count: int) -> np.ndarray:

@@ -64,7 +64,7 @@ class Made:
         """Each of them once over the flow, in a process of its own."""
         for name, command in list(self.commands.items()):
             try:
-                self.runs.setdefault(name, []).append(json.loads(_output(command, RUN_S)))
+                self.runs.setdefault(name, []).append(json.loads(output(command, RUN_S)))
             except (NotMadeError, ValueError) as error:
                 self.reasons[name] = str(error)
                 del self.commands[name]
@@ -139,7 +139,7 @@ def _install(peer: Peer, packages: Path) -> list[str]:
 def install(package: str, packages: Path) -> None:
     """Puts a package of PyPI, in that version, into a folder. Raises NotMadeError."""
     pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--no-deps"]
-    _output([*pip, "--target", str(packages), package], INSTALL_S)
+    output([*pip, "--target", str(packages), package], INSTALL_S)
 
 
 def _compile(driver: Path, packages: Path) -> None:
@@ -148,10 +148,10 @@ def _compile(driver: Path, packages: Path) -> None:
         raise NotMadeError("there is no C++ compiler; CXX names one")
     headers = packages / "include" / "liquibook"
     options = ["-O3", "-march=native", "-std=c++17", "-isystem", str(headers)]
-    _output([compiler, *options, str(SOURCE), "-o", str(driver), "-ldl"], INSTALL_S)
+    output([compiler, *options, str(SOURCE), "-o", str(driver), "-ldl"], INSTALL_S)
 
 
-def _output(command: list[str], seconds: float) -> str:
+def output(command: list[str], seconds: float) -> str:
     """What a program prints. Raises NotMadeError with the last line of what it complains of, or the bound."""
     try:
         done = subprocess.run(command, capture_output=True, text=True, timeout=seconds, check=False)

@@ -1,0 +1,56 @@
+"""An Aeron Cluster of one node that only echoes, on the same disk in the same run. It needs a JDK, and Maven to fetch
+Aeron into a folder that is gone afterwards."""
+
+import json
+import shutil
+import socket
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+from seriatim.tools.bench.peers import INSTALL_S, RUN_S, NotMadeError, output
+from seriatim.tools.bench.percentiles import percentiles_us
+from seriatim.tools.scratch import scratch_folder
+from seriatim.tools.venue import fresh_aeron_dir
+
+AERON = "io.aeron:aeron-all:1.51.0"
+FETCH = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy"
+SOURCE = Path(__file__).with_name("ClusterEcho.java")
+OPENED = ("jdk.internal.misc", "sun.nio.ch", "java.util.zip")
+JAVA = ("java", "-Xms1g", "-Xmx1g", "-XX:+UseParallelGC", *(f"--add-opens=java.base/{it}=ALL-UNNAMED" for it in OPENED))
+SYNC_LEVELS = {"fsync": 2, "relaxed": 0}
+ENDPOINTS = 5
+
+
+def beside(own: dict[str, Any], seconds: float, folder: Path) -> dict[str, Any]:
+    """The cluster's figures under the durability and window of our `own`, and the ratios; or why there are none."""
+    try:
+        found = _measure(own["durability"], own["window"], seconds, folder)
+    except NotMadeError as error:
+        return {"cluster": {"not_measured": str(error)}}
+    per_second, rtt_us = found["messages_per_second"], percentiles_us(found["rtt_ns"])
+    return {
+        "cluster": {"messages_per_second": per_second, "rtt_us": rtt_us},
+        "times_cluster": round(own["orders_per_second"] / per_second, 2),
+        "rtt_over_cluster": round(own["rtt_us"]["p50"] / rtt_us["p50"], 2),
+    }
+
+
+def _measure(durability: str, window: int, seconds: float, folder: Path) -> dict[str, Any]:
+    if missing := [tool for tool in ("java", "mvn") if shutil.which(tool) is None]:
+        raise NotMadeError(f"it needs {' and '.join(missing)}")
+    with ExitStack() as stack:
+        scratch, aeron_dir = stack.enter_context(scratch_folder("cluster-", folder.resolve())), fresh_aeron_dir()
+        stack.callback(shutil.rmtree, aeron_dir, ignore_errors=True)
+        output(["mvn", "-q", "-B", FETCH, f"-Dartifact={AERON}", f"-DoutputDirectory={scratch}"], INSTALL_S)
+        arguments = SOURCE, SYNC_LEVELS[durability], window, seconds, scratch, aeron_dir, _free_endpoints()
+        said = output([*JAVA, "-cp", str(next(scratch.glob("*.jar"))), *map(str, arguments)], RUN_S + 2 * seconds)
+    return json.loads(next(line for line in said.splitlines() if line.startswith("{")))
+
+
+def _free_endpoints() -> str:
+    with ExitStack() as stack:
+        sockets = [stack.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(ENDPOINTS)]
+        for free in sockets:
+            free.bind(("127.0.0.1", 0))
+        return ",".join("{}:{}".format(*free.getsockname()) for free in sockets)
