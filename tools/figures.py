@@ -173,7 +173,7 @@ FIGURES = {
     "rtt_over_cluster": Figure("round trip / the cluster's, p50"),
     "write_us": Figure("limit: one write and flush, {}", "µs"),
     "lmdb_commit_us": Figure("one LMDB commit, {}", "µs"),
-    "journal_messages_per_second": Figure("the journal alone, not packed", "messages/s"),
+    "journal_messages_per_second": Figure("limit: the journal alone", "messages/s"),
     "aeron_ipc_rtt_us": Figure("limit: Aeron's round trip, {}", "µs"),
     "aeron_ipc_messages_per_second": Figure("limit: Aeron alone", "messages/s"),
     "throughput_over_journal": Figure("orders under load / journal alone"),

@@ -37,7 +37,9 @@ folder_option = click.option(
     show_default="here",
     help="Where the journal is written: decides which disk is measured.",
 )
-core_option = click.option("--core", type=Whole(0), show_default="any", help="As `seriatim node --core`.")
+core_option = click.option(
+    "--core", type=Whole(0), show_default="any", help="As `seriatim node --core`, for the figures of `path`."
+)
 
 
 @click.group("bench", invoke_without_command=True)
@@ -71,6 +73,8 @@ def command(
     if context.invoked_subcommand is None:
         with scratch_folder("seriatim-bench-", folder) as scratch:
             headline.show(headline.measure(seconds, scratch, core, with_peers), as_json)
+    elif core is not None or with_peers:
+        raise click.UsageError(f"options of {context.invoked_subcommand} come behind its name")
 
 
 @command.command("path", short_help="Orders per second and round trips through a node.")

@@ -50,7 +50,7 @@ def _bus(seconds: float, folder: Path, core: int | None, with_peer: bool) -> Ite
     for durability, limit, name in (("fsync", "write_us", "write and flush"), ("relaxed", "aeron_ipc_rtt_us", "Aeron")):
         setting = path.Setting(durability, "hot", seconds, PIPELINE, 0, core, with_peer)
         found = path.measure(setting, folder / durability)
-        many = [f"Aeron {_millions(found['aeron_ipc_messages_per_second'])}"]
+        many = [f"journal alone {_millions(found['journal_messages_per_second'])}"]
         many += _peer("Aeron Cluster", found.get("cluster"), "messages_per_second", _millions)
         one = [f"{name} {_p50(found[limit])}", *_peer("Aeron Cluster", found.get("cluster"), "rtt_us", _p50)]
         yield Row(f"orders, {durability}", _millions(found["orders_per_second"]), "\n".join(many), "path")

@@ -38,8 +38,11 @@ class BlockSource:
 
     def __init__(self, messages: int, message_bytes: int = MESSAGE_BYTES) -> None:
         command = bytes(range(256))[: message_bytes - FRAME_HEADER_BYTES]
+        # Each differs from the one before as orders do: by a checksum, and a little in four other words.
+        starts = (struct.pack("<5I", crc32c(0, b"%d" % place), *[place] * 4) for place in range(messages))
+        commands = [(start + command)[: len(command)] for start in starts]
         self.messages = messages
-        self._bytes = bytearray(Block.build(1, 1, [command] * messages).data)
+        self._bytes = bytearray(Block.build(1, 1, commands).data)
         self._body = memoryview(self._bytes)[HEADER_BYTES:]
 
     def after(self, position: Position) -> bytearray:
@@ -85,13 +88,14 @@ def measure_commits(folder: Path, messages: int, rounds: int) -> dict[str, Any]:
 
 
 def measure_sustained(folder: Path, messages: int, seconds: float, segment_bytes: int, spares: int) -> dict[str, Any]:
-    """Appends as fast as the disk takes blocks, with preparation running along."""
+    """Appends as fast as the disk takes blocks, packed as a node's are, with preparation running along."""
     source = BlockSource(messages)
     samples: list[int] = []
     with (
         scratch_folder(PREFIX, folder) as scratch,
         open_writer(scratch / "journal", segment_bytes=segment_bytes, spares=spares) as writer,
     ):
+        writer.pack_blocks()
         writer.wait_prepared(spares, 30.0)
         begin = time.perf_counter_ns()
         while time.perf_counter_ns() - begin < seconds * 1e9:
@@ -106,7 +110,7 @@ def measure_sustained(folder: Path, messages: int, seconds: float, segment_bytes
             "spares": spares,
             "segment_mib": segment_bytes >> 20,
             "messages_per_second": round(counters.blocks * messages / elapsed_s),
-            "mb_per_second": round(counters.bytes / elapsed_s / 1e6),
+            "mb_per_second": round(counters.stored_bytes / elapsed_s / 1e6),
             "commit_us": percentiles_us(samples),
             "segments": counters.segments,
             "unprepared": counters.unprepared,

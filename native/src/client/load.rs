@@ -6,6 +6,7 @@ use crate::idle::Idle;
 use crate::parking::Parker;
 use engine::rows::{CommandRow, EventRow};
 use messages::filled_codec;
+use sequencer::client::EGRESS_FRAME_BYTES_MIN;
 use std::ptr;
 use std::time::{Duration, Instant};
 
@@ -41,6 +42,7 @@ pub struct LoadResult {
 const BATCH: usize = 512;
 /// Room for the events of one long message or two: they are still in the cache when they are counted.
 const EVENTS_MAX: usize = 3072;
+const _: () = assert!(EVENTS_MAX * EGRESS_FRAME_BYTES_MIN >= 64 * 1024, "the longest message can be read");
 const PARK_MAX: Duration = Duration::from_micros(50);
 
 /// Puts `load` on the session. The latency of command n goes to `latencies_ns[n % its length]`.

@@ -158,7 +158,8 @@ def output(command: list[str], seconds: float) -> str:
     except subprocess.TimeoutExpired:
         raise NotMadeError(f"{Path(command[0]).name} took more than {seconds} s") from None
     if done.returncode:
-        lines = done.stderr.strip().splitlines() or [f"{Path(command[0]).name} ended with {done.returncode}"]
+        lines = [line for line in done.stderr.splitlines() if line[:1].strip()]  # not the frames of a stack
+        lines = lines or done.stdout.splitlines()[:1] or [f"{Path(command[0]).name} ended with {done.returncode}"]
         raise NotMadeError(lines[-1])
     return done.stdout
 
