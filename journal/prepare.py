@@ -130,6 +130,7 @@ class Preparer:
         segment_bytes: int,
         spares: int,
         leftovers: list[Path],
+        *,
         log_bytes: Callable[[], int],
         appended_bytes: Callable[[], int],
     ) -> None:

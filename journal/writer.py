@@ -147,7 +147,12 @@ class JournalWriter:
         self._open_tail()
         mark_running(self.folder)
         self._preparer = Preparer(
-            self.folder, self._segment_bytes, spares, self.recovery.spares, self._log_bytes, lambda: self.counters.bytes
+            self.folder,
+            self._segment_bytes,
+            spares,
+            self.recovery.spares,
+            log_bytes=self._log_bytes,
+            appended_bytes=lambda: self.counters.bytes,
         )
         self._closers += [self._preparer.close, self._drop_segment]
         if spares:

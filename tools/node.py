@@ -57,7 +57,7 @@ POLL_S = 0.25
     "--core",
     type=Whole(0),
     show_default="any",
-    help="Take in and execute on this core alone; the node's other threads keep off it.",
+    help="Take in and execute on this core alone; the threads of journal and driver keep off it.",
 )
 @click.option(
     "--room-orders",

@@ -257,7 +257,7 @@ impl Replica {
         let CommandFrame { session: id, body, crc, acked_through, .. } = frame.command;
         let session = self.sessions.get_mut(id).filter(|session| session.takes(&frame.command));
         let session = session.ok_or(BlockError::Frame)?;
-        match session.roles.get_trade() {
+        match users::allow(session.roles, frame.command.template(), self.logic_version) {
             true => self.engine.execute(id, body, &mut self.events),
             false => self.engine.deny(id, body, &mut self.events),
         }

@@ -90,7 +90,7 @@ class NodeConfig:
     users: Who else may log on, each with a key and roles; `read_users` reads them from a file.
     listen_beyond_loopback: Take commands on, and answer to, addresses that are not this machine's own loopback.
     low_latency: Spin when idle: the lowest latency, for one core.
-    core: The thread that takes in and executes runs on this core alone, and the node's other threads keep off it.
+    core: The node takes in and executes on this core alone, and the other threads that it starts keep off it.
     tick_interval_ns: A tick is stamped when nothing else was for so long.
     session_expiry_ns: A session that has no orders in a book and that nobody was logged on to for so long is over;
         0 for never.

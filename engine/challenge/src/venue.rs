@@ -43,7 +43,11 @@ impl Venue {
             return reports.push(Report::naming(Kind::CancelRejected, name));
         };
         let price = self.prices[order_id as usize - 1];
-        reports.push(Report { side: u8::from(price < 0), price: price.wrapping_abs(), ..Report::naming(Kind::Cancelled, name) });
+        reports.push(Report {
+            side: u8::from(price < 0),
+            price: price.wrapping_abs(),
+            ..Report::naming(Kind::Cancelled, name)
+        });
     }
 
     /// A cancel and a new order, as the challenge defines it.

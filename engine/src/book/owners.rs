@@ -1,5 +1,5 @@
-//! Who owns which live orders: per session a list through the orders, the oldest first, and per user how many. A session without
-//! orders costs nothing.
+//! Who owns which live orders: per session a list through the orders, the oldest first, and per user how many. Of the sessions
+//! without orders only one is kept.
 
 use crate::book::orders::Orders;
 use crate::collections::NONE;
