@@ -119,8 +119,17 @@ class Block:
         """Where every frame is, as numpy columns (copies, so they outlive the block). Raises `JournalDamaged`."""
         if self.entry_type == ENTRY_BLOCK and (table := _equal_frames(self.count, self.body)) is not None:
             return table
-        starts = np.array(self._frame_starts(), np.int64) // 8
+        starts = self._all_frame_starts() // 8
         return _gather(self.body if len(starts) else b"", starts)
+
+    def _all_frame_starts(self) -> "np.ndarray":
+        """As `_frame_starts`, which is left to say what is wrong: a start after a crash checks tens of millions."""
+        if self.entry_type == ENTRY_BLOCK and 0 < self.count <= self.body_bytes // FRAME_BYTES:
+            starts = np.empty(self.count, np.int64)
+            with ffi.from_buffer("uint8_t[]", self.body) as body:
+                if lib.seriatim_frames_starts(body, self.body_bytes, ffi.from_buffer("int64_t[]", starts), self.count):
+                    return starts
+        return np.array(self._frame_starts(), np.int64)
 
     def _frame_starts(self) -> list[int]:
         """Where each frame begins in the body: each one says where the next does."""

@@ -2,6 +2,7 @@
 
 use crate::error::{Code, Error, guard};
 use sequencer::block::{HeaderHash, SealedBlock, split};
+use sequencer::frame::{aligned, sequenced_length};
 use sequencer::packing::{pack, unpack};
 use std::ffi::c_int;
 
@@ -116,6 +117,25 @@ pub unsafe extern "C" fn seriatim_frames_unpack(
     // SAFETY: the caller's promise.
     unsafe { unpack(std::slice::from_raw_parts(packed, length), std::slice::from_raw_parts_mut(frames, size)) }
         .unwrap_or(0)
+}
+
+/// # Safety
+/// `frames` points to `length` readable bytes; `starts` has room for `count`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seriatim_frames_starts(
+    frames: *const u8,
+    length: usize,
+    starts: *mut i64,
+    count: usize,
+) -> bool {
+    // SAFETY: the caller's promise.
+    let (frames, starts) =
+        unsafe { (std::slice::from_raw_parts(frames, length), std::slice::from_raw_parts_mut(starts, count)) };
+    let end = starts.iter_mut().try_fold(0, |start: usize, said| {
+        *said = start as i64;
+        Some(start + aligned(sequenced_length(frames.get(start..)?).ok()?))
+    });
+    end == Some(length)
 }
 
 fn damaged(what: &str) -> Error {

@@ -87,3 +87,12 @@ def test_a_block_may_be_any_contiguous_buffer():
 
     memory = ffi.new("uint8_t[]", bytes(data))
     assert bytes(Block(ffi.buffer(memory, len(data))).data) == bytes(data)
+
+
+def test_the_table_of_sound_frames_takes_no_step_of_python_for_each(monkeypatch):
+    commands = [bytes([length]) * length for length in range(40)]
+    block = Block.build(1, 1, commands)
+    monkeypatch.delattr(Block, "_frame_starts")
+    table = block.frame_table()
+    places = zip(table.offset, table.length_bytes, strict=True)
+    assert [bytes(block.body[start : start + length]) for start, length in places] == commands

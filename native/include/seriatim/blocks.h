@@ -30,3 +30,5 @@ int seriatim_blocks_commands(const uint8_t *bytes, size_t length, seriatim_comma
 size_t seriatim_frames_pack(const uint8_t *frames, size_t length, uint8_t *packed, size_t capacity);
 /* Makes `size` bytes of frames of the first of any bytes; returns how many that took, 0 if they give no such frames. */
 size_t seriatim_frames_unpack(const uint8_t *packed, size_t length, uint8_t *frames, size_t size);
+/* Writes where each frame of one block begins; false unless there are just so many. */
+bool seriatim_frames_starts(const uint8_t *frames, size_t length, int64_t *starts, size_t count);
