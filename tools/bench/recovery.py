@@ -23,6 +23,8 @@ from seriatim.tools.venue import Venue
 
 WINDOW = 65_536
 LOAD_S = 1.0
+RATE_MAX = 10e6
+"""More commands than a node takes in a second: the last loads are short, and send few more than are wanted."""
 FAR_PRICE = 1
 """The price of a buy order that trades with nothing."""
 
@@ -55,7 +57,7 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
     snapshot = write_snapshot(journal)
     venue = Venue(journal, durability="relaxed")
     with venue, Client(venue.client_config(timeout_s=30)) as client:
-        fill(client, flow, setting.behind, lambda _: None)
+        behind = fill(client, flow, setting.behind, lambda _: None)
         venue.stop()
     node = Venue(journal)
     behind_s = started_s(node)
@@ -69,7 +71,7 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
         "snapshot_bytes": snapshot["snapshot_bytes"],
         "start": {
             "whole_journal_s": round(whole_s, 2),
-            "behind_commands": setting.behind,
+            "behind_commands": behind,
             "behind_snapshot_s": round(behind_s, 2),
             "after_kill_s": round(after_kill_s, 2),
         },
@@ -77,12 +79,13 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
     }
 
 
-def fill(client: Client, flow: Flow, commands: int, advance_to: Any) -> None:
-    """Puts at least so many commands into the journal."""
+def fill(client: Client, flow: Flow, commands: int, advance_to: Any) -> int:
+    """Puts at least so many commands into the journal; gives how many."""
     sent = 0
     while sent < commands:
-        sent += load(client, WINDOW, LOAD_S, flow).commands
+        sent += load(client, WINDOW, min(LOAD_S, (commands - sent + WINDOW) / RATE_MAX), flow).commands
         advance_to(sent)
+    return sent
 
 
 def started_s(node: Venue) -> float:
