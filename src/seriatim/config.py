@@ -90,7 +90,6 @@ class NodeConfig:
     users: Who else may log on, each with a key and roles; `read_users` reads them from a file.
     listen_beyond_loopback: Take commands on, and answer to, addresses that are not this machine's own loopback.
     low_latency: Spin when idle: the lowest latency, for one core.
-    core: The node takes in and executes on this core alone, and the other threads that it starts keep off it.
     tick_interval_ns: A tick is stamped when nothing else was for so long.
     session_expiry_ns: A session that has no orders in a book and that nobody was logged on to for so long is over;
         0 for never.
@@ -107,6 +106,7 @@ class NodeConfig:
     keep_bytes: The oldest segments of the journal are removed as long as the others have so much, and nobody needs
         them: docs/JOURNAL.md says who does. None keeps all.
     archive: Folder of a backup that has them by then.
+    core: The node takes in and executes on this core alone, and the other threads that it starts keep off it.
     """
 
     journal: Path
