@@ -1,21 +1,23 @@
 """What a person sees of a node's start and stop: short lines, and no journal where the start was refused."""
 
+import random
 import re
 import resource
 import signal
 import subprocess
+import threading
 from pathlib import Path
 
 import pytest
 
 from seriatim.aeron import DriverActiveError
 from seriatim.client import Client
-from seriatim.config import NodeConfig
+from seriatim.config import ClientConfig, NodeConfig
 from seriatim.errors import ConfigError
-from seriatim.journal import JournalReader
+from seriatim.journal import JournalReader, JournalWriter
 from seriatim.sequencer.node import Node
 from seriatim.tools.venue import Venue
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all
+from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.bus.test_bus_command_line import SERIATIM, fails, run_apart
 
 
@@ -67,13 +69,22 @@ def test_a_node_beside_another_is_told_who_runs_there_and_how_to_trade_on_it(jou
 
 
 def test_the_smallest_segment_that_a_node_takes_holds_the_largest_block_that_it_makes(
-    journal: Path, tmp_path: Path, aeron_dir: str
+    journal: Path, tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
-    with Venue(journal, durability="relaxed", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
-        with Client(venue.client_config(timeout_s=20.0)) as client:
-            client.call(instrument())
-            send_all(client, flow(seed=3, count=100_000))
-        venue.stop()
+    disk, append, chance = threading.Lock(), JournalWriter.append, random.Random(3)
+
+    def append_in_turn(*arguments):
+        with disk:
+            append(*arguments)
+
+    monkeypatch.setattr(JournalWriter, "append", append_in_turn)
+    config = NodeConfig(
+        journal=journal, durability="relaxed", aeron_dir=aeron_dir, own_driver=False, segment_bytes=2 << 20
+    )
+    with Node(config), Client(ClientConfig(aeron_dir=aeron_dir)) as client, disk:  # blocks fill while the disk is held
+        for _ in range(2_000):
+            client.submit(bytes(8) + chance.randbytes(4_344))  # 237 of them fill a block, which cannot be packed
+        client.wait_all()
     with JournalReader(journal) as reader:
         assert max(len(block) for block in reader) > (1 << 20) - 200
     smaller = run_apart("node", tmp_path / "other", "--segment-mib", "1")

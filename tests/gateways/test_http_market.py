@@ -141,6 +141,7 @@ def test_the_first_client_is_told_what_was_traded_before(tmp_path: Path):
     with market(tmp_path) as venue:
         wait_for(lambda: venue.web.ask("GET", "/instruments/OAK/book").status == 200)
         trade(venue, "OAK", 20, 1)
+        wait_for(lambda: venue.web.ask("GET", "/instruments/OAK/statistics").body["volume"] != "0")  # it is published
         with venue.watcher(subscribe=["OAK"]) as client:
             assert client.hear()["trades"]
 

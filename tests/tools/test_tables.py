@@ -43,6 +43,8 @@ def quick_engine(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine_curves, "CANCEL_HEAVY", (10_000,))
     monkeypatch.setattr(engine_curves, "OPERATIONS", 20_000)
     monkeypatch.setattr(engine_flow, "OPERATIONS", 30_000)
+    monkeypatch.setattr(engine_flow, "TRADES", 14_235)
+    monkeypatch.setattr(engine_flow, "RESTING", 434)
 
 
 @pytest.mark.usefixtures("quick_engine")
