@@ -18,11 +18,16 @@ def missing_tools() -> list[str]:
     return [tool for tool in ("java", "mvn") if shutil.which(tool) is None]
 
 
+def fetch_command(artifact: str, folder: Path) -> list[str]:
+    """The command line with which Maven puts a jar into `folder`."""
+    return ["mvn", "-q", "-B", _COPY, f"-Dartifact={artifact}", f"-DoutputDirectory={folder}"]
+
+
 def fetch_jar(folder: Path) -> Path:
     """Put the sbe-tool jar of the pinned version into `folder` and tell its path."""
     if missing := missing_tools():
         raise SbeToolError(f"sbe-tool needs {' and '.join(missing)}: install a JDK (17 or later) and Maven")
-    _run(["mvn", "-q", "-B", _COPY, f"-Dartifact={SBE_ALL}", f"-DoutputDirectory={folder}"])
+    _run(fetch_command(SBE_ALL, folder))
     _, name, version = SBE_ALL.split(":")
     return folder / f"{name}-{version}.jar"
 

@@ -8,13 +8,13 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
+from seriatim.schemas.sbe_tool import fetch_command, missing_tools
 from seriatim.tools.bench.peers import INSTALL_S, RUN_S, NotMadeError, output
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.scratch import scratch_folder
 from seriatim.tools.venue import fresh_aeron_dir
 
 AERON = "io.aeron:aeron-all:1.51.0"
-FETCH = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy"
 SOURCE = Path(__file__).with_name("ClusterEcho.java")
 OPENED = ("jdk.internal.misc", "sun.nio.ch", "java.util.zip")
 JAVA = ("java", "-Xms1g", "-Xmx1g", "-XX:+UseParallelGC", *(f"--add-opens=java.base/{it}=ALL-UNNAMED" for it in OPENED))
@@ -37,12 +37,12 @@ def beside(own: dict[str, Any], seconds: float, folder: Path) -> dict[str, Any]:
 
 
 def _measure(durability: str, window: int, seconds: float, folder: Path) -> dict[str, Any]:
-    if missing := [tool for tool in ("java", "mvn") if shutil.which(tool) is None]:
+    if missing := missing_tools():
         raise NotMadeError(f"it needs {' and '.join(missing)}")
     with ExitStack() as stack:
         scratch, aeron_dir = stack.enter_context(scratch_folder("cluster-", folder.resolve())), fresh_aeron_dir()
         stack.callback(shutil.rmtree, aeron_dir, ignore_errors=True)
-        output(["mvn", "-q", "-B", FETCH, f"-Dartifact={AERON}", f"-DoutputDirectory={scratch}"], INSTALL_S)
+        output(fetch_command(AERON, scratch), INSTALL_S)
         arguments = SOURCE, SYNC_LEVELS[durability], window, seconds, scratch, aeron_dir, _free_endpoints()
         said = output([*JAVA, "-cp", str(next(scratch.glob("*.jar"))), *map(str, arguments)], RUN_S + 2 * seconds)
     return json.loads(next(line for line in said.splitlines() if line.startswith("{")))
