@@ -130,12 +130,12 @@ class Preparer:
         segment_bytes: int,
         spares: int,
         leftovers: list[Path],
-        *,
         log_bytes: Callable[[], int],
-        appended_bytes: Callable[[], int],
+        *,
+        appended_bytes: Callable[[], int] | None = None,
     ) -> None:
         self._log_bytes = log_bytes
-        self._appended_bytes = appended_bytes
+        self._appended_bytes = appended_bytes or log_bytes
         self.failure: OSError | None = None
         self._folder = folder
         self._segment_bytes = segment_bytes
