@@ -66,13 +66,6 @@ pub struct CommandFrame<'a> {
 }
 
 impl<'a> CommandFrame<'a> {
-    /// How many of `bytes` the frame at their start takes.
-    #[inline(always)]
-    pub fn measure(bytes: &[u8]) -> Result<usize, FrameError> {
-        let (payload, length) = command_body(bytes)?;
-        if bytes.len() < payload + length { Err(FrameError::Short) } else { Ok(payload + length) }
-    }
-
     /// The frame at the start of `bytes`.
     #[inline(always)]
     pub fn read(bytes: &'a [u8]) -> Result<Self, FrameError> {

@@ -132,7 +132,7 @@ impl World {
         let delay_ns = self.random.between(1_000, 1_000_000);
         let Some(line) = self.network.get_mut(id) else { return };
         let last = line.up.under_way().last().cloned();
-        if let Some(message) = last.filter(|message| CommandFrame::measure(message).is_ok()) {
+        if let Some(message) = last.filter(|message| CommandFrame::read(message).is_ok()) {
             line.up.send(self.now_ns + delay_ns, message);
             self.report.count(Count::Doubled);
         }
@@ -168,7 +168,7 @@ impl World {
 
 /// The body of the first command in a message, unless it is empty.
 fn first_body(message: &mut [u8]) -> Option<&mut [u8]> {
-    let end = CommandFrame::measure(message).ok()?;
+    let end = CommandFrame::read(message).ok()?.bytes.len();
     message.get_mut(COMMAND_HEADER_BYTES..end).filter(|body| !body.is_empty())
 }
 
