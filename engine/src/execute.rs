@@ -1,13 +1,13 @@
 //! What a caller has the engine do: a command, as bytes, as a message or as a row, gives events. Each is carried out by its file of
-//! `rules`.
+//! `rules`. Limit orders and cancels, which most commands are, get there without being made a [`Command`] first.
 
 use crate::book::prefetcher::LOOKAHEAD;
 use crate::engine::Engine;
 use crate::logic::{GRACE_PERIODS, LOGIC_VERSION, LOGIC_VERSION_MIN, OWNERSHIP, VENUE_CONTROLS};
-use crate::protocol::command::Command;
-use crate::protocol::command::Sought;
-use crate::protocol::decode::{Refusal, decode, decode_new_order};
+use crate::protocol::command::{CancelOrder, Command, Sought};
+use crate::protocol::decode::{Refusal, decode, decode_cancel, decode_new_order};
 use crate::protocol::event::{Event, RejectReason};
+use crate::protocol::limit_order::LimitOrder;
 use crate::protocol::rows::CommandRow;
 use crate::rules::Done;
 use crate::venue::graces::Graces;
@@ -31,18 +31,21 @@ impl Engine {
 
     /// Executes `body`, an SBE command with its header, padding allowed, for `session` and appends what happened to
     /// `events`. Any bytes give events; those that are no command give one reject.
-    #[inline(always)]
+    #[inline(never)]
     pub fn execute(&mut self, session: u32, body: &[u8], events: &mut Vec<Event>) {
-        match decode_new_order(body) {
-            Some(order) => self.apply(session, &Command::New(order), events),
-            None => self.execute_any(session, body, events),
+        if let Some(order) = decode_new_order(body).as_ref().and_then(LimitOrder::of) {
+            self.apply_limit_order(session, &order, events);
+        } else if let Some(cancel) = decode_cancel(body) {
+            self.apply_cancel(session, cancel, events);
+        } else {
+            self.execute_any(session, body, events);
         }
     }
 
     #[inline(never)]
     fn execute_any(&mut self, session: u32, body: &[u8], events: &mut Vec<Event>) {
         match &decode(body, self.logic_version) {
-            Ok(command) => self.apply(session, command, events),
+            Ok(command) => self.apply_any(session, command, events),
             Err(refusal) => self.sink(events).emit(Event::Rejected(refusal.rejected(session))),
         }
     }
@@ -79,6 +82,35 @@ impl Engine {
     /// Executes `command` for `session` and appends what happened to `events`.
     #[inline(always)]
     pub fn apply(&mut self, session: u32, command: &Command, events: &mut Vec<Event>) {
+        if let Command::New(order) = command
+            && let Some(order) = LimitOrder::of(order)
+        {
+            self.apply_limit_order(session, &order, events);
+        } else if let Command::Cancel(cancel) = command {
+            self.apply_cancel(session, *cancel, events);
+        } else {
+            self.apply_any(session, command, events);
+        }
+    }
+
+    #[inline(always)]
+    fn apply_limit_order(&mut self, session: u32, order: &LimitOrder, events: &mut Vec<Event>) {
+        if let Err(reason) = self.limit_order(session, order, events) {
+            self.refuse(session, &Refusal::of(&Command::New(order.in_full()), reason), events);
+        }
+        self.end_frame(events);
+    }
+
+    #[inline(always)]
+    fn apply_cancel(&mut self, session: u32, cancel: CancelOrder, events: &mut Vec<Event>) {
+        if let Err(reason) = self.cancel(session, &cancel, events) {
+            self.refuse(session, &Refusal::of(&Command::Cancel(cancel), reason), events);
+        }
+        self.end_frame(events);
+    }
+
+    #[inline(never)]
+    fn apply_any(&mut self, session: u32, command: &Command, events: &mut Vec<Event>) {
         let done = match command {
             Command::New(order) => self.new_order(session, order, events),
             Command::Cancel(cancel) => self.cancel(session, cancel, events),
@@ -110,11 +142,22 @@ impl Engine {
                 self.foresee_rows(commands, place);
             }
             events.clear();
-            match row.command() {
-                Ok(command) => self.apply(row.session, &command, events),
-                Err(refusal) => self.refuse(row.session, &refusal, events),
+            if let Some(order) = LimitOrder::of_row(row) {
+                self.apply_limit_order(row.session, &order, events);
+            } else if let Some(cancel) = row.cancel() {
+                self.apply_cancel(row.session, cancel, events);
+            } else {
+                self.apply_any_row(row, events);
             }
             told(place, events);
+        }
+    }
+
+    #[inline(never)]
+    fn apply_any_row(&mut self, row: &CommandRow, events: &mut Vec<Event>) {
+        match row.command() {
+            Ok(command) => self.apply_any(row.session, &command, events),
+            Err(refusal) => self.refuse(row.session, &refusal, events),
         }
     }
 

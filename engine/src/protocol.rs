@@ -11,6 +11,7 @@ pub mod event_body_row;
 pub mod event_row;
 pub mod event_sink;
 pub mod hash;
+pub mod limit_order;
 pub mod message;
 pub mod optional;
 pub mod order_body;

@@ -130,57 +130,43 @@ impl Books {
         self.owners.oldest(session)
     }
 
-    /// Whether an order with a price would find another to trade with.
+    /// Puts what is left of an accepted order into its book; `hash` is that of its client id.
     #[inline(always)]
-    pub fn meets(&self, book: u32, side: Side, price: i64) -> bool {
-        let against = opposite(ladder_of(book, side));
-        self.ladders.best_within(against, mirror(against, price as u64)) != NONE
-    }
-
-    /// Puts what is left of an accepted order into its book.
-    #[inline(always)]
-    pub fn rest(&mut self, taker: &Taker, price: i64, filled: i64) -> u32 {
-        let slot = self.add(taker, filled);
-        self.ladders.join(&mut self.orders, taker.ladder, price, slot, taker.leaves);
+    pub fn rest(&mut self, taker: &Taker, hash: u32, price: i64, filled: i64) -> u32 {
+        let slot = self.orders.take();
+        let (level, prev) = self.ladders.append(&mut self.orders, taker.ladder, price, slot, taker.leaves);
+        self.put(slot, Order { level, prev, ..taker.order(filled) }, hash, taker.user);
         slot
     }
 
     /// As [`Books::rest`], of an order with a record.
     pub fn rest_special(&mut self, taker: &Taker, price: i64, filled: i64, special: Special) -> u32 {
-        let slot = self.add(taker, filled);
-        self.specials.add(&mut self.orders, slot, special);
+        let slot = self.add_special(taker, filled, special);
         self.join_queue(slot, taker.ladder, price);
         slot
     }
 
     /// Has an accepted stop order wait for its price.
     pub fn wait(&mut self, taker: &Taker, special: Special) -> u32 {
-        let slot = self.add(taker, 0);
-        self.specials.add(&mut self.orders, slot, special);
+        let slot = self.add_special(taker, 0, special);
         self.specials.wait(self.orders[slot].special(), taker.order_id);
         slot
     }
 
-    /// Gives an order a slot, in which it is known by its id and owner but in no queue.
-    #[inline(always)]
-    fn add(&mut self, taker: &Taker, filled: i64) -> u32 {
-        let slot = self.orders.add(Order {
-            order_id: taker.order_id,
-            cl_ord_id: taker.cl_ord_id,
-            leaves: taker.leaves,
-            filled_and_special: filled as u64,
-            session: taker.session,
-            account: taker.account,
-            owner: NONE,
-            level: NONE,
-            next: NONE,
-            prev: NONE,
-            owner_next: NONE,
-            owner_prev: NONE,
-        });
-        self.index(slot, self.hash_of(taker.session, taker.cl_ord_id));
-        self.owners.link(&mut self.orders, slot, taker.user);
+    /// Gives an order with a record a slot; it is in no queue.
+    fn add_special(&mut self, taker: &Taker, filled: i64, special: Special) -> u32 {
+        let slot = self.orders.take();
+        self.put(slot, taker.order(filled), self.hash_of(taker.session, taker.cl_ord_id), taker.user);
+        self.specials.add(&mut self.orders, slot, special);
         slot
+    }
+
+    /// Writes an order into its slot, where it is known by its id and owner.
+    #[inline(always)]
+    fn put(&mut self, slot: u32, order: Order, hash: u32, user: u32) {
+        let (owner, owner_prev) = self.owners.append(&mut self.orders, slot, order.session, user);
+        self.orders[slot] = Order { owner, owner_prev, ..order };
+        self.index(slot, hash);
     }
 
     /// Puts a live order last in the queue of a price.
@@ -218,6 +204,12 @@ impl Books {
             self.specials.remove(order.special());
         }
         self.by_cl_ord_id.remove(self.hash_of(order.session, order.cl_ord_id), slot);
+        self.free(slot);
+    }
+
+    /// Frees the slot of an order that only its owner still knows.
+    #[inline(always)]
+    fn free(&mut self, slot: u32) {
         self.owners.unlink(&mut self.orders, slot);
         self.orders.remove(slot);
     }
@@ -288,6 +280,24 @@ impl Books {
         self.remove(slot);
     }
 
+    /// As [`Books::cancel`], of the order with this client id, which is found and taken out of the index in one step. False, and nothing
+    /// changes, if that cannot be done: there is none, or it has a record, or it is not where most are.
+    #[inline(always)]
+    pub(crate) fn cancel_by_id(&mut self, session: u32, cl_ord_id: u64, reporter: &mut Reporter) -> bool {
+        let is = |order: &Order| order.cl_ord_id == cl_ord_id && order.session == session && !order.is_special();
+        let hash = self.hash_of(session, cl_ord_id);
+        let Some(slot) = self.by_cl_ord_id.take_likely(hash, |slot| is(&self.orders[slot])) else { return false };
+        let order = self.orders[slot];
+        let instrument = self.ladders.instrument(self.ladders[order.level].ladder());
+        if reporter.risk.watches() {
+            reporter.risk.left(self.standing(slot));
+        }
+        self.ladders.leave(&mut self.orders, slot, order.leaves);
+        self.free(slot);
+        reporter.gone(&order, instrument, CancelReason::Requested);
+        true
+    }
+
     /// Takes quantity, less than all that is left, off a live order and tells it.
     #[inline]
     pub(crate) fn reduce_live(&mut self, slot: u32, quantity: i64, reason: CancelReason, reporter: &mut Reporter) {
@@ -350,16 +360,23 @@ impl Books {
             let slot = level.head;
             let maker = &mut self.orders[slot];
             if maker.is_special() || taker.is_guarded() {
-                self.match_special(taker, slot, now_ns, reporter);
+                // Copies, so that the others need no place in memory.
+                let mut copy = *taker;
+                self.match_special(&mut copy, slot, now_ns, &mut reporter.again());
+                (taker.leaves, taker.lost) = (copy.leaves, copy.lost);
                 continue;
             }
             let quantity = taker.leaves.min(maker.leaves);
             level.quantity -= quantity;
             let fill = taker.fill(maker, price, quantity, instrument);
             reporter.filled(fill, book_of(against), taker.account, maker.account);
-            if maker.leaves == 0 {
-                self.remove(slot);
+            if fill.maker.leaves > 0 {
+                return;
             }
+            let (next, hash) = (maker.next, hash_of(self.secret, maker.session, maker.cl_ord_id));
+            self.by_cl_ord_id.remove(hash, slot);
+            self.free(slot);
+            self.ladders.pop(&mut self.orders, best, next);
         }
     }
 

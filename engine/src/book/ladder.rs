@@ -4,11 +4,12 @@
 
 mod ahead;
 
-use crate::book::orders::Orders;
+use crate::book::orders::{Order, Orders};
 use crate::collections::NONE;
 use crate::collections::trie::{Nodes, STRIDE_BITS};
 use crate::limits::{INSTRUMENTS_MAX, PRICE_BITS};
 use crate::protocol::command::Side;
+use std::hint::select_unpredictable;
 
 /// All orders of one side at one price, the first to trade at the head.
 #[derive(Clone, Debug)]
@@ -158,31 +159,49 @@ impl Ladders {
     /// Puts an order last in the queue of its price, where it shows so much; the level is opened if there is none.
     #[inline(always)]
     pub fn join(&mut self, orders: &mut Orders, ladder: u32, price: i64, slot: u32, shown: i64) {
-        let at = self.find_or_open(ladder, mirror(ladder, price as u64));
+        let (level, prev) = self.append(orders, ladder, price, slot, shown);
+        let order = &mut orders[slot];
+        (order.level, order.prev, order.next) = (level, prev, NONE);
+    }
+
+    /// As [`Ladders::join`], of an order that is not written yet: gives its level, and the order before it.
+    #[inline(always)]
+    pub fn append(&mut self, orders: &mut Orders, ladder: u32, price: i64, slot: u32, shown: i64) -> (u32, u32) {
+        let key = mirror(ladder, price as u64);
+        let leaf = self.leaf(ladder, key);
+        let Some(at) = self.nodes.level(leaf, key) else {
+            return (self.open_level(ladder, leaf, key, slot, shown), NONE);
+        };
         let level = &mut self[at];
         let tail = std::mem::replace(&mut level.tail, slot);
-        *orders.get_mut(tail).map_or(&mut level.head, |tail| &mut tail.next) = slot;
-        let order = &mut orders[slot];
-        order.level = at;
-        order.prev = tail;
-        order.next = NONE;
         level.orders += 1;
         level.quantity += shown;
+        orders[tail].next = slot;
+        (at, tail)
     }
 
     /// Takes an order out of its queue, where it showed so much; its level goes with its last order.
     #[inline(always)]
     pub fn leave(&mut self, orders: &mut Orders, slot: u32, shown: i64) {
-        let order = &orders[slot];
-        let (at, next, prev) = (order.level, order.next, order.prev);
+        let Order { level: at, next, prev, .. } = orders[slot];
         let level = &mut self[at];
+        if level.orders <= 1 {
+            return self.close(at);
+        }
         level.orders -= 1;
         level.quantity -= shown;
         *orders.get_mut(next).map_or(&mut level.tail, |next| &mut next.prev) = prev;
         *orders.get_mut(prev).map_or(&mut level.head, |prev| &mut prev.next) = next;
-        if level.orders == 0 {
-            self.close(at);
-        }
+    }
+
+    /// As [`Ladders::leave`], of a level's first order, which shows nothing any more; `next` is the one behind it.
+    #[inline(always)]
+    pub fn pop(&mut self, orders: &mut Orders, at: u32, next: u32) {
+        let Some(first) = orders.get_mut(next) else { return self.close(at) };
+        first.prev = NONE;
+        let level = &mut self[at];
+        level.head = next;
+        level.orders -= 1;
     }
 
     /// Whether a ladder holds at least `quantity` at keys up to `limit`.
@@ -199,27 +218,22 @@ impl Ladders {
         false
     }
 
+    /// The leaf of a key, made if there is none.
     #[inline(always)]
-    fn find_or_open(&mut self, ladder: u32, key: u64) -> u32 {
-        let sides = &mut self.ladders[ladder as usize];
-        let mut leaf = sides.leaves[recent(key)];
-        if !self.nodes.is_leaf_of(leaf, key) {
-            leaf = self.nodes.leaf(&mut sides.root, key);
-            sides.leaves[recent(key)] = leaf;
+    fn leaf(&mut self, ladder: u32, key: u64) -> u32 {
+        let Ladder { leaves, root, .. } = &mut self.ladders[ladder as usize];
+        let leaf = &mut leaves[recent(key)];
+        if !self.nodes.is_leaf_of(*leaf, key) {
+            *leaf = self.nodes.leaf(root, key);
         }
-        self.nodes.level(leaf, key).unwrap_or_else(|| self.open_level(ladder, leaf, key))
+        *leaf
     }
 
+    /// Opens a level with its first order.
     #[inline(always)]
-    fn open_level(&mut self, ladder: u32, leaf: u32, key: u64) -> u32 {
-        let level = Level {
-            key_and_ladder: u64::from(ladder) << PRICE_BITS | key,
-            quantity: 0,
-            head: NONE,
-            tail: NONE,
-            orders: 0,
-            leaf,
-        };
+    fn open_level(&mut self, ladder: u32, leaf: u32, key: u64, slot: u32, shown: i64) -> u32 {
+        let key_and_ladder = u64::from(ladder) << PRICE_BITS | key;
+        let level = Level { key_and_ladder, quantity: shown, head: slot, tail: slot, orders: 1, leaf };
         let mut at = self.free;
         if at == NONE {
             at = self.levels.len() as u32;
@@ -230,15 +244,16 @@ impl Ladders {
         }
         self.nodes.set_level(leaf, key, at);
         let ladder = &mut self.ladders[ladder as usize];
-        if key < ladder.best_key {
-            (ladder.best_key, ladder.best) = (key, at);
-        }
+        ladder.best = select_unpredictable(key < ladder.best_key, at, ladder.best);
+        ladder.best_key = ladder.best_key.min(key);
         at
     }
 
+    #[inline(always)]
     fn close(&mut self, at: u32) {
-        let (key, leaf) = (self[at].key(), self[at].leaf);
-        let ladder = &mut self.ladders[self.levels[at as usize].ladder() as usize];
+        let level = &mut self.levels[at as usize];
+        level.tail = std::mem::replace(&mut self.free, at);
+        let (key, leaf, ladder) = (level.key(), level.leaf, &mut self.ladders[level.ladder() as usize]);
         let leaf_stays = self.nodes.clear_level(&mut ladder.root, leaf, key);
         if !leaf_stays && ladder.leaves[recent(key)] == leaf {
             ladder.leaves[recent(key)] = NONE;
@@ -250,8 +265,6 @@ impl Ladders {
                 self.nodes.lowest(ladder.root).unwrap_or((u64::MAX, NONE))
             };
         }
-        self[at].tail = self.free;
-        self.free = at;
     }
 }
 
@@ -273,7 +286,7 @@ impl std::ops::IndexMut<u32> for Ladders {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::book::orders::{BLANK, Order};
+    use crate::book::orders::BLANK;
     use proptest::prelude::*;
     use std::collections::BTreeMap;
 

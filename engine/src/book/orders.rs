@@ -143,25 +143,27 @@ impl Orders {
         Ok(())
     }
 
-    /// Gives the order a slot, the one freed last if there is one.
-    #[inline(always)]
+    /// Gives the order a slot.
     pub fn add(&mut self, order: Order) -> u32 {
-        self.live += 1;
-        if self.free == NONE {
-            self.open();
-        }
-        let slot = self.free;
-        let place = &mut self.slots[slot as usize];
-        self.free = place.next;
-        *place = order;
+        let slot = self.take();
+        self[slot] = order;
         slot
     }
 
-    /// Has a free slot where there is none.
+    /// A slot for an order that the caller writes: the one freed last, if there is one.
+    #[inline(always)]
+    pub fn take(&mut self) -> u32 {
+        self.live += 1;
+        match self.slots.get(self.free as usize) {
+            Some(free) => std::mem::replace(&mut self.free, free.next),
+            None => self.open(),
+        }
+    }
+
     #[cold]
-    fn open(&mut self) {
-        self.free = self.slots.len() as u32;
+    fn open(&mut self) -> u32 {
         self.slots.push(BLANK);
+        self.slots.len() as u32 - 1
     }
 
     /// Frees the slot of an order that nothing links to any more.

@@ -100,18 +100,28 @@ impl Owners {
     }
 
     /// Puts an order that is younger than all others of its session, which is `user`'s, at the end of the session's list.
-    #[inline(always)]
     pub fn link(&mut self, orders: &mut Orders, slot: u32, user: u32) {
-        let session = orders[slot].session;
-        let owner = self.find_or_add(session, user);
-        if !self.held.is_empty() {
-            self.count(owner, 1);
-        }
-        let list = &mut self.slots[owner as usize];
-        let youngest = std::mem::replace(&mut list.youngest, slot);
+        let (owner, prev) = self.append(orders, slot, orders[slot].session, user);
         let order = &mut orders[slot];
-        (order.owner, order.owner_next, order.owner_prev) = (owner, NONE, youngest);
-        *orders.get_mut(youngest).map_or(&mut list.oldest, |youngest| &mut youngest.owner_next) = slot;
+        (order.owner, order.owner_prev, order.owner_next) = (owner, prev, NONE);
+    }
+
+    /// As [`Owners::link`], of an order that is not written yet: gives its owner, and the order before it.
+    #[inline(always)]
+    pub fn append(&mut self, orders: &mut Orders, slot: u32, session: u32, user: u32) -> (u32, u32) {
+        let list = match self.slots.get_mut(self.recent as usize) {
+            Some(recent) if recent.session == session => recent,
+            _ => self.turn_to(session, user),
+        };
+        let youngest = std::mem::replace(&mut list.youngest, slot);
+        match orders.get_mut(youngest) {
+            Some(youngest) => youngest.owner_next = slot,
+            None => list.oldest = slot,
+        }
+        if !self.held.is_empty() {
+            self.count(self.recent, 1);
+        }
+        (self.recent, youngest)
     }
 
     /// Takes an order out of its session's list.
@@ -119,22 +129,24 @@ impl Owners {
     pub fn unlink(&mut self, orders: &mut Orders, slot: u32) {
         let order = &orders[slot];
         let (owner, next, prev) = (order.owner, order.owner_next, order.owner_prev);
-        if !self.marks.is_empty() {
-            self.move_marks(slot, next);
-        }
-        if !self.held.is_empty() {
-            self.count(owner, -1);
-        }
         match orders.get_mut(next) {
             Some(next) => next.owner_prev = prev,
             None => self.slots[owner as usize].youngest = prev,
         }
         match orders.get_mut(prev) {
             Some(prev) => prev.owner_next = next,
-            None => self.slots[owner as usize].oldest = next,
+            None => {
+                self.slots[owner as usize].oldest = next;
+                if next == NONE && owner != self.emptied {
+                    self.keep_empty(owner);
+                }
+            }
         }
-        if prev == NONE && next == NONE && owner != self.emptied {
-            self.keep_empty(owner);
+        if !self.marks.is_empty() {
+            self.move_marks(slot, next);
+        }
+        if !self.held.is_empty() {
+            self.count(owner, -1);
         }
     }
 
@@ -187,11 +199,11 @@ impl Owners {
         self.nodes.find(self.root, session.into())
     }
 
-    #[inline(always)]
-    fn find_or_add(&mut self, session: u32, user: u32) -> u32 {
-        let owner = self.find(session).unwrap_or_else(|| self.add(session, user));
-        self.recent = owner;
-        owner
+    /// Makes a session's owner the recent one.
+    #[inline(never)]
+    fn turn_to(&mut self, session: u32, user: u32) -> &mut Owner {
+        self.recent = self.nodes.find(self.root, session.into()).unwrap_or_else(|| self.add(session, user));
+        &mut self.slots[self.recent as usize]
     }
 
     fn add(&mut self, session: u32, user: u32) -> u32 {

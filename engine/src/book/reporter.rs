@@ -18,6 +18,13 @@ pub(crate) struct Reporter<'a> {
 }
 
 impl Reporter<'_> {
+    /// Another one that tells the same.
+    #[inline(always)]
+    pub fn again(&mut self) -> Reporter<'_> {
+        let Self { sink: EventSink { events, hash }, trades, busts, risk, users } = self;
+        Reporter { sink: EventSink { events, hash }, trades, busts, risk, users }
+    }
+
     /// Two orders have traded. The trade gets its number here.
     #[inline(always)]
     pub fn filled(&mut self, mut fill: Fill, book: u32, taker_account: u32, maker_account: u32) {

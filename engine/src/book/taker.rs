@@ -1,7 +1,7 @@
 //! An order on its way into its book: one that came in, was replaced or was triggered.
 
 use crate::book::ladder::side_of;
-use crate::book::orders::Order;
+use crate::book::orders::{BLANK, Order};
 use crate::protocol::command::SelfTradePrevention;
 use crate::protocol::event::{Fill, Party};
 
@@ -37,6 +37,13 @@ impl Taker {
     #[inline]
     pub fn is_guarded(&self) -> bool {
         self.prevention != SelfTradePrevention::None
+    }
+
+    /// What is left of it as a live order, in no list yet.
+    #[inline(always)]
+    pub fn order(&self, filled: i64) -> Order {
+        let Self { order_id, cl_ord_id, leaves, session, account, .. } = *self;
+        Order { order_id, cl_ord_id, leaves, filled_and_special: filled as u64, session, account, ..BLANK }
     }
 
     /// Takes what trades off both.

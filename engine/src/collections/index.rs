@@ -95,6 +95,14 @@ impl Index {
         self.table(hash).likely(hash)
     }
 
+    /// Takes out the [likely](Index::likely) slot, if it `is` the one sought.
+    #[inline(always)]
+    pub fn take_likely(&mut self, hash: u32, is: impl FnOnce(u32) -> bool) -> Option<u32> {
+        let slot = self.table_mut(hash).take_likely(hash, is)?;
+        self.used -= 1;
+        Some(slot)
+    }
+
     /// Asks for where a key with this hash would be.
     #[inline]
     pub fn prefetch(&self, hash: u32) {

@@ -21,6 +21,11 @@ struct Node {
     links: [u32; 64],
 }
 
+/// As [`Node::place_of`], without a look at the node.
+fn place_in_leaf(key: u64) -> u32 {
+    key as u32 & 63
+}
+
 impl Node {
     fn covers(&self, key: u64) -> bool {
         (key ^ self.base).wrapping_shr(self.shift) >> STRIDE_BITS == 0
@@ -31,18 +36,24 @@ impl Node {
     }
 
     fn child(&self, key: u64) -> Option<u32> {
-        let place = self.place_of(key);
+        self.child_at(self.place_of(key))
+    }
+
+    fn child_at(&self, place: u32) -> Option<u32> {
         (self.children >> place & 1 != 0).then(|| self.links[place as usize])
     }
 
     fn link(&mut self, key: u64, child: u32) {
-        let place = self.place_of(key);
+        self.link_at(self.place_of(key), child);
+    }
+
+    fn link_at(&mut self, place: u32, child: u32) {
         self.children |= 1 << place;
         self.links[place as usize] = child;
     }
 
-    fn unlink(&mut self, key: u64) {
-        self.children &= !(1 << self.place_of(key));
+    fn unlink_at(&mut self, place: u32) {
+        self.children &= !(1 << place);
     }
 
     fn lowest(&self) -> u32 {
@@ -82,7 +93,7 @@ impl Nodes {
     /// The level of the key, if its leaf has one.
     #[inline]
     pub fn level(&self, leaf: u32, key: u64) -> Option<u32> {
-        self.nodes[leaf as usize].child(key)
+        self.nodes[leaf as usize].child_at(place_in_leaf(key))
     }
 
     /// Asks for a node, if there is one.
@@ -94,7 +105,7 @@ impl Nodes {
     /// Asks for a leaf's link for the key, if there is a leaf.
     #[inline]
     pub fn prefetch_link(&self, leaf: u32, key: u64) {
-        self.nodes.get(leaf as usize).inspect(|node| prefetch(&node.links[(key & 63) as usize]));
+        self.nodes.get(leaf as usize).inspect(|node| prefetch(&node.links[place_in_leaf(key) as usize]));
     }
 
     /// The level of the key, if there is one below `root`.
@@ -114,7 +125,7 @@ impl Nodes {
     /// Links a level into its leaf.
     #[inline(always)]
     pub fn set_level(&mut self, leaf: u32, key: u64, level: u32) {
-        self.nodes[leaf as usize].link(key, level);
+        self.nodes[leaf as usize].link_at(place_in_leaf(key), level);
     }
 
     /// The leaf for the key, made if need be; `root` is the ladder's.
@@ -168,7 +179,7 @@ impl Nodes {
     #[inline(always)]
     pub fn clear_level(&mut self, root: &mut u32, leaf: u32, key: u64) -> bool {
         let node = &mut self.nodes[leaf as usize];
-        node.unlink(key);
+        node.unlink_at(place_in_leaf(key));
         let stays = node.children != 0;
         if !stays {
             self.remove_leaf(root, leaf);
@@ -184,7 +195,7 @@ impl Nodes {
             return;
         }
         let node = &mut self.nodes[parent as usize];
-        node.unlink(base);
+        node.unlink_at(node.place_of(base));
         if node.children.is_power_of_two() {
             // The parent no longer branches: its one child takes its place.
             let (child, grandparent) = (node.lowest(), node.parent);

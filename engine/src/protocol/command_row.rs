@@ -25,6 +25,13 @@ impl CommandRow {
         }
     }
 
+    /// The command, if it is a cancel.
+    #[inline(always)]
+    pub(crate) fn cancel(&self) -> Option<CancelOrder> {
+        (u16::from(self.kind) == cancel_order_codec::SBE_TEMPLATE_ID)
+            .then_some(CancelOrder { orig_cl_ord_id: self.orig_cl_ord_id })
+    }
+
     /// The command, or the reject that a kind which is none deserves.
     #[inline(always)]
     pub fn command(&self) -> Result<Command, Refusal> {

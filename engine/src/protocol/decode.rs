@@ -2,7 +2,7 @@
 //! to check.
 
 use crate::logic::{HALTS, VENUE_CONTROLS};
-use crate::protocol::command::{Command, NewOrder};
+use crate::protocol::command::{CancelOrder, Command, NewOrder};
 use crate::protocol::command_fields::Fields;
 use crate::protocol::event::{RejectReason, Rejected};
 use crate::protocol::message::current;
@@ -51,9 +51,18 @@ impl Refusal {
 /// Reads a new order as this version of the schema writes it, which is what most commands are.
 #[inline(always)]
 pub(crate) fn decode_new_order(body: &[u8]) -> Option<NewOrder> {
-    let block = new_order_codec::SBE_BLOCK_LENGTH;
-    let bytes = ReadBuf::new(current(body, block, new_order_codec::SBE_TEMPLATE_ID)?);
-    Some(Fields { bytes, block, version: SBE_SCHEMA_VERSION }.new_order())
+    Some(current_fields(body, new_order_codec::SBE_BLOCK_LENGTH, new_order_codec::SBE_TEMPLATE_ID)?.new_order())
+}
+
+/// The same of a cancel.
+#[inline(always)]
+pub(crate) fn decode_cancel(body: &[u8]) -> Option<CancelOrder> {
+    Some(current_fields(body, cancel_order_codec::SBE_BLOCK_LENGTH, cancel_order_codec::SBE_TEMPLATE_ID)?.cancel())
+}
+
+#[inline(always)]
+fn current_fields(body: &[u8], block: u16, template: u16) -> Option<Fields<'_>> {
+    Some(Fields { bytes: ReadBuf::new(current(body, block, template)?), block, version: SBE_SCHEMA_VERSION })
 }
 
 /// Reads one command of those that there are under a version of the rules. Bytes behind it are padding; a longer block

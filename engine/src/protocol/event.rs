@@ -1,4 +1,6 @@
 //! What happened, in canonical form: no time, no seq, no encoding. Whoever publishes adds those.
+//!
+//! Each kind begins with its session, and `repr(C)` keeps it there: whose an event is can be read without asking what it is.
 
 use crate::protocol::command::{Attributes, Instrument, OrdType, Side, TimeInForce, TradingPhase};
 use crate::protocol::optional::Optional;
@@ -8,7 +10,7 @@ pub use messages::{
 
 /// One thing that happened.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u8)] // a tag that is hidden in a field costs each look at an event five instructions more
+#[repr(C, u8)] // a tag that is hidden in a field costs each look at an event five instructions more
 pub enum Event {
     /// An order has become live, or is about to be filled.
     Accepted(Accepted),
@@ -46,7 +48,12 @@ const _: () = assert!(size_of::<Event>() <= 104, "an event is written on the hot
 
 /// See [`Event::Accepted`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Accepted {
+    /// The owner.
+    pub session: u32,
+    /// Which book.
+    pub instrument: u32,
     /// The n-th accepted order is n.
     pub order_id: u64,
     /// The client's id.
@@ -55,10 +62,6 @@ pub struct Accepted {
     pub price: Option<i64>,
     /// In lots.
     pub quantity: i64,
-    /// The owner.
-    pub session: u32,
-    /// Which book.
-    pub instrument: u32,
     /// The client's own.
     pub account: u32,
     /// Buy or sell.
@@ -71,11 +74,12 @@ pub struct Accepted {
 
 /// See [`Event::Rejected`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Rejected {
-    /// The client's id of the order that the command named, 0 if none.
-    pub cl_ord_id: u64,
     /// Who sent the command.
     pub session: u32,
+    /// The client's id of the order that the command named, 0 if none.
+    pub cl_ord_id: u64,
     /// The command's template id.
     pub template: u16,
     /// Why.
@@ -84,11 +88,14 @@ pub struct Rejected {
 
 /// A trade: one event, told to both parties, each its own side of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Fill {
     /// The order that came in.
     pub taker: Party,
     /// The order that was there.
     pub maker: Party,
+    /// The n-th trade is n.
+    pub trade_id: u64,
     /// The maker's price in ticks.
     pub price: i64,
     /// In lots.
@@ -99,26 +106,30 @@ pub struct Fill {
     pub taker_side: Side,
     /// Whether it was traded in an uncross; then the taker is the buyer.
     pub auction: bool,
-    /// The n-th trade is n.
-    pub trade_id: u64,
 }
 
 /// One side of a trade.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Party {
+    /// The owner.
+    pub session: u32,
     /// The engine's id.
     pub order_id: u64,
     /// The client's id.
     pub cl_ord_id: u64,
     /// In lots, after this trade.
     pub leaves: i64,
-    /// The owner.
-    pub session: u32,
 }
 
 /// See [`Event::Reduced`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Reduced {
+    /// The owner.
+    pub session: u32,
+    /// Which book.
+    pub instrument: u32,
     /// The engine's id.
     pub order_id: u64,
     /// The client's id.
@@ -127,34 +138,36 @@ pub struct Reduced {
     pub quantity: i64,
     /// Lots left.
     pub leaves: i64,
-    /// The owner.
-    pub session: u32,
-    /// Which book.
-    pub instrument: u32,
     /// Why.
     pub reason: CancelReason,
 }
 
 /// See [`Event::Cancelled`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Cancelled {
+    /// The owner.
+    pub session: u32,
+    /// Which book.
+    pub instrument: u32,
     /// The engine's id.
     pub order_id: u64,
     /// The client's id.
     pub cl_ord_id: u64,
     /// Lots that were left.
     pub quantity: i64,
-    /// The owner.
-    pub session: u32,
-    /// Which book.
-    pub instrument: u32,
     /// Why.
     pub reason: CancelReason,
 }
 
 /// See [`Event::Replaced`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Replaced {
+    /// The owner.
+    pub session: u32,
+    /// Which book.
+    pub instrument: u32,
     /// The engine's id, unchanged.
     pub order_id: u64,
     /// The client's new id.
@@ -167,37 +180,40 @@ pub struct Replaced {
     pub quantity: i64,
     /// Lots left, before it may trade at its new price.
     pub leaves: i64,
-    /// The owner.
-    pub session: u32,
-    /// Which book.
-    pub instrument: u32,
     /// Whether it kept its place in the queue.
     pub priority_kept: bool,
 }
 
 /// See [`Event::MassCancelled`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct MassCancelled {
-    /// How many orders so far.
-    pub affected: u32,
     /// Whose.
     pub session: u32,
+    /// How many orders so far.
+    pub affected: u32,
     /// Whether that was all.
     pub response: MassCancelResponse,
 }
 
 /// See [`Event::InstrumentDefined`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct InstrumentDefined {
-    /// Its terms.
-    pub instrument: Instrument,
     /// Who defined it.
     pub session: u32,
+    /// Its terms.
+    pub instrument: Instrument,
 }
 
 /// See [`Event::AcceptedExtended`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct AcceptedExtended {
+    /// The owner.
+    pub session: u32,
+    /// Which book.
+    pub instrument: u32,
     /// The n-th accepted order is n.
     pub order_id: u64,
     /// The client's id.
@@ -208,10 +224,6 @@ pub struct AcceptedExtended {
     pub quantity: i64,
     /// As the command gave them.
     pub attributes: Attributes,
-    /// The owner.
-    pub session: u32,
-    /// Which book.
-    pub instrument: u32,
     /// The client's own.
     pub account: u32,
     /// Buy or sell.
@@ -224,20 +236,26 @@ pub struct AcceptedExtended {
 
 /// See [`Event::Triggered`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Triggered {
-    /// The engine's id.
-    pub order_id: u64,
-    /// The client's id.
-    pub cl_ord_id: u64,
     /// The owner.
     pub session: u32,
     /// Which book.
     pub instrument: u32,
+    /// The engine's id.
+    pub order_id: u64,
+    /// The client's id.
+    pub cl_ord_id: u64,
 }
 
 /// See [`Event::Refreshed`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Refreshed {
+    /// The owner.
+    pub session: u32,
+    /// Which book.
+    pub instrument: u32,
     /// The engine's id.
     pub order_id: u64,
     /// The client's id.
@@ -246,56 +264,56 @@ pub struct Refreshed {
     pub shown: i64,
     /// Lots left, what is shown included.
     pub leaves: i64,
-    /// The owner.
-    pub session: u32,
-    /// Which book.
-    pub instrument: u32,
 }
 
 /// See [`Event::PhaseChanged`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct PhaseChanged {
+    /// Who set it; 0 if it was scheduled.
+    pub session: u32,
     /// Whose.
     pub instrument: u32,
     /// From here on.
     pub phase: TradingPhase,
-    /// Who set it; 0 if it was scheduled.
-    pub session: u32,
 }
 
 /// See [`Event::Uncrossed`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Uncrossed {
+    /// Who ended the auction; 0 if it was scheduled.
+    pub session: u32,
     /// Which book.
     pub instrument: u32,
     /// The price of all its fills, in ticks.
     pub price: i64,
     /// How much was traded, in lots.
     pub volume: i64,
-    /// Who ended the auction; 0 if it was scheduled.
-    pub session: u32,
 }
 
 /// See [`Event::Administered`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct Administered {
+    /// Who sent it.
+    pub session: u32,
     /// The command's template id.
     pub template: u16,
     /// The instrument, session or account that it named.
     pub id: u32,
-    /// Who sent it.
-    pub session: u32,
 }
 
 /// See [`Event::TradeBusted`]: one event, told to both parties, each its own side of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct TradeBusted {
-    /// As the fill said.
-    pub trade_id: u64,
     /// The fill's taker.
     pub first: BustedParty,
     /// The fill's maker.
     pub second: BustedParty,
+    /// As the fill said.
+    pub trade_id: u64,
     /// In ticks.
     pub price: i64,
     /// In lots.
@@ -308,11 +326,12 @@ pub struct TradeBusted {
 
 /// One side of a trade that is void.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
 pub struct BustedParty {
+    /// The owner.
+    pub session: u32,
     /// The engine's id.
     pub order_id: u64,
     /// The client's id.
     pub cl_ord_id: u64,
-    /// The owner.
-    pub session: u32,
 }

@@ -13,15 +13,6 @@ impl EventSink<'_> {
     #[inline(always)]
     pub(crate) fn emit(&mut self, event: Event) {
         *self.hash = hash::extend(*self.hash, &event);
-        if self.events.len() == self.events.capacity() {
-            return push_growing(self.events, event);
-        }
-        self.events.push(event);
+        self.events.extend([event]);
     }
-}
-
-/// Cold, as a vector's own growth is not: the compiler lays it out apart from what becomes of most events.
-#[cold]
-fn push_growing(events: &mut Vec<Event>, event: Event) {
-    events.push(event);
 }

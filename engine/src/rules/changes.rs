@@ -16,7 +16,17 @@ impl Engine {
         self.books.order(session, cl_ord_id).ok_or(RejectReason::UnknownOrder)
     }
 
+    #[inline(always)]
     pub(crate) fn cancel(&mut self, session: u32, cancel: &CancelOrder, events: &mut Vec<Event>) -> Done {
+        let (books, mut reporter) = self.books_and_reporter(events);
+        if books.cancel_by_id(session, cancel.orig_cl_ord_id, &mut reporter) {
+            return Ok(());
+        }
+        self.cancel_any(session, *cancel, events)
+    }
+
+    #[inline(never)]
+    fn cancel_any(&mut self, session: u32, cancel: CancelOrder, events: &mut Vec<Event>) -> Done {
         let slot = self.find(session, cancel.orig_cl_ord_id)?;
         self.cancel_live(slot, CancelReason::Requested, events);
         Ok(())

@@ -27,31 +27,12 @@ pub fn quantity(lots: i64) -> Checked {
 
 /// Cold, so that the compiler lays it out apart from what becomes of most commands.
 #[cold]
-pub fn refused(reason: RejectReason) -> Checked {
+pub fn refused<T>(reason: RejectReason) -> Result<T, RejectReason> {
     Err(reason)
 }
 
-/// The terms of a new order without attributes, in the order in which a reject names them.
-#[inline]
-pub fn plain_terms(order: &NewOrder, logic_version: u32) -> Checked {
-    let is_usual = order.side != Side::NullVal
-        && matches!(
-            order.time_in_force,
-            TimeInForce::GoodTillCancel | TimeInForce::ImmediateOrCancel | TimeInForce::FillOrKill
-        );
-    match (order.ord_type, order.price) {
-        (OrdType::Limit, Some(ticks)) if is_usual => price(ticks)?,
-        (OrdType::Market, None) if is_usual => {}
-        _ => {
-            terms(order, logic_version)?;
-            return no_attributes(order);
-        }
-    }
-    quantity(order.quantity)
-}
-
 /// The terms of a new order, in the order in which a reject names them.
-#[cold]
+#[inline]
 pub fn terms(order: &NewOrder, logic_version: u32) -> Checked {
     if order.side == Side::NullVal {
         return Err(RejectReason::InvalidSide);
@@ -79,7 +60,7 @@ pub fn terms(order: &NewOrder, logic_version: u32) -> Checked {
 }
 
 /// The attributes that an order needs, if it has none.
-fn no_attributes(order: &NewOrder) -> Checked {
+pub fn no_attributes(order: &NewOrder) -> Checked {
     if is_stop(order.ord_type) {
         Err(RejectReason::InvalidStopPrice)
     } else if order.time_in_force == TimeInForce::GoodTillDate {

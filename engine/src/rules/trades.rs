@@ -53,7 +53,7 @@ impl Engine {
     }
 
     /// Whether as much would trade at once as an order asks for that takes no less.
-    #[inline]
+    #[inline(always)]
     pub(super) fn asks_too_much(
         &self,
         taker: &Taker,
@@ -70,12 +70,14 @@ impl Engine {
 
     /// Why what is left of an order that does not rest is cancelled: a collar is reached if there is still an order to
     /// trade with, and its own price did not hold it.
+    #[inline(always)]
     pub(super) fn unfilled(&self, taker: &Taker, price: Option<i64>) -> CancelReason {
         let is_held = price.is_none() && self.books.ladders.best(opposite(taker.ladder)) != NONE;
         if is_held { CancelReason::Collar } else { CancelReason::Unfilled }
     }
 
     /// Tells that what is left of an order that came in is gone.
+    #[inline(always)]
     pub(super) fn cancel_taker(&mut self, taker: &Taker, reason: CancelReason, events: &mut Vec<Event>) {
         let instrument = self.books.ladders.instrument(taker.ladder);
         self.sink(events).emit(Event::Cancelled(Cancelled {

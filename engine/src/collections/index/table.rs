@@ -1,6 +1,6 @@
 //! A table of buckets that cannot grow, from hashes to slot numbers.
 //!
-//! A bucket is half a cache line: six slots, and a tag of eight bits for each, which are compared all at once. So a lookup
+//! A bucket is half a cache line: six slots, and a tag of seven bits for each, which are compared all at once. So a lookup
 //! reads one line and has no loop whose length nobody can foresee, whether the key is there or not; only a few keys in a
 //! hundred find their bucket full and go to the next. A bucket counts the keys that went on.
 
@@ -9,11 +9,11 @@ use prefetch::prefetch;
 
 /// Slots in a bucket.
 const PLACES: usize = 6;
-/// A tag is a byte; this is 1 in each of a word.
-const ONES: u64 = 0x0101_0101_0101_0101;
-/// All bits but the highest of each byte.
-const LOWS: u64 = ONES * 0x7f;
-/// The highest bits of a bucket's tags.
+/// A tag is a byte; this is 1 in each of a bucket's.
+const ONES: u64 = 0x0101_0101_0101;
+/// The highest bit of a tag says that its place is taken.
+const TAKEN: u8 = 0x80;
+/// That bit of all of a bucket's tags.
 const MARKS: u64 = 0x8080_8080_8080;
 /// Above the tags: one key that went on.
 const WENT_ON: u64 = 1 << (8 * PLACES);
@@ -32,10 +32,10 @@ const _: () = assert!(size_of::<Bucket>() == 32, "a bucket is half a cache line"
 
 const EMPTY: Bucket = Bucket { tags: 0, slots: [NONE; PLACES] };
 
-/// The tag in a bucket of a key with this hash, in every byte; never 0.
+/// The tag of a key with this hash.
 #[inline(always)]
-fn repeated(hash: u32) -> u64 {
-    u64::from((hash as u8).max(1)).wrapping_mul(ONES)
+fn tag_of(hash: u32) -> u64 {
+    u64::from(hash as u8 | TAKEN)
 }
 
 /// The place that the lowest mark is of, see [`Bucket::marks`].
@@ -45,18 +45,17 @@ fn first(marks: u64) -> usize {
 }
 
 impl Bucket {
-    /// The places with a tag, which is in every byte of `repeated`: the highest bit of each one's byte.
+    /// The places with a tag: the highest bit of each one's byte. Above the first of them another taken place may be marked too.
     #[inline(always)]
-    fn marks(&self, repeated: u64) -> u64 {
-        let others = self.tags ^ repeated;
-        // A byte that is not 0 has its highest bit, or gets it from the others; none is carried to the next byte.
-        !((others & LOWS).wrapping_add(LOWS) | others) & MARKS
+    fn marks(&self, tag: u64) -> u64 {
+        let others = self.tags ^ tag.wrapping_mul(ONES);
+        others.wrapping_sub(ONES) & !others & MARKS
     }
 
     /// The place of a key, if it is here; `is` tells whether a slot holds the key.
     #[inline(always)]
-    fn place(&self, repeated: u64, is: impl Fn(u32) -> bool) -> Option<usize> {
-        let candidates = self.marks(repeated);
+    fn place(&self, tag: u64, is: impl Fn(u32) -> bool) -> Option<usize> {
+        let candidates = self.marks(tag);
         if candidates == 0 {
             return None;
         }
@@ -90,14 +89,14 @@ impl Bucket {
 
     /// Takes in a key, unless there is no room.
     #[inline(always)]
-    fn put(&mut self, repeated: u64, slot: u32) -> bool {
-        let free = self.marks(0);
+    fn put(&mut self, tag: u64, slot: u32) -> bool {
+        let free = !self.tags & MARKS;
         if free == 0 {
             return false;
         }
         let place = first(free);
         self.slots[place] = slot;
-        self.tags |= (repeated & 0xff) << (place * 8);
+        self.tags |= tag << (place * 8);
         true
     }
 
@@ -178,7 +177,7 @@ impl Table {
     /// The slot of the key with this hash; `is` tells whether a slot holds the key.
     #[inline(always)]
     pub fn find(&self, hash: u32, is: impl Fn(u32) -> bool + Copy) -> Option<u32> {
-        let (home, tag) = (self.home(hash), repeated(hash));
+        let (home, tag) = (self.home(hash), tag_of(hash));
         let bucket = &self.buckets[home];
         match bucket.place(tag, is) {
             Some(place) => Some(bucket.slots[place]),
@@ -207,7 +206,18 @@ impl Table {
     #[inline]
     pub fn likely(&self, hash: u32) -> u32 {
         let bucket = &self.buckets[self.home(hash)];
-        bucket.slots.get(first(bucket.marks(repeated(hash)))).copied().unwrap_or(NONE)
+        bucket.slots.get(first(bucket.marks(tag_of(hash)))).copied().unwrap_or(NONE)
+    }
+
+    /// Takes out that slot, if it `is` the one sought.
+    #[inline(always)]
+    pub fn take_likely(&mut self, hash: u32, is: impl FnOnce(u32) -> bool) -> Option<u32> {
+        let home = self.home(hash);
+        let bucket = &mut self.buckets[home];
+        let place = first(bucket.marks(tag_of(hash)));
+        let slot = bucket.slots.get(place).copied().filter(|&slot| is(slot))?;
+        bucket.clear(place);
+        Some(slot)
     }
 
     /// Asks for where a key with this hash would be.
@@ -219,7 +229,7 @@ impl Table {
     /// Adds a key that is not in the table, which is not full and has its home there.
     #[inline(always)]
     pub fn put(&mut self, hash: u32, slot: u32) {
-        let (home, tag) = (self.home(hash), repeated(hash));
+        let (home, tag) = (self.home(hash), tag_of(hash));
         if !self.buckets[home].put(tag, slot) {
             self.put_beyond(home, tag, slot);
         }
@@ -242,7 +252,7 @@ impl Table {
     /// If the key is not in the table.
     #[inline(always)]
     pub fn remove(&mut self, hash: u32, slot: u32) {
-        let (home, tag) = (self.home(hash), repeated(hash));
+        let (home, tag) = (self.home(hash), tag_of(hash));
         match self.buckets[home].place(tag, move |other| other == slot) {
             Some(place) => self.buckets[home].clear(place),
             None => self.remove_beyond(home, tag, slot),
