@@ -29,7 +29,7 @@ pub struct Stamp {
 
 /// A block being filled, and after [`Block::seal`] a block of the log.
 pub struct Block {
-    /// Room for header and frames, and behind it as many bytes as padding may take; none before the first [`Block::clear`].
+    /// Room for header and frames; none before the first [`Block::clear`].
     bytes: Box<[u8]>,
     length: usize,
     first: Option<Stamp>,
@@ -47,7 +47,7 @@ impl Block {
     /// Makes it empty, with room for a whole block; what it has once it keeps.
     pub fn clear(&mut self) {
         if self.bytes.is_empty() {
-            self.bytes = vec![0; BLOCK_HEADER_BYTES + BLOCK_BODY_BYTES_MAX + FRAME_ALIGNMENT].into_boxed_slice();
+            self.bytes = vec![0; BLOCK_HEADER_BYTES + BLOCK_BODY_BYTES_MAX].into_boxed_slice();
         }
         self.length = BLOCK_HEADER_BYTES;
         self.first = None;
@@ -63,7 +63,7 @@ impl Block {
     /// Bytes of frames that still fit.
     #[inline]
     pub fn room(&self) -> usize {
-        self.bytes.len() - FRAME_ALIGNMENT - self.length
+        self.bytes.len() - self.length
     }
 
     /// Header and frames; the header is only written by [`Block::seal`].
@@ -77,9 +77,10 @@ impl Block {
     pub fn append(&mut self, stamp: Stamp, command: &[u8]) {
         let length = SEQUENCED_HEADER_BYTES + command.len();
         lines_ahead(&self.bytes[self.length..]).for_each(prefetch_to_write); // the journal's core has read them last
-        let frame = &mut self.bytes[self.length..][..length];
+        let frame = &mut self.bytes[self.length..][..aligned(length)];
+        frame[aligned(length) - FRAME_ALIGNMENT..].fill(0);
         write_stamp(frame, stamp.seq, stamp.time_ns, stamp.epoch, command.len());
-        frame[SEQUENCED_HEADER_BYTES..].copy_from_slice(command);
+        frame[SEQUENCED_HEADER_BYTES..length].copy_from_slice(command);
         self.advance(stamp, length);
     }
 
@@ -89,14 +90,13 @@ impl Block {
         let command = &mut frame[SEQUENCED_HEADER_BYTES..];
         let body_length = write(&mut command[COMMAND_HEADER_BYTES..]);
         let length = write_command_header(command, &CommandFields::default(), body_length);
+        command[length..aligned(length)].fill(0);
         write_stamp(frame, stamp.seq, stamp.time_ns, stamp.epoch, length);
         self.advance(stamp, SEQUENCED_HEADER_BYTES + length);
     }
 
     #[inline]
     fn advance(&mut self, stamp: Stamp, length: usize) {
-        let end = self.length + length;
-        self.bytes[end..end + FRAME_ALIGNMENT].copy_from_slice(&[0; FRAME_ALIGNMENT]);
         self.length += aligned(length);
         self.first.get_or_insert(stamp);
         self.last_time_ns = stamp.time_ns;

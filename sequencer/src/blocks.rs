@@ -2,10 +2,9 @@
 //! executed. A slot is free again when its block is both persisted and executed.
 
 use crate::block::{Block, Stamp};
-use crate::frame::{COMMAND_HEADER_BYTES, SEQUENCED_HEADER_BYTES, SequencedFrame, aligned};
+use crate::frame::{COMMAND_HEADER_BYTES, SEQUENCED_HEADER_BYTES, aligned};
 use crate::limits::{BLOCK_HEADER_BYTES, BLOCKS_IN_FLIGHT_MAX};
 use crate::replica::LogPosition;
-use prefetch::{lines_ahead, prefetch};
 
 type Ring = [Block; BLOCKS_IN_FLIGHT_MAX as usize];
 
@@ -26,9 +25,6 @@ pub struct Blocks {
     /// Index of the last block that the journal has committed.
     persisted: u64,
     executing: FramePosition,
-    /// What has been looked at ahead of its execution, and how many frames that is.
-    foreseen: FramePosition,
-    ahead: usize,
     term: u64,
 }
 
@@ -54,8 +50,6 @@ impl Blocks {
             handed: log.index,
             persisted: log.index,
             executing: first,
-            foreseen: first,
-            ahead: 0,
             term,
         }
     }
@@ -138,29 +132,20 @@ impl Blocks {
         Some(self.last_seqs[slot(index)])
     }
 
-    /// The next frame to execute, if it is no later than `released`.
-    #[inline(always)]
-    pub fn next_frame(&mut self, released: u64) -> Option<SequencedFrame<'_>> {
-        let (frame, behind) = frame_at(&self.ring, self.sealed.index, self.executing, released)?;
-        self.executing = behind;
-        self.ahead = self.ahead.saturating_sub(1);
-        Some(frame)
+    /// The frames of one block from the next on that is to be executed, released or not.
+    #[inline]
+    pub fn unexecuted(&mut self) -> &[u8] {
+        let at = &mut self.executing;
+        if at.block <= self.sealed.index && at.offset == self.ring[slot(at.block)].bytes().len() {
+            *at = FramePosition { block: at.block + 1, offset: BLOCK_HEADER_BYTES };
+        }
+        &self.ring[slot(at.block)].bytes()[at.offset..]
     }
 
-    /// The next frame that nobody has looked at ahead of its execution, if it is no later than `released`.
+    /// So many bytes of them have been executed.
     #[inline]
-    pub fn foresee(&mut self, released: u64) -> Option<SequencedFrame<'_>> {
-        let from = if self.ahead == 0 { self.executing } else { self.foreseen };
-        let (frame, behind) = frame_at(&self.ring, self.sealed.index, from, released)?;
-        self.foreseen = behind;
-        self.ahead += 1;
-        Some(frame)
-    }
-
-    /// How many frames have been looked at and not been executed.
-    #[inline]
-    pub fn ahead(&self) -> usize {
-        self.ahead
+    pub fn pass(&mut self, bytes: usize) {
+        self.executing.offset += bytes;
     }
 
     /// Blocks that are not yet both persisted and executed, the open one included.
@@ -186,24 +171,6 @@ impl Blocks {
     }
 }
 
-/// The frame at a place if it is no later than `released`, and the place behind it. `sealed` is the last sealed block.
-#[inline(always)]
-fn frame_at(
-    ring: &Ring,
-    sealed: u64,
-    mut at: FramePosition,
-    released: u64,
-) -> Option<(SequencedFrame<'_>, FramePosition)> {
-    if at.block <= sealed && at.offset == ring[slot(at.block)].bytes().len() {
-        at = FramePosition { block: at.block + 1, offset: BLOCK_HEADER_BYTES };
-    }
-    let rest = &ring[slot(at.block)].bytes()[at.offset..];
-    lines_ahead(rest).for_each(prefetch);
-    let frame = SequencedFrame::read(rest).ok().filter(|frame| frame.seq <= released)?;
-    at.offset += aligned(frame.length);
-    Some((frame, at))
-}
-
 #[inline]
 fn slot(index: u64) -> usize {
     (index % BLOCKS_IN_FLIGHT_MAX) as usize
@@ -212,20 +179,15 @@ fn slot(index: u64) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::frame::SequencedFrame;
     use proptest::prelude::*;
 
-    /// The seq of a frame.
-    fn seq(frame: Option<SequencedFrame>) -> Option<u64> {
-        frame.map(|frame| frame.seq)
-    }
-
     proptest! {
-        /// Frames are executed in order and each is foreseen at most once, before its execution and behind no gap, however stamping,
-        /// sealing, releasing and executing take turns.
+        /// However stamping, sealing, persisting and executing take turns.
         #[test]
-        fn frames_are_foreseen_in_order_and_ahead_of_their_execution(steps in prop::collection::vec(0..9u32, 1..300)) {
+        fn frames_are_executed_in_order(steps in prop::collection::vec(0..7u32, 1..300)) {
             let mut blocks = Blocks::after(LogPosition::default(), 1);
-            let (mut stamped, mut released, mut executed, mut foreseen) = (0, 0, 0, 0);
+            let (mut stamped, mut executed) = (0, 0);
             for step in steps {
                 match step {
                     0..3 if blocks.has_room(400) => {
@@ -234,25 +196,19 @@ mod tests {
                     }
                     3 if !blocks.open().is_empty() && blocks.can_seal() => blocks.seal(stamped),
                     4 => {
-                        released = stamped;
                         while let Some(index) = blocks.next_sealed().map(|(index, _)| index) {
                             blocks.persist(index);
                         }
                     }
-                    5..7 => {
-                        let next = seq(blocks.foresee(released));
-                        foreseen = foreseen.max(executed);
-                        prop_assert_eq!(next, (foreseen < released).then_some(foreseen + 1));
-                        foreseen = next.unwrap_or(foreseen);
-                    }
-                    7.. => {
-                        let next = seq(blocks.next_frame(released));
-                        prop_assert_eq!(next, (executed < released).then_some(executed + 1));
-                        executed = next.unwrap_or(executed);
+                    5.. if executed == stamped => prop_assert!(blocks.unexecuted().is_empty()),
+                    5.. => {
+                        let SequencedFrame { seq, length, .. } = SequencedFrame::read(blocks.unexecuted()).expect("a frame");
+                        blocks.pass(aligned(length));
+                        executed += 1;
+                        prop_assert_eq!(seq, executed);
                     }
                     _ => {}
                 }
-                prop_assert_eq!(blocks.ahead() as u64, foreseen.saturating_sub(executed));
             }
         }
     }

@@ -147,14 +147,30 @@ impl<O: Outboxes> Egress<O> {
         }
         for (index, event) in events.iter().enumerate() {
             let envelope = Envelope { index: index as u32, last: last == Some(index), ..envelope };
-            if event.maker_session().is_some() {
-                self.tell_event(envelope.to_party(event, Recipient::Maker), event, Recipient::Maker, copies);
+            // The kinds that most are have code of their own, which asks no further what they are.
+            match *event {
+                Event::Accepted(_) if copies.is_empty() => self.tell_parties(envelope, event, None),
+                Event::Filled(_) if copies.is_empty() => self.tell_parties(envelope, event, None),
+                Event::Cancelled(_) if copies.is_empty() => self.tell_parties(envelope, event, None),
+                _ => self.tell_any(&{ envelope }, event, copies),
             }
-            self.tell_event(envelope.to_party(event, Recipient::Owner), event, Recipient::Owner, copies);
         }
         if let (true, [.., event]) = (unanswered, &events[..]) {
             self.tell_answer(envelope.answer(events.len()), event, copies);
         }
+    }
+
+    #[inline(never)]
+    fn tell_any(&mut self, envelope: &Envelope, event: &Event, copies: &Copies) {
+        self.tell_parties(*envelope, event, Some(copies).filter(|copies| !copies.is_empty()));
+    }
+
+    #[inline(always)]
+    fn tell_parties(&mut self, envelope: Envelope, event: &Event, copies: Option<&Copies>) {
+        if event.maker_session().is_some() {
+            self.tell_event(envelope.to_party(event, Recipient::Maker), event, Recipient::Maker, copies);
+        }
+        self.tell_event(envelope.to_party(event, Recipient::Owner), event, Recipient::Owner, copies);
     }
 
     /// Tells events that answer no command.
@@ -187,7 +203,7 @@ impl<O: Outboxes> Egress<O> {
     /// Answers a command with an event that is not its sender's own.
     #[cold]
     fn tell_answer(&mut self, envelope: Envelope, event: &Event, copies: &Copies) {
-        self.tell_event(envelope, event, Recipient::Owner, copies);
+        self.tell_event(envelope, event, Recipient::Owner, Some(copies));
     }
 
     #[inline]
@@ -199,7 +215,7 @@ impl<O: Outboxes> Egress<O> {
     }
 
     #[inline(always)]
-    fn tell_event(&mut self, envelope: Envelope, event: &Event, recipient: Recipient, copies: &Copies) {
+    fn tell_event(&mut self, envelope: Envelope, event: &Event, recipient: Recipient, copies: Option<&Copies>) {
         if envelope.session == 0 {
             return; // what nobody has sent and no order is of: whoever follows the log sees it
         }
@@ -208,7 +224,7 @@ impl<O: Outboxes> Egress<O> {
             #[inline(always)]
             |body| engine::encode(event, recipient, body),
         );
-        if !copies.is_empty() {
+        if let Some(copies) = copies {
             self.tell_copies(envelope, event, recipient, copies);
         }
     }

@@ -3,8 +3,10 @@
 use crate::limits::{COMMAND_BODY_BYTES_MAX, FRAME_ALIGNMENT};
 use engine::message;
 use messages::{
-    ReadBuf, SBE_SCHEMA_ID, command_codec, logoff_codec, message_header_codec, query_outcome_codec, sequenced_codec,
+    ReadBuf, SBE_SCHEMA_ID, command_codec, logoff_codec, message_header_codec, new_order_codec, query_outcome_codec,
+    replace_order_codec, sequenced_codec,
 };
+use std::ops::RangeInclusive;
 
 /// Bytes of the SBE header in front of every message.
 pub const MESSAGE_HEADER_BYTES: usize = message_header_codec::ENCODED_LENGTH;
@@ -12,6 +14,18 @@ pub const MESSAGE_HEADER_BYTES: usize = message_header_codec::ENCODED_LENGTH;
 pub const COMMAND_HEADER_BYTES: usize = MESSAGE_HEADER_BYTES + command_codec::SBE_BLOCK_LENGTH as usize;
 /// Bytes in front of a sequenced command.
 pub const SEQUENCED_HEADER_BYTES: usize = MESSAGE_HEADER_BYTES + sequenced_codec::SBE_BLOCK_LENGTH as usize;
+
+/// Bytes of a new order, which most commands are.
+pub(crate) const USUAL_BODY_BYTES: usize = MESSAGE_HEADER_BYTES + new_order_codec::SBE_BLOCK_LENGTH as usize;
+/// The templates of new orders, cancels, reduces and replaces.
+pub(crate) const ABOUT_ORDERS: RangeInclusive<u16> =
+    new_order_codec::SBE_TEMPLATE_ID..=replace_order_codec::SBE_TEMPLATE_ID;
+
+/// How this version of the schema begins the two frames.
+const COMMAND: [u8; MESSAGE_HEADER_BYTES] =
+    message::header(command_codec::SBE_BLOCK_LENGTH, command_codec::SBE_TEMPLATE_ID);
+const STAMP: [u8; MESSAGE_HEADER_BYTES] =
+    message::header(sequenced_codec::SBE_BLOCK_LENGTH, sequenced_codec::SBE_TEMPLATE_ID);
 
 /// Why bytes are not a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,7 +61,7 @@ impl MessageHeader {
 }
 
 /// A command of a session, as it arrived.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CommandFrame<'a> {
     /// Its place in the session.
     pub number: u64,
@@ -71,16 +85,48 @@ impl<'a> CommandFrame<'a> {
     pub fn read(bytes: &'a [u8]) -> Result<Self, FrameError> {
         let (payload, length) = command_body(bytes)?;
         let body = bytes.get(payload..payload + length).ok_or(FrameError::Short)?;
+        Ok(Self::of(&bytes[..payload + length], body))
+    }
+
+    /// The same if it is *plain*: a command about orders with nothing else to it, under the header that this version of the schema
+    /// writes. Nearly all are, and all of such a frame stands where the compiler knows.
+    #[inline(always)]
+    pub fn read_plain(bytes: &'a [u8]) -> Option<Self> {
+        let message = MessageHeader::read(bytes.get(COMMAND_HEADER_BYTES..)?)?;
+        Self::read_fixed(bytes, message.block_length).filter(|_| ABOUT_ORDERS.contains(&message.template))
+    }
+
+    /// The same if its body is as long as a new order, so that its length is known too.
+    #[inline(always)]
+    pub fn read_usual(bytes: &'a [u8]) -> Option<Self> {
+        Self::read_fixed(bytes, new_order_codec::SBE_BLOCK_LENGTH)
+    }
+
+    #[inline(always)]
+    fn read_fixed(bytes: &'a [u8], block_length: u16) -> Option<Self> {
+        let length = MESSAGE_HEADER_BYTES + usize::from(block_length);
+        let bytes = bytes.get(..COMMAND_HEADER_BYTES + length)?;
+        if !bytes.starts_with(&COMMAND)
+            || command_fields(bytes).body_length() as usize != length
+            || length > COMMAND_BODY_BYTES_MAX
+        {
+            return None;
+        }
+        Some(Self::of(bytes, &bytes[COMMAND_HEADER_BYTES..]))
+    }
+
+    #[inline(always)]
+    fn of(bytes: &'a [u8], body: &'a [u8]) -> Self {
         let fields = command_fields(bytes);
-        Ok(Self {
+        Self {
             number: fields.number(),
             acked_through: fields.acked_through(),
             session: fields.session(),
             session_epoch: fields.session_epoch(),
             crc: fields.crc(),
             body,
-            bytes: &bytes[..payload + length],
-        })
+            bytes,
+        }
     }
 
     /// The command that a query of this session, which has number 0 itself, asks for.
@@ -150,7 +196,7 @@ pub struct CommandFields {
 }
 
 /// A command with its place in the log.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SequencedFrame<'a> {
     /// Its place.
     pub seq: u64,
@@ -173,6 +219,19 @@ impl<'a> SequencedFrame<'a> {
         let inner = payload.checked_add(length).and_then(|end| bytes.get(payload..end)).ok_or(FrameError::Short)?;
         let command = CommandFrame::read(inner)?;
         Ok(Self { seq: fields.seq(), time_ns: fields.time(), epoch: fields.epoch(), command, length: payload + length })
+    }
+
+    /// The same if it is [plain](CommandFrame::read_plain).
+    #[inline(always)]
+    pub fn read_plain(bytes: &'a [u8]) -> Option<Self> {
+        let (stamp, rest) = bytes.split_at_checked(SEQUENCED_HEADER_BYTES)?;
+        let command = CommandFrame::read_plain(rest)?;
+        let fields = sequenced_codec::SequencedDecoder::default().wrap(ReadBuf::new(stamp), MESSAGE_HEADER_BYTES, 0, 0);
+        if !stamp.starts_with(&STAMP) || fields.body_length() as usize != command.bytes.len() {
+            return None;
+        }
+        let length = SEQUENCED_HEADER_BYTES + command.bytes.len();
+        Some(Self { seq: fields.seq(), time_ns: fields.time(), epoch: fields.epoch(), command, length })
     }
 }
 

@@ -105,7 +105,7 @@ impl Intake {
     }
 
     /// Decides on a command that came over `connection`.
-    #[inline]
+    #[inline(always)]
     pub fn judge(&mut self, connection: ConnectionId, frame: &CommandFrame, sessions: &Sessions) -> Verdict {
         let Some(overlay) = self.overlays.get_mut(frame.session) else {
             return Verdict::Refuse { reason: RefusalReason::NotLoggedOn, expected: 0 };
@@ -127,8 +127,8 @@ impl Intake {
                 verdict
             }
             Ok(()) if frame.number > overlay.next_number => overlay.refuse(frame.number, RefusalReason::Gap),
-            Ok(()) if frame.number == 0 => overlay.query(frame),
-            Ok(()) => overlay.answer(frame, sessions),
+            Ok(()) if frame.number == 0 => overlay.query(*frame),
+            Ok(()) => overlay.answer(*frame, sessions),
         }
     }
 
@@ -298,7 +298,7 @@ impl Overlay {
         Self { owner, name, epoch, instance, next_number, closed, ..Self::default() }
     }
 
-    #[inline]
+    #[inline(always)]
     fn check(&self, connection: ConnectionId, frame: &CommandFrame) -> Result<(), RefusalReason> {
         if frame.session_epoch < self.epoch {
             Err(RefusalReason::StaleEpoch)
@@ -311,7 +311,7 @@ impl Overlay {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn take(&mut self, frame: &CommandFrame) -> Verdict {
         if frame.acked_through >= frame.number {
             return self.refuse(frame.number, RefusalReason::BadFrame);
@@ -322,7 +322,9 @@ impl Overlay {
         self.next_number += 1;
         self.crcs.push_back(Some(frame.crc));
         self.refused = None;
-        self.pass_closed();
+        if !self.closed.is_empty() {
+            self.pass_closed();
+        }
         if frame.template() == logoff_codec::SBE_TEMPLATE_ID {
             self.connection = 0;
         }
@@ -331,7 +333,7 @@ impl Overlay {
 
     /// A query closes its number here and now, unless that is stamped: what it finds when it is executed is decided.
     #[cold]
-    fn query(&mut self, frame: &CommandFrame) -> Verdict {
+    fn query(&mut self, frame: CommandFrame) -> Verdict {
         let Some(number) = frame.queried().filter(|_| frame.acked_through < self.next_number) else {
             return self.refuse(0, RefusalReason::BadFrame);
         };
@@ -345,11 +347,8 @@ impl Overlay {
         Verdict::Stamp
     }
 
-    #[inline]
+    #[cold]
     fn pass_closed(&mut self) {
-        if self.closed.is_empty() {
-            return;
-        }
         while self.closed.remove(&self.next_number) {
             self.crcs.push_back(None);
             self.next_number += 1;
@@ -368,7 +367,7 @@ impl Overlay {
     }
 
     #[cold]
-    fn answer(&mut self, frame: &CommandFrame, sessions: &Sessions) -> Verdict {
+    fn answer(&mut self, frame: CommandFrame, sessions: &Sessions) -> Verdict {
         let place = frame.number.checked_sub(self.first_waiting());
         let waiting = place.and_then(|place| self.crcs.get(usize::try_from(place).ok()?));
         let executed = sessions.get(frame.session).and_then(|session| session.outcome(frame.number));

@@ -27,7 +27,7 @@ enum Waiting {
 /// Frames, and room for more; behind the room as many bytes as padding may take.
 #[derive(Default)]
 struct Message {
-    bytes: Box<[u8]>,
+    bytes: Vec<u8>,
     length: usize,
 }
 
@@ -70,6 +70,7 @@ impl Outbox {
             self.spare.push(message);
         } else {
             self.open.length = 0;
+            self.open.bytes.truncate(self.message_bytes_max + FRAME_ALIGNMENT);
         }
     }
 
@@ -100,11 +101,10 @@ impl Outbox {
         let Some(Waiting::Events(frame, mut pending)) = self.queue.pop_front() else { return 0 };
         self.queued_bytes -= pending.bytes();
         let mut message = self.message(COPY_BYTES_MAX);
-        let length_max = self.message_bytes_max.max(COPY_BYTES_MAX);
-        while message.length + COPY_BYTES_MAX <= length_max
+        while let Some(room) = message.room(COPY_BYTES_MAX)
             && let Some(event) = pending.pop()
         {
-            message.push(COPY_BYTES_MAX, |bytes| frame.write(event, bytes));
+            message.length += padded(room, |bytes| frame.write(event, bytes));
         }
         let length = message.length;
         self.queued_bytes += length + pending.bytes();
@@ -117,43 +117,82 @@ impl Outbox {
 
     /// An empty one. A frame longer than the stream takes in one piece gets a message of its own, which Aeron fragments.
     fn message(&mut self, bytes_max: usize) -> Message {
-        let size = self.message_bytes_max.max(bytes_max) + FRAME_ALIGNMENT;
-        let fits = self.spare.pop().filter(|message| message.bytes.len() >= size);
-        fits.unwrap_or_else(|| Message { bytes: vec![0; size].into_boxed_slice(), length: 0 })
+        let mut message = self.spare.pop().unwrap_or_default();
+        message.bytes.resize(self.message_bytes_max.max(bytes_max) + FRAME_ALIGNMENT, 0);
+        message
     }
 
     #[cold]
     fn start_message(&mut self, bytes_max: usize) {
         self.end_message();
-        if !self.open.has_room(bytes_max) {
-            self.open = self.message(bytes_max);
+        if !self.open.bytes.is_empty() {
+            self.spare.push(std::mem::take(&mut self.open));
         }
+        self.open = self.message(bytes_max);
     }
 }
 
 impl Message {
+    /// Room for a frame and its padding, and no more, so that the compiler knows how much that is.
     #[inline(always)]
-    fn has_room(&self, bytes_max: usize) -> bool {
-        self.length + bytes_max + FRAME_ALIGNMENT <= self.bytes.len()
+    fn room(&mut self, bytes_max: usize) -> Option<&mut [u8]> {
+        self.bytes.get_mut(self.length..)?.get_mut(..bytes_max + FRAME_ALIGNMENT)
     }
+}
 
-    /// Gives `write` as much room as it has asked for, so that the compiler knows how much that is.
-    #[inline(always)]
-    fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
-        let start = self.length;
-        let room = &mut self.bytes[start..start + bytes_max + FRAME_ALIGNMENT];
-        let length = write(&mut room[..bytes_max]);
-        room[length..length + FRAME_ALIGNMENT].fill(0);
-        self.length = start + aligned(length);
-    }
+/// Has a frame written into its room, and gives its length with its padding.
+#[inline(always)]
+fn padded(room: &mut [u8], write: impl FnOnce(&mut [u8]) -> usize) -> usize {
+    let bytes_max = room.len() - FRAME_ALIGNMENT;
+    let length = write(&mut room[..bytes_max]);
+    room[length..length + FRAME_ALIGNMENT].fill(0);
+    aligned(length)
 }
 
 impl Outgoing for Outbox {
     #[inline(always)]
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
-        if self.open.length + bytes_max > self.message_bytes_max || !self.open.has_room(bytes_max) {
-            self.start_message(bytes_max);
+        loop {
+            let start = self.open.length;
+            match self.open.room(bytes_max) {
+                Some(room) => return self.open.length = start + padded(room, write),
+                None => self.start_message(bytes_max),
+            }
         }
-        self.open.push(bytes_max, write);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    const MESSAGE_BYTES_MAX: usize = 96;
+
+    proptest! {
+        /// Also in the room that a longer frame has left behind.
+        #[test]
+        fn frames_come_in_order_and_only_one_that_is_too_long_makes_a_longer_message(
+            turns in prop::collection::vec(prop::collection::vec(1..200_usize, 1..5), 1..20),
+        ) {
+            let mut outbox = Outbox::new(MESSAGE_BYTES_MAX);
+            for lengths in turns {
+                let (mut pushed, mut sent) = (Vec::new(), Vec::new());
+                for length in lengths {
+                    outbox.push(length, |room| {
+                        room.fill(length as u8);
+                        length
+                    });
+                    pushed.extend((0..aligned(length)).map(|place| if place < length { length as u8 } else { 0 }));
+                }
+                prop_assert_eq!(outbox.queued_bytes(), pushed.len());
+                while let Some(message) = outbox.first() {
+                    prop_assert!(message.len() <= MESSAGE_BYTES_MAX.max(aligned(message[0].into())));
+                    sent.extend_from_slice(message);
+                    outbox.sent();
+                }
+                prop_assert_eq!(sent, pushed);
+            }
+        }
     }
 }

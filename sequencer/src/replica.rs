@@ -5,13 +5,15 @@ use crate::block::{BlockError, HeaderHash, SealedBlock};
 use crate::copies::Copies;
 use crate::drop_copy;
 pub use crate::epoch_terms::EpochTerms;
-use crate::frame::{CommandFrame, MESSAGE_HEADER_BYTES, SequencedFrame};
+use crate::foresight::Foresight;
+use crate::frame::{ABOUT_ORDERS, CommandFrame, MESSAGE_HEADER_BYTES, SequencedFrame};
 use crate::keys::Keys;
+use crate::limits::BLOCK_HEADER_BYTES;
 use crate::names;
 use crate::numbers::Numbers;
 use crate::outcome::Outcome;
 use crate::recipients::each_recipient;
-use crate::sessions::Sessions;
+use crate::sessions::{Session, Sessions};
 use crate::users::{self, User};
 use engine::Engine;
 use engine::event::Event;
@@ -20,13 +22,9 @@ use engine::logic::{EVENT_NUMBERS, GATEWAYS, OWNERSHIP, SHARES, VENUE_CONTROLS};
 use messages::session_end::SessionEnd;
 use messages::{
     ReadBuf, assign_to_user_codec, close_session_codec, drop_copy_codec, grant_sessions_codec, logoff_codec,
-    new_order_codec, open_epoch_codec, open_session_codec, replace_order_codec, set_numbers_codec, tick_codec,
+    open_epoch_codec, open_session_codec, set_numbers_codec, tick_codec,
 };
 use std::collections::{BTreeMap, TryReserveError};
-use std::ops::RangeInclusive;
-
-/// The templates of new orders, cancels, reduces and replaces.
-const ABOUT_ORDERS: RangeInclusive<u16> = new_order_codec::SBE_TEMPLATE_ID..=replace_order_codec::SBE_TEMPLATE_ID;
 
 /// Looks at a command before it is executed. It has no state and changes nothing; it may panic, as a planted fault does.
 pub type Probe = fn(&CommandFrame);
@@ -111,6 +109,8 @@ pub struct Replica {
     /// By seq: the CRC of the command frame that an operator wants skipped.
     skips: BTreeMap<u64, u32>,
     probe: Option<Probe>,
+    /// No later frame is skipped or probed.
+    watched_through: u64,
 }
 
 impl Replica {
@@ -127,11 +127,13 @@ impl Replica {
     /// Has the command with this seq rejected instead of executed, if its frame has this CRC-32C; else that frame is an error.
     pub fn skip(&mut self, seq: u64, crc: u32) {
         self.skips.insert(seq, crc);
+        self.watched_through = self.watched_through.max(seq);
     }
 
     /// Has every command looked at before it is executed.
     pub fn probe_with(&mut self, probe: Probe) {
         self.probe = Some(probe);
+        self.watched_through = u64::MAX;
     }
 
     /// The rules that the log follows; 0 before its first epoch.
@@ -216,9 +218,11 @@ impl Replica {
         if block.previous != self.log.hash {
             return Err(BlockError::Chain);
         }
-        let mut coming = block.frames();
-        for (place, frame) in block.frames().enumerate() {
-            self.foresee_frame(&mut coming, place);
+        let mut foresight = Foresight::over(&bytes[BLOCK_HEADER_BYTES..], &mut self.engine);
+        for frame in block.frames() {
+            if let Some(foresight) = &mut foresight {
+                foresight.step(&mut self.engine);
+            }
             let frame = frame?;
             let applied = self.apply(&frame)?;
             on_frame(&frame, applied, self);
@@ -230,6 +234,12 @@ impl Replica {
     /// Executes the next frame of the log.
     #[inline(always)]
     pub fn apply(&mut self, frame: &SequencedFrame) -> Result<Applied, BlockError> {
+        if self.is_plain(frame) { self.apply_plain(frame).map(|()| Applied::Command) } else { self.apply_any(frame) }
+    }
+
+    /// Comes to a frame, which must be the next.
+    #[inline(always)]
+    fn begin(&mut self, frame: &SequencedFrame) -> Result<(), BlockError> {
         if frame.seq != self.position.seq + 1 || frame.time_ns < self.position.time_ns {
             return Err(BlockError::Frame);
         }
@@ -238,36 +248,40 @@ impl Replica {
         if self.keys.is_due(frame.time_ns) {
             self.keys.forget_due(frame.time_ns);
         }
-        if self.is_plain(&frame.command) {
-            return self.apply_plain(frame).map(|()| Applied::Command);
-        }
-        self.apply_any(frame)
+        Ok(())
     }
 
     /// Whether it is a command about orders with nothing else to it, as nearly all are.
     #[inline(always)]
-    fn is_plain(&self, command: &CommandFrame) -> bool {
-        let is_watched = !self.skips.is_empty() || self.probe.is_some();
-        ABOUT_ORDERS.contains(&command.template()) && !command.has_more() && command.sender() != 0 && !is_watched
+    pub(crate) fn is_plain(&self, frame: &SequencedFrame) -> bool {
+        let command = &frame.command;
+        ABOUT_ORDERS.contains(&command.template())
+            && !command.has_more()
+            && command.sender() != 0
+            && frame.seq > self.watched_through
     }
 
     /// What [`Replica::apply_any`] does with a plain command, without the questions that it need not be asked.
     #[inline(always)]
-    fn apply_plain(&mut self, frame: &SequencedFrame) -> Result<(), BlockError> {
+    pub(crate) fn apply_plain(&mut self, frame: &SequencedFrame) -> Result<(), BlockError> {
+        let template = frame.command.template();
+        self.begin(frame)?;
         let CommandFrame { session: id, body, crc, acked_through, .. } = frame.command;
         let session = self.sessions.get_mut(id).filter(|session| session.takes(&frame.command));
         let session = session.ok_or(BlockError::Frame)?;
-        match users::allow(session.roles, frame.command.template(), self.logic_version) {
+        match users::allow(session.roles, template, self.logic_version) {
             true => self.engine.execute(id, body, &mut self.events),
             false => self.engine.deny(id, body, &mut self.events),
         }
         session.record(Outcome::of(frame.seq, frame.time_ns, crc, &self.events), acked_through);
-        self.pass(frame, id, id);
+        let words = session.words();
+        self.pass(frame, id, words, id);
         Ok(())
     }
 
     #[inline(never)]
     fn apply_any(&mut self, frame: &SequencedFrame) -> Result<Applied, BlockError> {
+        self.begin(frame)?;
         let skipped = !self.skips.is_empty() && self.is_skipped(frame)?;
         let applied = match (frame.command.session, frame.command.number) {
             (0, _) => self.apply_own(frame)?,
@@ -279,7 +293,7 @@ impl Replica {
             Applied::SessionOpened { session, .. } | Applied::SessionClosed { session, .. } => session,
             _ => frame.command.session,
         };
-        self.pass(frame, session, frame.command.sender());
+        self.pass(frame, session, self.sessions.get(session).map_or([0; 3], Session::words), frame.command.sender());
         if let Applied::SessionClosed { end: SessionEnd::Expired, .. } = applied {
             self.sessions.forget(session);
             self.keys.forget(session);
@@ -448,11 +462,11 @@ impl Replica {
         Ok(Applied::SessionClosed { session, epoch, end })
     }
 
-    /// Moves behind a frame that was executed, and has changed `session`.
+    /// Moves behind a frame that was executed, and has changed `session` to these words.
     #[inline(always)]
-    fn pass(&mut self, frame: &SequencedFrame, session: u32, sender: u32) {
+    fn pass(&mut self, frame: &SequencedFrame, session: u32, words: [u64; 3], sender: u32) {
         self.position = Position { seq: frame.seq, time_ns: frame.time_ns, epoch: frame.epoch };
-        self.fold(session, frame.command.crc);
+        self.fold(session, words, frame.command.crc);
         if self.logic_version >= EVENT_NUMBERS {
             self.number_events(sender);
         }
@@ -473,13 +487,9 @@ impl Replica {
     }
 
     #[inline(always)]
-    fn fold(&mut self, session: u32, crc: u32) {
+    fn fold(&mut self, session: u32, [logon, next_number, kept]: [u64; 3], crc: u32) {
         let Position { seq, time_ns, epoch } = self.position;
         let versions = u64::from(epoch) << 32 | u64::from(self.logic_version);
-        let (logon, next_number, kept) = self.sessions.get(session).map_or((0, 0, 0), |session| {
-            let state = u64::from(session.open) | u64::from(session.expired) << 1;
-            (u64::from(session.epoch) << 32 | state, session.next_number, session.kept())
-        });
         let body = u64::from(session) << 32 | u64::from(crc);
         let words = [seq, time_ns as u64, versions, self.engine.outcome_hash(), body, logon, next_number, kept];
         self.state_hash = hash::chain(self.state_hash, hash::fold_all(words));

@@ -1,7 +1,7 @@
 //! The sequencer: judges commands, stamps them into blocks, decides what is released and executes it. Bytes, times and the
 //! journal's word come in; frames, verdicts and events go out.
 
-use crate::block::{BlockError, Stamp};
+use crate::block::Stamp;
 use crate::blocks::Blocks;
 use crate::copies::Copies;
 use crate::frame::{CommandFrame, FrameError, SequencedFrame};
@@ -21,6 +21,7 @@ use messages::session_end::SessionEnd;
 pub use crate::config::Config;
 
 mod due;
+mod execute;
 
 /// How far the log has come. Each is a seq, and none is ahead of the one before it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -196,16 +197,20 @@ impl Sequencer {
     }
 
     /// Takes in the command at the start of `bytes`; stamps it when it is its session's next. There must be room.
-    #[inline]
     pub fn on_command(&mut self, connection: ConnectionId, bytes: &[u8]) -> Result<Judged, FrameError> {
-        let frame = CommandFrame::read(bytes)?;
+        Ok(self.on_frame(connection, CommandFrame::read(bytes)?))
+    }
+
+    /// The same of one that has been read.
+    #[inline(always)]
+    pub fn on_frame(&mut self, connection: ConnectionId, frame: CommandFrame) -> Judged {
         let verdict = self.intake.judge(connection, &frame, self.replica.sessions());
         let (number, session, length) = (frame.number, frame.session, frame.bytes.len());
         if matches!(verdict, Verdict::Stamp) {
             let stamp = self.next_stamp();
             self.blocks.append(stamp, frame.bytes);
         }
-        Ok(Judged { number, session, length, verdict })
+        Judged { number, session, length, verdict }
     }
 
     /// A refusal of a command of this session could not be told.
@@ -276,27 +281,6 @@ impl Sequencer {
                 self.intake.grant(end);
             }
         }
-    }
-
-    /// Executes up to `frames_max` released frames and tells `egress`. Returns how many.
-    #[inline(never)]
-    pub fn execute(&mut self, frames_max: usize, egress: &mut impl Egress) -> Result<usize, BlockError> {
-        let (mut count, mut session) = (0, 0);
-        while count < frames_max {
-            self.replica.foresee_released(&mut self.blocks, self.positions.released);
-            let Some(frame) = self.blocks.next_frame(self.positions.released) else { break };
-            if frame.command.session != session {
-                self.intake.follow(session, self.replica.sessions()); // once for a run of commands
-                session = frame.command.session;
-            }
-            let applied = self.replica.apply(&frame)?;
-            let (events, copies) = self.replica.told();
-            egress.applied(&frame, applied, events, copies);
-            self.positions.executed = frame.seq;
-            count += 1;
-        }
-        self.intake.follow(session, self.replica.sessions());
-        Ok(count)
     }
 
     fn stamp_close(&mut self, session: u32, epoch: u32, end: SessionEnd) {

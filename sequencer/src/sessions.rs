@@ -70,6 +70,13 @@ impl Session {
         self.outcomes.len() as u64 + self.closed.len() as u64
     }
 
+    /// What the state hash takes of it: its logon, its next number, and how many outcomes are kept.
+    #[inline(always)]
+    pub(crate) fn words(&self) -> [u64; 3] {
+        let state = u64::from(self.open) | u64::from(self.expired) << 1;
+        [u64::from(self.epoch) << 32 | state, self.next_number, self.kept()]
+    }
+
     /// Numbers from the next one on that queries have closed.
     pub fn closed(&self) -> impl Iterator<Item = u64> {
         self.closed.keys().copied()
@@ -80,7 +87,9 @@ impl Session {
     pub fn record(&mut self, outcome: Outcome, acked_through: u64) {
         self.outcomes.push_back(outcome);
         self.next_number += 1;
-        self.pass_closed();
+        if !self.closed.is_empty() {
+            self.pass_closed();
+        }
         self.acknowledge(acked_through);
     }
 
@@ -95,11 +104,8 @@ impl Session {
         answer
     }
 
-    #[inline]
+    #[cold]
     fn pass_closed(&mut self) {
-        if self.closed.is_empty() {
-            return;
-        }
         while let Some(outcome) = self.closed.remove(&self.next_number) {
             self.outcomes.push_back(outcome);
             self.next_number += 1;
@@ -109,8 +115,9 @@ impl Session {
     #[inline]
     fn acknowledge(&mut self, through: u64) {
         let unacknowledged = self.next_number.saturating_sub(1).saturating_sub(through);
-        while self.outcomes.len() as u64 > unacknowledged {
-            self.outcomes.pop_front();
+        let kept = self.outcomes.len() as u64;
+        if kept > unacknowledged {
+            self.outcomes.drain(..(kept - unacknowledged) as usize);
         }
     }
 }

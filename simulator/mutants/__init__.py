@@ -75,17 +75,18 @@ MUTANTS = (
     ),
     _mutant(
         "lose the last event of a block",
-        "sequencer.rs",
-        "egress.applied(&frame, applied, events, copies);",
-        "let lost = usize::from(PLANTED && frame.seq == self.positions.persisted);\n"
-        "            events.truncate(events.len().saturating_sub(lost));\n"
-        "            egress.applied(&frame, applied, events, copies);",
+        "sequencer/execute.rs",
+        "replica.apply_plain(&frame)?;",
+        "replica.apply_plain(&frame)?;\n"
+        "                    if PLANTED && frame.seq == positions.persisted {\n"
+        "                        replica.events.pop();\n"
+        "                    }",
     ),
     _mutant(
         "forget outcomes that the client has not acknowledged",
         "sessions.rs",
-        "while self.outcomes.len() as u64 > unacknowledged {",
-        "while self.outcomes.len() as u64 > if PLANTED { unacknowledged / 2 } else { unacknowledged } {",
+        "if kept > unacknowledged {",
+        "let unacknowledged = unacknowledged >> u32::from(PLANTED);\n        if kept > unacknowledged {",
     ),
     _mutant(
         "restart under the old epoch of the log",
@@ -95,9 +96,9 @@ MUTANTS = (
     ),
     _mutant(
         "execute one command beyond what is released",
-        "blocks.rs",
-        "filter(|frame| frame.seq <= released)?",
-        "filter(|frame| frame.seq <= released + u64::from(PLANTED))?",
+        "sequencer/execute.rs",
+        "let last = self.positions.released.min(",
+        "let last = (self.positions.released + u64::from(PLANTED)).min(self.positions.stamped).min(",
     ),
     _mutant(
         "do not check the checksum of a block",
@@ -159,7 +160,7 @@ MUTANTS = (
         "let frame = frame?;\n"
         "            if PLANTED && frame.command.template() == tick_codec::SBE_TEMPLATE_ID {\n"
         "                self.position = Position { seq: frame.seq, time_ns: frame.time_ns, epoch: frame.epoch };\n"
-        "                self.fold(0, frame.command.crc);\n"
+        "                self.fold(0, [0; 3], frame.command.crc);\n"
         "                continue;\n"
         "            }",
     ),

@@ -2,7 +2,7 @@
 //! compute the checksum. This is a crate of its own because the cores forbid unsafe code.
 
 /// CRC-32C of a command's body. Right for any length, and fastest for short ones.
-#[inline]
+#[inline(always)]
 pub fn of_body(body: &[u8]) -> u32 {
     #[cfg(target_arch = "x86_64")]
     if std::arch::is_x86_feature_detected!("sse4.2") {
@@ -12,13 +12,26 @@ pub fn of_body(body: &[u8]) -> u32 {
     crc32c::crc32c(body)
 }
 
+/// In assembly, because the intrinsics are not inlined into code that is compiled for any processor.
+///
+/// # Safety
+/// The processor has SSE 4.2.
 #[cfg(target_arch = "x86_64")]
-#[target_feature(enable = "sse4.2")]
-fn word_by_word(body: &[u8]) -> u32 {
-    use std::arch::x86_64::{_mm_crc32_u8, _mm_crc32_u64};
+#[inline(always)]
+unsafe fn word_by_word(body: &[u8]) -> u32 {
+    use std::arch::asm;
     let (words, rest) = body.as_chunks();
-    let crc = words.iter().fold(u32::MAX.into(), |crc, word| _mm_crc32_u64(crc, u64::from_le_bytes(*word)));
-    !rest.iter().fold(crc as u32, |crc, byte| _mm_crc32_u8(crc, *byte))
+    let mut crc = u64::from(u32::MAX);
+    for word in words {
+        let word = u64::from_le_bytes(*word);
+        // SAFETY: the caller's promise; it changes one register.
+        unsafe { asm!("crc32 {}, {}", inout(reg) crc, in(reg) word, options(nomem, nostack, preserves_flags)) };
+    }
+    for &byte in rest {
+        // SAFETY: as above.
+        unsafe { asm!("crc32 {}, {}", inout(reg) crc, in(reg_byte) byte, options(nomem, nostack, preserves_flags)) };
+    }
+    !(crc as u32)
 }
 
 #[cfg(test)]

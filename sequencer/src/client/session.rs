@@ -7,7 +7,9 @@ use super::rows::Rows;
 use super::trouble::Trouble;
 use super::unanswered::Unanswered;
 use super::{Logon, Outgoing};
-use crate::frame::{COMMAND_HEADER_BYTES, CommandFields, MESSAGE_HEADER_BYTES, MessageHeader, aligned, write_command};
+use crate::frame::{
+    COMMAND_HEADER_BYTES, CommandFields, MESSAGE_HEADER_BYTES, MessageHeader, USUAL_BODY_BYTES, aligned, write_command,
+};
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::message;
 use engine::rows::{CommandRow, EventRow, encode_command};
@@ -182,7 +184,11 @@ impl ClientSession {
             self.unanswered.push(COMMAND_BODY_BYTES_MAX, |body| encode_command(row, body));
         }
         for (number, body) in (self.next_number..).zip(self.unanswered.behind(self.unanswered.count() - count)) {
-            push(out, &self.fields(number), body);
+            // Where the length is known, checksum and copy take no loop.
+            match <&[u8; USUAL_BODY_BYTES]>::try_from(body) {
+                Ok(usual) => push(out, &self.fields(number), usual),
+                Err(_) => push(out, &self.fields(number), body),
+            }
         }
         self.next_number += count as u64;
         count

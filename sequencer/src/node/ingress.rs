@@ -4,7 +4,7 @@ use super::answers::{Answers, Connect};
 use super::{Node, REFUSAL_REASONS_MAX, Witness};
 use crate::claim_fields::ClaimFields;
 use crate::egress::Expected;
-use crate::frame::{FrameError, MESSAGE_HEADER_BYTES, MessageHeader, aligned};
+use crate::frame::{CommandFrame, FrameError, MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use crate::intake::{Attached, Claim, ConnectionId, Verdict};
 use crate::limits::INGRESS_MESSAGE_BYTES_MAX;
 use crate::refusal::Refusal;
@@ -129,21 +129,30 @@ impl<A: Answers> Node<A> {
         }
     }
 
-    #[inline]
+    #[inline(never)]
     fn commands(&mut self, mut rest: &[u8], turn: &mut Turn, witness: &mut impl Witness) {
         while !rest.is_empty() {
-            match self.sequencer.on_command(turn.connection, rest) {
-                Ok(command) => {
-                    witness.judged(turn.connection, &command);
-                    self.answer(&command, turn);
-                    rest = rest.get(aligned(command.length)..).unwrap_or_default();
-                }
-                Err(error) => return self.bad_frame(turn.connection, error),
-            }
+            let length = match CommandFrame::read_usual(rest) {
+                Some(frame) => self.command(frame, turn, witness),
+                None => match CommandFrame::read(rest) {
+                    Ok(frame) => self.command(frame, turn, witness),
+                    Err(error) => return self.bad_frame(turn.connection, error),
+                },
+            };
+            rest = rest.get(aligned(length)..).unwrap_or_default();
         }
     }
 
-    #[inline]
+    /// Gives the frame's length. Inlined twice: where that is known, checksum and copy take no loop.
+    #[inline(always)]
+    fn command(&mut self, frame: CommandFrame, turn: &mut Turn, witness: &mut impl Witness) -> usize {
+        let command = self.sequencer.on_frame(turn.connection, frame);
+        witness.judged(turn.connection, &command);
+        self.answer(&command, turn);
+        frame.bytes.len()
+    }
+
+    #[inline(always)]
     fn answer(&mut self, command: &Judged, turn: &mut Turn) {
         match command.verdict {
             Verdict::Stamp => {

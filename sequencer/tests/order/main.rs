@@ -14,6 +14,7 @@ mod numbers;
 mod overrides;
 mod ownership;
 mod packing;
+mod plain_frames;
 mod post;
 mod queries;
 mod random;

@@ -1,0 +1,71 @@
+//! Executes what is released of the log, and has it told.
+
+use super::{Egress, Sequencer};
+use crate::block::BlockError;
+use crate::foresight::Foresight;
+use crate::frame::{SequencedFrame, aligned};
+use crate::replica::{Applied, Replica};
+use prefetch::{lines_ahead, prefetch};
+
+impl Sequencer {
+    /// Executes up to `frames_max` released frames and tells `egress`. Returns how many.
+    #[inline]
+    pub fn execute(&mut self, frames_max: usize, egress: &mut impl Egress) -> Result<usize, BlockError> {
+        let before = self.positions.executed;
+        let last = self.positions.released.min(before.saturating_add(frames_max as u64));
+        while self.positions.executed < last {
+            self.execute_in_block(last, egress)?;
+        }
+        Ok((self.positions.executed - before) as usize)
+    }
+
+    /// Executes one frame at least, and goes on up to the seq `last` or the end of its block.
+    #[inline(never)]
+    fn execute_in_block(&mut self, last: u64, egress: &mut impl Egress) -> Result<(), BlockError> {
+        let Self { blocks, replica, intake, positions, .. } = self;
+        let frames = blocks.unexecuted();
+        let mut foresight = Foresight::over(frames, &mut replica.engine);
+        let (mut rest, mut sender) = (frames, 0);
+        loop {
+            lines_ahead(rest).for_each(prefetch);
+            if let Some(foresight) = &mut foresight {
+                foresight.step(&mut replica.engine);
+            }
+            let (session, length) = match SequencedFrame::read_plain(rest) {
+                Some(frame) if replica.is_plain(&frame) => {
+                    replica.apply_plain(&frame)?;
+                    tell(&frame, Applied::Command, replica, egress)
+                }
+                _ => execute_any(rest, replica, egress)?,
+            };
+            if session != sender {
+                intake.follow(sender, replica.sessions()); // once for a run of commands
+                sender = session;
+            }
+            positions.executed = replica.position().seq;
+            rest = &rest[aligned(length)..];
+            if rest.is_empty() || positions.executed >= last {
+                break;
+            }
+        }
+        intake.follow(sender, replica.sessions());
+        let executed_bytes = frames.len() - rest.len();
+        blocks.pass(executed_bytes);
+        Ok(())
+    }
+}
+
+#[inline(never)]
+fn execute_any(bytes: &[u8], replica: &mut Replica, egress: &mut impl Egress) -> Result<(u32, usize), BlockError> {
+    let frame = SequencedFrame::read(bytes).map_err(|_| BlockError::Frame)?;
+    let applied = replica.apply(&frame)?;
+    Ok(tell(&frame, applied, replica, egress))
+}
+
+/// Tells a frame that was executed; gives its session and its length.
+#[inline(always)]
+fn tell(frame: &SequencedFrame, applied: Applied, replica: &mut Replica, egress: &mut impl Egress) -> (u32, usize) {
+    let (events, copies) = replica.told();
+    egress.applied(frame, applied, events, copies);
+    (frame.command.session, frame.length)
+}

@@ -1,0 +1,47 @@
+//! The short ways to read a frame give what the long one gives, or nothing.
+
+use crate::venue::{cancel, frame, logoff, new_order};
+use sequencer::block::{Block, Stamp};
+use sequencer::frame::{CommandFields, CommandFrame, SEQUENCED_HEADER_BYTES, SequencedFrame};
+use sequencer::limits::BLOCK_HEADER_BYTES;
+
+/// A frame with this body, and another one behind it.
+fn stamped(body: &[u8]) -> Vec<u8> {
+    let mut block = Block::default();
+    block.clear();
+    let fields = CommandFields { number: 9, acked_through: 5, session: 3, session_epoch: 2 };
+    (7..9).for_each(|seq| block.append(Stamp { seq, time_ns: 11, epoch: 4 }, &frame(fields, body)));
+    block.bytes()[BLOCK_HEADER_BYTES..].to_vec()
+}
+
+fn check(bytes: &[u8]) {
+    if let Some(plain) = SequencedFrame::read_plain(bytes) {
+        assert_eq!(SequencedFrame::read(bytes), Ok(plain));
+    }
+    let command = bytes.get(SEQUENCED_HEADER_BYTES..).unwrap_or_default();
+    if let Some(usual) = CommandFrame::read_usual(command) {
+        assert_eq!(CommandFrame::read(command), Ok(usual));
+    }
+}
+
+#[test]
+fn orders_and_cancels_with_nothing_behind_them_are_plain() {
+    let is_plain = |body: &[u8]| SequencedFrame::read_plain(&stamped(body)).is_some();
+    assert!(is_plain(&new_order(1)) && is_plain(&cancel(1)));
+    assert!(!is_plain(&logoff()) && !is_plain(&[new_order(1), vec![0]].concat()));
+    assert!(CommandFrame::read_usual(&stamped(&new_order(1))[SEQUENCED_HEADER_BYTES..]).is_some());
+}
+
+#[test]
+fn both_ways_agree_wherever_a_frame_is_cut_and_whatever_one_byte_of_it_becomes() {
+    for whole in [stamped(&new_order(1)), stamped(&cancel(1))] {
+        for place in 0..whole.len() {
+            check(&whole[..place]);
+            let mut changed = whole.clone();
+            for byte in 0..=u8::MAX {
+                changed[place] = byte;
+                check(&changed);
+            }
+        }
+    }
+}
