@@ -28,7 +28,8 @@ from seriatim.journal.errors import NotAJournal, NotReadable
 FORMAT_VERSION = 1
 """The format that a journal begins with."""
 PACKED_FORMAT = 2
-"""The newest one, in which blocks may be packed."""
+"""The first one in which large blocks are packed."""
+NEWEST_FORMAT = 3
 KEY = struct.Struct(">Q")
 
 META_NAME = "meta.lmdb"

@@ -37,7 +37,7 @@ from seriatim.journal.errors import (
     SchemaMismatch,
     UnknownFormat,
 )
-from seriatim.journal.layout import FORMAT_VERSION, META_NAME, PACKED_FORMAT, new_path
+from seriatim.journal.layout import FORMAT_VERSION, META_NAME, NEWEST_FORMAT, new_path
 from seriatim.journal.prepare import adopt, discard, write_zeros
 from seriatim.journal.space import remedy
 
@@ -79,8 +79,8 @@ class Meta:
             raise
 
     def _check_format(self) -> None:
-        if not FORMAT_VERSION <= (version := self.format_version) <= PACKED_FORMAT:
-            known = f"{FORMAT_VERSION} to {PACKED_FORMAT}"
+        if not FORMAT_VERSION <= (version := self.format_version) <= NEWEST_FORMAT:
+            known = f"{FORMAT_VERSION} to {NEWEST_FORMAT}"
             raise UnknownFormat(f"{self.path} has format {version}; this version of Seriatim reads {known}")
 
     @property

@@ -12,8 +12,8 @@ from seriatim.journal.layout import PACKED_FORMAT
 
 PLAIN_BYTES_MAX = 4096
 """A block of so many bytes is stored as it is: it takes the disk no longer than a packed one."""
-GROWTH_MAX = 32
-"""Four packed bytes give no more than 128."""
+GROWTH_MAX = 64
+"""The bytes that one packed byte gives at most."""
 
 _allocate = ffi.new_allocator(should_clear_after_alloc=False)
 
@@ -22,7 +22,7 @@ def stored(block: Block, format_version: int) -> memoryview:
     """What a segment of a journal of that format holds of the block."""
     if format_version < PACKED_FORMAT or len(block) <= PLAIN_BYTES_MAX or block.entry_type != ENTRY_BLOCK:
         return block.data
-    value, length = _convert(lib.seriatim_frames_pack, block.data, len(block) - 1)
+    value, length = _convert(lib.seriatim_frames_pack, block.data, len(block) - 1, format_version)
     return value[: HEADER_BYTES + length] if length else block.data
 
 
@@ -44,14 +44,14 @@ def unpacked(data: Any) -> tuple[Any, int]:
     return (block.toreadonly(), HEADER_BYTES + length) if length else (b"", 0)
 
 
-def _convert(convert: Any, data: Any, size_bytes: int) -> tuple[memoryview, int]:
+def _convert(convert: Any, data: Any, size_bytes: int, *more: int) -> tuple[memoryview, int]:
     """So many new bytes: the same header, and what `convert` makes of the rest. And the length of the packed frames."""
     room: Any = _allocate("uint8_t[]", size_bytes)
     source: Any
     with ffi.from_buffer("uint8_t[]", data) as source:
         ffi.memmove(room, source, HEADER_BYTES)
         length = convert(
-            source + HEADER_BYTES, len(data) - HEADER_BYTES, room + HEADER_BYTES, size_bytes - HEADER_BYTES
+            source + HEADER_BYTES, len(data) - HEADER_BYTES, room + HEADER_BYTES, size_bytes - HEADER_BYTES, *more
         )
     buffer: Any = ffi.buffer(room)
     return memoryview(buffer), length

@@ -28,7 +28,7 @@ from seriatim.journal.errors import (
     UsedAfterFork,
 )
 from seriatim.journal.growth import grown_bytes, next_bytes
-from seriatim.journal.layout import META_NAME, PACKED_FORMAT, TAIL_NAME, check_name, scan, segment_path, sync_folder
+from seriatim.journal.layout import META_NAME, NEWEST_FORMAT, TAIL_NAME, check_name, scan, segment_path, sync_folder
 from seriatim.journal.lock import WriterLock, clear_running, mark_running
 from seriatim.journal.meta import Meta, create_meta, renew_meta
 from seriatim.journal.position import START, Position
@@ -184,11 +184,11 @@ class JournalWriter:
         return self._preparer.wait_ready(count, timeout_s)
 
     def pack_blocks(self) -> None:
-        """Raises the journal to format 2 for good: large blocks are stored packed, and a release that knows format 1
-        alone refuses it. Raises `JournalFull` and `JournalFailed`."""
+        """Raises the journal to the newest format for good: large blocks are stored packed, and a release that does
+        not know that format refuses it. Raises `JournalFull` and `JournalFailed`."""
         self._check_usable()
-        self.meta.raise_format(PACKED_FORMAT)
-        self._format_version = PACKED_FORMAT
+        self.meta.raise_format(NEWEST_FORMAT)
+        self._format_version = NEWEST_FORMAT
 
     def append(self, index: int, block: Any, on_durable: Callable[[int], object] = _nobody) -> None:
         """Commits a block (any contiguous buffer) as log entry `index`.

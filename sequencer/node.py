@@ -26,7 +26,7 @@ from seriatim.counts import NODE, NODE_PARTS
 from seriatim.drivers import add_asleep_counter, check_running, check_startable, needs_hot_driver, start_driver
 from seriatim.errors import NodeFailed, SeriatimError, UsedAfterFork, check
 from seriatim.journal import JournalFull, JournalReader, JournalWriter
-from seriatim.journal.layout import PACKED_FORMAT
+from seriatim.journal.layout import NEWEST_FORMAT
 from seriatim.journal.lock import check_unlocked
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
@@ -114,13 +114,13 @@ class Node:
     def _raise_format(self) -> None:
         """Not under rules that are held: whoever holds them has readers of an older release, or may go back to it."""
         before = self._writer.meta.format_version
-        if self.config.logic_version is not None or before == PACKED_FORMAT:
+        if self.config.logic_version is not None or before == NEWEST_FORMAT:
             return
         with suppress(JournalFull):  # the next start does it
             self._writer.pack_blocks()
             if not self._writer.is_new:
                 log.info("journal format raised: older releases cannot read this journal, so restart their readers",
-                         from_version=before, to_version=PACKED_FORMAT)  # fmt: skip
+                         from_version=before, to_version=NEWEST_FORMAT)  # fmt: skip
 
     def _start_threads(self) -> None:
         for name, run in (("agent", self._run_agent), ("journal", self._run_journal)):

@@ -3,7 +3,7 @@
 use crate::error::{Code, Error, guard};
 use sequencer::block::{HeaderHash, SealedBlock, split};
 use sequencer::frame::{aligned, sequenced_length};
-use sequencer::packing::{pack, unpack};
+use sequencer::packing::{format2, pack, unpack};
 use std::ffi::c_int;
 
 /// Where a log stands after a block: `seriatim_log_end_t`.
@@ -99,7 +99,9 @@ pub unsafe extern "C" fn seriatim_frames_pack(
     length: usize,
     packed: *mut u8,
     capacity: usize,
+    format: u32,
 ) -> usize {
+    let pack = if format == 2 { format2::pack } else { pack };
     // SAFETY: the caller's promise.
     unsafe { pack(std::slice::from_raw_parts(frames, length), std::slice::from_raw_parts_mut(packed, capacity)) }
         .unwrap_or(0)

@@ -1,157 +1,233 @@
-//! Frames as a journal of format 2 stores them. Most of a frame says what an earlier one of the same length has said, its *model*, and
-//! the rest says nearly the same: the next seq, the next id, a price one tick away. So only differences are kept.
-//!
-//! A packed frame begins with two numbers, in units of eight bytes: its length, and how far before it its model begins, 0 for a model
-//! of zeros. Then, for each 128 bytes of it: a u32 whose bit n says that the n-th u32 differs from the model's, and for each of those a
-//! number that is added to the model's. A number from -127 to 127 is an i8; any other is the byte 0x80 and an i32.
+//! Frames as a journal of format 3 stores them: only what could not be expected. A frame is taken as u64 words. Seq and number are expected to be one
+//! more than in the frame before; time, acknowledgement and session the same as there; the checksum to be that of the body; and all else
+//! to be as in the *model*, the last frame of the same length. docs/JOURNAL.md has the bytes.
 
-use crate::frame::{aligned, sequenced_length};
-use crate::limits::FRAME_ALIGNMENT;
+pub mod format2;
+
+use crate::frame::{USUAL_BODY_BYTES, aligned, sequenced_length};
 use prefetch::{lines_ahead, prefetch};
 
-const WORD_BYTES: usize = 4;
+type Word = [u8; WORD_BYTES];
+const WORD_BYTES: usize = 8;
+
+/// The first byte, with which nothing of [`format2`] begins.
+const MARK: u8 = 0;
+// Which word of a frame says what.
+const SEQ: usize = 1;
+const TIME: usize = 2;
+const NUMBER: usize = 5;
+const ACKED: usize = 6;
+const SESSION: usize = 7;
+/// The word with the checksum of the body, and above that its length. The body is behind it.
+const CRC: usize = 8;
 /// What one mask speaks of.
-const PIECE_BYTES: usize = u32::BITS as usize * WORD_BYTES;
+const PIECE_WORDS: usize = u8::BITS as usize;
 /// For frames of so many lengths a model is remembered.
 const MODELS: usize = 64;
-/// The first byte of a number that is not all of it.
-const LONG: i8 = i8::MIN;
-const NUMBER_BYTES_MAX: usize = 1 + WORD_BYTES;
-/// Room for what one piece may become, with the two numbers of its frame. A byte counts through it, and so needs no check.
-const ROOM_BYTES: usize = 256 + NUMBER_BYTES_MAX;
-const _: () = assert!((2 + u32::BITS as usize) * NUMBER_BYTES_MAX + WORD_BYTES <= u8::MAX as usize);
+/// The words of a new order's frame.
+const USUAL_WORDS: usize = CRC + 1 + USUAL_BODY_BYTES.div_ceil(WORD_BYTES);
 
-type Piece = [u8; PIECE_BYTES];
-const ZEROS: Piece = [0; PIECE_BYTES];
-
-/// Packs the frames of a block to the front of `packed` and returns their length there. None if they are no frames, or may not fit.
+/// Packs the frames of a block to the front of `packed` and returns their length there. None if they are no frames of commands, or do not
+/// fit.
 pub fn pack(frames: &[u8], packed: &mut [u8]) -> Option<usize> {
-    let mut models = [0; MODELS];
-    let (mut start, mut written) = (0, 0);
-    let (mut last, mut last_model) = (ZEROS, ZEROS);
-    while start < frames.len() {
-        lines_ahead(&frames[start..]).for_each(prefetch);
-        let length = aligned(sequenced_length(&frames[start..]).ok()?);
-        let end = Some(start + length).filter(|end| *end <= frames.len())?;
-        let model = std::mem::replace(&mut models[length / FRAME_ALIGNMENT % MODELS], start);
-        let distance = if model + length <= start { start - model } else { 0 };
-        let mut head =
-            Some([i32::try_from(length / FRAME_ALIGNMENT).ok()?, i32::try_from(distance / FRAME_ALIGNMENT).ok()?]);
-        while start < end {
-            let mut room = Room { bytes: packed.get_mut(written..)?.first_chunk_mut()?, used: 0 };
-            if let Some([length, distance]) = head.take() {
-                room.number(length);
-                room.number(distance);
-            }
-            let model = if distance == 0 { &ZEROS } else { piece(&frames[start - distance..], &mut last_model) };
-            let length = PIECE_BYTES.min(end - start);
-            room.differences(piece(&frames[start..], &mut last), model, length);
-            written += usize::from(room.used);
-            start += length;
-        }
-    }
-    Some(written)
-}
-
-/// Fills `frames` from the front of `packed`, which may be any bytes, and returns how many that took. None if they give no frames of
-/// that length.
-pub fn unpack(packed: &[u8], frames: &mut [u8]) -> Option<usize> {
-    let (mut unread, mut start) = (Unread(packed), 0);
-    while start < frames.len() {
-        let (length, distance) = (unread.length()?, unread.length()?);
-        let (before, rest) = frames.split_at_mut(start);
-        let frame = rest.get_mut(..length).filter(|_| length > 0)?;
-        match distance {
-            0 => frame.fill(0),
-            _ => frame.copy_from_slice(before[start.checked_sub(distance)?..].get(..length)?),
-        }
-        for piece in frame.chunks_mut(PIECE_BYTES) {
-            for place in places(u32::from_le_bytes(unread.take()?)) {
-                let word = piece.as_chunks_mut().0.get_mut(place)?;
-                *word = i32::from_le_bytes(*word).wrapping_add(unread.number()?).to_le_bytes();
-            }
+    let (words, []) = frames.as_chunks() else { return None };
+    let (mut past, mut out, mut start) = (Past::new(), Writer { bytes: packed, used: 0 }, 0);
+    out.byte(MARK)?;
+    while let (before, rest @ [_, ..]) = words.split_at(start) {
+        lines_ahead(rest.as_flattened()).for_each(prefetch);
+        let length = aligned(sequenced_length(rest.as_flattened()).ok()?) / WORD_BYTES;
+        // Where the length is known, there is no loop.
+        match length {
+            USUAL_WORDS => out.frame(rest.get(..USUAL_WORDS)?, past.expect(before, USUAL_WORDS)?)?,
+            _ => out.frame(rest.get(..length)?, past.expect(before, length)?)?,
         }
         start += length;
     }
-    Some(packed.len() - unread.0.len())
+    Some(out.used)
 }
 
-/// Where a piece is packed to.
-struct Room<'a> {
-    bytes: &'a mut [u8; ROOM_BYTES],
-    used: u8,
+/// Fills `frames` from the front of `packed`, which may be of either format or any bytes, and returns how many that took. None if they give no frames of
+/// that length.
+pub fn unpack(packed: &[u8], frames: &mut [u8]) -> Option<usize> {
+    let Some(unread) = packed.strip_prefix(&[MARK]) else { return format2::unpack(packed, frames) };
+    let (words, []) = frames.as_chunks_mut() else { return None };
+    let (mut past, mut reader, mut start) = (Past::new(), Reader(unread), 0);
+    while let (before, rest @ [_, ..]) = words.split_at_mut(start) {
+        let length = usize::try_from(reader.number()?).ok()?;
+        reader.frame(rest.get_mut(..length)?, past.expect(before, length)?)?;
+        start += length;
+    }
+    Some(packed.len() - reader.0.len())
 }
 
-impl Room<'_> {
-    /// Writes how the first `length` bytes of a piece differ from its model. All are compared, so that the compiler takes many at once.
-    #[inline(always)]
-    fn differences(&mut self, piece: &Piece, model: &Piece, length: usize) {
-        let word = |piece: &Piece, place: usize| i32::from_le_bytes(piece.as_chunks().0[place]);
-        let difference = |place| word(piece, place).wrapping_sub(word(model, place));
-        let mask = (0..u32::BITS as usize).fold(0, |mask, place| mask | u32::from(difference(place) != 0) << place);
-        let mask = mask & u32::MAX >> ((PIECE_BYTES - length) / WORD_BYTES);
-        self.put(mask.to_le_bytes());
-        places(mask).for_each(|place| self.number(difference(place)));
+/// Where the frame before begins, and the model of each length.
+struct Past {
+    last: usize,
+    models: [usize; MODELS],
+    /// Stand in for what is not there.
+    zeros: Vec<Word>,
+}
+
+impl Past {
+    fn new() -> Self {
+        Self { last: 0, models: [0; MODELS], zeros: Vec::new() }
     }
 
+    /// Goes on to the frame of this length behind all words `before`; none if that is too short for a command.
     #[inline(always)]
-    fn number(&mut self, number: i32) {
-        if number.unsigned_abs() <= i8::MAX as u32 {
-            self.put([number as u8]);
-        } else {
-            self.put(LONG.to_le_bytes());
-            self.put(number.to_le_bytes());
+    fn expect<'a>(&'a mut self, before: &'a [Word], length: usize) -> Option<Expected<'a>> {
+        let last = &before[std::mem::replace(&mut self.last, before.len())..];
+        let model = &before[std::mem::replace(&mut self.models[length % MODELS], before.len())..];
+        let model = if model.len() >= length { model } else { zeros(&mut self.zeros, length) };
+        let last = last.first_chunk().or(model.first_chunk())?;
+        (length > CRC).then(|| Expected { last, model: &model[..length] })
+    }
+}
+
+#[cold]
+fn zeros(room: &mut Vec<Word>, length: usize) -> &[Word] {
+    room.resize(length, [0; WORD_BYTES]);
+    room
+}
+
+/// What a frame is expected to be.
+struct Expected<'a> {
+    last: &'a [Word; CRC],
+    model: &'a [Word],
+}
+
+impl Expected<'_> {
+    #[inline(always)]
+    fn word(&self, place: usize) -> u64 {
+        match place {
+            SEQ | NUMBER => u64::from_le_bytes(self.last[place]).wrapping_add(1),
+            TIME | ACKED | SESSION => u64::from_le_bytes(self.last[place]),
+            CRC => u64::from_le_bytes(self.model[CRC]) & !u64::from(u32::MAX),
+            _ => u64::from_le_bytes(self.model[place]),
         }
     }
+}
+
+/// How the words of a frame's n-th piece differ from what is expected.
+#[inline(always)]
+fn differences(frame: &[Word], expected: &Expected, piece: usize) -> [u64; PIECE_WORDS] {
+    let mut differences = [0; PIECE_WORDS];
+    for (difference, place) in differences.iter_mut().zip(piece * PIECE_WORDS..frame.len()) {
+        *difference = u64::from_le_bytes(frame[place]).wrapping_sub(expected.word(place));
+    }
+    if piece == CRC / PIECE_WORDS {
+        differences[CRC % PIECE_WORDS] = crc_toggled(frame).wrapping_sub(expected.word(CRC));
+    }
+    differences
+}
+
+/// The word [`CRC`] of a frame with the checksum of the body taken out, or put back in.
+#[inline(always)]
+fn crc_toggled(frame: &[Word]) -> u64 {
+    let (word, body) = (u64::from_le_bytes(frame[CRC]), frame[CRC + 1..].as_flattened());
+    let crc = match (word >> u32::BITS) as usize {
+        USUAL_BODY_BYTES if body.len() >= USUAL_BODY_BYTES => crc::of_body(&body[..USUAL_BODY_BYTES]),
+        length => crc::of_body(body.get(..length).unwrap_or_default()),
+    };
+    word ^ u64::from(crc)
+}
+
+/// Of the differences 0, -1, 1, -2, … makes 0, 1, 2, 3, …, so that small ones are short.
+#[inline(always)]
+fn zigzag(difference: u64) -> u64 {
+    difference << 1 ^ (difference >> 63).wrapping_neg()
+}
+
+#[inline(always)]
+fn unzigzag(number: u64) -> u64 {
+    number >> 1 ^ (number & 1).wrapping_neg()
+}
+
+/// Where frames are packed to.
+struct Writer<'a> {
+    bytes: &'a mut [u8],
+    used: usize,
+}
+
+impl Writer<'_> {
+    #[inline(always)]
+    fn frame(&mut self, frame: &[Word], expected: Expected) -> Option<()> {
+        self.number(frame.len() as u64)?;
+        // Every frame has two pieces; apart from the loop, the compiler knows which words they hold.
+        self.piece(differences(frame, &expected, 0))?;
+        self.piece(differences(frame, &expected, 1))?;
+        for piece in 2..frame.len().div_ceil(PIECE_WORDS) {
+            self.piece(differences(frame, &expected, piece))?;
+        }
+        Some(())
+    }
 
     #[inline(always)]
-    fn put<const N: usize>(&mut self, bytes: [u8; N]) {
-        self.bytes[usize::from(self.used)..][..N].copy_from_slice(&bytes);
-        self.used = self.used.wrapping_add(N as u8);
+    fn piece(&mut self, differences: [u64; PIECE_WORDS]) -> Option<()> {
+        let (at, mut mask) = (self.used, 0);
+        self.byte(0)?;
+        for (bit, &difference) in differences.iter().enumerate() {
+            if difference != 0 {
+                mask |= 1 << bit;
+                self.number(zigzag(difference))?;
+            }
+        }
+        self.bytes[at] = mask;
+        Some(())
+    }
+
+    #[inline(always)]
+    fn number(&mut self, mut number: u64) -> Option<()> {
+        while number >= 0x80 {
+            self.byte(number as u8 | 0x80)?;
+            number >>= 7;
+        }
+        self.byte(number as u8)
+    }
+
+    #[inline(always)]
+    fn byte(&mut self, byte: u8) -> Option<()> {
+        *self.bytes.get_mut(self.used)? = byte;
+        self.used += 1;
+        Some(())
     }
 }
 
 /// Packed bytes that are still to be read.
-struct Unread<'a>(&'a [u8]);
+struct Reader<'a>(&'a [u8]);
 
-impl Unread<'_> {
-    /// A length or a distance, in bytes.
+impl Reader<'_> {
     #[inline(always)]
-    fn length(&mut self) -> Option<usize> {
-        usize::try_from(self.number()?).ok()?.checked_mul(FRAME_ALIGNMENT)
-    }
-
-    #[inline(always)]
-    fn number(&mut self) -> Option<i32> {
-        match i8::from_le_bytes(self.take()?) {
-            LONG => self.take().map(i32::from_le_bytes),
-            short => Some(short.into()),
+    fn frame(&mut self, frame: &mut [Word], expected: Expected) -> Option<()> {
+        frame.copy_from_slice(expected.model);
+        for place in [SEQ, TIME, NUMBER, ACKED, SESSION, CRC] {
+            frame[place] = expected.word(place).to_le_bytes();
         }
+        for piece in frame.chunks_mut(PIECE_WORDS) {
+            for place in format2::places(self.byte()?.into()) {
+                let (word, number) = (piece.get_mut(place)?, self.number()?);
+                *word = u64::from_le_bytes(*word).wrapping_add(unzigzag(number)).to_le_bytes();
+            }
+        }
+        frame[CRC] = crc_toggled(frame).to_le_bytes();
+        Some(())
     }
 
     #[inline(always)]
-    fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
-        let (bytes, rest) = self.0.split_first_chunk()?;
-        self.0 = rest;
-        Some(*bytes)
+    fn number(&mut self) -> Option<u64> {
+        let mut number = 0;
+        for shift in (0..u64::BITS).step_by(7) {
+            let byte = self.byte()?;
+            number |= u64::from(byte & 0x7f) << shift;
+            if byte < 0x80 {
+                return Some(number);
+            }
+        }
+        None
     }
-}
 
-/// The piece at the front of `bytes`, which may reach into the next frame. Where they end before it does, a copy in `room`.
-#[inline(always)]
-fn piece<'a>(bytes: &'a [u8], room: &'a mut Piece) -> &'a Piece {
-    bytes.first_chunk().unwrap_or_else(|| {
-        room[..bytes.len()].copy_from_slice(bytes);
-        room
-    })
-}
-
-/// The bits that are set, the lowest first.
-#[inline(always)]
-fn places(mut mask: u32) -> impl Iterator<Item = usize> {
-    std::iter::from_fn(move || {
-        let place = (mask != 0).then(|| mask.trailing_zeros() as usize)?;
-        mask &= mask - 1;
-        Some(place)
-    })
+    #[inline(always)]
+    fn byte(&mut self) -> Option<u8> {
+        self.0.split_off_first().copied()
+    }
 }

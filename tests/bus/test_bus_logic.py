@@ -106,15 +106,15 @@ def test_a_start_raises_the_format_and_says_so_once_unless_it_holds_the_rules(jo
     held = ("--logic-version", str(LOGIC_VERSION))
     assert raised_formats(journal, aeron_dir, *held) == []
     assert (journal_info(journal).format_version, packed_blocks(journal)) == (1, 0)
-    assert raised_formats(journal, aeron_dir) == [(1, 2)]
+    assert raised_formats(journal, aeron_dir) == [(1, 3)]
     assert packed_blocks(journal) > 0
     assert raised_formats(journal, aeron_dir) == raised_formats(journal, aeron_dir, *held) == []
-    assert journal_info(journal).format_version == 2
+    assert journal_info(journal).format_version == 3
 
 
-def test_a_new_journal_has_format_2_without_a_word(journal: Path, aeron_dir: str):
+def test_a_new_journal_has_the_newest_format_without_a_word(journal: Path, aeron_dir: str):
     assert raised_formats(journal, aeron_dir) == []
-    assert journal_info(journal).format_version == 2
+    assert journal_info(journal).format_version == 3
 
 
 def test_a_start_that_is_refused_leaves_the_format(journal: Path, aeron_dir: str):

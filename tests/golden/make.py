@@ -11,6 +11,7 @@ kill and a restart. `day`: version 3, see `day.py`; with a snapshot of a full bo
 `owned`: begins under version 4 and goes on under 5, see `owned.py`; with a snapshot of what belongs to users.
 `numbered`: begins under version 5 and goes on under 6, see `numbered.py`; with a snapshot.
 `packed`: version 6; begins in format 1 and goes on in format 2, with packed blocks and a kill.
+`tight`: the same with format 3.
 """
 
 import io
@@ -280,6 +281,7 @@ WRITERS = {
     "owned": (write_owned, "fsync", 4),
     "numbered": (write_numbered, "fsync", 5),
     "packed": (write_packed, "fsync", 6),
+    "tight": (write_packed, "fsync", 6),
 }
 """By name: who writes it, its durability, and the logic version that it begins with."""
 

@@ -32,7 +32,7 @@ from tests.golden.plain import PlainOrder
 HERE = Path(__file__).parent
 KEY = b"golden"
 NAMES = sorted(path.name.removesuffix(".tar.xz") for path in HERE.glob("*.tar.xz"))
-SCHEMA_VERSIONS = {"day": 2, "halts": 3, "owned": 4, "numbered": 5, "packed": 5}
+SCHEMA_VERSIONS = {"day": 2, "halts": 3, "owned": 4, "numbered": 5, "packed": 5, "tight": 5}
 """Of the schema that a journal was written with, if not the first."""
 BYTES_MAX = 1 << 20
 
@@ -71,9 +71,9 @@ def test_a_replay_gives_what_it_gave_when_it_was_written(name: str, journal: Pat
     assert verify(journal).whole
 
 
-def test_the_journal_of_format_2_holds_packed_blocks_and_the_older_ones_none(name: str, journal: Path):
+def test_the_journals_of_format_2_and_3_hold_packed_blocks_and_the_older_ones_none(name: str, journal: Path):
     found = journal_info(journal).format_version, packed_blocks(journal) > 0
-    assert found == ((2, True) if name == "packed" else (1, False))
+    assert found == {"packed": (2, True), "tight": (3, True)}.get(name, (1, False))
 
 
 def frames(journal: Path):
@@ -222,5 +222,5 @@ def test_a_node_of_today_continues_it(name: str, journal: Path, tmp_path: Path):
 
 
 def test_there_is_a_golden_journal_of_each_durability_and_they_are_small():
-    assert {"fsync", "relaxed", "day", "halts", "owned", "numbered", "packed"} <= set(NAMES)
+    assert {"fsync", "relaxed", "day", "halts", "owned", "numbered", "packed", "tight"} <= set(NAMES)
     assert sum(path.stat().st_size for path in HERE.iterdir() if path.is_file()) < BYTES_MAX

@@ -187,7 +187,7 @@ def test_a_log_that_ends_before_its_commit_position_is_damaged(folder: Path):
     assert said in journal_info(folder).missing[0]
 
 
-@pytest.mark.parametrize("version", [0, 3])
+@pytest.mark.parametrize("version", [0, 4])
 def test_another_format_is_refused_by_verify_as_by_readers(folder: Path, version: int):
     write_blocks(folder, 3)
     with (
@@ -196,7 +196,7 @@ def test_another_format_is_refused_by_verify_as_by_readers(folder: Path, version
     ):
         transaction.put(b"format", version.to_bytes(4, "little"))
     for refuses in (verify, journal_info, JournalReader):
-        with pytest.raises(UnknownFormat, match=f"has format {version}; this version of Seriatim reads 1 to 2"):
+        with pytest.raises(UnknownFormat, match=f"has format {version}; this version of Seriatim reads 1 to 3"):
             refuses(folder)
 
 

@@ -1,4 +1,4 @@
-"""Format 2: a segment holds large blocks packed, and no reader can tell."""
+"""Formats 2 and 3: a segment holds large blocks packed, and no reader can tell."""
 
 import io
 import os
@@ -16,12 +16,21 @@ from journal_chain import fill, indices, killed, open_writer, write_blocks
 
 from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter, Meta, verify
 from seriatim.journal.backup import backup
+from seriatim.journal.block import crc32c
 from seriatim.journal.environment import used_bytes
 from seriatim.journal.layout import KEY, scan, segment_path
 from seriatim.journal.segment import Segment
 from seriatim.journal.writer import SEGMENT_BYTES_MIN
 
 META_BYTES = 2 * os.sysconf("SC_PAGE_SIZE")
+
+
+@pytest.fixture(scope="module", autouse=True, params=[2, 3])
+def newest(request: pytest.FixtureRequest):
+    """The format that writers raise a journal to."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("seriatim.journal.writer.NEWEST_FORMAT", request.param)
+        yield request.param
 
 
 def packing_writer(folder: Path, **options: int) -> JournalWriter:
@@ -45,7 +54,8 @@ def write_packed(folder: Path, batches: Iterable[list[bytes]], **options: int) -
 def orders(count: int) -> list[bytes]:
     """Commands that differ as orders do."""
     draw = random.Random(count)
-    return [struct.pack("<8xQ32xqQ24x", number, draw.randrange(300), draw.randrange(99)) for number in range(count)]
+    bodies = [struct.pack("<8xQqQ11x", number, draw.randrange(300), draw.randrange(99)) for number in range(count)]
+    return [struct.pack("<8xQ16xII", number, crc32c(0, body), len(body)) + body for number, body in enumerate(bodies)]
 
 
 def read(folder: Path) -> list[bytes]:
@@ -77,7 +87,41 @@ def as_documented(value: bytes) -> bytes:
     (body_bytes,) = struct.unpack_from("<I", value, 76)
     if len(value) == 88 + body_bytes:
         return value
-    packed, words = io.BytesIO(value[88:]), []
+    packed = io.BytesIO(value[88:])
+    body = (body_of_format_2 if value[88] else body_of_format_3)(packed, body_bytes)
+    assert not packed.read()
+    return value[:88] + body
+
+
+def body_of_format_3(packed: io.BytesIO, body_bytes: int) -> bytes:
+    words, before, models = [], [0] * 9, {}
+    packed.read(1)
+
+    def number() -> int:
+        (byte,) = packed.read(1)
+        return byte if byte < 128 else byte - 128 + 128 * number()
+
+    while 8 * len(words) < body_bytes:
+        length = number()
+        frame = words[models.get(length % 64, 0) :][:length]
+        frame, models[length % 64] = frame if len(frame) == length else [0] * length, len(words)
+        for place in (1, 2, 5, 6, 7):
+            frame[place] = (before[place] + (place in {1, 5})) % 2**64
+        frame[8] -= frame[8] % 2**32
+        for piece in range(0, length, 8):
+            (mask,) = packed.read(1)
+            for place in (piece + bit for bit in range(8) if mask >> bit & 1):
+                size, is_negative = divmod(number(), 2)
+                frame[place] = (frame[place] + (-size - 1 if is_negative else size)) % 2**64
+        body = struct.pack(f"<{length - 9}Q", *frame[9:])
+        if frame[8] >> 32 <= len(body):
+            frame[8] ^= crc32c(0, body[: frame[8] >> 32])
+        words, before = words + frame, frame
+    return struct.pack(f"<{len(words)}Q", *words)
+
+
+def body_of_format_2(packed: io.BytesIO, body_bytes: int) -> bytes:
+    words = []
 
     def number() -> int:
         first = packed.read(1)
@@ -91,8 +135,7 @@ def as_documented(value: bytes) -> bytes:
             for place in (piece + bit for bit in range(32) if mask >> bit & 1):
                 frame[place] = (frame[place] + number()) % 2**32
         words += frame
-    assert not packed.read()
-    return value[:88] + struct.pack(f"<{len(words)}I", *words)
+    return struct.pack(f"<{len(words)}I", *words)
 
 
 @st.composite
@@ -115,7 +158,7 @@ def test_any_block_is_read_as_it_was_written_and_stored_as_documented(written: l
         assert list(map(as_documented, values(Path(name)))) == blocks
 
 
-EDGES = [0, 127, 0, 128, 0, 2**31, 0, 2**31 - 1, 0, 2**32 - 1]
+EDGES = [0, 127, 0, 128, 0, 2**31, 0, 2**31 - 1, 0, 2**32 - 1, 0, 63, 0, 64, 0, 2**63, 0, 2**64 - 1]
 
 
 @pytest.mark.parametrize(
@@ -124,8 +167,9 @@ EDGES = [0, 127, 0, 128, 0, 2**31, 0, 2**31 - 1, 0, 2**32 - 1]
         pytest.param([bytes(3_976)], False, id="4,096 bytes"),
         pytest.param([bytes(3_984)], True, id="4,104 bytes"),
         pytest.param([random.Random(1).randbytes(9_000)], False, id="noise"),
+        pytest.param(orders(100), True, id="right checksums"),
         pytest.param([bytes(900_000)], True, id="what shrinks most"),
-        pytest.param([struct.pack("<I", word) for word in EDGES * 20], True, id="the edges of numbers"),
+        pytest.param([struct.pack("<40xQ", word) for word in EDGES * 20], True, id="the edges of numbers"),
     ],
 )
 def test_a_block_is_packed_if_it_is_large_and_shrinks(folder: Path, commands: list[bytes], is_packed: bool):
@@ -135,7 +179,7 @@ def test_a_block_is_packed_if_it_is_large_and_shrinks(folder: Path, commands: li
 
 
 def test_seeks_and_runs_go_over_packed_and_plain_blocks_and_segments(folder: Path):
-    blocks = write_packed(folder, map(orders, [50, 2, 100, 3_000, 40] * 12), segment_bytes=SEGMENT_BYTES_MIN)
+    blocks = write_packed(folder, map(orders, [50, 2, 100, 3_000, 40] * 20), segment_bytes=SEGMENT_BYTES_MIN)
     assert len(scan(folder).segments) > 1
     assert 5 * sum(map(len, values(folder))) < sum(map(len, blocks))
     with JournalReader(folder) as reader:
@@ -237,7 +281,7 @@ def test_a_command_that_looks_like_the_header_of_a_huge_block_costs_a_start_no_m
     assert indices(left) == [1]
 
 
-def test_a_writer_packs_once_it_is_told_to_and_the_format_never_falls(folder: Path):
+def test_a_writer_packs_once_it_is_told_to_and_the_format_never_falls(folder: Path, newest: int):
     plain = write_blocks(folder, 2, messages=100)
     assert (format_of(folder), values(folder)) == (1, plain)
     with JournalReader(folder) as reader:
@@ -246,21 +290,21 @@ def test_a_writer_packs_once_it_is_told_to_and_the_format_never_falls(folder: Pa
             writer.meta.raise_format(1)
         write_blocks(folder, 1, messages=100)
         shrunk = [len(value) < len(block) for value, block in zip(values(folder), reader, strict=True)]
-    assert (format_of(folder), shrunk) == (2, [False, False, True, True])
+    assert (format_of(folder), shrunk) == (newest, [False, False, True, True])
 
 
-def test_a_backup_stays_packed_and_raises_an_older_copy_before_its_first_packed_block(folder: Path):
+def test_a_backup_stays_packed_and_raises_an_older_copy_before_its_first_packed_block(folder: Path, newest: int):
     copy, formats = folder.with_name("copy"), set()
     plain = write_blocks(folder, 2, messages=100)
     backup(folder, copy)
     assert (format_of(copy), values(copy)) == (1, plain)
     packed = write_packed(folder, [orders(500)] * 3)
     backup(folder, copy, lambda _: formats.add(format_of(copy)))
-    assert formats == {format_of(copy)} == {2}
+    assert formats == {format_of(copy)} == {newest}
     assert values(copy) == values(folder) != read(copy) == plain + packed
 
 
-def test_a_backup_of_an_older_copy_does_not_lower_the_format_of_a_packed_one(folder: Path):
+def test_a_backup_of_an_older_copy_does_not_lower_the_format_of_a_packed_one(folder: Path, newest: int):
     older, newer = folder.with_name("older"), folder.with_name("newer")
     plain = write_blocks(folder, 2, messages=100)
     backup(folder, older)
@@ -268,4 +312,9 @@ def test_a_backup_of_an_older_copy_does_not_lower_the_format_of_a_packed_one(fol
     backup(folder, newer)
     assert values(newer) != plain
     backup(older, newer)
-    assert format_of(newer) == 2
+    assert format_of(newer) == newest
+
+
+def test_blocks_are_packed_as_the_journals_format_does(folder: Path, newest: int):
+    write_packed(folder, [orders(100)])
+    assert (values(folder)[0][88] == 0) == (newest == 3)

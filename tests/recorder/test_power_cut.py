@@ -3,7 +3,7 @@
 import os
 from pathlib import Path
 
-from seriatim.journal.layout import PACKED_FORMAT, RUNNING_NAME, lock_path, scan, segment_path
+from seriatim.journal.layout import NEWEST_FORMAT, RUNNING_NAME, lock_path, scan, segment_path
 from seriatim.journal.prepare import make_segment_file
 from seriatim.journal.segment import Segment
 from seriatim.journal.space import reserve
@@ -25,9 +25,9 @@ def cut_power(journal: Path) -> int:
     make_segment_file(path, 2 << 20, reserve)
     with Segment(journal, first_index) as segment:
         for block in blocks:
-            segment.put([block], PACKED_FORMAT)
+            segment.put([block], NEWEST_FORMAT)
         meta_pages = path.read_bytes()[:META_BYTES]
-        segment.put([last], PACKED_FORMAT)
+        segment.put([last], NEWEST_FORMAT)
     with path.open("r+b") as file:
         file.write(meta_pages)
     (journal / RUNNING_NAME).touch()

@@ -73,7 +73,7 @@ def test_info_says_what_is_there(written: Written):
     assert info["schema_versions"] == [SCHEMA.version]
     assert not info["running"]
     assert info["term"] == 1
-    assert info["format_version"] == 2
+    assert info["format_version"] == 3
     assert "format version 2" in " ".join(run("info", written.folder).split())
     assert "closed cleanly" in run("info", written.folder)
     assert "term 1" in run("info", written.folder)

@@ -35,11 +35,17 @@ impl Trades {
         self.last_prices.get(book as usize).copied().filter(|&price| price != 0)
     }
 
+    #[inline(always)]
     pub(crate) fn set_last_price(&mut self, book: u32, price: i64) {
-        let place = book as usize;
-        if self.last_prices.len() <= place {
-            self.last_prices.resize(place + 1, 0);
+        match self.last_prices.get_mut(book as usize) {
+            Some(last) => *last = price,
+            None => self.add_last_price(book, price),
         }
-        self.last_prices[place] = price;
+    }
+
+    #[cold]
+    fn add_last_price(&mut self, book: u32, price: i64) {
+        self.last_prices.resize(book as usize, 0);
+        self.last_prices.push(price);
     }
 }

@@ -26,8 +26,8 @@ typedef struct {
 size_t seriatim_blocks_pass(const uint8_t *bytes, size_t length, seriatim_log_end_t *end);
 /* Writes where their commands are; returns how many. */
 int seriatim_blocks_commands(const uint8_t *bytes, size_t length, seriatim_command_place_t *rows, size_t capacity);
-/* Packs the frames of one block; returns their length, 0 if they are no frames or may not fit. */
-size_t seriatim_frames_pack(const uint8_t *frames, size_t length, uint8_t *packed, size_t capacity);
+/* Packs the frames of one block as format 2 or 3 does; returns their length, 0 if they are no frames or may not fit. */
+size_t seriatim_frames_pack(const uint8_t *frames, size_t length, uint8_t *packed, size_t capacity, uint32_t format);
 /* Makes `size` bytes of frames of the first of any bytes; returns how many that took, 0 if they give no such frames. */
 size_t seriatim_frames_unpack(const uint8_t *packed, size_t length, uint8_t *frames, size_t size);
 /* Writes where each frame of one block begins; false unless there are just so many. */

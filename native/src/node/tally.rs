@@ -70,7 +70,7 @@ impl Tally {
 }
 
 impl Witness for Tally {
-    #[inline]
+    #[inline(always)]
     fn executed(&mut self, frame: &SequencedFrame, _applied: Applied, events: &[Event]) {
         if frame.command.session != 0 {
             match self.executed.last_mut() {

@@ -1,16 +1,28 @@
-//! Frames as a journal of format 2 stores them.
+//! Frames as journals of format 2 and 3 store them.
 
-use crate::venue::{Venue, command, new_order};
+use crate::venue::{Venue, command, frame, new_order};
 use messages::durability::Durability::Fsync;
 use proptest::prelude::*;
 use sequencer::block::{Block, Stamp};
+use sequencer::frame::CommandFields;
 use sequencer::limits::BLOCK_HEADER_BYTES;
-use sequencer::packing::{pack, unpack};
+use sequencer::packing::{self, format2, unpack};
 
-/// Frames of few lengths and of many, whose bytes lie on both sides of what a short number holds.
+type Pack = fn(&[u8], &mut [u8]) -> Option<usize>;
+
+fn formats() -> impl Strategy<Value = Pack> {
+    prop::sample::select(vec![format2::pack as Pack, packing::pack])
+}
+
+/// Frames of few lengths and of many, whose bytes lie on both sides of what a short number holds; some have a right checksum.
 fn frames() -> impl Strategy<Value = Vec<u8>> {
     let byte = || prop_oneof![8 => Just(0), 1 => 126..131_u8, 1 => any::<u8>()];
-    let command = prop_oneof![prop::collection::vec(byte(), 88..104), prop::collection::vec(byte(), 0..1_100)];
+    let command = prop_oneof![
+        prop::collection::vec(byte(), 88..104),
+        prop::collection::vec(byte(), 33..1_100),
+        (any::<u64>(), prop::collection::vec(byte(), 41..46))
+            .prop_map(|(number, body)| frame(CommandFields { number, ..CommandFields::default() }, &body))
+    ];
     prop::collection::vec(command, 1..12).prop_map(|commands| {
         let mut block = Block::default();
         block.clear();
@@ -19,7 +31,7 @@ fn frames() -> impl Strategy<Value = Vec<u8>> {
     })
 }
 
-fn packed(frames: &[u8]) -> Vec<u8> {
+fn packed(pack: Pack, frames: &[u8]) -> Vec<u8> {
     let mut packed = vec![0xAA; 2 * frames.len() + 1_000];
     let length = pack(frames, &mut packed).expect("frames, and room");
     packed[..length].to_vec()
@@ -27,15 +39,15 @@ fn packed(frames: &[u8]) -> Vec<u8> {
 
 proptest! {
     #[test]
-    fn what_is_packed_comes_back_whatever_stands_behind_it(frames in frames()) {
-        let (packed, mut back) = (packed(&frames), vec![0xAA; frames.len()]);
+    fn what_is_packed_comes_back_whatever_stands_behind_it(pack in formats(), frames in frames()) {
+        let (packed, mut back) = (packed(pack, &frames), vec![0xAA; frames.len()]);
         prop_assert_eq!(unpack(&[&packed[..], b"more"].concat(), &mut back), Some(packed.len()));
         prop_assert_eq!(back, frames);
     }
 
     #[test]
-    fn what_is_cut_short_is_neither_packed_nor_unpacked(frames in frames(), cut in any::<prop::sample::Index>()) {
-        let mut packed = packed(&frames);
+    fn what_is_cut_short_is_neither_packed_nor_unpacked(pack in formats(), frames in frames(), cut in any::<prop::sample::Index>()) {
+        let mut packed = packed(pack, &frames);
         let cut = cut.index(packed.len());
         prop_assert_eq!(unpack(&packed[..cut], &mut frames.clone()), None);
         prop_assert_eq!(pack(&frames, &mut packed[..cut]), None);
@@ -44,9 +56,9 @@ proptest! {
 
     #[test]
     fn damaged_bytes_give_nothing_of_what_was_in_the_room_before(
-        frames in frames(), place in any::<prop::sample::Index>(), byte in any::<u8>(),
+        pack in formats(), frames in frames(), place in any::<prop::sample::Index>(), byte in any::<u8>(),
     ) {
-        let mut packed = packed(&frames);
+        let mut packed = packed(pack, &frames);
         *place.get_mut(&mut packed) = byte;
         let into = |mut room: Vec<u8>| unpack(&packed, &mut room).map(|_| room);
         prop_assert_eq!(into(vec![0; frames.len()]), into(frames));
@@ -54,7 +66,7 @@ proptest! {
 }
 
 #[test]
-fn orders_of_one_session_take_less_than_a_sixth() {
+fn orders_of_one_session_take_less_than_a_sixth_in_format_2_and_a_25th_in_format_3() {
     let mut venue = Venue::new(Fsync);
     let logon = venue.log_on();
     for number in 1..1_000 {
@@ -62,5 +74,6 @@ fn orders_of_one_session_take_less_than_a_sixth() {
     }
     venue.commit();
     let frames = &venue.log[0][BLOCK_HEADER_BYTES..];
-    assert!(packed(frames).len() < frames.len() / 6);
+    assert!(packed(format2::pack, frames).len() < frames.len() / 6);
+    assert!(packed(packing::pack, frames).len() < frames.len() / 25);
 }
