@@ -22,6 +22,8 @@ FRAME = struct.Struct("<HHHHQqII")
 HEADER_BYTES, FRAME_BYTES = HEADER.size, FRAME.size
 SBE_HEADER_BYTES = 8
 _CRC_OFFSET = HEADER_BYTES - 4
+_BODY_BYTES = struct.Struct("<76xI8x")
+"""A header, of which only `bodyLength` is read."""
 
 
 def crc32c(crc: int, data: Any) -> int:
@@ -31,8 +33,7 @@ def crc32c(crc: int, data: Any) -> int:
 
 def block_bytes(header: Any, start: int = 0) -> int:
     """How long the block is whose header begins there, as it says itself."""
-    *_, body_bytes, _entry_type, _crc = HEADER.unpack_from(header, start)
-    return HEADER_BYTES + body_bytes
+    return HEADER_BYTES + _BODY_BYTES.unpack_from(header, start)[0]
 
 
 @dataclass(frozen=True, slots=True)

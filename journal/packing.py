@@ -8,7 +8,7 @@ from typing import Any
 
 from seriatim._native import ffi, lib
 from seriatim.journal.block import ENTRY_BLOCK, HEADER_BYTES, Block, block_bytes
-from seriatim.journal.layout import PACKED_FORMAT
+from seriatim.journal.layout import NEWEST_FORMAT, PACKED_FORMAT
 
 PLAIN_BYTES_MAX = 4096
 """A block of so many bytes is stored as it is: it takes the disk no longer than a packed one."""
@@ -18,10 +18,13 @@ GROWTH_MAX = 64
 _allocate = ffi.new_allocator(should_clear_after_alloc=False)
 
 
-def stored(block: Block, format_version: int) -> memoryview:
-    """What a segment of a journal of that format holds of the block."""
+def stored(block: Block, format_version: int, packed: Any = None) -> memoryview:
+    """What a segment of a journal of that format holds of the block. `packed` is that of the newest format, if somebody
+    has it at hand."""
     if format_version < PACKED_FORMAT or len(block) <= PLAIN_BYTES_MAX or block.entry_type != ENTRY_BLOCK:
         return block.data
+    if packed is not None and format_version == NEWEST_FORMAT:
+        return memoryview(packed)
     value, length = _convert(lib.seriatim_frames_pack, block.data, len(block) - 1, format_version)
     return value[: HEADER_BYTES + length] if length else block.data
 

@@ -1,6 +1,6 @@
 """A segment: one LMDB environment that holds consecutive blocks, keyed by log index."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Self
@@ -28,13 +28,17 @@ class Segment:
         return self.environment.handle.info()["map_size"]
 
     def put(self, blocks: list[Block], format_version: int = FORMAT_VERSION) -> int:
-        """Commits blocks in one transaction; gives the bytes that they take. Their pages are on disk on return; what
-        names them is after the next `put`, or after `sync` (see `unfiled`). Raises as `Environment.writing`."""
-        values = [stored(block, format_version) for block in blocks]
+        """Commits blocks that follow each other, as `put_values` does."""
+        return self.put_values(blocks[0].index, [stored(block, format_version) for block in blocks]) if blocks else 0
+
+    def put_values(self, first_index: int, values: Sequence[bytes | memoryview]) -> int:
+        """Commits what is `stored` of blocks in one transaction; gives the bytes that they take. Their pages are on
+        disk on return; what names them is after the next commit, or after `sync` (see `unfiled`). Raises as
+        `Environment.writing`."""
         size_bytes = sum(map(len, values))
         with self.environment.writing(size_bytes) as transaction:
-            for block, value in zip(blocks, values, strict=True):
-                transaction.put(KEY.pack(block.index), value, append=True, overwrite=False)
+            for index, value in enumerate(values, first_index):
+                transaction.put(KEY.pack(index), value, append=True, overwrite=False)
         return size_bytes
 
     def sync(self) -> None:

@@ -28,8 +28,8 @@ from seriatim.journal.run import Run
 
 PAGE_BYTES = 4096
 """A larger block goes into its segment at once."""
-PAGES_MAX = 24
-"""No block gets to the disk while these are filed: 256 of them took 4 ms."""
+PAGES_MAX, BYTES_MAX = 128, 96 << 10
+"""How many blocks it holds, and their bytes. No block gets to the disk while they are filed, for a millisecond."""
 PAGES_EVER = 256
 """A start files those of every version."""
 ROOM_BYTES = 4 * PAGE_BYTES
@@ -43,7 +43,7 @@ class Tail:
 
     def __init__(self, folder: Path, last_index: int, pages: int) -> None:
         """All blocks up to `last_index` are safe in segments. Raises OSError."""
-        self.blocks: list[Block] = []
+        self.blocks: list[bytes] = []
         """Those that are in no segment yet: the first is in the first page, and so on."""
         self.path = folder / TAIL_NAME
         self._pages = pages
@@ -63,30 +63,34 @@ class Tail:
         """Whether the block is small enough."""
         return len(block) <= PAGE_BYTES
 
+    def has_room(self, block: Block) -> bool:
+        """Whether such a block may be put before the others are filed."""
+        return len(self.blocks) < self._pages and len(block) <= self._room_bytes
+
     @property
-    def is_full(self) -> bool:
-        return len(self.blocks) >= self._pages
+    def _room_bytes(self) -> int:
+        return BYTES_MAX - sum(map(len, self.blocks))
 
     def put(self, block: Block) -> None:
         """Stores a copy of a block; it is on disk on return. Raises OSError."""
-        kept = Block(bytes(block.data))
-        if os.pwrite(self._file, kept.data, len(self.blocks) * PAGE_BYTES) < len(kept):
+        kept = bytes(block.data)
+        if os.pwrite(self._file, kept, len(self.blocks) * PAGE_BYTES) < len(kept):
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))  # a quota or limit ends within the page
         os.fdatasync(self._file)
         self.blocks.append(kept)
 
     def show(self) -> None:
         """Lets readers see what is on disk. If the system refuses that, the next block shows this one too."""
-        if self.blocks and self.blocks[-1].index != self._shown:
+        if self.blocks and (last := Block(self.blocks[-1]).index) != self._shown:
             with contextlib.suppress(OSError):
-                os.pwrite(self._end_file, END.pack(self.blocks[0].index, self.blocks[-1].index), 0)
-                self._shown = self.blocks[-1].index
+                os.pwrite(self._end_file, END.pack(last + 1 - len(self.blocks), last), 0)
+                self._shown = last
 
     def lend(self, end: Position) -> None:
         """From now on whoever has `lent` puts the next blocks there; the log stands at `end`."""
         lent = self.lent
         lent.end = (end.index, end.next_seq, end.term, end.time_ns, end.hash)
-        lent.used, lent.pages, lent.error = len(self.blocks), self._pages, 0
+        lent.used, lent.room_bytes, lent.pages, lent.error = len(self.blocks), self._room_bytes, self._pages, 0
 
     def take_back(self, before: Position) -> Run | None:
         """Ends that; gives the blocks that were put there since, all behind `before`. Raises OSError."""
@@ -96,10 +100,11 @@ class Tail:
         run = None
         if lent.used > held:
             pages = os.pread(self._file, (lent.used - held) * PAGE_BYTES, held * PAGE_BYTES)
-            run = Run.check(b"".join(_unchecked(pages, start) for start in range(0, len(pages), PAGE_BYTES)), before)
+            blocks = _blocks_in(pages)
+            run = Run.check(b"".join(blocks), before)
             if run is None or run.end.index != lent.end.index:
                 raise OSError(errno.EIO, f"{self.path} has changed since it was written")
-            self.blocks.extend(run)
+            self.blocks.extend(blocks)
             self._shown = run.end.index
         lent.pages = 0
         return run
@@ -206,8 +211,7 @@ def read_tail(folder: Path, index: int, last_index: int | None = None) -> bytes 
     if index < first:
         return None
     pages = _read(folder, TAIL_NAME, (last + 1 - index) * PAGE_BYTES, (index - first) * PAGE_BYTES)
-    starts = range(0, len(pages) - HEADER_BYTES + 1, PAGE_BYTES)
-    return b"".join(_unchecked(pages, start) for start in starts) or None
+    return b"".join(_blocks_in(pages)) or None
 
 
 def block_in_tail(folder: Path, index: int) -> Block | None:
@@ -220,6 +224,10 @@ def last_in_tail(folder: Path) -> Block | None:
     """The last block of the log, if it is in the tail."""
     shown = _shown(folder)
     return None if shown is None else block_in_tail(folder, shown[1])
+
+
+def _blocks_in(pages: bytes) -> list[bytes]:
+    return [_unchecked(pages, start) for start in range(0, len(pages) - HEADER_BYTES + 1, PAGE_BYTES)]
 
 
 def _unchecked(pages: bytes, start: int) -> bytes:

@@ -3,7 +3,7 @@
 import contextlib
 import errno
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Self
@@ -12,7 +12,7 @@ import lmdb
 
 from seriatim._native import ffi
 from seriatim.journal.access import make_folder
-from seriatim.journal.block import Block
+from seriatim.journal.block import Block, block_bytes
 from seriatim.journal.cache import CacheHandover
 from seriatim.journal.environment import is_in_place
 from seriatim.journal.errors import (
@@ -31,6 +31,7 @@ from seriatim.journal.growth import grown_bytes, next_bytes
 from seriatim.journal.layout import META_NAME, NEWEST_FORMAT, TAIL_NAME, check_name, scan, segment_path, sync_folder
 from seriatim.journal.lock import WriterLock, clear_running, mark_running
 from seriatim.journal.meta import Meta, create_meta, renew_meta
+from seriatim.journal.packing import stored
 from seriatim.journal.position import START, Position
 from seriatim.journal.prepare import Preparer, make_segment_file
 from seriatim.journal.recovery import Recovery, recover
@@ -190,11 +191,13 @@ class JournalWriter:
         self.meta.raise_format(NEWEST_FORMAT)
         self._format_version = NEWEST_FORMAT
 
-    def append(self, index: int, block: Any, on_durable: Callable[[int], object] = _nobody) -> None:
+    def append(
+        self, index: int, block: Any, on_durable: Callable[[int], object] = _nobody, *, packed: Any = None
+    ) -> None:
         """Commits a block (any contiguous buffer) as log entry `index`.
 
         `on_durable` is told the index as soon as it is on disk, before the writer has done its books: from then on the
-        buffer may change.
+        buffer may change. `packed` is for a node, which has packed the block already: see `stored`.
 
         Raises `OutOfOrder` or `JournalDamaged` if it does not continue the log or is no block, and `BlockTooLarge`;
         nothing has changed then. Raises `JournalFull` when there is no room: append it again later. Raises
@@ -210,7 +213,7 @@ class JournalWriter:
             self._settle()
         self._position.check_next(entry)
         self._in_doubt = True
-        self._store(entry)
+        self._store(entry, packed)
         on_durable(index)
         if self._tail is not None:
             self._tail.show()
@@ -270,14 +273,14 @@ class JournalWriter:
         if not self._closers:
             raise JournalClosed(f"the writer of {self.folder} is closed")
 
-    def _store(self, entry: Block) -> None:
+    def _store(self, entry: Block, packed: Any) -> None:
         if self._segment is None:
             self._roll()  # a disk that has no room for it takes nothing in, although the tail could
         tail = self._tail if self._tail is not None and self._tail.takes(entry) else None
-        if tail is None or tail.is_full:
+        if tail is None or not tail.has_room(entry):
             self._file()
         if tail is None:
-            self._commit([entry])
+            self._commit(entry.index, [stored(entry, self._format_version, packed)])
             return
         try:
             tail.put(entry)
@@ -288,37 +291,38 @@ class JournalWriter:
         """Files the blocks of the tail in a segment. Raises as `append`."""
         if self._tail is None or not self._unfiled:
             return
-        if self._segment is not None and self._segment.holds(self._unfiled[0].index):
+        first_index = self._filed_index + 1
+        if self._segment is not None and self._segment.holds(first_index):
             self._roll()  # a Ctrl-C came behind the commit: a new segment takes the place of what that has filed
-        self._commit(self._unfiled)
+        self._commit(first_index, self._unfiled)
         self._sync_segment()
         self._tail.clear()
 
-    def _commit(self, blocks: list[Block]) -> None:
+    def _commit(self, first_index: int, values: Sequence[bytes | memoryview]) -> None:
         if self._segment is None:
             self._roll()
         try:
-            self._put(blocks)
+            self._put(first_index, values)
         except lmdb.MapFullError:
-            self._commit_in_next_segment(blocks)
+            self._commit_in_next_segment(first_index, values)
 
-    def _commit_in_next_segment(self, blocks: list[Block]) -> None:
+    def _commit_in_next_segment(self, first_index: int, values: Sequence[bytes | memoryview]) -> None:
         """For what does not fit into the one at hand. What is too large for an empty one gets the largest."""
         assert self._segment is not None
-        is_empty = self._segment.first_index == blocks[0].index
+        is_empty = self._segment.first_index == first_index
         if is_empty and self._segment.size_bytes >= self._segment_bytes:
             self._in_doubt = False
             raise BlockTooLarge(
-                f"a block of {len(blocks[0])} bytes does not fit into a segment of {self._segment_bytes}; "
+                f"a block of {block_bytes(values[0])} bytes does not fit into a segment of {self._segment_bytes}; "
                 "make segments larger or blocks smaller"
             ) from None
         self._roll(self._segment_bytes if is_empty else 0)
-        self._commit(blocks)
+        self._commit(first_index, values)
 
-    def _put(self, blocks: list[Block]) -> None:
+    def _put(self, first_index: int, values: Sequence[bytes | memoryview]) -> None:
         assert self._segment is not None
         try:
-            size_bytes = self._segment.put(blocks, self._format_version)
+            size_bytes = self._segment.put_values(first_index, values)
         except lmdb.MapFullError:
             raise
         except (lmdb.Error, OSError) as error:
@@ -346,7 +350,7 @@ class JournalWriter:
         """Finds out what became of an append that an exception (Ctrl-C) left half way."""
         last = self._segment.last() if self._segment is not None else None
         if self._unfiled:
-            last = self._unfiled[-1]
+            last = Block(self._unfiled[-1])
         if last is not None and last.index == self._position.index + 1:
             self._position = Position.after(last)
         self._in_doubt = False
@@ -380,14 +384,14 @@ class JournalWriter:
             self.meta.set_commit(self._filed_index)
 
     @property
-    def _unfiled(self) -> list[Block]:
+    def _unfiled(self) -> list[bytes]:
         """The blocks that are in the tail alone."""
         return [] if self._tail is None else self._tail.blocks
 
     @property
     def _filed_index(self) -> int:
         """The last block that is in a segment."""
-        return self._unfiled[0].index - 1 if self._unfiled else self._position.index
+        return Block(self._unfiled[0]).index - 1 if self._unfiled else self._position.index
 
     def _drop_segment(self) -> None:
         """Leaves a segment. A start looks for a last block that nothing names in the newest one alone, so what names

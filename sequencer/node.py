@@ -306,7 +306,8 @@ class Node:
         while (outcome := next_block(native, POLL_MS, tail, block)) != ENDED:
             if outcome == BLOCK:
                 try:
-                    append(block.index, buffer(block.bytes, block.length), persisted)
+                    packed = buffer(block.packed, block.packed_length)
+                    append(block.index, buffer(block.bytes, block.length), persisted, packed=packed)
                 except JournalFull as full:
                     self._wait_for_room(block, full, persisted)
             elif outcome == NOTICE:

@@ -78,6 +78,8 @@ pub struct NextBlock {
     index: u64,
     bytes: *const u8,
     length: usize,
+    packed: *const u8,
+    packed_length: usize,
 }
 
 /// The agent belongs to the thread that runs it; the handoff is everybody's.
@@ -137,9 +139,9 @@ pub unsafe extern "C" fn seriatim_node_next_block(
     // SAFETY: the caller's promise.
     let (node, tail) = unsafe { (&*node, &mut *tail) };
     match node.handoff.next_block(Duration::from_millis(u64::from(timeout_ms)), tail) {
-        Next::Block { index, bytes, length } => {
+        Next::Block { index, bytes, length, packed } => {
             // SAFETY: the caller's promise.
-            unsafe { *block = NextBlock { index, bytes, length } };
+            unsafe { *block = NextBlock { index, bytes, length, packed: packed.cast(), packed_length: packed.len() } };
             1
         }
         Next::Nothing => 0,

@@ -87,6 +87,12 @@ impl Blocks {
         Some((self.handed, self.ring[slot].bytes()))
     }
 
+    /// The block that the journal gets next, as far as it is filled.
+    #[inline]
+    pub fn coming(&self) -> (u64, &[u8]) {
+        (self.handed + 1, self.ring[slot(self.handed + 1)].bytes())
+    }
+
     /// Whether a sealed block waits for the journal.
     pub fn has_sealed(&self) -> bool {
         self.handed < self.sealed.index

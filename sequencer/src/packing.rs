@@ -30,20 +30,52 @@ const USUAL_WORDS: usize = CRC + 1 + USUAL_BODY_BYTES.div_ceil(WORD_BYTES);
 /// Packs the frames of a block to the front of `packed` and returns their length there. None if they are no frames of commands, or do not
 /// fit.
 pub fn pack(frames: &[u8], packed: &mut [u8]) -> Option<usize> {
-    let (words, []) = frames.as_chunks() else { return None };
-    let (mut past, mut out, mut start) = (Past::new(), Writer { bytes: packed, used: 0 }, 0);
-    out.byte(MARK)?;
-    while let (before, rest @ [_, ..]) = words.split_at(start) {
-        lines_ahead(rest.as_flattened()).for_each(prefetch);
-        let length = aligned(sequenced_length(rest.as_flattened()).ok()?) / WORD_BYTES;
-        // Where the length is known, there is no loop.
-        match length {
-            USUAL_WORDS => out.frame(rest.get(..USUAL_WORDS)?, past.expect(before, USUAL_WORDS)?)?,
-            _ => out.frame(rest.get(..length)?, past.expect(before, length)?)?,
-        }
-        start += length;
+    Packer::default().go_on(frames, usize::MAX, packed)
+}
+
+/// Packs the frames of a block step by step, while more of them come.
+#[derive(Default)]
+pub struct Packer {
+    past: Past,
+    taken_words: usize,
+    packed_bytes: usize,
+}
+
+impl Packer {
+    /// Begins with another block.
+    pub fn clear(&mut self) {
+        let past = Past { zeros: std::mem::take(&mut self.past.zeros), ..Past::default() };
+        *self = Self { past, ..Self::default() };
     }
-    Some(out.used)
+
+    /// How many bytes of frames it has packed.
+    pub fn taken_bytes(&self) -> usize {
+        self.taken_words * WORD_BYTES
+    }
+
+    /// As [`pack`], of the frames that begin within the next `step_bytes`. Both buffers hold what they held after the last step; after
+    /// none it must be cleared.
+    pub fn go_on(&mut self, frames: &[u8], step_bytes: usize, packed: &mut [u8]) -> Option<usize> {
+        let (words, []) = frames.as_chunks() else { return None };
+        let (mut out, mut start) = (Writer { bytes: packed, used: self.packed_bytes }, self.taken_words);
+        if out.used == 0 {
+            out.byte(MARK)?;
+        }
+        let end = words.len().min(start + step_bytes.div_ceil(WORD_BYTES));
+        while start < end {
+            let (before, rest) = words.split_at(start);
+            lines_ahead(rest.as_flattened()).for_each(prefetch);
+            let length = aligned(sequenced_length(rest.as_flattened()).ok()?) / WORD_BYTES;
+            // Where the length is known, there is no loop.
+            match length {
+                USUAL_WORDS => out.frame(rest.get(..USUAL_WORDS)?, self.past.expect(before, USUAL_WORDS)?)?,
+                _ => out.frame(rest.get(..length)?, self.past.expect(before, length)?)?,
+            }
+            start += length;
+        }
+        (self.taken_words, self.packed_bytes) = (start, out.used);
+        Some(out.used)
+    }
 }
 
 /// Fills `frames` from the front of `packed`, which may be of either format or any bytes, and returns how many that took. None if they give no frames of
@@ -51,7 +83,7 @@ pub fn pack(frames: &[u8], packed: &mut [u8]) -> Option<usize> {
 pub fn unpack(packed: &[u8], frames: &mut [u8]) -> Option<usize> {
     let Some(unread) = packed.strip_prefix(&[MARK]) else { return format2::unpack(packed, frames) };
     let (words, []) = frames.as_chunks_mut() else { return None };
-    let (mut past, mut reader, mut start) = (Past::new(), Reader(unread), 0);
+    let (mut past, mut reader, mut start) = (Past::default(), Reader(unread), 0);
     while let (before, rest @ [_, ..]) = words.split_at_mut(start) {
         let length = usize::try_from(reader.number()?).ok()?;
         reader.frame(rest.get_mut(..length)?, past.expect(before, length)?)?;
@@ -68,11 +100,13 @@ struct Past {
     zeros: Vec<Word>,
 }
 
-impl Past {
-    fn new() -> Self {
+impl Default for Past {
+    fn default() -> Self {
         Self { last: 0, models: [0; MODELS], zeros: Vec::new() }
     }
+}
 
+impl Past {
     /// Goes on to the frame of this length behind all words `before`; none if that is too short for a command.
     #[inline(always)]
     fn expect<'a>(&'a mut self, before: &'a [Word], length: usize) -> Option<Expected<'a>> {

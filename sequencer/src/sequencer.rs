@@ -272,6 +272,12 @@ impl Sequencer {
         self.blocks.next_sealed()
     }
 
+    /// The block that [`Sequencer::next_block`] will give, with its index. More frames may follow, and its header is not written yet.
+    #[inline]
+    pub fn coming_block(&self) -> (u64, &[u8]) {
+        self.blocks.coming()
+    }
+
     /// The journal has committed every block up to `index`.
     pub fn persisted(&mut self, index: u64) {
         if let Some(seq) = self.blocks.persist(index) {

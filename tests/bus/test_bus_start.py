@@ -73,9 +73,9 @@ def test_the_smallest_segment_that_a_node_takes_holds_the_largest_block_that_it_
 ):
     disk, append, chance = threading.Lock(), JournalWriter.append, random.Random(3)
 
-    def append_in_turn(*arguments):
+    def append_in_turn(*arguments, **named):
         with disk:
-            append(*arguments)
+            append(*arguments, **named)
 
     monkeypatch.setattr(JournalWriter, "append", append_in_turn)
     config = NodeConfig(

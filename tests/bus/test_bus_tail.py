@@ -8,8 +8,8 @@ import pytest
 from seriatim.client import Client
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.journal import JournalFailed, JournalReader, verify
-from seriatim.journal.layout import TAIL_NAME
-from seriatim.journal.tail import PAGE_BYTES, PAGES_MAX, ROOM_BYTES
+from seriatim.journal.layout import TAIL_END_NAME, TAIL_NAME
+from seriatim.journal.tail import BYTES_MAX, END, PAGE_BYTES, PAGES_MAX, ROOM_BYTES
 from seriatim.sequencer.node import Node
 from tests.bus.bus_help import flow, instrument, order, replayed, send_all, stamped, wait_for
 
@@ -28,7 +28,7 @@ def test_a_reader_misses_no_order_while_pages_are_used_again_and_a_replay_agrees
         read.extend(block.index for block in iter(reader.step, None))
         return reader.next_index - 1
 
-    count = 2 * PAGES + 9
+    count = 3 * PAGES + 9
     node = small_node(journal, aeron_dir)
     node.start()
     with JournalReader(journal) as reader, Client(ClientConfig(aeron_dir=aeron_dir)) as client:
@@ -37,14 +37,14 @@ def test_a_reader_misses_no_order_while_pages_are_used_again_and_a_replay_agrees
             client.call(order(number))
             if number % 7 == 0:
                 read_on(reader)
-            if number % 100 == 0:  # too large for a page
+            if number == 2 * PAGES + 50:  # too large for a page
                 send_all(client, flow(number, 200, first_id=1_000 * number))
         wait_for(lambda: read_on(reader) >= count)
         assert read == list(range(1, len(read) + 1))
     state = node.stop()
     assert verify(journal).whole
     assert replayed(journal).state_hash == state.state_hash
-    assert sum(1 for _ in stamped(journal)) == 1 + count + 200 * (count // 100)
+    assert sum(1 for _ in stamped(journal)) == 1 + count + 200
 
 
 def test_a_node_does_not_file_what_somebody_has_changed_in_the_tail(journal: Path, aeron_dir: str):
@@ -58,3 +58,14 @@ def test_a_node_does_not_file_what_somebody_has_changed_in_the_tail(journal: Pat
     os.close(tail)
     with pytest.raises(JournalFailed, match="has changed since it was written"):
         node.stop()
+
+
+def test_large_blocks_are_filed_before_all_pages_are_used(journal: Path, aeron_dir: str):
+    held, padding = [], bytes(3_000)
+    with small_node(journal, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+        for number in range(1, PAGES):
+            client.call(bytes(order(number)) + padding)
+            first, last = END.unpack((journal / TAIL_END_NAME).read_bytes())
+            held.append(last + 1 - first)
+    assert 0.8 * BYTES_MAX < max(held) * len(padding) < 1.5 * BYTES_MAX  # a few are the node's own, and small
+    assert sum(1 for _ in stamped(journal)) == PAGES - 1

@@ -51,6 +51,7 @@ def test_the_segment_of_a_start_begins_with_its_epoch(folder: Path):
 
 def test_what_a_larger_tail_has_left_fits_into_smaller_segments(folder: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(writer_module, "PAGES_MAX", PAGES_EVER)
+    monkeypatch.setattr("seriatim.journal.tail.BYTES_MAX", PAGES_EVER * PAGE_BYTES)
     with open_writer(folder, spares=0, segment_bytes=4 << 20) as writer:
         fill(writer, 300, **FULL_PAGE)
         left = killed(folder)
@@ -310,6 +311,6 @@ def test_a_ctrl_c_behind_the_commit_of_the_tail_takes_no_block_out_of_the_log(
             with pytest.raises(KeyboardInterrupt):
                 fill(writer, 1, message_bytes=3_000)
         fill(writer, 2)
-        monkeypatch.setattr(writer._segment, "put", raising(lmdb.MapFullError()))
+        monkeypatch.setattr(writer._segment, "put_values", raising(lmdb.MapFullError()))
         fill(writer, 1, message_bytes=3_000)
     assert indices(folder) == [1, 2, 3, 4, 5, 6]

@@ -28,6 +28,7 @@ from seriatim.errors import ConfigError, NoAnswer
 from seriatim.journal import Block, JournalReader
 from seriatim.journal.backup import backup
 from seriatim.journal.ends import journal_start
+from seriatim.journal.tail import PAGES_MAX
 from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.drill.coverage import filled_segments, packed_blocks
@@ -42,6 +43,7 @@ IMAGES_PREFIX = "seriatim-images-"
 RECORDER = "libseriatim_recorder.so"
 BATCHES = 200
 BATCH_MAX = 400
+SINGLES = 2 * PAGES_MAX + 10
 NOISE_EVERY, NOISE_COMMANDS = 10, 7
 """Before every tenth batch come seven commands of noise: `BATCHES` then take more than a segment."""
 ANSWER_TIMEOUT_S = 30.0
@@ -163,6 +165,7 @@ def trade(
             one = Decimal(mantissa=1, exponent=0)
             events = administer(client, DefineInstrument(instrument=1, symbol="OAK", tick_size=one, lot_size=one))
             acknowledgements.note(int(events["seq"].max()))
+            trade_singly(client, rng, acknowledgements)
         for number in range(batches):
             if number % NOISE_EVERY == 0:
                 for _ in range(NOISE_COMMANDS):
@@ -176,6 +179,13 @@ def trade(
                 if time.monotonic() > deadline:
                     raise NoAnswer(f"no answer within {ANSWER_TIMEOUT_S} s: {venue.last_words()}")
             note_answers(client, acknowledgements)
+
+
+def trade_singly(client: Client, rng: np.random.Generator, acknowledgements: Acknowledgements) -> None:
+    """Sends one order after the other, until the tail was full twice."""
+    for order in orders(rng, SINGLES, first_id=1 + BATCHES * BATCH_MAX).reshape(-1, 1):
+        client.send(order)
+        acknowledgements.note(int(client.wait_all()["seq"].max()))
 
 
 def note_answers(client: Client, acknowledgements: Acknowledgements) -> None:

@@ -52,6 +52,8 @@ typedef struct {
     uint64_t index;
     const uint8_t *bytes; /* unchanged until the block is persisted */
     size_t length;
+    const uint8_t *packed; /* the same as a journal of the newest format stores it, unchanged for as long */
+    size_t packed_length;
 } seriatim_block_t;
 
 /* The journal's tail (journal/tail.py), which its writer lends: into the next page goes a block that fits. */
@@ -60,6 +62,7 @@ typedef struct {
     int file, end_file;     /* the descriptors of `tail` and `tail-end` */
     uint32_t used, pages;   /* pages that hold blocks, and all of them; 0 of these while it is not lent */
     uint32_t page_bytes;
+    uint32_t room_bytes;    /* what further blocks may take together */
     int error;              /* the system's, if it has refused a block */
 } seriatim_tail_t;
 

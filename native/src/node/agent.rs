@@ -102,7 +102,10 @@ impl Agent {
             if work >= BULK {
                 self.driver.wake();
             }
-            self.idle.after(work);
+            let (index, block) = self.node.sequencer.coming_block();
+            if work > 0 || !self.commits.coming.step(index, block) {
+                self.idle.after(work);
+            }
         }
         self.drain(handoff)
     }

@@ -3,6 +3,7 @@
 //! the open block grows for as long as a commit takes.
 
 use super::notices::{Notice, Notices};
+use super::packed::Packed;
 use super::tail::Tail;
 use crate::clock::steady_ns;
 use crate::latencies::Latencies;
@@ -10,8 +11,8 @@ use crate::parking::Unparker;
 use sequencer::frame::SequencedFrame;
 use sequencer::limits::BLOCK_HEADER_BYTES;
 use sequencer::node::Journal;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicPtr, AtomicU64, AtomicUsize, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread::Thread;
 use std::time::{Duration, Instant};
 
@@ -25,6 +26,8 @@ pub enum Next {
         bytes: *const u8,
         /// How many.
         length: usize,
+        /// The same as a journal of the newest format stores it.
+        packed: *const [u8],
     },
     /// Nothing in the time given.
     Nothing,
@@ -48,6 +51,8 @@ pub struct Handoff {
     index: AtomicU64,
     bytes: AtomicPtr<u8>,
     length: AtomicUsize,
+    /// The journal's while it has a block, and else the agent's to exchange: nobody ever waits for the lock.
+    packed: Mutex<Packed>,
     persisted: AtomicU64,
     /// When the commit of `persisted` returned.
     committed_ns: AtomicI64,
@@ -70,6 +75,7 @@ impl Handoff {
             index: AtomicU64::default(),
             bytes: AtomicPtr::default(),
             length: AtomicUsize::default(),
+            packed: Mutex::default(),
             persisted: AtomicU64::default(),
             committed_ns: AtomicI64::default(),
             stopping: AtomicBool::default(),
@@ -105,7 +111,8 @@ impl Handoff {
                 // SAFETY: the agent leaves them as they are until the block is persisted.
                 let block = unsafe { std::slice::from_raw_parts(bytes, length) };
                 if !tail.put(block) {
-                    return Next::Block { index, bytes, length };
+                    let mut packed = self.packed.lock().unwrap_or_else(PoisonError::into_inner);
+                    return Next::Block { index, bytes, length, packed: packed.finish(index, block) };
                 }
                 self.persisted(index);
                 tail.show();
@@ -209,6 +216,8 @@ pub struct Commits {
     pub commit: Latencies,
     /// From then on until the agent knew.
     pub wake: Latencies,
+    /// What is packed of the next block.
+    pub coming: Packed,
 }
 
 /// The agent's view of the journal's thread.
@@ -246,6 +255,11 @@ impl Journal for JournalThread<'_> {
         commits.blocks += 1;
         commits.block_bytes += block.len() as u64;
         commits.handed_ns = steady_ns();
+        if commits.coming.index == index
+            && let Ok(mut packed) = handoff.packed.try_lock()
+        {
+            std::mem::swap(&mut *packed, &mut commits.coming);
+        }
         handoff.bytes.store(block.as_ptr().cast_mut(), Ordering::Relaxed);
         handoff.length.store(block.len(), Ordering::Relaxed);
         handoff.wanted.store(false, Ordering::Relaxed);

@@ -8,6 +8,7 @@ pub mod counters;
 pub mod handoff;
 pub mod ingress;
 pub mod notices;
+pub mod packed;
 pub mod tail;
 pub mod tally;
 pub mod users;

@@ -19,6 +19,8 @@ pub struct Tail {
     pages: u32,
     /// What each has room for.
     page_bytes: u32,
+    /// What further blocks may take together.
+    room_bytes: u32,
     /// What the system has said when it refused a block, 0 for nothing.
     error: c_int,
 }
@@ -28,7 +30,7 @@ impl Tail {
     /// left to the tail's writer, which stores it elsewhere or says what is wrong.
     pub fn put(&mut self, block: &[u8]) -> bool {
         let mut end = self.end;
-        if self.used >= self.pages || block.len() > self.page_bytes as usize || !end.pass(block) {
+        if self.used >= self.pages || block.len() > self.page_bytes.min(self.room_bytes) as usize || !end.pass(block) {
             return false;
         }
         if let Err(error) = self.write(block) {
@@ -37,6 +39,7 @@ impl Tail {
         }
         self.end = end;
         self.used += 1;
+        self.room_bytes -= block.len() as u32;
         true
     }
 
