@@ -55,7 +55,7 @@ _ROW = struct.Struct("<4B3I2Q2q")
 _LIMITS = {"|u1": U8, "<u4": U32, "<u8": U64, "<i8": I64}
 _FIELD_LIMITS = {name: _LIMITS[COMMAND[name].str] for name in COMMAND.names or ()}
 _EMPTY = dict.fromkeys(_FIELD_LIMITS, 0)
-_NEW_ORDER = int(CommandKind.NEW_ORDER)
+_NEW_ORDER, _NO_PREVENTION = int(CommandKind.NEW_ORDER), int(SelfTradePrevention.NONE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,7 +96,7 @@ class NewOrder:
             and self.expire_time_ns is None
             and self.self_trade_group == 0
             and self.post_only == False  # noqa: E712  numpy's False too
-            and self.self_trade_prevention == SelfTradePrevention.NONE
+            and self.self_trade_prevention == _NO_PREVENTION
         )
 
 
@@ -347,10 +347,12 @@ def pack_plain(order: NewOrder, row: bytearray, session: int = 0) -> bool:
     if not order.is_plain:
         return False
     price = NO_PRICE if order.price is None else order.price
-    terms = order.side, order.ord_type, order.time_in_force
+    side, kind, life = order.side, order.ord_type, order.time_in_force
     instrument, account, cl_ord_id, quantity = order.instrument, order.account, order.cl_ord_id, order.quantity
     try:
-        _ROW.pack_into(row, 0, _NEW_ORDER, *terms, instrument, account, session, cl_ord_id, 0, price, quantity)
+        _ROW.pack_into(
+            row, 0, _NEW_ORDER, side, kind, life, instrument, account, session, cl_ord_id, 0, price, quantity
+        )
     except struct.error:
         return False
     return True
