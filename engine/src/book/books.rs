@@ -46,7 +46,7 @@ impl Books {
     /// The instrument's book.
     #[inline]
     pub fn find(&self, instrument: u32) -> Option<u32> {
-        self.by_instrument.get(instrument as usize).copied().filter(|&book| book != NONE)
+        Some(self.by_instrument.get(instrument as usize).copied().unwrap_or(NONE)).filter(|&book| book != NONE)
     }
 
     /// The lowest id of an instrument from `id` on.

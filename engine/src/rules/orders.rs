@@ -107,8 +107,8 @@ impl Engine {
         if self.is_controlled(book, trades) {
             self.check_controls(&Entry::of_new(session, user, book, order, attributes))?;
         }
-        if check::may_rest(order) || check::is_stop(order.ord_type) {
-            self.check_room(user)?;
+        if self.is_crowded() && (check::may_rest(order) || check::is_stop(order.ord_type)) {
+            self.check_share(user)?;
         }
         if attributes.instructions.get_post_only()
             && trades

@@ -83,20 +83,16 @@ impl Engine {
         left > 0 && (user == OPERATORS || self.users.limited(user) < left)
     }
 
-    /// Whether there is room for one more live order of a user.
+    /// Whether somebody may find no room for one more live order. Whoever has all orders of a venue that is not half full has less than
+    /// is left.
     #[inline]
-    pub(super) fn check_room(&self, user: u32) -> Done {
-        // Whoever has all orders of a venue that is not half full has less than is left.
-        if self.books.orders.live() < self.orders_max / 2 - self.orders_max / ORDERS_RESERVED {
-            Ok(())
-        } else {
-            self.check_share(user)
-        }
+    pub(super) fn is_crowded(&self) -> bool {
+        self.books.orders.live() >= self.orders_max / 2 - self.orders_max / ORDERS_RESERVED
     }
 
     /// A user may have as many live orders as there is room left, so that the next one finds some, and the operator always.
     #[cold]
-    fn check_share(&self, user: u32) -> Done {
+    pub(super) fn check_share(&self, user: u32) -> Done {
         let left = self.orders_max.saturating_sub(self.books.orders.live());
         let left_for_users = left.saturating_sub(self.orders_max / ORDERS_RESERVED);
         match user {
