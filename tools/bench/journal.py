@@ -33,14 +33,18 @@ READ_MIB_MAX = {1: 2, 128: 256, 1024: 1 << 20, 8192: 1 << 20}
 """The most that is read, in MiB, by messages in a block."""
 
 
+def like_an_order(number: int) -> bytes:
+    """A command that differs from the one before as orders do: in number, checksum, id, price, quantity and side."""
+    body = struct.pack("<8xQqq8xB2x", number, number * 7 % 50, number * 13 % 100, number % 2)
+    return struct.pack("<8xQ16xII", number, crc32c(0, body), len(body)) + body
+
+
 class BlockSource:
     """Endless blocks of one size that continue a log, made without touching every message again."""
 
     def __init__(self, messages: int, message_bytes: int = MESSAGE_BYTES) -> None:
-        command = bytes(range(256))[: message_bytes - FRAME_HEADER_BYTES]
-        # Each differs from the one before as orders do: by a checksum, and a little in four other words.
-        starts = (struct.pack("<5I", crc32c(0, b"%d" % place), *[place] * 4) for place in range(messages))
-        commands = [(start + command)[: len(command)] for start in starts]
+        length = message_bytes - FRAME_HEADER_BYTES
+        commands = [like_an_order(number).ljust(length, b"\0")[:length] for number in range(messages)]
         self.messages = messages
         self._bytes = bytearray(Block.build(1, 1, commands).data)
         self._body = memoryview(self._bytes)[HEADER_BYTES:]
