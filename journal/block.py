@@ -124,7 +124,7 @@ class Block:
         return _gather(self.body if len(starts) else b"", starts)
 
     def _all_frame_starts(self) -> "np.ndarray":
-        """As `_frame_starts`, which is left to say what is wrong: a start after a crash checks tens of millions."""
+        """As `_frame_starts`, which is left to say what is wrong."""
         if self.entry_type == ENTRY_BLOCK and 0 < self.count <= self.body_bytes // FRAME_BYTES:
             starts = np.empty(self.count, np.int64)
             with ffi.from_buffer("uint8_t[]", self.body) as body:

@@ -10,6 +10,7 @@ import sys
 from pathlib import Path
 from typing import Any
 
+from seriatim._native import ffi, lib
 from seriatim.journal.block import Block
 from seriatim.journal.environment import used_bytes
 from seriatim.journal.errors import JournalDamaged, JournalError, OutOfOrder, UnknownFormat
@@ -73,6 +74,10 @@ def _walk(segment: Segment, end_index: int, report: dict[str, Any]) -> None:
 
 def check_frames(block: Block) -> None:
     """Raises `JournalDamaged` unless frames are numbered without a gap and their times do not go back."""
+    # A start after a crash checks tens of millions. The rest is left to say what is wrong.
+    with ffi.from_buffer("uint8_t[]", block.body) as body:
+        if lib.seriatim_frames_follow(body, block.body_bytes, block.first_seq, block.count, block.time_ns):
+            return
     table = block.frame_table()
     if len(table.seq) == 0:
         return

@@ -2,7 +2,7 @@
 
 use crate::error::{Code, Error, guard};
 use sequencer::block::{HeaderHash, SealedBlock, split};
-use sequencer::frame::{aligned, sequenced_length};
+use sequencer::frame::{SequencedFrame, aligned, sequenced_length};
 use sequencer::packing::{format2, pack, unpack};
 use std::ffi::c_int;
 
@@ -138,6 +138,26 @@ pub unsafe extern "C" fn seriatim_frames_starts(
         Some(start + aligned(sequenced_length(frames.get(start..)?).ok()?))
     });
     end == Some(length)
+}
+
+/// # Safety
+/// `frames` points to `length` readable bytes.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seriatim_frames_follow(
+    frames: *const u8,
+    length: usize,
+    first_seq: u64,
+    count: u32,
+    last_ns: i64,
+) -> bool {
+    // SAFETY: the caller's promise.
+    let frames = unsafe { std::slice::from_raw_parts(frames, length) };
+    let end = (0..count).try_fold((frames, i64::MIN), |(rest, before_ns), place| {
+        let frame = SequencedFrame::read(rest).ok()?;
+        let follows = frame.seq == first_seq.checked_add(place.into())? && frame.time_ns >= before_ns;
+        follows.then_some((rest.get(aligned(frame.length)..)?, frame.time_ns))
+    });
+    end == Some((&[], last_ns))
 }
 
 fn damaged(what: &str) -> Error {

@@ -86,7 +86,10 @@ pub fn unpack(packed: &[u8], frames: &mut [u8]) -> Option<usize> {
     let (mut past, mut reader, mut start) = (Past::default(), Reader(unread), 0);
     while let (before, rest @ [_, ..]) = words.split_at_mut(start) {
         let length = usize::try_from(reader.number()?).ok()?;
-        reader.frame(rest.get_mut(..length)?, past.expect(before, length)?)?;
+        match length {
+            USUAL_WORDS => reader.frame(rest.get_mut(..USUAL_WORDS)?, past.expect(before, USUAL_WORDS)?)?,
+            _ => reader.frame(rest.get_mut(..length)?, past.expect(before, length)?)?,
+        }
         start += length;
     }
     Some(packed.len() - reader.0.len())
@@ -233,10 +236,11 @@ struct Reader<'a>(&'a [u8]);
 impl Reader<'_> {
     #[inline(always)]
     fn frame(&mut self, frame: &mut [Word], expected: Expected) -> Option<()> {
-        frame.copy_from_slice(expected.model);
-        for place in [SEQ, TIME, NUMBER, ACKED, SESSION, CRC] {
-            frame[place] = expected.word(place).to_le_bytes();
+        let (head, body) = frame.split_first_chunk_mut::<{ CRC + 1 }>()?;
+        for (place, word) in head.iter_mut().enumerate() {
+            *word = expected.word(place).to_le_bytes();
         }
+        body.copy_from_slice(&expected.model[CRC + 1..]);
         for piece in frame.chunks_mut(PIECE_WORDS) {
             for place in format2::places(self.byte()?.into()) {
                 let (word, number) = (piece.get_mut(place)?, self.number()?);

@@ -9,6 +9,8 @@ from hypothesis import strategies as st
 
 from seriatim.journal import Block, JournalDamaged
 from seriatim.journal.block import ENTRY_MEMBERSHIP, HEADER, HEADER_BYTES
+from seriatim.journal.checker import check_frames
+from seriatim.schemas import Command
 
 COMMANDS = st.lists(st.binary(max_size=200), max_size=30)
 
@@ -96,3 +98,22 @@ def test_the_table_of_sound_frames_takes_no_step_of_python_for_each(monkeypatch)
     table = block.frame_table()
     places = zip(table.offset, table.length_bytes, strict=True)
     assert [bytes(block.body[start : start + length]) for start, length in places] == commands
+
+
+@pytest.mark.parametrize(
+    ("offset", "value", "why"),
+    [
+        pytest.param(24, 8, "not numbered", id="the first seq"),
+        pytest.param(32, 6, "go back", id="the last time"),
+        pytest.param(72, 2, "2 frames take", id="the count"),
+        pytest.param(88 + 72 + 8, 9, "not numbered", id="a seq"),
+        pytest.param(88 + 72 + 16, 4, "go back", id="a time"),
+    ],
+)
+def test_commands_that_do_not_follow_each_other_as_their_header_says_are_damage(offset: int, value: int, why: str):
+    command = Command(number=1, acked_through=0, session=1, session_epoch=1, crc=0, body_length=0)
+    data = bytearray(Block.build(1, 7, [bytes(command)] * 3, time_ns=5).data)
+    check_frames(Block(data))
+    data[offset] = value
+    with pytest.raises(JournalDamaged, match=why):
+        check_frames(Block(data))

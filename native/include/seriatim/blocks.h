@@ -32,3 +32,5 @@ size_t seriatim_frames_pack(const uint8_t *frames, size_t length, uint8_t *packe
 size_t seriatim_frames_unpack(const uint8_t *packed, size_t length, uint8_t *frames, size_t size);
 /* Writes where each frame of one block begins; false unless there are just so many. */
 bool seriatim_frames_starts(const uint8_t *frames, size_t length, int64_t *starts, size_t count);
+/* Whether they are just so many commands, numbered from `first_seq` on, whose times rise to `last_ns`. */
+bool seriatim_frames_follow(const uint8_t *frames, size_t length, uint64_t first_seq, uint32_t count, int64_t last_ns);
