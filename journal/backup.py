@@ -161,8 +161,7 @@ class _Backup:
         )
         try:
             while batch := self._batch(last_index, format_version):
-                with environment.begin(write=True) as transaction, transaction.cursor() as cursor:
-                    cursor.putmulti(batch, append=True)
+                _put(environment, batch)
         finally:
             environment.close()
         trim_and_sync(unfinished)
@@ -179,6 +178,16 @@ class _Backup:
             self._on_progress(run.end.next_seq - 1)
         self._blocks += len(batch)
         return batch
+
+
+def _put(environment: Any, batch: list[tuple[bytes, memoryview]]) -> None:
+    """Commits blocks. They may take more than in the journal, where an older format has packed them."""
+    try:
+        with environment.begin(write=True) as transaction, transaction.cursor() as cursor:
+            cursor.putmulti(batch, append=True)
+    except lmdb.MapFullError:
+        environment.set_mapsize(2 * environment.info()["map_size"])
+        _put(environment, batch)
 
 
 def copy_snapshots(folder: Path, target: Path, last_index: int) -> int:

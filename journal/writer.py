@@ -12,7 +12,7 @@ import lmdb
 
 from seriatim._native import ffi
 from seriatim.journal.access import make_folder
-from seriatim.journal.block import Block, block_bytes
+from seriatim.journal.block import HEADER_BYTES, Block, block_bytes
 from seriatim.journal.cache import CacheHandover
 from seriatim.journal.environment import is_in_place
 from seriatim.journal.errors import (
@@ -208,6 +208,8 @@ class JournalWriter:
         entry.header = memoryview(bytes(entry.header))  # the position after it is its hash
         if entry.index != index:
             raise JournalError(f"the block says it is {entry.index}, not {index}")
+        if packed is not None and packed[:HEADER_BYTES] != entry.header:
+            raise JournalError(f"what is packed is another block than {index}")
         self._take_back_tail()
         if self._in_doubt:
             self._settle()

@@ -4,6 +4,7 @@ import io
 import os
 import random
 import struct
+import sys
 import tempfile
 import tracemalloc
 from collections.abc import Iterable
@@ -18,6 +19,7 @@ from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter
 from seriatim.journal.backup import backup
 from seriatim.journal.block import crc32c
 from seriatim.journal.environment import used_bytes
+from seriatim.journal.errors import JournalError
 from seriatim.journal.layout import KEY, scan, segment_path
 from seriatim.journal.segment import Segment
 from seriatim.journal.writer import SEGMENT_BYTES_MIN
@@ -318,3 +320,26 @@ def test_a_backup_of_an_older_copy_does_not_lower_the_format_of_a_packed_one(fol
 def test_blocks_are_packed_as_the_journals_format_does(folder: Path, newest: int):
     write_packed(folder, [orders(100)])
     assert (values(folder)[0][88] == 0) == (newest == 3)
+
+
+def test_a_backup_has_room_for_blocks_that_the_newer_format_packs_worse(folder: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr("seriatim.journal.writer.NEWEST_FORMAT", 2)
+    upper_halves = [struct.pack("<4xI", number) * 1_000 for number in range(100)]
+    blocks = write_packed(folder, [upper_halves] * 6)
+    monkeypatch.setattr("seriatim.journal.writer.NEWEST_FORMAT", 3)
+    blocks += write_packed(folder, [orders(100)])
+    monkeypatch.setattr(sys.modules[backup.__module__], "BATCH_BYTES", 64 << 10)
+    copy = folder.with_name("copy")
+    backup(folder, copy)
+    assert read(copy) == read(folder) == blocks
+    assert sum(map(len, values(copy))) > 3 * sum(map(len, values(folder)))
+
+
+def test_what_was_packed_of_another_block_is_never_stored(folder: Path):
+    block, other = Block.build(1, 1, orders(100)), Block.build(1, 1, orders(101))
+    with packing_writer(folder) as writer:
+        for packed in (b"", other.data):
+            with pytest.raises(JournalError, match="another block"):
+                writer.append(1, block.data, packed=packed)
+        writer.append(1, block.data)
+    assert read(folder) == [bytes(block.data)]

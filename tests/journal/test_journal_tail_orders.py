@@ -49,6 +49,18 @@ def test_the_segment_of_a_start_begins_with_its_epoch(folder: Path):
         assert [run.end.index for run in iter(reader.run, None)] == [3, 4]
 
 
+def test_what_a_smaller_tail_has_left_is_filed_before_it_grows(folder: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(writer_module, "PAGES_MAX", 24)
+    with open_writer(folder, spares=0) as writer:
+        fill(writer, 30)
+        left = killed(folder)
+    monkeypatch.undo()
+    with open_writer(left, spares=0) as writer:
+        fill(writer, 30)
+        assert (left / TAIL_NAME).stat().st_size == PAGES * PAGE_BYTES
+    assert indices(left) == list(range(1, 61))
+
+
 def test_what_a_larger_tail_has_left_fits_into_smaller_segments(folder: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(writer_module, "PAGES_MAX", PAGES_EVER)
     monkeypatch.setattr("seriatim.journal.tail.BYTES_MAX", PAGES_EVER * PAGE_BYTES)
