@@ -101,6 +101,8 @@ class Node:
             followed = replica.state.logic_version
             self._native = self._build(replica)
             self._raise_format()
+            if self._writer.meta.format_version == NEWEST_FORMAT:
+                lib.seriatim_node_pack_blocks(self._native)
             self._start_threads()
             tell_of_newer_rules(followed, self.config.logic_version or int(lib.seriatim_logic_version()))
             if self._writer.is_new:

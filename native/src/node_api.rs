@@ -153,6 +153,14 @@ pub unsafe extern "C" fn seriatim_node_next_block(
 /// # Safety
 /// `node` is live.
 #[unsafe(no_mangle)]
+pub unsafe extern "C" fn seriatim_node_pack_blocks(node: *const Node) {
+    // SAFETY: the caller's promise.
+    unsafe { (*node).handoff.pack_blocks() }
+}
+
+/// # Safety
+/// `node` is live.
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_node_persisted(node: *const Node, index: u64) {
     // SAFETY: the caller's promise.
     unsafe { (*node).handoff.persisted(index) }

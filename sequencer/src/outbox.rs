@@ -155,7 +155,10 @@ impl Outgoing for Outbox {
         loop {
             let start = self.open.length;
             match self.open.room(bytes_max) {
-                Some(room) => return self.open.length = start + padded(room, write),
+                Some(room) => {
+                    self.open.length = start + padded(room, write);
+                    return;
+                }
                 None => self.start_message(bytes_max),
             }
         }

@@ -53,8 +53,8 @@ impl Packer {
         self.taken_words * WORD_BYTES
     }
 
-    /// As [`pack`], of the frames that begin within the next `step_bytes`. Both buffers hold what they held after the last step; after
-    /// none it must be cleared.
+    /// As [`pack`], of the frames that begin within the next `step_bytes`. Both buffers hold what they held after the last step. When it
+    /// has returned `None`, it must be cleared.
     pub fn go_on(&mut self, frames: &[u8], step_bytes: usize, packed: &mut [u8]) -> Option<usize> {
         let (words, []) = frames.as_chunks() else { return None };
         let (mut out, mut start) = (Writer { bytes: packed, used: self.packed_bytes }, self.taken_words);
@@ -169,7 +169,7 @@ fn crc_toggled(frame: &[Word]) -> u64 {
     word ^ u64::from(crc)
 }
 
-/// Of the differences 0, -1, 1, -2, … makes 0, 1, 2, 3, …, so that small ones are short.
+/// The differences 0, -1, 1, -2, … become 0, 1, 2, 3, …, so that small ones are short.
 #[inline(always)]
 fn zigzag(difference: u64) -> u64 {
     difference << 1 ^ (difference >> 63).wrapping_neg()

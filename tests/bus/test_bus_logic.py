@@ -10,7 +10,10 @@ import pytest
 from seriatim.client import Client
 from seriatim.engine import LOGIC_VERSION, EventKind
 from seriatim.errors import NodeFailed, UnknownLogic
-from seriatim.journal import Block, JournalReader, JournalWriter
+from seriatim.journal import Block, JournalReader, JournalWriter, Meta, verify
+from seriatim.journal.block import HEADER_BYTES, block_bytes
+from seriatim.journal.layout import scan
+from seriatim.journal.segment import Segment
 from seriatim.schemas import SCHEMA, Command, Durability, OpenEpoch, RejectReason
 from seriatim.schemas.dynamic import bundled_ir
 from seriatim.tools.drill.coverage import packed_blocks
@@ -110,6 +113,26 @@ def test_a_start_raises_the_format_and_says_so_once_unless_it_holds_the_rules(jo
     assert packed_blocks(journal) > 0
     assert raised_formats(journal, aeron_dir) == raised_formats(journal, aeron_dir, *held) == []
     assert journal_info(journal).format_version == 3
+
+
+def packings(journal: Path) -> set[int]:
+    """The formats of the blocks that are packed."""
+    found = set()
+    for first_index in scan(journal).segments:
+        with Segment(journal, first_index) as segment, segment.environment.reading() as transaction:
+            packed = [value for _, value in transaction.cursor() if len(value) < block_bytes(value)]
+        found |= {2 if value[HEADER_BYTES] else 3 for value in packed}
+    return found
+
+
+def test_a_node_that_holds_format_2_packs_as_that_does_and_the_next_one_goes_on(journal: Path, aeron_dir: str):
+    held = ("--logic-version", str(LOGIC_VERSION))
+    run(journal, aeron_dir, *held)
+    with Meta(journal) as meta:
+        meta.raise_format(2)
+    assert (raised_formats(journal, aeron_dir, *held), packings(journal)) == ([], {2})
+    assert (raised_formats(journal, aeron_dir), packings(journal)) == ([(2, 3)], {2, 3})
+    assert verify(journal).whole
 
 
 def test_a_new_journal_has_the_newest_format_without_a_word(journal: Path, aeron_dir: str):

@@ -52,7 +52,7 @@ typedef struct {
     uint64_t index;
     const uint8_t *bytes; /* unchanged until the block is persisted */
     size_t length;
-    const uint8_t *packed; /* the same as a journal of the newest format stores it, unchanged for as long */
+    const uint8_t *packed; /* the same, packed if that was asked for; unchanged for as long */
     size_t packed_length;
 } seriatim_block_t;
 
@@ -84,6 +84,8 @@ int seriatim_node_run(const seriatim_node_t *node);
  * time, 2 none ever, 3 something is to be said first. */
 int seriatim_node_next_block(
     const seriatim_node_t *node, uint32_t timeout_ms, seriatim_tail_t *tail, seriatim_block_t *block);
+/* Asks for blocks that are packed as the newest format of the journal does. */
+void seriatim_node_pack_blocks(const seriatim_node_t *node);
 /* Says that everything up to the block of that index is committed. */
 void seriatim_node_persisted(const seriatim_node_t *node, uint64_t index);
 /* The next thing that the log should say; false if there is none. */

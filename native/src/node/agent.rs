@@ -103,7 +103,8 @@ impl Agent {
                 self.driver.wake();
             }
             let (index, block) = self.node.sequencer.coming_block();
-            if work > 0 || !self.commits.coming.step(index, block) {
+            let has_packed = work == 0 && handoff.packs() && self.commits.coming.step(index, block);
+            if !has_packed {
                 self.idle.after(work);
             }
         }

@@ -26,7 +26,7 @@ pub enum Next {
         bytes: *const u8,
         /// How many.
         length: usize,
-        /// The same as a journal of the newest format stores it.
+        /// The same, packed if [`Handoff::pack_blocks`] was called.
         packed: *const [u8],
     },
     /// Nothing in the time given.
@@ -53,6 +53,7 @@ pub struct Handoff {
     length: AtomicUsize,
     /// The journal's while it has a block, and else the agent's to exchange: nobody ever waits for the lock.
     packed: Mutex<Packed>,
+    packs: AtomicBool,
     persisted: AtomicU64,
     /// When the commit of `persisted` returned.
     committed_ns: AtomicI64,
@@ -76,6 +77,7 @@ impl Handoff {
             bytes: AtomicPtr::default(),
             length: AtomicUsize::default(),
             packed: Mutex::default(),
+            packs: AtomicBool::default(),
             persisted: AtomicU64::default(),
             committed_ns: AtomicI64::default(),
             stopping: AtomicBool::default(),
@@ -86,6 +88,17 @@ impl Handoff {
             journal: OnceLock::default(),
             agent,
         }
+    }
+
+    /// Journal: it has the newest format, and wants its blocks packed as that does.
+    pub fn pack_blocks(&self) {
+        self.packs.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether it does.
+    #[inline]
+    pub fn packs(&self) -> bool {
+        self.packs.load(Ordering::Relaxed)
     }
 
     /// Journal: everything up to this block is committed, and the next one may come.
@@ -112,7 +125,8 @@ impl Handoff {
                 let block = unsafe { std::slice::from_raw_parts(bytes, length) };
                 if !tail.put(block) {
                     let mut packed = self.packed.lock().unwrap_or_else(PoisonError::into_inner);
-                    return Next::Block { index, bytes, length, packed: packed.finish(index, block) };
+                    let packed = if self.packs() { packed.finish(index, block) } else { block };
+                    return Next::Block { index, bytes, length, packed };
                 }
                 self.persisted(index);
                 tail.show();
