@@ -143,7 +143,16 @@ main()
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_a_flow_whose_journal_may_not_grow_tells_what_the_node_said(tmp_path: Path):
-    flow = ("flow", "synthetic", "--operations", "999999", "--segment-mib", "2", "--journal", str(tmp_path / "journal"))
+    flow = (
+        "flow",
+        "synthetic",
+        "--operations",
+        "2500000",
+        "--segment-mib",
+        "2",
+        "--journal",
+        str(tmp_path / "journal"),
+    )
     done = on_a_small_disk(tmp_path, "-c", IMPATIENT, *flow)
     assert (done.returncode, done.stdout) == (1, "")
     said = done.stderr

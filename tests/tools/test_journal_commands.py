@@ -74,7 +74,7 @@ def test_info_says_what_is_there(written: Written):
     assert not info["running"]
     assert info["term"] == 1
     assert info["format_version"] == 3
-    assert "format version 2" in " ".join(run("info", written.folder).split())
+    assert "format version 3" in " ".join(run("info", written.folder).split())
     assert "closed cleanly" in run("info", written.folder)
     assert "term 1" in run("info", written.folder)
 
