@@ -173,7 +173,7 @@ def left_behind(folder: Path, end: Position) -> list[Block]:
 
 
 def _damaged(folder: Path, what: str, index: int) -> JournalDamaged:
-    hint = f"if an older backup was put back here, delete {TAIL_NAME} and {TAIL_END_NAME}"
+    hint = f"if an older backup was put back here, delete {TAIL_NAME} and {TAIL_END_NAME}, which loses their orders"
     return JournalDamaged(f"{what}; {hint}", folder / TAIL_NAME, index)
 
 
