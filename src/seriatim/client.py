@@ -36,8 +36,6 @@ ANSWER_NS = 20_000_000
 CALL_EVENTS = 4_096
 """Events that it then has room for: a whole fragment."""
 
-EVENT_BYTES = EVENT.itemsize
-
 READ_OUT_S = 1.0
 """What a node has told over a connection is there after so long, or was lost."""
 
@@ -52,8 +50,7 @@ class Buffers:
         self.number = ffi.new("uint64_t *")
         self.row_bytes = bytearray(COMMAND.itemsize)
         self.row = ffi.from_buffer("seriatim_command_row_t *", self.row_bytes)
-        self.rows_bytes = bytearray(CALL_EVENTS * EVENT_BYTES)
-        self.rows = ffi.from_buffer("seriatim_event_row_t[]", self.rows_bytes)
+        self.rows = ffi.from_buffer("seriatim_event_row_t[]", np.empty(CALL_EVENTS, EVENT))
 
 
 class Client(PathLink, Calls):
@@ -208,7 +205,7 @@ class Client(PathLink, Calls):
         if self._paths is not None:
             self._change_over()
         buffers = self._buffers
-        called, room, row, body = buffers.called, buffers.rows, buffers.row, b""
+        called, row, body = buffers.called, buffers.row, b""
         if type(message) is not NewOrder or not pack_plain(message, buffers.row_bytes):
             row, body = row_or_body(message)
         if not self._call(
@@ -216,15 +213,16 @@ class Client(PathLink, Calls):
                 self._missed is None  # what was missed comes first
                 and not len(self._ahead)
                 and lib.seriatim_session_call(
-                    self._native, row, body, len(body), room, CALL_EVENTS, time.monotonic_ns(), ANSWER_NS, called
+                    *(self._native, row, body, len(body)),
+                    *(buffers.rows, CALL_EVENTS, time.monotonic_ns(), ANSWER_NS, called),
                 )
             )
         ):
             return self.submit(message), None
-        count, own = called.count, called.own
-        if count:
+        if called.count:
             self._read_seq = called.seq
-        rows = buffers.rows_bytes[: count * EVENT_BYTES]
+        count, own = called.count, called.own
+        rows = bytearray(ffi.buffer(buffers.rows, count * EVENT.itemsize))
         if not called.is_answered:
             self._ahead = EventArray(count, EVENT, rows)
             return called.number, None
@@ -232,7 +230,7 @@ class Client(PathLink, Calls):
             if self._held is None:
                 kept = numbered(self._kept, self.session) if self._batches else 0
                 self._held = LastEvent(called.before.number - kept, called.before.epoch)
-            self._keep(EventArray(count - own, EVENT, rows, own * EVENT_BYTES))
+            self._keep(EventArray(count - own, EVENT, rows, own * EVENT.itemsize))
         return called.number, EventArray(own, EVENT, rows)
 
     def _read_place(self) -> LastEvent:
