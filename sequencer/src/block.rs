@@ -207,7 +207,7 @@ pub fn split(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
 
 /// Frames one after the other; ends at the first that cannot be read, which is then an error.
 pub struct Frames<'a> {
-    rest: &'a [u8],
+    pub(crate) rest: &'a [u8],
 }
 
 impl<'a> Iterator for Frames<'a> {
