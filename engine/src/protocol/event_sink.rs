@@ -13,6 +13,7 @@ impl EventSink<'_> {
     #[inline(always)]
     pub(crate) fn emit(&mut self, event: Event) {
         *self.hash = hash::extend(*self.hash, &event);
+        // Not `push`: this way the compiler writes the fields straight into their place.
         self.events.extend([event]);
     }
 }
