@@ -6,15 +6,19 @@ use crate::aeron_sys::{
     aeron_publication_constants_t, aeron_t,
 };
 use crate::parking::{Unparker, reader_of};
+use prefetch::{LINE_BYTES, prefetch_address_to_write};
 use sequencer::client::Outgoing;
 use sequencer::long_frame::{LongFrame, PendingEvent};
 use sequencer::node::answers::Delivery;
 use sequencer::outbox;
+use std::ffi::c_void;
 use std::ptr;
 use std::rc::Rc;
 
 /// So much is written of long frames in one turn for one receiver, a tenth of a millisecond's work: others do not wait for more.
 const LONG_FRAME_BYTES_PER_TURN: usize = 128 * 1024;
+/// So much of the stream's memory is asked for ahead of a flush: more would have left the cache again by then.
+const AHEAD_BYTES_MAX: usize = 128 * 1024;
 
 /// What waits for one receiver, and the stream that it goes over.
 pub struct Outbox {
@@ -24,6 +28,8 @@ pub struct Outbox {
     /// Who is woken when something was sent; looked for after the first message, when somebody reads there.
     reader: Option<Option<Unparker>>,
     frames: outbox::Outbox,
+    /// Where the last message ended in the stream's memory. The next one follows there, unless a term ends: it is a guess, and never read.
+    stream_end: *const u8,
     is_given_up: bool,
 }
 
@@ -36,7 +42,7 @@ impl Outbox {
         unsafe { aeron_exclusive_publication_constants(publication, &raw mut constants) };
         let (registration, frames) =
             (constants.original_registration_id, outbox::Outbox::new(constants.max_payload_length));
-        Self { client, publication, registration, reader: None, frames, is_given_up: false }
+        Self { client, publication, registration, reader: None, frames, stream_end: ptr::null(), is_given_up: false }
     }
 
     /// Whether the receiver is woken when something was sent. It then wakes whoever it sends something, too.
@@ -90,10 +96,10 @@ impl Outbox {
         let mut written_bytes = 0;
         loop {
             while let Some(message) = self.frames.first() {
-                // SAFETY: the publication is open; the bytes live for the call.
+                // SAFETY: the publication is open; the bytes live for the call, and so does the place that `note_end` writes to.
                 let position = unsafe {
-                    let (data, length) = (message.as_ptr(), message.len());
-                    aeron_exclusive_publication_offer(self.publication, data, length, None, ptr::null_mut())
+                    let (data, length, end) = (message.as_ptr(), message.len(), &raw mut self.stream_end);
+                    aeron_exclusive_publication_offer(self.publication, data, length, Some(note_end), end.cast())
                 };
                 match position {
                     0.. => {
@@ -124,6 +130,17 @@ impl Outbox {
 impl Outgoing for Outbox {
     #[inline(always)]
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
+        // The driver has cleared that memory on another core. A flush would wait for each line of it; here they come while work goes on.
+        let place = self.stream_end.wrapping_add(self.queued_bytes().min(AHEAD_BYTES_MAX));
+        prefetch_address_to_write(place.wrapping_add(LINE_BYTES));
+        prefetch_address_to_write(place.wrapping_add(2 * LINE_BYTES));
         self.frames.push(bytes_max, write);
     }
+}
+
+/// Aeron shows this each frame that it has written, and asks for the frame's reserved value.
+unsafe extern "C" fn note_end(end: *mut c_void, frame: *mut u8, length: usize) -> i64 {
+    // SAFETY: `send` passes its own.
+    unsafe { *end.cast::<*const u8>() = frame.wrapping_add(length) };
+    0
 }

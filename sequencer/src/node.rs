@@ -18,12 +18,12 @@ use engine::event::Event;
 use ingress::{Denied, Ingress};
 use streams::Streams;
 
-/// Frames executed before what they caused is sent, so that clients work on it meanwhile.
-const FRAMES_PER_FLUSH: usize = 512;
-/// Flushes between two looks at the ingress, at most.
-const FLUSHES_PER_TURN_MAX: usize = 8;
+/// Frames executed before what they caused is sent: it is still in the first cache then, and clients work on it meanwhile.
+const FRAMES_PER_FLUSH: usize = 128;
+/// Frames that one turn executes beyond as many as it has taken in.
+const FRAMES_PER_TURN_EXTRA: usize = 512;
 /// Frames that one turn executes at most.
-pub const FRAMES_PER_TURN_MAX: usize = FRAMES_PER_FLUSH * FLUSHES_PER_TURN_MAX;
+pub const FRAMES_PER_TURN_MAX: usize = 32 * FRAMES_PER_FLUSH;
 /// Above every value of the schema's `RefusalReason`.
 const REFUSAL_REASONS_MAX: usize = 32;
 const HEARTBEAT_INTERVAL_NS: i64 = 1_000_000_000;
@@ -202,11 +202,11 @@ impl<A: Answers> Node<A> {
         0
     }
 
-    /// Executes as many frames as this turn has taken in, and one flush more of those that have waited for the disk. Not all of them: what
+    /// Executes as many frames as this turn has taken in, and some more of those that have waited for the disk. Not all of them: what
     /// clients send would wait meanwhile, and the journal would get a small block next.
     #[inline]
     fn execute(&mut self, taken: usize, witness: &mut impl Witness) -> Result<usize, BlockError> {
-        let flushes = (taken.div_ceil(FRAMES_PER_FLUSH) + 1).min(FLUSHES_PER_TURN_MAX);
+        let flushes = (taken + FRAMES_PER_TURN_EXTRA).min(FRAMES_PER_TURN_MAX).div_ceil(FRAMES_PER_FLUSH);
         let mut executed = 0;
         for _ in 0..flushes {
             let mut witnessed = Witnessed { egress: &mut self.egress, witness };
