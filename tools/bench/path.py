@@ -22,6 +22,7 @@ from seriatim.errors import CommandRejected
 from seriatim.journal.layout import scan
 from seriatim.journal.writer import SEGMENT_BYTES, SPARES
 from seriatim.limits import DRIVER_SETTINGS
+from seriatim.sequencer.cores import keeping_off
 from seriatim.tools.bench import aeron as aeron_bench
 from seriatim.tools.bench.disk import measure_write
 from seriatim.tools.bench.journal import measure_sustained
@@ -52,7 +53,7 @@ class Setting:
     resting: int
     """So many orders in the book, cancelled while others are entered; with none, orders trade with each other."""
     core: int | None = None
-    """The one that the node's agent has for itself."""
+    """The one that the node's agent has for itself: the client keeps off it too."""
     with_peer: bool = False
 
 
@@ -65,7 +66,7 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
         advance_to(seconds / 2)
         is_hot, options = setting.idle_mode == "hot", () if setting.core is None else ("--core", str(setting.core))
         with Venue(folder / "journal", durability=durability, low_latency=is_hot, options=options) as venue:
-            with Client(venue.client_config(timeout_s=30)) as client:
+            with keeping_off(setting.core), Client(venue.client_config(timeout_s=30)) as client:
                 administer(client, terms())
                 wait_prepared(venue.journal)
                 flow = turnover(enter(client, resting)) if resting else trading()
