@@ -55,8 +55,7 @@ class Tail:
         files = {self.path: self._file, folder / TAIL_END_NAME: self._end_file}
         self.keys = {path: file_key(os.fstat(file)) for path, file in files.items()}
         """What tells each file from others, whatever its name."""
-        places = {"file": self._file, "end_file": self._end_file, "page_bytes": PAGE_BYTES}
-        self.lent: Any = ffi.new("seriatim_tail_t *", places)
+        self.lent: Any = ffi.new("seriatim_tail_t *", {"file": self._file, "end_file": self._end_file})
         """For a node, which puts small blocks there itself between `lend` and `take_back`."""
 
     def takes(self, block: Block) -> bool:
@@ -74,7 +73,8 @@ class Tail:
     def put(self, block: Block) -> None:
         """Stores a copy of a block; it is on disk on return. Raises OSError."""
         kept = bytes(block.data)
-        if os.pwrite(self._file, kept, len(self.blocks) * PAGE_BYTES) < len(kept):
+        # The whole page: to write a part of one that is not in the cache, the system would first read it from the disk.
+        if os.pwrite(self._file, kept.ljust(PAGE_BYTES, b"\0"), len(self.blocks) * PAGE_BYTES) < PAGE_BYTES:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))  # a quota or limit ends within the page
         os.fdatasync(self._file)
         self.blocks.append(kept)

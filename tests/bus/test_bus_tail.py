@@ -1,6 +1,7 @@
 """Orders that come one by one: the node puts their blocks into the journal's tail itself, and its writer files them."""
 
 import os
+import threading
 from pathlib import Path
 
 import pytest
@@ -69,3 +70,21 @@ def test_large_blocks_are_filed_before_all_pages_are_used(journal: Path, aeron_d
             held.append(last + 1 - first)
     assert 0.8 * BYTES_MAX < max(held) * len(padding) < 1.5 * BYTES_MAX  # a few are the node's own, and small
     assert sum(1 for _ in stamped(journal)) == PAGES - 1
+
+
+def test_no_order_waits_for_a_page_to_be_read_from_the_disk(journal: Path, aeron_dir: str):
+    with small_node(journal, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+        client.call(instrument())
+        client.call(order(1))
+        with (journal / TAIL_NAME).open("rb") as tail:
+            os.posix_fadvise(tail.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        before = journal_thread_read_bytes()
+        for number in range(2, PAGES // 2):
+            client.call(order(number))
+        assert journal_thread_read_bytes() - before < PAGES // 4 * PAGE_BYTES
+
+
+def journal_thread_read_bytes() -> int:
+    (thread,) = (thread.native_id for thread in threading.enumerate() if thread.name == "seriatim-journal")
+    counts = dict(line.split(": ") for line in Path(f"/proc/self/task/{thread}/io").read_text().splitlines())
+    return int(counts["read_bytes"])

@@ -61,7 +61,6 @@ typedef struct {
     seriatim_log_end_t end; /* of the last block */
     int file, end_file;     /* the descriptors of `tail` and `tail-end` */
     uint32_t used, pages;   /* pages that hold blocks, and all of them; 0 of these while it is not lent */
-    uint32_t page_bytes;
     uint32_t room_bytes;    /* what further blocks may take together */
     int error;              /* the system's, if it has refused a block */
 } seriatim_tail_t;

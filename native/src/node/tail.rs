@@ -4,6 +4,9 @@ use crate::blocks_api::End;
 use std::ffi::c_int;
 use std::io::Error;
 
+/// Part of the journal's format, as in `journal/tail.py`.
+const PAGE_BYTES: usize = 4096;
+
 /// The tail and where the log stands: `seriatim_tail_t`.
 #[repr(C)]
 pub struct Tail {
@@ -17,8 +20,6 @@ pub struct Tail {
     used: u32,
     /// How many there are; 0 while it is not lent.
     pages: u32,
-    /// What each has room for.
-    page_bytes: u32,
     /// What further blocks may take together.
     room_bytes: u32,
     /// What the system has said when it refused a block, 0 for nothing.
@@ -30,7 +31,7 @@ impl Tail {
     /// left to the tail's writer, which stores it elsewhere or says what is wrong.
     pub fn put(&mut self, block: &[u8]) -> bool {
         let mut end = self.end;
-        if self.used >= self.pages || block.len() > self.page_bytes.min(self.room_bytes) as usize || !end.pass(block) {
+        if self.used >= self.pages || block.len() > PAGE_BYTES.min(self.room_bytes as usize) || !end.pass(block) {
             return false;
         }
         if let Err(error) = self.write(block) {
@@ -43,13 +44,16 @@ impl Tail {
         true
     }
 
+    /// The whole page: to write a part of one that is not in the cache, the system would first read it from the disk.
     fn write(&self, block: &[u8]) -> Result<(), c_int> {
-        let start = self.used as usize * self.page_bytes as usize;
-        // SAFETY: the block is readable.
-        let written = unsafe { libc::pwrite(self.file, block.as_ptr().cast(), block.len(), start as libc::off_t) };
+        let mut page = [0; PAGE_BYTES];
+        page[..block.len()].copy_from_slice(block);
+        let start = self.used as usize * PAGE_BYTES;
+        // SAFETY: the page is readable.
+        let written = unsafe { libc::pwrite(self.file, page.as_ptr().cast(), PAGE_BYTES, start as libc::off_t) };
         match usize::try_from(written) {
             Err(_) => return Err(last_error()),
-            Ok(written) if written < block.len() => return Err(libc::ENOSPC), // a quota or limit ends within the page
+            Ok(written) if written < PAGE_BYTES => return Err(libc::ENOSPC), // a quota or limit ends within the page
             Ok(_) => {}
         }
         // SAFETY: no pointers.
