@@ -90,6 +90,7 @@ impl Called {
     fn read(session: &mut Session, rows: &mut [EventRow], now_ns: i64, timeout: Duration) -> Self {
         let (number, before) = (session.next_number() - 1, session.last_event().into());
         let deadline = Instant::now() + timeout;
+        session.stand_by();
         let mut count = 0;
         // More than once: what came may be a heartbeat.
         while count == 0 && session.wait(deadline.saturating_duration_since(Instant::now())).unwrap_or(false) {

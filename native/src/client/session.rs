@@ -11,13 +11,15 @@ use sequencer::client::{Logon, Trouble};
 use sequencer::frame::MESSAGE_HEADER_BYTES;
 use std::cell::RefCell;
 use std::rc::Rc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Commands that a session of a shared link puts in front of the others' at once.
 const COMMANDS_PER_TURN: usize = 512;
 /// While so much waits for the node, each session may have no more than [`COMMANDS_IN_A_QUEUE`] unanswered commands.
 const QUEUE_BYTES: usize = 64 * 1024;
 const COMMANDS_IN_A_QUEUE: u64 = 16;
+/// Twice as long as a node that slept takes to answer on a virtual machine.
+const STAND_BY: Duration = Duration::from_micros(200);
 
 /// A client's session over its two Aeron streams.
 pub struct Session {
@@ -183,6 +185,15 @@ impl Session {
         }
         self.check_connected()?;
         self.link.borrow_mut().wait(self.place, timeout)
+    }
+
+    /// Stays awake for an answer that is about to come, as that of a `relaxed` node is: to fall asleep and be woken takes longer.
+    pub fn stand_by(&mut self) {
+        let is_relaxed = self.last_event().epoch != 0;
+        let until = Instant::now() + STAND_BY;
+        while is_relaxed && matches!(self.wait(Duration::ZERO), Ok(false)) && Instant::now() < until {
+            std::thread::yield_now(); // the node may have been woken on this core
+        }
     }
 
     /// Ends this logon now: the node need not find out that a connection is gone, and others go on with theirs.
