@@ -163,7 +163,8 @@ def left_behind(folder: Path, end: Position) -> list[Block]:
         try:
             end.check_next(block)
         except OutOfOrder as error:
-            raise _damaged(folder, str(error), block.index) from None
+            what = f"block {end.index + 1} is not whole: {error}" if block.index > end.index + 1 else str(error)
+            raise _damaged(folder, what, end.index + 1) from None
         end = Position.after(block)
         found.append(block)
     shown = _shown(folder)

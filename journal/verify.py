@@ -61,6 +61,13 @@ class Report:
     problems: list[str] = field(default_factory=list)
     strangers: list[str] = field(default_factory=list)
     last_good_index: int = 0
+    unfiled_blocks: int = 0
+    """Blocks that a writer that died has left in the tail, or where no page of a segment leads yet."""
+
+    @property
+    def blocks(self) -> int:
+        """How many good blocks there are."""
+        return sum(segment.blocks for segment in self.segments) + self.unfiled_blocks
 
     @property
     def whole(self) -> bool:
@@ -109,7 +116,8 @@ def _with_tail(folder: Path, segments: list[int], report: Report) -> Report:
         blocks = left_behind(folder, end)
     except JournalDamaged as error:
         return replace(report, problems=[str(error)])
-    return replace(report, last_good_index=blocks[-1].index if blocks else end.index)
+    last_index = blocks[-1].index if blocks else end.index
+    return replace(report, last_good_index=last_index, unfiled_blocks=last_index - report.last_good_index)
 
 
 def _add_missing(folder: Path, segments: list[int], meta: MetaReport, report: Report) -> None:

@@ -75,6 +75,7 @@ def test_a_start_goes_on_behind_what_a_killed_writer_has_left(folder: Path, coun
         fill(writer, count)
         left = killed(folder)
     assert indices(left) == list(range(1, count + 4))
+    assert verify(left).blocks == count + 3
     assert backup(left, left.with_name("copy")).last_index == count + 3
     (left / TAIL_END_NAME).unlink()  # a power cut may take it
     with open_writer(left, spares=0) as writer:
@@ -114,7 +115,7 @@ def test_a_block_that_was_not_written_whole_is_none_and_one_that_was_lost_is_dam
     assert verify(left).last_good_index == 4
     pages[2 * PAGE_BYTES + 100] ^= 1
     (left / TAIL_NAME).write_bytes(pages)
-    with pytest.raises(JournalDamaged, match="block 4 cannot follow block 2"):
+    with pytest.raises(JournalDamaged, match="block 3 is not whole: block 4 cannot follow block 2"):
         open_writer(left)
     assert not verify(left).whole
 

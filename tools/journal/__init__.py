@@ -231,7 +231,7 @@ def verify_command(folder: Path, as_json: bool) -> None:
     result = {
         "whole": report.whole,
         "segments": len(report.segments),
-        "blocks": sum(segment.blocks for segment in report.segments),
+        "blocks": report.blocks,
         "last_good_index": report.last_good_index,
         "problems": report.problems,
     }
