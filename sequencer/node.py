@@ -208,6 +208,8 @@ class Node:
         take_channels(self._stack, INGRESS, self.config.aeron_dir, self.config.ingress)
 
     def _recover(self) -> Replica:
+        if self._writer.recovery.unclean:
+            log.warning("the last node did not stop in order: the end of the journal was checked, and is whole")
         with JournalReader(self.config.journal) as reader:
             replica = started_replica(reader, self.config.key, log)
             if replica.state.index:

@@ -264,3 +264,16 @@ def test_a_session_that_the_new_node_does_not_know_is_refused_at_once(tmp_path: 
                 wait_for(lambda: len(client.poll()))
             assert refused.value.reason is RefusalReason.UNKNOWN_SESSION
             assert time.monotonic() - began_s < client.config.reconnect_s / 2
+
+
+def test_a_start_says_whether_the_last_node_was_killed(journal: Path):
+    def said_so() -> int:
+        return sum("did not stop in order" in line for line in venue.log)
+
+    with Venue(journal, options=SMALL_SEGMENTS) as venue:
+        venue.stop()
+        venue.start()
+        assert said_so() == 0
+        venue.kill()
+        venue.start()
+        assert said_so() == 1
