@@ -53,7 +53,7 @@ class Setting:
     resting: int
     """So many orders in the book, cancelled while others are entered; with none, orders trade with each other."""
     core: int | None = None
-    """The one that the node's agent has for itself: the client keeps off it too."""
+    """The one that the node's agent has for itself: under load the client keeps off it too."""
     with_peer: bool = False
 
 
@@ -66,14 +66,15 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
         advance_to(seconds / 2)
         is_hot, options = setting.idle_mode == "hot", () if setting.core is None else ("--core", str(setting.core))
         with Venue(folder / "journal", durability=durability, low_latency=is_hot, options=options) as venue:
-            with keeping_off(setting.core), Client(venue.client_config(timeout_s=30)) as client:
+            with Client(venue.client_config(timeout_s=30)) as client:
                 administer(client, terms())
                 wait_prepared(venue.journal)
                 flow = turnover(enter(client, resting)) if resting else trading()
                 load(client, 1, 0.2, flow)
                 rtt_us = percentiles_us(load(client, 1, seconds / 2, flow).latencies_ns)
                 advance_to(seconds)
-                throughput = load(client, setting.window, seconds, flow)
+                with keeping_off(setting.core):
+                    throughput = load(client, setting.window, seconds, flow)
                 advance_to(2 * seconds)
             state = venue.stop()
         journal = measure_sustained(folder, JOURNAL_BLOCK_MESSAGES, seconds / 2, SEGMENT_BYTES, SPARES)
