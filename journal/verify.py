@@ -11,7 +11,7 @@ from threading import Timer
 
 from seriatim.journal.complete import missing_end, missing_newest, missing_start
 from seriatim.journal.errors import JournalDamaged, NotAJournal, UnknownFormat
-from seriatim.journal.layout import META_NAME, Contents, check_name, scan, segment_path
+from seriatim.journal.layout import META_NAME, TAIL_NAME, Contents, check_name, scan, segment_path
 from seriatim.journal.lock import is_locked, is_marked_running, kept_whole
 from seriatim.journal.position import START, Position
 from seriatim.journal.tail import left_behind
@@ -113,11 +113,11 @@ def _with_tail(folder: Path, segments: list[int], report: Report) -> Report:
     if is_marked_running(folder) and (block := find_unfiled(folder, segments, end)) is not None:
         end = Position.after(block)
     try:
-        blocks = left_behind(folder, end)
+        problems, last_index = [], end.index + len(left_behind(folder, end))
     except JournalDamaged as error:
-        return replace(report, problems=[str(error)])
-    last_index = blocks[-1].index if blocks else end.index
-    return replace(report, last_good_index=last_index, unfiled_blocks=last_index - report.last_good_index)
+        problems, last_index = [f"{TAIL_NAME}: {error.detail}"], end.index if error.index is None else error.index - 1
+    unfiled_blocks = last_index - report.last_good_index
+    return replace(report, problems=problems, last_good_index=last_index, unfiled_blocks=unfiled_blocks)
 
 
 def _add_missing(folder: Path, segments: list[int], meta: MetaReport, report: Report) -> None:

@@ -209,7 +209,7 @@ class Node:
 
     def _recover(self) -> Replica:
         if self._writer.recovery.unclean:
-            log.warning("the last node did not stop in order: the end of the journal was checked, and is whole")
+            log.warning("the last node did not stop in order: if it was relaxed, what it answered last may be gone")
         with JournalReader(self.config.journal) as reader:
             replica = started_replica(reader, self.config.key, log)
             if replica.state.index:

@@ -30,7 +30,7 @@ POLL_S = 0.25
     type=click.Choice(list(DURABILITIES)),
     default="fsync",
     show_default=True,
-    help="fsync: events are told once on disk. relaxed: at once; a crash may lose the tail.",
+    help="fsync: events are told once on disk. relaxed: at once; a crash may take the last milliseconds.",
 )
 @click.option(
     "--ingress",

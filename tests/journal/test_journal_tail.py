@@ -117,7 +117,8 @@ def test_a_block_that_was_not_written_whole_is_none_and_one_that_was_lost_is_dam
     (left / TAIL_NAME).write_bytes(pages)
     with pytest.raises(JournalDamaged, match="block 3 is not whole: block 4 cannot follow block 2"):
         open_writer(left)
-    assert not verify(left).whole
+    report = verify(left)
+    assert (report.whole, report.blocks, report.last_good_index) == (False, 2, 2)
 
 
 def test_a_disk_that_refuses_the_tail_ends_the_writer(folder: Path, monkeypatch: pytest.MonkeyPatch):

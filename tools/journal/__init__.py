@@ -220,7 +220,8 @@ def say_where_it_stopped(folder: Path, seq: int) -> None:
 def verify_command(folder: Path, as_json: bool) -> None:
     """Walks every page, block and frame of the folder JOURNAL in a process of its own, and says what is wrong.
 
-    Ends with exit code 1 if anything is. A journal that a node writes to may be verified.
+    Ends with exit code 1 if anything is. A journal that a node writes to may be verified; its newest small blocks,
+    which are in its tail, are left out then.
 
     \b
     Examples:
