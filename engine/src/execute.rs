@@ -5,7 +5,7 @@ use crate::book::prefetcher::LOOKAHEAD;
 use crate::engine::Engine;
 use crate::logic::{GRACE_PERIODS, LOGIC_VERSION, LOGIC_VERSION_MIN, OWNERSHIP, VENUE_CONTROLS};
 use crate::protocol::command::{CancelOrder, Command, Sought};
-use crate::protocol::decode::{Refusal, decode, decode_cancel, decode_new_order};
+use crate::protocol::decode::{Refusal, decode, decode_cancel};
 use crate::protocol::event::{Event, RejectReason};
 use crate::protocol::limit_order::LimitOrder;
 use crate::protocol::rows::CommandRow;
@@ -33,7 +33,7 @@ impl Engine {
     /// `events`. Any bytes give events; those that are no command give one reject.
     #[inline(never)]
     pub fn execute(&mut self, session: u32, body: &[u8], events: &mut Vec<Event>) {
-        if let Some(order) = decode_new_order(body).as_ref().and_then(LimitOrder::of) {
+        if let Some(order) = LimitOrder::of_body(body) {
             self.apply_limit_order(session, &order, events);
         } else if let Some(cancel) = decode_cancel(body) {
             self.apply_cancel(session, cancel, events);

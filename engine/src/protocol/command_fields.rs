@@ -32,7 +32,14 @@ macro_rules! wrap {
     };
 }
 
-impl Fields<'_> {
+impl<'a> Fields<'a> {
+    /// Those of a whole message of this version of the schema.
+    #[inline(always)]
+    pub fn current(message: &'a [u8]) -> Self {
+        let block = (message.len() - message_header_codec::ENCODED_LENGTH) as u16;
+        Self { bytes: ReadBuf::new(message), block, version: SBE_SCHEMA_VERSION }
+    }
+
     #[inline(always)]
     pub fn new_order(&self) -> NewOrder {
         let message = wrap!(new_order_codec::NewOrderDecoder, self);

@@ -2,16 +2,15 @@
 //! to check.
 
 use crate::logic::{HALTS, VENUE_CONTROLS};
-use crate::protocol::command::{CancelOrder, Command, NewOrder};
+use crate::protocol::command::{CancelOrder, Command};
 use crate::protocol::command_fields::Fields;
 use crate::protocol::event::{RejectReason, Rejected};
 use crate::protocol::message::current;
 use messages::{
-    ReadBuf, SBE_SCHEMA_ID, SBE_SCHEMA_VERSION, bust_trade_codec, cancel_order_codec, clear_schedule_codec,
-    configure_session_codec, define_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec,
-    new_order_codec, new_order_extended_codec, reduce_order_codec, replace_order_codec, schedule_phase_codec,
-    set_halt_codec, set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec,
-    set_position_codec,
+    ReadBuf, SBE_SCHEMA_ID, bust_trade_codec, cancel_order_codec, clear_schedule_codec, configure_session_codec,
+    define_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec, new_order_codec,
+    new_order_extended_codec, reduce_order_codec, replace_order_codec, schedule_phase_codec, set_halt_codec,
+    set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec,
 };
 
 /// A mass cancel as schema versions 0 and 1 had it, without an account.
@@ -48,21 +47,11 @@ impl Refusal {
     }
 }
 
-/// Reads a new order as this version of the schema writes it, which is what most commands are.
-#[inline(always)]
-pub(crate) fn decode_new_order(body: &[u8]) -> Option<NewOrder> {
-    Some(current_fields(body, new_order_codec::SBE_BLOCK_LENGTH, new_order_codec::SBE_TEMPLATE_ID)?.new_order())
-}
-
-/// The same of a cancel.
+/// Reads a cancel as this version of the schema writes it.
 #[inline(always)]
 pub(crate) fn decode_cancel(body: &[u8]) -> Option<CancelOrder> {
-    Some(current_fields(body, cancel_order_codec::SBE_BLOCK_LENGTH, cancel_order_codec::SBE_TEMPLATE_ID)?.cancel())
-}
-
-#[inline(always)]
-fn current_fields(body: &[u8], block: u16, template: u16) -> Option<Fields<'_>> {
-    Some(Fields { bytes: ReadBuf::new(current(body, block, template)?), block, version: SBE_SCHEMA_VERSION })
+    let message = current(body, cancel_order_codec::SBE_BLOCK_LENGTH, cancel_order_codec::SBE_TEMPLATE_ID)?;
+    Some(Fields::current(message).cancel())
 }
 
 /// Reads one command of those that there are under a version of the rules. Bytes behind it are padding; a longer block

@@ -2,10 +2,25 @@
 
 use crate::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
 use crate::protocol::command::{NewOrder, OrdType, Side, TimeInForce};
-use crate::protocol::rows::CommandRow;
+use crate::protocol::command_fields::Fields;
+use crate::protocol::message::current;
+use crate::protocol::rows::{CommandRow, NO_PRICE};
 use messages::new_order_codec;
 
 const NEW_ORDER: u8 = new_order_codec::SBE_TEMPLATE_ID as u8;
+/// Where side, type and time in force stand in its message. As bytes they are checked once; the decoder would make enums of them first.
+const SIDE_AT: usize = 40;
+
+/// The four small values of a command as one word, so that one comparison checks them all.
+const fn terms(kind: u8, side: u8, ord_type: u8, time_in_force: u8) -> u32 {
+    u32::from_le_bytes([kind, side, ord_type, time_in_force])
+}
+
+const BUY: u32 = terms(NEW_ORDER, Side::Buy as u8, OrdType::Limit as u8, TimeInForce::GoodTillCancel as u8);
+/// What other such orders have more than that one.
+const SELLS: u32 = terms(0, Side::Sell as u8 - Side::Buy as u8, 0, 0);
+const IMMEDIATE: u32 = terms(0, 0, 0, TimeInForce::ImmediateOrCancel as u8 - TimeInForce::GoodTillCancel as u8);
+const _: () = assert!(SELLS.is_power_of_two() && IMMEDIATE.is_power_of_two(), "a mask lets no other value pass");
 
 /// A limit order whose terms make sense: good till it is cancelled, or immediate.
 #[derive(Clone, Copy, Debug)]
@@ -24,12 +39,9 @@ impl LimitOrder {
     #[inline(always)]
     pub fn of_row(row: &CommandRow) -> Option<Self> {
         let CommandRow { cl_ord_id, price, quantity, instrument, account, .. } = *row;
-        let (sells, is_immediate) =
-            (row.side == Side::Sell as u8, row.time_in_force == TimeInForce::ImmediateOrCancel as u8);
-        let is_one = row.kind == NEW_ORDER
-            && row.ord_type == OrdType::Limit as u8
-            && sells | (row.side == Side::Buy as u8)
-            && is_immediate | (row.time_in_force == TimeInForce::GoodTillCancel as u8)
+        let more = terms(row.kind, row.side, row.ord_type, row.time_in_force).wrapping_sub(BUY);
+        let (sells, is_immediate) = (more & SELLS != 0, more & IMMEDIATE != 0);
+        let is_one = more & !(SELLS | IMMEDIATE) == 0
             && (1..=PRICE_MAX_TICKS).contains(&price)
             && (1..=QUANTITY_MAX_LOTS).contains(&quantity)
             && cl_ord_id != 0;
@@ -39,15 +51,27 @@ impl LimitOrder {
     /// The order, if it is such a one.
     #[inline(always)]
     pub fn of(order: &NewOrder) -> Option<Self> {
+        Self::with_values(order, [order.side as u8, order.ord_type as u8, order.time_in_force as u8])
+    }
+
+    /// The order in `body`, if it is such a one and written as this version of the schema writes it.
+    #[inline(always)]
+    pub fn of_body(body: &[u8]) -> Option<Self> {
+        let message = current(body, new_order_codec::SBE_BLOCK_LENGTH, new_order_codec::SBE_TEMPLATE_ID)?;
+        Self::with_values(&Fields::current(message).new_order(), *message[SIDE_AT..].first_chunk()?)
+    }
+
+    #[inline(always)]
+    fn with_values(order: &NewOrder, [side, ord_type, time_in_force]: [u8; 3]) -> Option<Self> {
         Self::of_row(&CommandRow {
             kind: NEW_ORDER,
-            side: order.side as u8,
-            ord_type: order.ord_type as u8,
-            time_in_force: order.time_in_force as u8,
+            side,
+            ord_type,
+            time_in_force,
             instrument: order.instrument,
             account: order.account,
             cl_ord_id: order.cl_ord_id,
-            price: order.price?,
+            price: order.price.unwrap_or(NO_PRICE),
             quantity: order.quantity,
             ..CommandRow::default()
         })
@@ -68,6 +92,36 @@ impl LimitOrder {
             side,
             ord_type: OrdType::Limit,
             time_in_force,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::limits::COMMAND_BODY_BYTES_MAX;
+    use crate::protocol::command::Command;
+    use crate::protocol::rows::encode_command;
+
+    #[test]
+    fn of_all_values_only_those_of_such_an_order_make_one() {
+        let values = || (0..6).chain([0x7f, 0x80, 0x81, 0xff]);
+        let sound = CommandRow { kind: NEW_ORDER, cl_ord_id: 1, price: 2, quantity: 3, ..CommandRow::default() };
+        let mut body = [0; COMMAND_BODY_BYTES_MAX];
+        encode_command(&sound, &mut body);
+        for [side, ord_type, time_in_force] in
+            values().flat_map(|side| values().flat_map(move |kind| values().map(move |life| [side, kind, life])))
+        {
+            let row = CommandRow { side, ord_type, time_in_force, ..sound };
+            let Ok(Command::New(order)) = row.command() else { panic!("it is a new order") };
+            let lives = [TimeInForce::GoodTillCancel, TimeInForce::ImmediateOrCancel];
+            let is_one =
+                order.side != Side::NullVal && order.ord_type == OrdType::Limit && lives.contains(&order.time_in_force);
+            body[SIDE_AT..][..3].copy_from_slice(&[side, ord_type, time_in_force]);
+            for found in [LimitOrder::of_row(&row), LimitOrder::of(&order), LimitOrder::of_body(&body)] {
+                assert_eq!(found.map(|found| found.in_full()), is_one.then_some(order), "{row:?}");
+            }
+            assert!([9, 11, 12].iter().all(|&kind| LimitOrder::of_row(&CommandRow { kind, ..row }).is_none()));
         }
     }
 }
