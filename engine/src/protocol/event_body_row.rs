@@ -61,6 +61,9 @@ impl EventRow {
 
 /// Blocks of these templates were shorter before this version of the schema.
 const VERSION_2: u16 = 2;
+/// Where the enums of the most common events begin, in every version.
+const ACCEPTED_SIDE_AT: usize = 40;
+const FILLED_SIDE_AT: usize = 44;
 
 #[inline(always)]
 fn event_block_length(template: u16, version: u16) -> Option<u16> {
@@ -116,6 +119,12 @@ impl<'a> Fields<'a> {
         EventRow { kind: self.template as u8, ..EventRow::default() }
     }
 
+    /// Values of enums as a row has them. A decoder would look each one up, which is a fifth of reading an event.
+    #[inline(always)]
+    fn values<const N: usize>(&self, at: usize) -> [u8; N] {
+        std::array::from_fn(|place| self.bytes.get_u8_at(at + place))
+    }
+
     /// Those of a body, if it is one of the engine's events.
     #[inline]
     fn of(body: &'a [u8]) -> Option<Self> {
@@ -130,6 +139,7 @@ impl<'a> Fields<'a> {
     #[inline(always)]
     fn accepted(&self, row: EventRow) -> EventRow {
         let e = wrap!(accepted_codec::AcceptedDecoder, self);
+        let [side, ord_type, time_in_force] = self.values(ACCEPTED_SIDE_AT);
         EventRow {
             order_id: e.order_id(),
             cl_ord_id: e.cl_ord_id(),
@@ -138,9 +148,9 @@ impl<'a> Fields<'a> {
             leaves: e.order_qty(),
             instrument: e.instrument(),
             account: e.account(),
-            side: e.side() as u8,
-            ord_type: e.ord_type() as u8,
-            time_in_force: e.time_in_force() as u8,
+            side,
+            ord_type,
+            time_in_force,
             ..row
         }
     }
@@ -153,6 +163,7 @@ impl<'a> Fields<'a> {
     #[inline(always)]
     fn filled(&self, row: EventRow) -> EventRow {
         let e = wrap!(filled_codec::FilledDecoder, self);
+        let [side, liquidity] = self.values(FILLED_SIDE_AT);
         EventRow {
             order_id: e.order_id(),
             cl_ord_id: e.cl_ord_id(),
@@ -160,8 +171,8 @@ impl<'a> Fields<'a> {
             quantity: e.last_qty(),
             leaves: e.leaves_qty(),
             instrument: e.instrument(),
-            side: e.side() as u8,
-            liquidity: e.liquidity() as u8,
+            side,
+            liquidity,
             orig_cl_ord_id: if self.version < VERSION_2 { 0 } else { e.trade_id() },
             ..row
         }
