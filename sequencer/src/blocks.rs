@@ -109,6 +109,12 @@ impl Blocks {
         &self.ring[slot(self.sealed.index + 1)]
     }
 
+    /// The same, to append what it has room for.
+    #[inline]
+    pub fn open_mut(&mut self) -> &mut Block {
+        &mut self.ring[slot(self.sealed.index + 1)]
+    }
+
     /// Closes the open block, which must hold something; the next slot must be free. `last_seq` is its last frame's.
     #[cold]
     pub fn seal(&mut self, last_seq: u64) {
@@ -169,11 +175,6 @@ impl Blocks {
             self.seal(last_seq);
         }
         self.open_mut()
-    }
-
-    #[inline]
-    fn open_mut(&mut self) -> &mut Block {
-        &mut self.ring[slot(self.sealed.index + 1)]
     }
 }
 

@@ -88,7 +88,13 @@ impl<'a> CommandFrame<'a> {
         Ok(Self::of(&bytes[..payload + length], body))
     }
 
-    /// The same if it is *plain*: a command about orders with nothing else to it, under the header that this version of the schema
+    /// Whose the frame at the start of `bytes` is, if it is one.
+    #[inline(always)]
+    pub fn session_of(bytes: &[u8]) -> Option<u32> {
+        Some(command_fields(bytes.get(..COMMAND_HEADER_BYTES)?).session())
+    }
+
+    /// As `read`, if it is *plain*: a command about orders with nothing else to it, under the header that this version of the schema
     /// writes. Nearly all are, and all of such a frame stands where the compiler knows.
     #[inline(always)]
     pub fn read_plain(bytes: &'a [u8]) -> Option<Self> {

@@ -105,7 +105,6 @@ impl Intake {
     }
 
     /// Decides on a command that came over `connection`.
-    #[inline(always)]
     pub fn judge(&mut self, connection: ConnectionId, frame: &CommandFrame, sessions: &Sessions) -> Verdict {
         let Some(overlay) = self.overlays.get_mut(frame.session) else {
             return Verdict::Refuse { reason: RefusalReason::NotLoggedOn, expected: 0 };
@@ -130,6 +129,13 @@ impl Intake {
             Ok(()) if frame.number == 0 => overlay.query(*frame),
             Ok(()) => overlay.answer(*frame, sessions),
         }
+    }
+
+    /// For the next commands of a session that come over `connection`; none if no such command is taken now.
+    #[inline]
+    pub fn run(&mut self, connection: ConnectionId, session: u32) -> Option<Run<'_>> {
+        let overlay = self.overlays.get_mut(session).filter(|_| !self.stopped)?;
+        Some(Run { overlay, connection, session })
     }
 
     /// A refusal of a command of this session could not be told: the next one of its burst must be.
@@ -278,6 +284,28 @@ impl Intake {
     }
 }
 
+/// Takes one command of a session after the other, for as long as there is nothing to say about them.
+pub struct Run<'a> {
+    overlay: &'a mut Overlay,
+    connection: ConnectionId,
+    session: u32,
+}
+
+impl Run<'_> {
+    /// True if the command is to be stamped. Else nothing has changed, and [`Intake::judge`] decides.
+    #[inline(always)]
+    pub fn take(&mut self, frame: &CommandFrame) -> bool {
+        let is_next = (frame.session, frame.number) == (self.session, self.overlay.next_number)
+            && self.overlay.check(self.connection, frame).is_ok()
+            && check_window(frame).is_ok()
+            && frame.template() != logoff_codec::SBE_TEMPLATE_ID;
+        if is_next {
+            self.overlay.advance(frame);
+        }
+        is_next
+    }
+}
+
 /// A logon that succeeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Attached {
@@ -311,24 +339,26 @@ impl Overlay {
         }
     }
 
-    #[inline(always)]
     fn take(&mut self, frame: &CommandFrame) -> Verdict {
-        if frame.acked_through >= frame.number {
-            return self.refuse(frame.number, RefusalReason::BadFrame);
+        if let Err(reason) = check_window(frame) {
+            return self.refuse(frame.number, reason);
         }
-        if frame.number - frame.acked_through > SESSION_WINDOW {
-            return self.refuse(frame.number, RefusalReason::WindowFull);
+        self.advance(frame);
+        if frame.template() == logoff_codec::SBE_TEMPLATE_ID {
+            self.connection = 0;
         }
+        Verdict::Stamp
+    }
+
+    /// The next command is stamped.
+    #[inline(always)]
+    fn advance(&mut self, frame: &CommandFrame) {
         self.next_number += 1;
         self.crcs.push_back(Some(frame.crc));
         self.refused = None;
         if !self.closed.is_empty() {
             self.pass_closed();
         }
-        if frame.template() == logoff_codec::SBE_TEMPLATE_ID {
-            self.connection = 0;
-        }
-        Verdict::Stamp
     }
 
     /// A query closes its number here and now, unless that is stamped: what it finds when it is executed is decided.
@@ -377,6 +407,16 @@ impl Overlay {
             (None, None) => self.refuse(frame.number, RefusalReason::OutcomeForgotten),
             _ => self.refuse(frame.number, RefusalReason::NumberReused),
         }
+    }
+}
+
+/// A command is one of those that its client may have unanswered.
+#[inline(always)]
+fn check_window(frame: &CommandFrame) -> Result<(), RefusalReason> {
+    match frame.number.saturating_sub(frame.acked_through) {
+        0 => Err(RefusalReason::BadFrame),
+        1..=SESSION_WINDOW => Ok(()),
+        _ => Err(RefusalReason::WindowFull),
     }
 }
 

@@ -4,7 +4,7 @@
 use crate::block::Stamp;
 use crate::blocks::Blocks;
 use crate::copies::Copies;
-use crate::frame::{CommandFrame, FrameError, SequencedFrame};
+use crate::frame::{CommandFrame, SequencedFrame};
 use crate::intake::{Attached, Claim, ConnectionId, Intake, Verdict};
 use crate::last_tick::LastTick;
 use crate::limits::{CONNECTION_IN_FLIGHT_BYTES_MAX, SESSIONS, SESSIONS_GRANTED, SESSIONS_PER_RELAXED_EPOCH};
@@ -22,6 +22,7 @@ pub use crate::config::Config;
 
 mod due;
 mod execute;
+mod stamp;
 
 /// How far the log has come. Each is a seq, and none is ahead of the one before it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -56,6 +57,14 @@ pub struct Judged {
     pub length: usize,
     /// What to do with it.
     pub verdict: Verdict,
+}
+
+impl Judged {
+    /// This has become of that command.
+    #[inline(always)]
+    pub fn of(frame: &CommandFrame, verdict: Verdict) -> Self {
+        Self { number: frame.number, session: frame.session, length: frame.bytes.len(), verdict }
+    }
 }
 
 /// Takes what executed frames did. Called in order, once per frame.
@@ -196,23 +205,6 @@ impl Sequencer {
         self.blocks.sealed().index - self.blocks.persisted()
     }
 
-    /// Takes in the command at the start of `bytes`; stamps it when it is its session's next. There must be room.
-    pub fn on_command(&mut self, connection: ConnectionId, bytes: &[u8]) -> Result<Judged, FrameError> {
-        Ok(self.on_frame(connection, CommandFrame::read(bytes)?))
-    }
-
-    /// The same of one that has been read.
-    #[inline(always)]
-    pub fn on_frame(&mut self, connection: ConnectionId, frame: CommandFrame) -> Judged {
-        let verdict = self.intake.judge(connection, &frame, self.replica.sessions());
-        let (number, session, length) = (frame.number, frame.session, frame.bytes.len());
-        if matches!(verdict, Verdict::Stamp) {
-            let stamp = self.next_stamp();
-            self.blocks.append(stamp, frame.bytes);
-        }
-        Judged { number, session, length, verdict }
-    }
-
     /// A refusal of a command of this session could not be told.
     #[cold]
     pub fn untold(&mut self, session: u32) {
@@ -318,9 +310,20 @@ impl Sequencer {
 
     #[inline]
     fn next_stamp(&mut self) -> Stamp {
-        self.positions.stamped += 1;
-        self.stamped_ns = self.stamped_ns.max(self.now_ns);
+        let stamp = Stamp { seq: self.positions.stamped + 1, time_ns: self.stamp_time_ns(), epoch: self.epoch };
+        self.stamped_through(stamp);
+        stamp
+    }
+
+    /// The time that a stamp gets now.
+    #[inline]
+    fn stamp_time_ns(&self) -> i64 {
+        self.stamped_ns.max(self.now_ns)
+    }
+
+    #[inline]
+    fn stamped_through(&mut self, last: Stamp) {
+        (self.positions.stamped, self.stamped_ns) = (last.seq, last.time_ns);
         self.release();
-        Stamp { seq: self.positions.stamped, time_ns: self.stamped_ns, epoch: self.epoch }
     }
 }

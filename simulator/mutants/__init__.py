@@ -68,8 +68,8 @@ MUTANTS = (
             ),
             Edit(
                 "sequencer/src/sequencer.rs",
-                "self.stamped_ns = self.stamped_ns.max(self.now_ns);",
-                "self.stamped_ns = if PLANTED { self.now_ns } else { self.stamped_ns.max(self.now_ns) };",
+                "self.stamped_ns.max(self.now_ns)",
+                "if PLANTED { self.now_ns } else { self.stamped_ns.max(self.now_ns) }",
             ),
         ),
     ),

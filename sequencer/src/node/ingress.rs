@@ -4,7 +4,7 @@ use super::answers::{Answers, Connect};
 use super::{Node, REFUSAL_REASONS_MAX, Witness};
 use crate::claim_fields::ClaimFields;
 use crate::egress::Expected;
-use crate::frame::{CommandFrame, FrameError, MESSAGE_HEADER_BYTES, MessageHeader, aligned};
+use crate::frame::{FrameError, MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use crate::intake::{Attached, Claim, ConnectionId, Verdict};
 use crate::limits::INGRESS_MESSAGE_BYTES_MAX;
 use crate::refusal::Refusal;
@@ -129,30 +129,37 @@ impl<A: Answers> Node<A> {
         }
     }
 
-    #[inline(never)]
+    #[inline]
     fn commands(&mut self, mut rest: &[u8], turn: &mut Turn, witness: &mut impl Witness) {
         while !rest.is_empty() {
-            let length = match CommandFrame::read_usual(rest) {
-                Some(frame) => self.command(frame, turn, witness),
-                None => match CommandFrame::read(rest) {
-                    Ok(frame) => self.command(frame, turn, witness),
-                    Err(error) => return self.bad_frame(turn.connection, error),
-                },
-            };
-            rest = rest.get(aligned(length)..).unwrap_or_default();
+            let (connection, before) = (turn.connection, self.sequencer.positions().stamped);
+            rest = self.sequencer.on_run(connection, rest, |frame| {
+                witness.judged(connection, &Judged::of(frame, Verdict::Stamp));
+                turn.stamped_bytes += frame.bytes.len();
+            });
+            match self.sequencer.positions().stamped - before {
+                0 => rest = self.command(rest, turn, witness),
+                stamped => self.counts.commands += stamped,
+            }
         }
     }
 
-    /// Gives the frame's length. Inlined twice: where that is known, checksum and copy take no loop.
-    #[inline(always)]
-    fn command(&mut self, frame: CommandFrame, turn: &mut Turn, witness: &mut impl Witness) -> usize {
-        let command = self.sequencer.on_frame(turn.connection, frame);
-        witness.judged(turn.connection, &command);
-        self.answer(&command, turn);
-        frame.bytes.len()
+    /// Takes in a command that begins no run, and gives what is behind it.
+    #[cold]
+    fn command<'a>(&mut self, bytes: &'a [u8], turn: &mut Turn, witness: &mut impl Witness) -> &'a [u8] {
+        match self.sequencer.on_command(turn.connection, bytes) {
+            Ok(command) => {
+                witness.judged(turn.connection, &command);
+                self.answer(&command, turn);
+                bytes.get(aligned(command.length)..).unwrap_or_default()
+            }
+            Err(error) => {
+                self.bad_frame(turn.connection, error);
+                &[]
+            }
+        }
     }
 
-    #[inline(always)]
     fn answer(&mut self, command: &Judged, turn: &mut Turn) {
         match command.verdict {
             Verdict::Stamp => {

@@ -19,6 +19,7 @@ mod post;
 mod queries;
 mod random;
 mod release;
+mod runs;
 mod session_commands;
 mod sessions;
 mod share;
