@@ -17,8 +17,6 @@ use std::rc::Rc;
 
 /// So much is written of long frames in one turn for one receiver, a tenth of a millisecond's work: others do not wait for more.
 const LONG_FRAME_BYTES_PER_TURN: usize = 128 * 1024;
-/// So much of the stream's memory is asked for ahead of a flush: more would have left the cache again by then.
-const AHEAD_BYTES_MAX: usize = 128 * 1024;
 
 /// What waits for one receiver, and the stream that it goes over.
 pub struct Outbox {
@@ -131,7 +129,7 @@ impl Outgoing for Outbox {
     #[inline(always)]
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
         // The driver has cleared that memory on another core. A flush would wait for each line of it; here they come while work goes on.
-        let place = self.stream_end.wrapping_add(self.queued_bytes().min(AHEAD_BYTES_MAX));
+        let place = self.stream_end.wrapping_add(self.frames.open_bytes());
         prefetch_address_to_write(place.wrapping_add(LINE_BYTES));
         prefetch_address_to_write(place.wrapping_add(2 * LINE_BYTES));
         self.frames.push(bytes_max, write);

@@ -17,6 +17,7 @@ use engine::message;
 use messages::boolean::Boolean;
 use messages::durability::Durability;
 use std::collections::VecDeque;
+use std::num::Wrapping;
 use std::rc::Rc;
 
 const SESSION_MESSAGE_BYTES_MAX: usize = 64;
@@ -62,16 +63,16 @@ pub struct Egress<O> {
     pub long_frames: LongFrames,
     durability: Durability,
     /// Events told.
-    pub told: u64,
+    pub told: Wrapping<u64>,
     /// Events for sessions that nobody is connected for.
-    pub unheard: u64,
+    pub unheard: Wrapping<u64>,
 }
 
 impl<O: Outboxes> Egress<O> {
     /// With nobody connected.
     pub fn new(connections: O, durability: Durability) -> Self {
-        let (routes, logons, moves, long_frames) = Default::default();
-        Self { connections, routes, logons, moves, long_frames, durability, told: 0, unheard: 0 }
+        let (routes, logons, moves, long_frames, told, unheard) = Default::default();
+        Self { connections, routes, logons, moves, long_frames, durability, told, unheard }
     }
 
     /// A logon has been stamped; when it is released, the session's events go to its connection.
@@ -135,7 +136,7 @@ impl<O: Outboxes> Egress<O> {
     /// Tells each event to whom it is of, and copies of it to whoever gets them. `envelope` is that of the frame and names the session
     /// that sent it, 0 if none did, and its number, which nobody else is told. With `answers` the last of them that the sender is told
     /// answers its command; if none of them is the sender's own, the last one is told to it as well. Takes the events of a long frame.
-    #[inline(always)]
+    #[inline(never)]
     fn tell_all(&mut self, envelope: Envelope, answers: bool, events: &mut Vec<Event>, copies: &Copies) {
         let sender = envelope.session;
         let is_own = |event: &Event| event.session() == sender || event.maker_session() == Some(sender);
@@ -147,26 +148,50 @@ impl<O: Outboxes> Egress<O> {
         }
         for (index, event) in events.iter().enumerate() {
             let envelope = Envelope { index: index as u32, last: last == Some(index), ..envelope };
-            // The kinds that most are have code of their own, which asks no further what they are.
-            match *event {
-                Event::Accepted(_) if copies.is_empty() => self.tell_parties(envelope, event, None),
-                Event::Filled(_) if copies.is_empty() => self.tell_parties(envelope, event, None),
-                Event::Cancelled(_) if copies.is_empty() => self.tell_parties(envelope, event, None),
-                _ => self.tell_any(&{ envelope }, event, copies),
-            }
+            self.tell_any(&envelope, event, Some(copies));
         }
         if let (true, [.., event]) = (unanswered, &events[..]) {
             self.tell_answer(envelope.answer(events.len()), event, copies);
         }
     }
 
-    #[inline(never)]
-    fn tell_any(&mut self, envelope: &Envelope, event: &Event, copies: &Copies) {
-        self.tell_parties(*envelope, event, Some(copies).filter(|copies| !copies.is_empty()));
+    /// Whether a command's events are few, nobody gets copies, and the last one is its sender's own, as nearly always.
+    #[inline(always)]
+    fn is_usual(&self, sender: u32, events: &[Event], copies: &Copies) -> bool {
+        let is_answer = |last: &Event| last.session() == sender;
+        events.last().is_some_and(is_answer) && events.len() < self.long_frames.events_min && copies.is_empty()
+    }
+
+    /// As [`Egress::tell_all`], of a command whose events are usual.
+    #[inline]
+    fn tell_usual(&mut self, envelope: Envelope, events: &[Event]) {
+        for (index, event) in events.iter().enumerate() {
+            let envelope = Envelope { index: index as u32, last: index + 1 == events.len(), ..envelope };
+            // The kinds that most are have code of their own, which asks no further what they are.
+            match *event {
+                Event::Accepted(accepted) if accepted.session == envelope.session => self.tell_own(envelope, event),
+                Event::Cancelled(cancelled) if cancelled.session == envelope.session => self.tell_own(envelope, event),
+                Event::Filled(fill) if fill.taker.session == envelope.session => {
+                    self.tell_event(envelope.to_party(event, Recipient::Maker), event, Recipient::Maker, None);
+                    self.tell_own(envelope, event);
+                }
+                _ => self.tell_any(&{ envelope }, event, None),
+            }
+        }
     }
 
     #[inline(always)]
-    fn tell_parties(&mut self, envelope: Envelope, event: &Event, copies: Option<&Copies>) {
+    fn tell_own(&mut self, envelope: Envelope, event: &Event) {
+        self.tell(
+            envelope,
+            #[inline(always)]
+            |body| engine::encode(event, Recipient::Owner, body),
+        );
+    }
+
+    #[inline(never)]
+    fn tell_any(&mut self, envelope: &Envelope, event: &Event, copies: Option<&Copies>) {
+        let copies = copies.filter(|copies| !copies.is_empty());
         if event.maker_session().is_some() {
             self.tell_event(envelope.to_party(event, Recipient::Maker), event, Recipient::Maker, copies);
         }
@@ -297,6 +322,7 @@ impl<O: Outboxes> crate::sequencer::Egress for Egress<O> {
         let (session, number) = (command.session, command.number);
         let envelope = Envelope { seq, time_ns, number, session, epoch, ..Envelope::default() };
         match applied {
+            Applied::Command if self.is_usual(session, events, copies) => self.tell_usual(envelope, events),
             Applied::Command => self.tell_all(envelope, true, events, copies),
             Applied::Queried { number, outcome } | Applied::Repeated { number, outcome } => {
                 let envelope = Envelope { session, epoch, ..Envelope::of_outcome(number, &outcome) };

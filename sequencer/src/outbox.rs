@@ -51,6 +51,12 @@ impl Outbox {
         self.queued_bytes + self.open.length
     }
 
+    /// How long the message is that is being filled.
+    #[inline]
+    pub fn open_bytes(&self) -> usize {
+        self.open.length
+    }
+
     /// The next message to be sent, if it is written.
     #[inline]
     pub fn first(&self) -> Option<&[u8]> {
@@ -136,7 +142,7 @@ impl Message {
     /// Room for a frame and its padding, and no more, so that the compiler knows how much that is.
     #[inline(always)]
     fn room(&mut self, bytes_max: usize) -> Option<&mut [u8]> {
-        self.bytes.get_mut(self.length..)?.get_mut(..bytes_max + FRAME_ALIGNMENT)
+        self.bytes.get_mut(self.length..self.length.wrapping_add(bytes_max + FRAME_ALIGNMENT))
     }
 }
 
@@ -156,7 +162,7 @@ impl Outgoing for Outbox {
             let start = self.open.length;
             match self.open.room(bytes_max) {
                 Some(room) => {
-                    self.open.length = start + padded(room, write);
+                    self.open.length = start.wrapping_add(padded(room, write));
                     return;
                 }
                 None => self.start_message(bytes_max),

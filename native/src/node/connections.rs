@@ -195,11 +195,11 @@ impl Connections {
     }
 
     fn get(&self, connection: ConnectionId) -> Option<&Connection> {
-        self.slots.get((connection as usize).checked_sub(1)?)?.as_ref()
+        self.slots.get((connection as usize).wrapping_sub(1))?.as_ref()
     }
 
     fn get_mut(&mut self, connection: ConnectionId) -> Option<&mut Connection> {
-        self.slots.get_mut((connection as usize).checked_sub(1)?)?.as_mut()
+        self.slots.get_mut((connection as usize).wrapping_sub(1))?.as_mut()
     }
 
     /// A client of our version is challenged, another one is told so.

@@ -113,8 +113,8 @@ impl Counters {
             counts.repeats,
             counts.refused + egress.connections.refused,
             counts.bad_frames,
-            egress.told,
-            egress.unheard,
+            egress.told.0,
+            egress.unheard.0,
             egress.connections.count() as u64,
             counts.cut,
             u64::from(replica.sessions().count()),
@@ -130,10 +130,10 @@ impl Counters {
             commits.block_bytes,
             sequencer.blocks_waiting(),
             u64::from(is_intake_stopped),
-            tally.accepted,
-            tally.cancelled,
-            tally.changed,
-            tally.trades,
+            tally.accepted.0,
+            tally.cancelled.0,
+            tally.changed.0,
+            tally.trades.0,
         ];
         write(&self.addresses, values.into_iter());
     }

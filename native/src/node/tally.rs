@@ -8,11 +8,12 @@ use messages::reject_reason::RejectReason;
 use sequencer::frame::SequencedFrame;
 use sequencer::node::{FRAMES_PER_TURN_MAX, Witness};
 use sequencer::replica::Applied;
+use std::num::Wrapping;
 
 /// Commands that were stamped at the same time.
 struct Stamped {
     time_ns: i64,
-    count: u64,
+    count: Wrapping<u64>,
 }
 
 /// What became of commands.
@@ -22,13 +23,13 @@ pub struct Tally {
     /// From their stamp until their events were on their way.
     orders: Latencies,
     /// Orders accepted.
-    pub accepted: u64,
+    pub accepted: Wrapping<u64>,
     /// Orders cancelled, by whomever.
-    pub cancelled: u64,
+    pub cancelled: Wrapping<u64>,
     /// Orders replaced or reduced.
-    pub changed: u64,
+    pub changed: Wrapping<u64>,
     /// Trades made.
-    pub trades: u64,
+    pub trades: Wrapping<u64>,
     rejects: [u64; REASONS_MAX],
 }
 
@@ -41,10 +42,10 @@ impl Tally {
         Self {
             executed: Vec::with_capacity(FRAMES_PER_TURN_MAX),
             orders: Latencies::default(),
-            accepted: 0,
-            cancelled: 0,
-            changed: 0,
-            trades: 0,
+            accepted: Wrapping(0),
+            cancelled: Wrapping(0),
+            changed: Wrapping(0),
+            trades: Wrapping(0),
             rejects: [0; REASONS_MAX],
         }
     }
@@ -53,7 +54,7 @@ impl Tally {
     #[inline]
     pub fn turn_ended(&mut self, now_ns: i64) {
         for stamped in self.executed.drain(..) {
-            self.orders.add(now_ns - stamped.time_ns, stamped.count);
+            self.orders.add(now_ns - stamped.time_ns, stamped.count.0);
         }
     }
 
@@ -75,7 +76,7 @@ impl Witness for Tally {
         if frame.command.session != 0 {
             match self.executed.last_mut() {
                 Some(stamped) if stamped.time_ns == frame.time_ns => stamped.count += 1,
-                _ => self.executed.push(Stamped { time_ns: frame.time_ns, count: 1 }),
+                _ => self.executed.push(Stamped { time_ns: frame.time_ns, count: Wrapping(1) }),
             }
         }
         for event in events {
