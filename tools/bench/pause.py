@@ -8,6 +8,7 @@ import os
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,8 +25,6 @@ from seriatim.tools.output import progress
 from seriatim.tools.venue import Venue
 
 WARM_UP = 20
-ACCEPTED = int(EventKind.ACCEPTED)
-"""numpy compares its numbers with an enum in 75 µs after a pause, and Python two integers at once."""
 STAT_UTIME = 11
 """Place of a process's time of a core in what follows its name in /proc/PID/stat: user, then system."""
 
@@ -60,7 +59,7 @@ def measure_node(durability: str, setting: Setting, folder: Path) -> dict[str, A
             administer(client, terms())
             wait_prepared(venue.journal)
             idle_percent = core_percent(venue.process.pid, setting.seconds)
-            calls_ns, writes_ns = in_turn(Caller(client).call, Writer(folder / "written").write, setting)
+            calls_ns, writes_ns = in_turn(client, Writer(folder / "written"), setting)
         venue.stop()
     call_us, write_us = percentiles_us(calls_ns), percentiles_us(writes_ns)
     return {
@@ -71,33 +70,28 @@ def measure_node(durability: str, setting: Setting, folder: Path) -> dict[str, A
     }
 
 
-def in_turn(call: Callable[[], Any], write: Callable[[], Any], setting: Setting) -> tuple[list[int], list[int]]:
-    """How long each of both takes, again and again, always after the pause."""
-    samples: tuple[list[int], list[int]] = ([], [])
+def in_turn(client: Client, writer: Writer, setting: Setting) -> tuple[list[int], list[int]]:
+    """How long a call takes and how long a write, again and again, always after the pause. Every second order trades
+    with the one before. Raises CommandRejected if the venue does not take one."""
+    calls_ns, writes_ns = [], []
     end = time.monotonic() + setting.seconds
-    while time.monotonic() < end or len(samples[1]) <= WARM_UP:
-        for what, taken_ns in zip((call, write), samples, strict=True):
-            time.sleep(setting.pause_s)
-            start_ns = time.perf_counter_ns()
-            what()
-            taken_ns.append(time.perf_counter_ns() - start_ns)
-    return samples[0][WARM_UP:], samples[1][WARM_UP:]
-
-
-class Caller:
-    """Sends orders of which every second one trades with the one before."""
-
-    def __init__(self, client: Client) -> None:
-        self._client = client
-        self._sent = 0
-
-    def call(self) -> None:
-        """Sends the next one and waits for its events. Raises CommandRejected if the venue does not take it."""
-        self._sent += 1
-        side = Side.BUY if self._sent % 2 else Side.SELL
-        events = self._client.call(NewOrder(self._sent, INSTRUMENT, side, quantity=10, price=MID_TICKS))
-        if events["kind"].item(0) != ACCEPTED:
+    while time.monotonic() < end or len(calls_ns) <= WARM_UP:
+        number = len(calls_ns) + 1
+        order = NewOrder(number, INSTRUMENT, Side.BUY if number % 2 else Side.SELL, quantity=10, price=MID_TICKS)
+        took_ns, events = after_pause(partial(client.call, order), setting.pause_s)
+        if events["kind"][0] != EventKind.ACCEPTED:
             raise CommandRejected(f"an order was not accepted: {events}", int(events["reason"][0]))
+        calls_ns.append(took_ns)
+        writes_ns.append(after_pause(writer.write, setting.pause_s)[0])
+    return calls_ns[WARM_UP:], writes_ns[WARM_UP:]
+
+
+def after_pause(call: Callable[[], Any], pause_s: float) -> tuple[int, Any]:
+    """How long it takes then, and what it gives."""
+    time.sleep(pause_s)
+    start_ns = time.perf_counter_ns()
+    given = call()
+    return time.perf_counter_ns() - start_ns, given
 
 
 def core_percent(pid: int, seconds: float) -> float:
