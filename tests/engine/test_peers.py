@@ -1,5 +1,7 @@
 """Other engines on the published flow: installed for the measurement, gone afterwards, and never silently missing."""
 
+import itertools
+import json
 import tempfile
 
 import numpy as np
@@ -32,7 +34,7 @@ def test_without_a_compiler_no_peer_is_measured_and_the_report_says_so(monkeypat
     monkeypatch.setenv("CXX", "no-such-compiler")
     monkeypatch.setattr(peers, "_install", lambda _peer, _packages: [])
     made = peers._make(tmp_path, engine_flow.generate(1_000, lambda _done: None), lambda: None)
-    made.run_once()
+    made.run_pairs(lambda: 1)
     report = made.report({})["peers"]
     assert set(report) == {peer.name for peer in peers.PEERS}
     assert all("compiler" in row["not_measured"] for row in report.values())
@@ -40,8 +42,24 @@ def test_without_a_compiler_no_peer_is_measured_and_the_report_says_so(monkeypat
 
 def test_a_peer_that_breaks_off_is_not_measured():
     broken = peers.Made({"obook": ["false"]})
-    broken.run_once()
+    broken.run_pairs(lambda: 1)
     assert "false ended with 1" in broken.report({})["peers"]["obook"]["not_measured"]
+
+
+def test_a_ratio_is_of_runs_side_by_side_while_the_machine_changes_its_speed(tmp_path):
+    said = tmp_path / "said"
+    slowness = itertools.cycle([1, 3, 7])
+
+    def own_ns():
+        slow = next(slowness)
+        said.write_text(json.dumps({"took_ns": [2_000 * slow], "trades": 5, "resting": 6}))
+        return 1_000 * slow
+
+    made = peers.Made({"obook": ["cat", str(said)]})
+    made.run_pairs(own_ns)
+    row = made.report({"operations": 10, "trades": 5, "live_orders": 6})["peers"]["obook"]
+    assert row["own_times_faster"] == 2
+    assert len(row["operations_per_second_runs"]) >= peers.PAIRS_MIN
 
 
 @pytest.mark.timeout(300)

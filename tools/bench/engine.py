@@ -5,6 +5,7 @@ import statistics
 import sys
 import time
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -41,7 +42,7 @@ def main(
     with_peers: bool = False,
 ) -> None:
     """Measures and prints: tables, or with `as_json` one JSON object. `operations` other than a million skip the
-    check of the totals. `seconds` is about how long it takes, but for the first flow and for the making of peers;
+    check of the totals. `seconds` is about how long it takes, but for the first flow and for peers;
     each part is measured at least once.
     """
     with Progress(console=errors, transient=True, disable=not sys.stderr.isatty()) as bar:
@@ -49,16 +50,16 @@ def main(
         commands = engine_flow.generate(operations, lambda done: bar.update(task, completed=done))
         making = bar.add_task("other engines", total=len(peers.PEERS) + 1, visible=with_peers)
         with peers.made(commands, with_peers, lambda: bar.advance(making)) as others:
-            task, start = bar.add_task("engine", total=None), time.monotonic()
-            report = measure(commands, others, start + seconds * FLOW_SHARE, lambda: bar.advance(task))
-            report |= engine_curves.curves(commands, start + seconds, lambda: bar.advance(task))
+            step = partial(bar.advance, bar.add_task("engine", total=None))
+            report = measure(commands, others, time.monotonic() + seconds * FLOW_SHARE, step)
+            report |= engine_curves.curves(commands, time.monotonic() + seconds * (1 - FLOW_SHARE), step)
     report["machine"] = machine()
     print(json.dumps(report)) if as_json else show(report)
 
 
 def measure(commands: NDArray[np.void], others: peers.Made, until: float, step: Callable[[], None]) -> dict[str, Any]:
-    """The published flow: native loop, arrays natively, arrays from Python and other engines in turn, so that all see
-    the same machine; medians of up to `RUNS`, fewer if `until` has come.
+    """The published flow: native loop, arrays natively and arrays from Python in turn, so that all see the same
+    machine; medians of up to `RUNS`, fewer if `until` has come. Then other engines, each in turn with the native loop.
     """
     native_ns, arrays_ns, python_ns, events = [], [], [], 0
     out = np.zeros(ARRAY_LENGTH * 4, EVENT)
@@ -67,8 +68,8 @@ def measure(commands: NDArray[np.void], others: peers.Made, until: float, step: 
         native_ns.append(took_ns)
         arrays_ns.append(opened().measure_arrays(commands, ARRAY_LENGTH, out))
         python_ns.append(through_arrays(commands, out))
-        others.run_once()
         step()
+    others.run_pairs(lambda: opened().measure(commands)[0])
     native, arrays, python = (statistics.median(took) for took in (native_ns, arrays_ns, python_ns))
     report = {
         "operations": len(commands),

@@ -62,7 +62,11 @@ def _engine(with_peers: bool) -> Row:
     with peers.made(commands, with_peers, lambda: None) as others:
         found = engine.measure(commands, others, math.inf, lambda: None)
     key = "operations_per_second"
-    beside = [line for name, its in found.get("peers", {}).items() for line in _peer(name, its, key, _millions)]
+    beside = [
+        line + (f": {its['own_times_faster']} ×" if key in its else "")
+        for name, its in found.get("peers", {}).items()
+        for line in _peer(name, its, key, _millions)
+    ]
     return Row("engine alone", _millions(found[key]), "\n".join(beside), "engine")
 
 

@@ -11,6 +11,7 @@ import statistics
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -25,6 +26,8 @@ from seriatim.tools.figures import human
 from seriatim.tools.tables import console, plain_table, say
 
 INSTALL_S, RUN_S = 180, 60
+PAIRS_MIN, PAIRS_MAX, PAIRS_S = 3, 31, 5.0
+"""How often a peer is measured: one that is much slower needs few pairs, and gets them."""
 LIMIT, CANCEL, IMMEDIATE = 0, 1, 2
 SOURCE = Path(__file__).with_name("driver.cpp")
 
@@ -60,17 +63,19 @@ class Made:
     reasons: dict[str, str] = field(default_factory=dict)
     runs: dict[str, list[dict[str, Any]]] = field(default_factory=dict)
 
-    def run_once(self) -> None:
-        """Each of them once over the flow, in a process of its own."""
-        for name, command in list(self.commands.items()):
+    def run_pairs(self, own_ns: Callable[[], int]) -> None:
+        """Each of them over the flow, in a process of its own, and right before it our engine, which `own_ns` times.
+        A machine's speed changes within seconds, so only such a pair gives a ratio."""
+        for name, command in self.commands.items():
+            runs, end_s = self.runs.setdefault(name, []), time.monotonic() + PAIRS_S
             try:
-                self.runs.setdefault(name, []).append(json.loads(output(command, RUN_S)))
+                while len(runs) < PAIRS_MIN or (len(runs) < PAIRS_MAX and time.monotonic() < end_s):
+                    runs.append({"own_ns": own_ns(), **json.loads(output(command, RUN_S))})
             except (NotMadeError, ValueError) as error:
                 self.reasons[name] = str(error)
-                del self.commands[name]
 
     def report(self, own: dict[str, Any]) -> dict[str, Any]:
-        """`peers` by name, if there are any: medians beside the engine's `own` report."""
+        """`peers` by name, if any: medians, and whether its totals are those of the engine's `own` report."""
         rows = {}
         for peer in PEERS:
             if peer.name in self.reasons:
@@ -91,7 +96,7 @@ def _figures(peer: Peer, runs: list[dict[str, Any]], own: dict[str, Any]) -> dic
         "same_totals": trades in (-1, own["trades"]) and live == own["live_orders"],
         "operations_per_second": speed,
         "operations_per_second_runs": speeds,
-        "own_times_faster": round(own["operations_per_second"] / speed, 2),
+        "own_times_faster": round(statistics.median(run["took_ns"][0] / run["own_ns"] for run in runs), 2),
     }
 
 
@@ -183,7 +188,7 @@ def show(peers: dict[str, dict[str, Any]]) -> None:
         if "not_measured" not in row:
             figures = (row[key] for key in ("operations_per_second", "own_times_faster"))
             table.add_row(name, row["version"], *map(human, figures), row["fills"])
-    say("the same operations, natively, in the same run")
+    say("the same operations, natively; a ratio is the median of pairs of runs")
     console.print(table)
     for name, row in peers.items():
         if "not_measured" in row:
