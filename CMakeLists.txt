@@ -22,9 +22,13 @@ set(UUID_GENERATE_PROTOTYPE_EXISTS 0 CACHE INTERNAL "")
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 enable_language(CXX)
 add_subdirectory(${AERON_SOURCE} aeron EXCLUDE_FROM_ALL SYSTEM)
-# It uses Aeron's own structs, so it is compiled with Aeron's definitions.
+# They use Aeron's own structs, so they are compiled with Aeron's definitions.
 target_sources(aeron_driver_static PRIVATE ${CMAKE_SOURCE_DIR}/native/src/aeron/clock_steps.c
-    ${CMAKE_SOURCE_DIR}/native/src/aeron/driver_naps.c)
+    ${CMAKE_SOURCE_DIR}/native/src/aeron/driver_naps.c ${CMAKE_SOURCE_DIR}/native/src/aeron/term_cleaning.c)
+# term_cleaning.c says why. A fortified memset would keep its own body under the new name.
+set_source_files_properties(${AERON_SOURCE}/aeron-driver/src/main/c/aeron_ipc_publication.c
+    TARGET_DIRECTORY aeron_driver_static
+    PROPERTIES COMPILE_OPTIONS "-U_FORTIFY_SOURCE;-Dmemset=seriatim_clean_term")
 
 # --- The Rust cores -------------------------------------------------------------------------------------------------
 set(RUST_LIBRARY ${CMAKE_BINARY_DIR}/cargo/release/libseriatim_native.a)
