@@ -4,13 +4,8 @@ import os
 import time
 from pathlib import Path
 
-import numpy as np
-
-from seriatim.tools.bench.percentiles import percentiles_us
-
 PAGE = b"\xa5" * 4096
 WRITTEN_PLACES = 256
-WRITES = 400
 
 
 class Writer:
@@ -33,14 +28,14 @@ class Writer:
         os.close(self._file)
 
 
-def measure_write(folder: Path) -> dict[str, float]:
-    """One after the other."""
+def time_writes(folder: Path, seconds: float) -> list[int]:
+    """How many nanoseconds each takes, one after the other for so long; one at least."""
     path = folder / "written"
-    writer, samples_ns = Writer(path), np.zeros(WRITES, np.uint64)
-    for place in range(WRITES):
+    writer, samples_ns, end_s = Writer(path), [], time.monotonic() + seconds
+    while not samples_ns or time.monotonic() < end_s:
         start_ns = time.perf_counter_ns()
         writer.write()
-        samples_ns[place] = time.perf_counter_ns() - start_ns
+        samples_ns.append(time.perf_counter_ns() - start_ns)
     writer.close()
     path.unlink()
-    return percentiles_us(samples_ns)
+    return samples_ns

@@ -5,6 +5,7 @@ commands unanswered as the window allows, for as long as asked. Round trip: one 
 when a command was handed to the client until its last event was read.
 """
 
+import signal
 import time
 from dataclasses import dataclass
 from pathlib import Path
@@ -24,9 +25,9 @@ from seriatim.journal.writer import SEGMENT_BYTES, SPARES
 from seriatim.limits import DRIVER_SETTINGS
 from seriatim.sequencer.cores import keeping_off
 from seriatim.tools.bench import aeron as aeron_bench
-from seriatim.tools.bench.disk import measure_write
+from seriatim.tools.bench.disk import time_writes
 from seriatim.tools.bench.journal import measure_sustained
-from seriatim.tools.bench.load import load, resting_orders, terms, trading, turnover
+from seriatim.tools.bench.load import Flow, load, resting_orders, terms, trading, turnover
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.peers import cluster
 from seriatim.tools.bench.percentiles import percentiles_us
@@ -34,6 +35,7 @@ from seriatim.tools.output import progress
 from seriatim.tools.venue import Venue
 
 COMMITS = 400
+TURNS, PAUSE_S = 15, 0.05
 BATCH = 4_096
 LIMIT_SECONDS = 1.0
 JOURNAL_BLOCK_MESSAGES = 8_192
@@ -61,7 +63,7 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
     """Runs everything; `folder` is where the journal goes, and decides which disk is measured."""
     durability, seconds, resting = setting.durability, setting.seconds, setting.resting
     with progress("measuring", 2.5 * seconds) as advance_to:
-        commit_us, write_us = measure_commit(folder), measure_write(folder)
+        commit_us = measure_commit(folder)
         ipc = measure_ipc()
         advance_to(seconds / 2)
         is_hot, options = setting.idle_mode == "hot", () if setting.core is None else ("--core", str(setting.core))
@@ -71,7 +73,7 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
                 wait_prepared(venue.journal)
                 flow = turnover(enter(client, resting)) if resting else trading()
                 load(client, 1, 0.2, flow)
-                rtt_us = percentiles_us(load(client, 1, seconds / 2, flow).latencies_ns)
+                rtt_us, write_us = round_trips(venue, client, flow, seconds / 2)
                 advance_to(seconds)
                 with keeping_off(setting.core):
                     throughput = load(client, setting.window, seconds, flow)
@@ -101,6 +103,21 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
         "outcome_hash": state["outcome_hash"],
     }
     return {**own, **(cluster.beside(own, seconds, folder) if setting.with_peer else {}), "machine": machine()}
+
+
+def round_trips(venue: Venue, client: Client, flow: Flow, seconds: float) -> tuple[dict[str, float], dict[str, float]]:
+    """One order at a time, and one write and flush, in turns: a disk's time changes by half within seconds. The node is
+    paused during the writes, so that they have the machine to themselves."""
+    assert venue.process is not None
+    trips_ns, writes_ns = [], []
+    for _ in range(TURNS):
+        trips_ns.append(load(client, 1, seconds / TURNS, flow).latencies_ns.copy())
+        venue.process.send_signal(signal.SIGSTOP)
+        try:
+            writes_ns += time_writes(venue.journal.parent, min(seconds / TURNS, PAUSE_S))
+        finally:
+            venue.process.send_signal(signal.SIGCONT)
+    return percentiles_us(np.concatenate(trips_ns)), percentiles_us(writes_ns)
 
 
 def enter(client: Client, count: int) -> np.ndarray:
