@@ -41,7 +41,7 @@ impl Outbox {
     pub fn end_message(&mut self) {
         if self.open.length > 0 {
             self.queued_bytes += self.open.length;
-            self.queue.push_back(Waiting::Message(std::mem::take(&mut self.open)));
+            self.queue.push_back(Waiting::Message(self.open.take()));
         }
     }
 
@@ -72,8 +72,10 @@ impl Outbox {
     pub fn sent(&mut self) {
         if let Some(Waiting::Message(mut message)) = self.queue.pop_front() {
             self.queued_bytes -= message.length;
-            message.length = 0;
-            self.spare.push(message);
+            if message.bytes.len() > self.message_bytes_max {
+                message.length = 0;
+                self.spare.push(message);
+            }
         } else {
             self.open.length = 0;
             self.open.bytes.truncate(self.message_bytes_max + FRAME_ALIGNMENT);
@@ -139,6 +141,15 @@ impl Outbox {
 }
 
 impl Message {
+    /// Gives its frames and is empty then. Few are copied: with their room they would take far more memory than is counted for them.
+    fn take(&mut self) -> Self {
+        if self.length >= self.bytes.len() / 2 {
+            return std::mem::take(self);
+        }
+        let length = std::mem::take(&mut self.length);
+        Self { bytes: self.bytes[..length].to_vec(), length }
+    }
+
     /// Room for a frame and its padding, and no more, so that the compiler knows how much that is.
     #[inline(always)]
     fn room(&mut self, bytes_max: usize) -> Option<&mut [u8]> {
@@ -177,6 +188,31 @@ mod tests {
     use proptest::prelude::*;
 
     const MESSAGE_BYTES_MAX: usize = 96;
+
+    fn taken_bytes(outbox: &Outbox) -> usize {
+        let queued = outbox.queue.iter().filter_map(|waiting| match waiting {
+            Waiting::Message(message) => Some(message),
+            Waiting::Events(..) => None,
+        });
+        queued.chain(&outbox.spare).chain([&outbox.open]).map(|message| message.bytes.capacity()).sum()
+    }
+
+    /// As the answers to the logons of a gateway are.
+    #[test]
+    fn short_messages_take_no_more_memory_than_is_counted_and_keep_none() {
+        const LONGEST: usize = 64 * 1024;
+        let mut outbox = Outbox::new(LONGEST);
+        for _ in 0..1_000 {
+            outbox.push(100, |_| 100);
+            outbox.end_message();
+        }
+        assert!(taken_bytes(&outbox) < outbox.queued_bytes() + 2 * LONGEST);
+        for _ in 0..1_000 {
+            assert_eq!(outbox.first().map(<[u8]>::len), Some(aligned(100)));
+            outbox.sent();
+        }
+        assert!(outbox.first().is_none() && outbox.spare.is_empty());
+    }
 
     proptest! {
         /// Also in the room that a longer frame has left behind.
