@@ -42,6 +42,7 @@ impl Outbox {
         if self.open.length > 0 {
             self.queued_bytes += self.open.length;
             self.queue.push_back(Waiting::Message(self.open.take()));
+            self.reopen();
         }
     }
 
@@ -77,9 +78,15 @@ impl Outbox {
                 self.spare.push(message);
             }
         } else {
-            self.open.length = 0;
-            self.open.bytes.truncate(self.message_bytes_max + FRAME_ALIGNMENT);
+            self.reopen();
         }
+    }
+
+    /// The open message is empty again, and has no more room than the stream takes in one piece.
+    #[inline]
+    fn reopen(&mut self) {
+        self.open.length = 0;
+        self.open.bytes.truncate(self.message_bytes_max + FRAME_ALIGNMENT);
     }
 
     /// One event of a long frame is to be told, behind all that waits.
@@ -141,13 +148,12 @@ impl Outbox {
 }
 
 impl Message {
-    /// Gives its frames and is empty then. Few are copied: with their room they would take far more memory than is counted for them.
+    /// Takes its frames, or copies them if they fill less than half of it: their room would be far more memory than is counted for them.
     fn take(&mut self) -> Self {
-        if self.length >= self.bytes.len() / 2 {
-            return std::mem::take(self);
+        match self.length {
+            length if length < self.bytes.len() / 2 => Self { bytes: self.bytes[..length].to_vec(), length },
+            _ => std::mem::take(self),
         }
-        let length = std::mem::take(&mut self.length);
-        Self { bytes: self.bytes[..length].to_vec(), length }
     }
 
     /// Room for a frame and its padding, and no more, so that the compiler knows how much that is.
@@ -195,6 +201,16 @@ mod tests {
             Waiting::Events(..) => None,
         });
         queued.chain(&outbox.spare).chain([&outbox.open]).map(|message| message.bytes.capacity()).sum()
+    }
+
+    #[test]
+    fn room_for_a_long_frame_ends_with_its_message() {
+        let mut outbox = Outbox::new(MESSAGE_BYTES_MAX);
+        outbox.push(1_000, |_| 200);
+        outbox.end_message();
+        (0..10).for_each(|_| outbox.push(48, |_| 48));
+        outbox.sent();
+        assert_eq!(outbox.first().map(<[u8]>::len), Some(MESSAGE_BYTES_MAX));
     }
 
     /// As the answers to the logons of a gateway are.
