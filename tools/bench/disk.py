@@ -23,19 +23,15 @@ class Writer:
         os.pwrite(self._file, PAGE, self._written % WRITTEN_PLACES * len(PAGE))
         os.fdatasync(self._file)
 
+    def time_writes(self, seconds: float) -> list[int]:
+        """How many nanoseconds each takes, one after the other for so long; one at least."""
+        samples_ns, end_s = [], time.monotonic() + seconds
+        while not samples_ns or time.monotonic() < end_s:
+            start_ns = time.perf_counter_ns()
+            self.write()
+            samples_ns.append(time.perf_counter_ns() - start_ns)
+        return samples_ns
+
     def close(self) -> None:
         """Leaves the file."""
         os.close(self._file)
-
-
-def time_writes(folder: Path, seconds: float) -> list[int]:
-    """How many nanoseconds each takes, one after the other for so long; one at least."""
-    path = folder / "written"
-    writer, samples_ns, end_s = Writer(path), [], time.monotonic() + seconds
-    while not samples_ns or time.monotonic() < end_s:
-        start_ns = time.perf_counter_ns()
-        writer.write()
-        samples_ns.append(time.perf_counter_ns() - start_ns)
-    writer.close()
-    path.unlink()
-    return samples_ns

@@ -5,8 +5,8 @@ commands unanswered as the window allows, for as long as asked. Round trip: one 
 when a command was handed to the client until its last event was read.
 """
 
-import signal
 import time
+from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -25,7 +25,7 @@ from seriatim.journal.writer import SEGMENT_BYTES, SPARES
 from seriatim.limits import DRIVER_SETTINGS
 from seriatim.sequencer.cores import keeping_off
 from seriatim.tools.bench import aeron as aeron_bench
-from seriatim.tools.bench.disk import time_writes
+from seriatim.tools.bench.disk import Writer
 from seriatim.tools.bench.journal import measure_sustained
 from seriatim.tools.bench.load import Flow, load, resting_orders, terms, trading, turnover
 from seriatim.tools.bench.machine import machine
@@ -35,7 +35,7 @@ from seriatim.tools.output import progress
 from seriatim.tools.venue import Venue
 
 COMMITS = 400
-TURNS, PAUSE_S = 15, 0.05
+TURNS = 10
 BATCH = 4_096
 LIMIT_SECONDS = 1.0
 JOURNAL_BLOCK_MESSAGES = 8_192
@@ -73,7 +73,7 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
                 wait_prepared(venue.journal)
                 flow = turnover(enter(client, resting)) if resting else trading()
                 load(client, 1, 0.2, flow)
-                rtt_us, write_us = round_trips(venue, client, flow, seconds / 2)
+                rtt_us, write_us = round_trips(client, flow, folder, seconds / 2)
                 advance_to(seconds)
                 with keeping_off(setting.core):
                     throughput = load(client, setting.window, seconds, flow)
@@ -105,18 +105,15 @@ def measure(setting: Setting, folder: Path) -> dict[str, Any]:
     return {**own, **(cluster.beside(own, seconds, folder) if setting.with_peer else {}), "machine": machine()}
 
 
-def round_trips(venue: Venue, client: Client, flow: Flow, seconds: float) -> tuple[dict[str, float], dict[str, float]]:
-    """One order at a time, and one write and flush, in turns: a disk's time changes by half within seconds. The node is
-    paused during the writes, so that they have the machine to themselves."""
-    assert venue.process is not None
-    trips_ns, writes_ns = [], []
-    for _ in range(TURNS):
-        trips_ns.append(load(client, 1, seconds / TURNS, flow).latencies_ns.copy())
-        venue.process.send_signal(signal.SIGSTOP)
-        try:
-            writes_ns += time_writes(venue.journal.parent, min(seconds / TURNS, PAUSE_S))
-        finally:
-            venue.process.send_signal(signal.SIGCONT)
+def round_trips(client: Client, flow: Flow, folder: Path, seconds: float) -> tuple[dict[str, float], dict[str, float]]:
+    """One order at a time, and one write and flush, in turns: a disk's time changes by half within seconds. Beside an
+    idle node that spins, a write takes up to 3 % longer than alone."""
+    path, trips_ns, writes_ns = folder / "written", [], []
+    with closing(Writer(path)) as writer:
+        for _ in range(TURNS):
+            trips_ns.append(load(client, 1, seconds / TURNS, flow).latencies_ns.copy())
+            writes_ns += writer.time_writes(seconds / TURNS / 4)
+    path.unlink()
     return percentiles_us(np.concatenate(trips_ns)), percentiles_us(writes_ns)
 
 
