@@ -22,7 +22,7 @@ set(UUID_GENERATE_PROTOTYPE_EXISTS 0 CACHE INTERNAL "")
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 enable_language(CXX)
 add_subdirectory(${AERON_SOURCE} aeron EXCLUDE_FROM_ALL SYSTEM)
-# They use Aeron's own structs, so they are compiled with Aeron's definitions.
+# Our parts of the driver are compiled with Aeron's definitions, whose structs they may use.
 target_sources(aeron_driver_static PRIVATE ${CMAKE_SOURCE_DIR}/native/src/aeron/clock_steps.c
     ${CMAKE_SOURCE_DIR}/native/src/aeron/driver_naps.c ${CMAKE_SOURCE_DIR}/native/src/aeron/term_cleaning.c)
 # term_cleaning.c says why. A fortified memset would keep its own body under the new name.

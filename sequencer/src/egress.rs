@@ -180,6 +180,7 @@ impl<O: Outboxes> Egress<O> {
         }
     }
 
+    /// Tells an event to the sender, for whom the frame's envelope is right as it is: a command has a session and a number.
     #[inline(always)]
     fn tell_own(&mut self, envelope: Envelope, event: &Event) {
         self.tell(

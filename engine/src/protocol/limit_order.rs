@@ -17,7 +17,7 @@ const fn terms(kind: u8, side: u8, ord_type: u8, time_in_force: u8) -> u32 {
 }
 
 const BUY: u32 = terms(NEW_ORDER, Side::Buy as u8, OrdType::Limit as u8, TimeInForce::GoodTillCancel as u8);
-/// What other such orders have more than that one.
+/// What is added to that for a sell, and for an immediate order.
 const SELLS: u32 = terms(0, Side::Sell as u8 - Side::Buy as u8, 0, 0);
 const IMMEDIATE: u32 = terms(0, 0, 0, TimeInForce::ImmediateOrCancel as u8 - TimeInForce::GoodTillCancel as u8);
 const _: () = assert!(SELLS.is_power_of_two() && IMMEDIATE.is_power_of_two(), "a mask lets no other value pass");

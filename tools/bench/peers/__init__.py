@@ -27,7 +27,7 @@ from seriatim.tools.tables import console, plain_table, say
 
 INSTALL_S, RUN_S = 180, 60
 PAIRS_MIN, PAIRS_MAX, PAIRS_S = 3, 31, 5.0
-"""How often a peer is measured: one that is much slower needs few pairs, and gets them."""
+"""How often a peer is measured: for some seconds, so a slow one has few pairs."""
 LIMIT, CANCEL, IMMEDIATE = 0, 1, 2
 SOURCE = Path(__file__).with_name("driver.cpp")
 
