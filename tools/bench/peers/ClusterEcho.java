@@ -59,7 +59,7 @@ public class ClusterEcho {
         try (var node = ClusteredMediaDriver.launch(driver, archive, consensus);
              var container = ClusteredServiceContainer.launch(service);
              var client = AeronCluster.connect(toCluster)) {
-            load.run(client, window, Math.min(seconds, 3)); // for the compiler
+            load.run(client, window, 3); // for the compiler: after one second it has a third of its rate
             long perSecond = load.run(client, window, seconds);
             load.run(client, 1, seconds / 2);
             System.out.println("{\"messages_per_second\": " + perSecond + ", \"rtt_ns\": " + load.latencies() + "}");
