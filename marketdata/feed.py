@@ -15,7 +15,7 @@ from seriatim.marketdata.settings import MARKET_STREAM, REQUEST_STREAM, SNAPSHOT
 from seriatim.marketdata.snapshot_cycle import SnapshotCycle
 from seriatim.metrics.counters import PUBLISHER
 from seriatim.sequencer.service.channel_lock import ChannelUse, lock_channels
-from seriatim.sequencer.service.opening import Opening
+from seriatim.sequencer.service.opening import ChannelOpenGuard
 
 log = Log("seriatim.publisher")
 
@@ -84,13 +84,15 @@ class FeedOpener:
         self._config = config
         self._cluster_id = cluster_id
         self._sources = sources
-        self._opening = Opening(f"market data cannot be published on {', '.join((*config.channels, *config.requests))}")
+        self._open_guard = ChannelOpenGuard(
+            f"market data cannot be published on {', '.join((*config.channels, *config.requests))}"
+        )
 
     def __call__(self, aeron: Aeron, stack: ExitStack) -> Feed:
         config = self._config
         lock_channels(stack, PUBLISHING, config.aeron_dir, config.channels)
         lock_channels(stack, REQUEST_SERVICE, config.aeron_dir, config.requests)
-        with self._opening.attempt():
+        with self._open_guard.attempt():
             feed = Feed(aeron, config, self._cluster_id, *self._sources())
         log.info("publisher found the media driver", aeron_dir=config.aeron_dir)
         return feed

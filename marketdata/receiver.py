@@ -18,7 +18,7 @@ from seriatim.marketdata.settings import ReceiverChannels, check_fixed
 from seriatim.marketdata.streams import ReceiverStreams
 from seriatim.schemas import Side
 from seriatim.sequencer.service.driver_link import DriverLink
-from seriatim.sequencer.service.opening import Opening
+from seriatim.sequencer.service.opening import ChannelOpenGuard
 
 log = Log("seriatim.receiver")
 
@@ -57,7 +57,7 @@ class Receiver:
         check_running(self._aeron_dir)
         self.books = Books() if books is None else books
         """The books built so far."""
-        self._opening = Opening(f"market data cannot be received over {channel}")
+        self._open_guard = ChannelOpenGuard(f"market data cannot be received over {channel}")
         self._link = DriverLink(self._aeron_dir, "receiver", self._open)
         self._streams: ReceiverStreams | None = None
         self._is_closed = False
@@ -66,9 +66,9 @@ class Receiver:
 
     def _open(self, aeron: Aeron, stack: ExitStack) -> ReceiverStreams:
         del stack  # closing the Aeron client releases everything
-        if self._opening.has_opened:
+        if self._open_guard.has_opened:
             log.info("receiver found the media driver again", aeron_dir=self._aeron_dir)
-        with self._opening.attempt():
+        with self._open_guard.attempt():
             self._streams = ReceiverStreams(aeron, self.books, self._channels, self.asked)
         return self._streams
 

@@ -11,7 +11,7 @@ from seriatim.recorder.replay.service import ReplayService
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.service.channel_lock import ChannelUse, lock_channels
 from seriatim.sequencer.service.lag import Lag
-from seriatim.sequencer.service.opening import Opening
+from seriatim.sequencer.service.opening import ChannelOpenGuard
 
 log = Log("seriatim.recorder")
 
@@ -54,7 +54,7 @@ class EndpointOpener:
         self._config = config
         self._replica = replica
         self._cluster_id = cluster_id
-        self._opening = Opening(f"followers cannot be served on {', '.join(config.serve)}")
+        self._open_guard = ChannelOpenGuard(f"followers cannot be served on {', '.join(config.serve)}")
 
     def __call__(self, aeron: Aeron, stack: ExitStack) -> Endpoints:
         counters = LagCounters(aeron, self._cluster_id)
@@ -64,5 +64,5 @@ class EndpointOpener:
 
     def _serve(self, aeron: Aeron, stack: ExitStack) -> ReplayService:
         lock_channels(stack, FOLLOWERS, self._config.aeron_dir, self._config.serve)
-        with self._opening.attempt():
+        with self._open_guard.attempt():
             return stack.enter_context(ReplayService(aeron, self._config, self._cluster_id, self._replica))

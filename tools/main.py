@@ -94,9 +94,9 @@ def main() -> None:
 def print_error(error: Exception) -> None:
     from rich.markup import escape  # noqa: PLC0415 - rich is slow to import
 
-    from seriatim.tools.output.tables import errors  # noqa: PLC0415
+    from seriatim.tools.output.tables import stderr_console  # noqa: PLC0415
 
-    errors.print("[bold red]seriatim:[/]", escape(str(error)), highlight=False, soft_wrap=True)
+    stderr_console.print("[bold red]seriatim:[/]", escape(str(error)), highlight=False, soft_wrap=True)
 
 
 def is_expected(error: Exception) -> bool:

@@ -31,7 +31,7 @@ from seriatim.metrics._activity import Activity
 from seriatim.tools.options.gateway_settings import SettingsFile
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import driver_option
-from seriatim.tools.output.tables import console, errors, plain_table, print_line
+from seriatim.tools.output.tables import console, plain_table, print_line, stderr_console
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.supervisor.process import SupervisedProcess
 from seriatim.tools.top import rates
@@ -187,7 +187,7 @@ def check_key_listed(directory: Path, secret: str, aeron_dir: str) -> None:
 def warn(*lines: str) -> None:
     """Print to standard error."""
     for line in lines:
-        errors.print(line, markup=False, highlight=False, soft_wrap=True)
+        stderr_console.print(line, markup=False, highlight=False, soft_wrap=True)
 
 
 def http_options(path: Path, addresses: Addresses, aeron_dir: str) -> list[str]:

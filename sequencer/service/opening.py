@@ -7,13 +7,13 @@ from seriatim.aeron import ConfigurationError, RegistrationError, StorageSpaceEr
 from seriatim.errors import ConfigError
 
 
-class Opening:
-    """Turns a driver's refusal into a ConfigError that begins with `what`. After one success the configuration is known
-    to work, so Aeron's errors then propagate for the caller to retry.
+class ChannelOpenGuard:
+    """Turns a driver's refusal into a ConfigError that begins with `error_prefix`. After one success the configuration
+    is known to work, so Aeron's errors then propagate for the caller to retry.
     """
 
-    def __init__(self, what: str) -> None:
-        self._error_prefix = what
+    def __init__(self, error_prefix: str) -> None:
+        self._error_prefix = error_prefix
         self.has_opened = False
         """True after the first success."""
 

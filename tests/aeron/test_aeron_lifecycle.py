@@ -26,7 +26,7 @@ def stream(aeron, stream_id=10):
     wait_for(lambda: publication.is_connected and subscription.is_connected)
     return publication, subscription
 
-def outside_driver(path):
+def external_driver(path):
     source = f"from seriatim.aeron import MediaDriver; d = MediaDriver({path!r}); print('up', flush=True); input()"
     process = subprocess.Popen([sys.executable, "-c", source], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     assert process.stdout.readline() == b"up\\n"
@@ -128,7 +128,7 @@ aeron.close()
 def test_a_killed_driver_becomes_a_typed_error(tmp_path_factory: pytest.TempPathFactory) -> None:
     path = tmp_path_factory.mktemp("killed") / "aeron"
     output = check(f"""
-process = outside_driver({str(path)!r})
+process = external_driver({str(path)!r})
 aeron = Aeron({str(path)!r}, driver_timeout_ms=1000, keepalive_interval_ms=100)
 publication, subscription = stream(aeron)
 assert publication.offer(b"x") > 0

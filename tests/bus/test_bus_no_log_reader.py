@@ -1,4 +1,4 @@
-"""A node starts, serves and stops normally when its log output has no reader."""
+"""The node process in unusual conditions: stderr without a reader, a failed start, a fork, a killed parent."""
 
 import os
 import signal
@@ -14,8 +14,7 @@ import pytest
 from seriatim.aeron import MediaDriver
 from seriatim.client import Client
 from seriatim.config import ClientConfig, NodeConfig
-from seriatim.sequencer.node import Node
-from seriatim.sequencer.node import conductor as node_module
+from seriatim.sequencer.node import Node, conductor
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
 
 SERIATIM = [sys.executable, "-m", "seriatim"]
@@ -44,7 +43,7 @@ with Node(NodeConfig(journal=Path(sys.argv[1]), aeron_dir=sys.argv[2], segment_b
 
 
 @contextmanager
-def node_without_log_reader(journal: Path, aeron_dir: str, *options: str) -> Iterator[subprocess.Popen[bytes]]:
+def node_without_stderr_reader(journal: Path, aeron_dir: str, *options: str) -> Iterator[subprocess.Popen[bytes]]:
     """Run a node whose standard error is a pipe without a reader."""
     read_fd, write_fd = os.pipe()
     os.close(read_fd)
@@ -58,9 +57,9 @@ def node_without_log_reader(journal: Path, aeron_dir: str, *options: str) -> Ite
 
 
 @pytest.mark.parametrize("options", [(), ("--json", "--with-parent")], ids=["text", "json"])
-def test_a_node_without_a_log_reader_serves_and_stops_cleanly(journal: Path, tmp_path: Path, options: tuple):
+def test_a_node_without_a_stderr_reader_serves_and_stops_cleanly(journal: Path, tmp_path: Path, options: tuple):
     aeron_dir = str(tmp_path / "driver")
-    with node_without_log_reader(journal, aeron_dir, *options) as node:
+    with node_without_stderr_reader(journal, aeron_dir, *options) as node:
         with Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=30)) as client:
             assert len(client.call(instrument())) == 1
         node.send_signal(signal.SIGINT)
@@ -78,7 +77,7 @@ def test_a_node_that_fails_after_starting_its_threads_releases_everything(
 
     config = NodeConfig(journal=journal, aeron_dir=str(tmp_path / "driver"), segment_bytes=2 << 20)
     if failing == "log":
-        monkeypatch.setattr(node_module.log, "info", fail)
+        monkeypatch.setattr(conductor.log, "info", fail)
     else:
         start = threading.Thread.start
         monkeypatch.setattr(
@@ -100,9 +99,9 @@ def test_a_forked_child_that_exits_the_with_block_does_not_stop_the_node(journal
     assert int(result.stdout.split()[-1]) >= 1
 
 
-@pytest.mark.parametrize("number", [signal.SIGKILL, signal.SIGTERM], ids=lambda number: number.name)
+@pytest.mark.parametrize("signal_number", [signal.SIGKILL, signal.SIGTERM], ids=lambda number: number.name)
 @pytest.mark.parametrize("moment", ["launched", "journal begun"])
-def test_a_demo_that_is_killed_while_its_node_starts_leaves_no_node(number: int, moment: str, tmp_path: Path):
+def test_a_demo_that_is_killed_while_its_node_starts_leaves_no_node(signal_number: int, moment: str, tmp_path: Path):
     directory = tmp_path / "demo-journal"
 
     def node_pids() -> list[int]:
@@ -121,5 +120,5 @@ def test_a_demo_that_is_killed_while_its_node_starts_leaves_no_node(number: int,
         wait_for(node_pids)
         if moment == "journal begun":
             wait_for(directory.exists)
-        demo.send_signal(number)
+        demo.send_signal(signal_number)
     wait_for(lambda: not node_pids(), bound_s=40)

@@ -268,7 +268,7 @@ def write_numbered(venue: SupervisedNode) -> int:
                 named.call(new_order(80))
         numbered.busts(operator, first, second)
         snapshot_seq = numbered.grace_periods(first, second)
-        numbered.leave(second)
+        numbered.cancel_on_disconnect(second)
         venue.kill()
         venue.start()
         day.random_steps({7: first, 8: second, 9: operator}, seed=7, count=300, admin_ratio=8)

@@ -21,14 +21,14 @@ GRACE_NS = 2_500_000_000
 """Longer than the node's maximum interval between ticks."""
 
 
-def trades(first: Client, second: Client, name: int) -> None:
+def trades(first: Client, second: Client, first_cl_ord_id: int) -> None:
     """Make three trades: one in each direction, and a self-trade."""
-    first.call(NewOrder(name, 1, Side.SELL, 5, 100))
-    second.call(NewOrder(name, 1, Side.BUY, 5, 100))
-    second.call(NewOrder(name + 1, 1, Side.SELL, 5, 101))
-    first.call(NewOrder(name + 1, 1, Side.BUY, 5, 101))
-    first.call(NewOrder(name + 2, 1, Side.SELL, 5, 102))
-    first.call(NewOrder(name + 3, 1, Side.BUY, 5, 102))
+    first.call(NewOrder(first_cl_ord_id, 1, Side.SELL, 5, 100))
+    second.call(NewOrder(first_cl_ord_id, 1, Side.BUY, 5, 100))
+    second.call(NewOrder(first_cl_ord_id + 1, 1, Side.SELL, 5, 101))
+    first.call(NewOrder(first_cl_ord_id + 1, 1, Side.BUY, 5, 101))
+    first.call(NewOrder(first_cl_ord_id + 2, 1, Side.SELL, 5, 102))
+    first.call(NewOrder(first_cl_ord_id + 3, 1, Side.BUY, 5, 102))
 
 
 def busts(operator: Client, first: Client, second: Client) -> None:
@@ -70,7 +70,7 @@ def through_a_gateway(client: Client) -> None:
     client.call(SetNumbers(2, restarts=True), key=bytes(range(16)))
 
 
-def leave(client: Client) -> None:
+def cancel_on_disconnect(client: Client) -> None:
     """Disconnect with cancel-on-disconnect, and reconnect."""
     client.call(ConfigureSession(CancelOn.DISCONNECT))
     for cl_ord_id in range(50, 60):

@@ -23,7 +23,7 @@ from seriatim.tools.main import cli
 ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 PRINTS = re.compile(r"\s*prints ((?:`[^`]+`(?:,? and |, )?)+)")
-EXAMPLE_S, END_S, ENDLESS_S = 60, 60, 10
+EXAMPLE_TIMEOUT_S, STOP_TIMEOUT_S, ENDLESS_S = 60, 60, 10
 SERVERS = {"node", "driver", "recorder", "marketdata", "gateway", "book", "trades"}
 SILENT_SERVERS = {"book", "trades"}
 """Servers that log no start message."""
@@ -37,7 +37,7 @@ ENDLESS = "while True:", ").objects():", "ended=lambda: False"
 BUILD_PROGRAMS = {"make", "cargo", "cd", "pip", "git", "pytest", "source", "install", "python", "python3"}
 """Programs that build, test or change the machine. They are skipped here; CI runs them."""
 
-CERTIFICATES = {"keytool", "openssl"}
+CERTIFICATE_PROGRAMS = {"keytool", "openssl"}
 """Programs that need certificates. They are skipped here; tests/gateways/test_fix_tls.py runs them."""
 
 
@@ -92,7 +92,7 @@ class Reader:
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.ports = (Path(tempfile.gettempdir()) / "seriatim-page-ports").open("w")
+        self.ports_lock = (Path(tempfile.gettempdir()) / "seriatim-page-ports").open("w")
         self.servers: list[subprocess.Popen[str]] = []
         bin_folders = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
         self.aeron_dir = f"/dev/shm/seriatim-page-{os.getpid()}"
@@ -105,7 +105,7 @@ class Reader:
         for server in self.servers:
             server.kill()
             server.wait()
-        self.ports.close()
+        self.ports_lock.close()
         shutil.rmtree(self.aeron_dir, ignore_errors=True)
 
     def run(self, block: Block) -> None:
@@ -120,7 +120,7 @@ class Reader:
             (self.folder / file_name[1]).write_text(block.text)
             return
         if "Node(" in block.text:
-            self.end_servers()  # one media driver, one node
+            self.stop_servers()  # one media driver, one node
         if "def test_" in block.text:
             (self.folder / "test_page.py").write_text(block.text)
             self._run_to_completion([sys.executable, "-m", "pytest", "-q", "--rootdir", ".", "test_page.py"])
@@ -133,18 +133,18 @@ class Reader:
         if block.prints is not None:
             assert [line for line in printed.splitlines() if "[info" not in line] == block.prints, printed
 
-    def end_servers(self, keep: int = 0) -> None:
+    def stop_servers(self, keep: int = 0) -> None:
         """Interrupt all but the first `keep` servers, newest first. Raise AssertionError if one has failed."""
         while len(self.servers) > keep:
             server = self.servers.pop()
             server.send_signal(signal.SIGINT)
-            assert server.wait(END_S) in (0, 130), f"{server.args} ended with {server.returncode}"
+            assert server.wait(STOP_TIMEOUT_S) in (0, 130), f"{server.args} ended with {server.returncode}"
 
     def _run_shell_line(self, line: str) -> None:
         words = shlex.split(line, comments=True)
         while words and "=" in words[0]:
             del words[0]  # an environment variable
-        if not words or Path(words[0]).name in BUILD_PROGRAMS | CERTIFICATES:
+        if not words or Path(words[0]).name in BUILD_PROGRAMS | CERTIFICATE_PROGRAMS:
             return
         if Path(words[0]).name == "seriatim" and len(words) > 1:
             parse(words[1:])
@@ -152,7 +152,7 @@ class Reader:
                 return
             same_command = [index for index, server in enumerate(self.servers) if server.args[1] == words[1]]
             if same_command:  # restart it with the new options
-                self.end_servers(keep=same_command[0])
+                self.stop_servers(keep=same_command[0])
             if words[1] in SERVERS and not {"--once", "--help", "key"} & set(words):
                 self._start_server(words)
                 return
@@ -160,7 +160,7 @@ class Reader:
             line = line.replace("curl", "curl -sSf", 1)  # fail on an HTTP error
         self._run_to_completion(["bash", "-c", line])
 
-    def _run_to_completion(self, command: list[str], timeout_s: float = EXAMPLE_S) -> str:
+    def _run_to_completion(self, command: list[str], timeout_s: float = EXAMPLE_TIMEOUT_S) -> str:
         result = subprocess.run(
             command,
             cwd=self.folder,
@@ -175,7 +175,7 @@ class Reader:
 
     def _start_server(self, words: list[str]) -> None:
         """Start a server, and wait until it logs that it has started."""
-        fcntl.flock(self.ports, fcntl.LOCK_EX)
+        fcntl.flock(self.ports_lock, fcntl.LOCK_EX)
         with (self.folder / "server-output").open("w") as output:
             server = subprocess.Popen(
                 words,

@@ -24,7 +24,7 @@ def test_the_examples_of_a_page_run_as_shown(page: str, tmp_path: Path):
     with Reader(tmp_path) as reader:
         for block in blocks(pages()[page].read_text()):
             reader.run(block)
-        reader.end_servers()
+        reader.stop_servers()
 
 
 @pytest.mark.parametrize("page", pages())

@@ -26,7 +26,7 @@ from seriatim.tools.admin.session_status import SessionStatus, session_status
 from seriatim.tools.admin.shared_session import operator_client
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import client_options, driver_option
-from seriatim.tools.output.tables import errors, print_line
+from seriatim.tools.output.tables import print_line, stderr_console
 from seriatim.tools.runtime.signals import Terminated
 
 OUTCOME_UNKNOWN = (
@@ -110,7 +110,7 @@ def warn_on_interrupt() -> Iterator[None]:
     try:
         yield
     except (KeyboardInterrupt, Terminated):
-        errors.print(f"[bold red]seriatim:[/] interrupted: {OUTCOME_UNKNOWN}", highlight=False, soft_wrap=True)
+        stderr_console.print(f"[bold red]seriatim:[/] interrupted: {OUTCOME_UNKNOWN}", highlight=False, soft_wrap=True)
         raise
 
 

@@ -23,7 +23,7 @@ from seriatim.tools.bench.options import (
 )
 from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.output import emit
-from seriatim.tools.output.tables import errors
+from seriatim.tools.output.tables import stderr_console
 
 RUNS = 5
 TIMED_PASSES = 3
@@ -51,7 +51,7 @@ def main(
     The totals are checked only for a million `operations`. `seconds` is the approximate duration, excluding flow
     generation and peers; each part runs at least once.
     """
-    with Progress(console=errors, transient=True, disable=not sys.stderr.isatty()) as bar:
+    with Progress(console=stderr_console, transient=True, disable=not sys.stderr.isatty()) as bar:
         task = bar.add_task("order flow", total=operations)
         commands = engine_flow.generate(operations, lambda done: bar.update(task, completed=done))
         installing = bar.add_task("other engines", total=len(peers.PEERS) + 1, visible=with_peers)

@@ -49,7 +49,7 @@ def progress(description: str, total: float | None) -> Iterator[Any]:
         return
     from rich.progress import BarColumn, Progress, TextColumn, TimeRemainingColumn  # noqa: PLC0415 - as above
 
-    from seriatim.tools.output.tables import errors  # noqa: PLC0415
+    from seriatim.tools.output.tables import stderr_console  # noqa: PLC0415
 
     columns = (
         TextColumn("{task.description}"),
@@ -57,6 +57,6 @@ def progress(description: str, total: float | None) -> Iterator[Any]:
         TextColumn("{task.percentage:>3.0f} %"),
         TimeRemainingColumn(),
     )
-    with Progress(*columns, console=errors, transient=True) as bar:
+    with Progress(*columns, console=stderr_console, transient=True) as bar:
         task = bar.add_task(description, total=total)
         yield lambda done: bar.update(task, completed=done)

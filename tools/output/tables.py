@@ -10,7 +10,7 @@ from rich.table import Table
 from seriatim.tools.output.labels import LABELS, field_rows
 
 console = Console()
-errors = Console(stderr=True)
+stderr_console = Console(stderr=True)
 
 COLUMNS_MAX = 3
 """Maximum number of result columns per table."""

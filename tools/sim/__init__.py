@@ -13,7 +13,7 @@ from seriatim.simulator import FAULTS, RunResult, Simulation, run, shrink
 from seriatim.simulator.simulation import CLIENTS, CLIENTS_MAX, STEPS, add
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.output import emit, progress
-from seriatim.tools.output.tables import console, errors
+from seriatim.tools.output.tables import console, stderr_console
 from seriatim.tools.sim.mutants import hunt
 
 RELAXED_EVERY = 4
@@ -96,7 +96,7 @@ def command(
     failed = [failure(simulation, outcome, shrinks) for simulation, outcome in failures]
     emit({**result, "failed": failed} if as_json else result, as_json, "seriatim sim")
     for report in failed if not as_json else []:
-        errors.print(
+        stderr_console.print(
             f"[bold red]seed {report['seed']}:[/] {report['what']}\n  {report['repeat']}",
             highlight=False,
             soft_wrap=True,

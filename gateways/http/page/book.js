@@ -82,13 +82,13 @@ export class Book {
 
   #spreadText() {
     const { asks, bids, isPublished, phase, statistics } = this.market;
-    const [request, bid] = [asks.levels[0], bids.levels[0]];
+    const [ask, bid] = [asks.levels[0], bids.levels[0]];
     if (phase === "unknown") return "No market data at the moment";
     if (statistics.auction_price) {
       return `Auction: ${grouped(statistics.auction_quantity)} at ${grouped(statistics.auction_price)}`;
     }
-    if (request && bid) return `Spread ${grouped(subtract(request[0], bid[0]))}`;
-    if (request || bid) return request ? "No bids" : "No asks";
+    if (ask && bid) return `Spread ${grouped(subtract(ask[0], bid[0]))}`;
+    if (ask || bid) return ask ? "No bids" : "No asks";
     return !isPublished ? "This gateway has no market data" : "The book is empty";
   }
 }

@@ -3,7 +3,7 @@
 import { Bars } from "./bars.js";
 import { Canvas, FOOT, GUTTER, axisTicks } from "./canvas.js";
 import { changed, find, write } from "./dom.js";
-import { brief, digitsOf, grouped, timeOf } from "./format.js";
+import { abbreviated, decimalPlaces, grouped, timeOf } from "./format.js";
 
 const BAR = 7;
 const VOLUME = 0.16;
@@ -79,7 +79,7 @@ export class Chart {
     const yOf = (price) => floor - ((price - low + margin) / (high - low + 2 * margin)) * floor;
     const right = canvas.width - GUTTER;
     const xOf = (index) => right - (bars.length - index) * BAR;
-    const digits = digitsOf(this.market.instrument.tick_size);
+    const digits = decimalPlaces(this.market.instrument.tick_size);
     const lastAt = yOf(bars.at(-1).close);
     for (const price of axisTicks(low - margin, high + margin, Math.max(floor / 44, 5))) {
       const y = yOf(price);
@@ -144,7 +144,7 @@ export class Chart {
     const [open, high, low, close] = [bar.open, bar.high, bar.low, bar.close].map((price) =>
       grouped(price.toFixed(digits)),
     );
-    const text = `${timeOf(bar.time * 1000)}  O ${open}  H ${high}  L ${low}  C ${close}  V ${brief(bar.volume)}`;
+    const text = `${timeOf(bar.time * 1000)}  O ${open}  H ${high}  L ${low}  C ${close}  V ${abbreviated(bar.volume)}`;
     write(find("#bar"), text);
   }
 }

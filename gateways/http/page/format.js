@@ -8,11 +8,11 @@ export const grouped = (text) => {
 };
 
 /** Returns the number of decimal places in a decimal string. */
-export const digitsOf = (text) => (String(text).split(".")[1] ?? "").length;
+export const decimalPlaces = (text) => (String(text).split(".")[1] ?? "").length;
 
 /** Moves a price by some ticks. Text that is not a number is returned unchanged. */
-export function stepped(price, tick, ticks) {
-  const digits = digitsOf(tick);
+export function stepPrice(price, tick, ticks) {
+  const digits = decimalPlaces(tick);
   const size = BigInt(tick.replace(".", ""));
   const match = /^\s*(\d+)(?:\.(\d*))?\s*$/.exec(price);
   if (!match) return price;
@@ -27,7 +27,7 @@ const clock = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-dig
 export const timeOf = (time) => clock.format(new Date(time));
 
 /** Abbreviates a large number, such as 12.3k. */
-export function brief(value) {
+export function abbreviated(value) {
   for (const [size, unit] of [
     [1e9, "G"],
     [1e6, "M"],

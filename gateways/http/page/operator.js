@@ -1,7 +1,7 @@
 // The operator's view: the venue's activity, polled once a second.
 
 import { cells, find, make, Rows } from "./dom.js";
-import { brief, grouped, humanized } from "./format.js";
+import { abbreviated, grouped, humanized } from "./format.js";
 import { LineChart } from "./lines.js";
 
 const POLL_MS = 1_000;
@@ -17,7 +17,7 @@ const STAGES = {
 };
 const NUMERIC_COLUMNS = ["Position", "Lag", "Value", "Rate", "p50", "p99", "p99.9"];
 
-const rate = (value) => `${brief(value)}/s`;
+const rate = (value) => `${abbreviated(value)}/s`;
 
 /** Formats a duration, such as 250 µs or 1.2 ms. */
 function duration(us) {
@@ -47,12 +47,12 @@ export class OperatorView {
         rate,
       ),
       new LineChart(charts, STAGES.all, { p50: within("p50"), p99: within("p99"), "p99.9": within("p999") }, duration),
-      new LineChart(charts, "Commands not yet on disk", { commands: (now) => lag(now, "on disk") }, brief),
+      new LineChart(charts, "Commands not yet on disk", { commands: (now) => lag(now, "on disk") }, abbreviated),
       new LineChart(
         charts,
         "Lag, in commands",
         { recorder: (now) => lag(now, "recorder"), "market data": (now) => lag(now, "market data") },
-        brief,
+        abbreviated,
       ),
     ];
     this.positions = table(tables, "Log", "Process", "Position", "Lag");

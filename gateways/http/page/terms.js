@@ -1,7 +1,7 @@
 // An order's terms and value as text, for the user to check before it is sent.
 
 import { add, isLess, multiply, subtract, trimmed } from "./decimal.js";
-import { digitsOf, grouped } from "./format.js";
+import { decimalPlaces, grouped } from "./format.js";
 
 export const IN_FORCE = {
   gtc: "GTC",
@@ -56,6 +56,6 @@ export function notionalText({ quantity, price, stop_price: stop }, levels = [])
   const known = price ?? stop;
   const value = known ? multiply(known, quantity) : sweep(levels, quantity);
   if (value === null) return "Value unknown: not enough depth in the book";
-  const scale = digitsOf(known ?? levels[0][0]);
+  const scale = decimalPlaces(known ?? levels[0][0]);
   return `Value ${price ? "" : "about "}${grouped(trimmed(value, scale))}`;
 }

@@ -2,7 +2,7 @@
 
 import { normalized } from "./decimal.js";
 import { find, write } from "./dom.js";
-import { grouped, sentence, stepped } from "./format.js";
+import { grouped, sentence, stepPrice } from "./format.js";
 import { conditions, summary, notionalText } from "./terms.js";
 
 const OPTIONAL_AMOUNTS = ["stop_price", "display_quantity", "minimum_quantity"];
@@ -127,7 +127,7 @@ function stepBy(field, size) {
     const direction = { ArrowUp: 1, ArrowDown: -1 }[event.key];
     if (!direction) return;
     event.preventDefault();
-    field.value = stepped(field.value, size(), direction * (event.shiftKey ? 10 : 1));
+    field.value = stepPrice(field.value, size(), direction * (event.shiftKey ? 10 : 1));
     field.dispatchEvent(new Event("input", { bubbles: true }));
   };
 }

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from decimal import Decimal
 
-TICKS = {"OAK": Decimal("0.01"), "ELM": Decimal("0.005")}
+TICK_SIZES = {"OAK": Decimal("0.01"), "ELM": Decimal("0.005")}
 """The tick size of each symbol. They differ, to expose a price that is scaled for the wrong instrument."""
 
 
@@ -64,9 +64,9 @@ class Book:
 
     def refusal(self, terms: Terms, filled: int = 0) -> str | None:
         """The reject reason for an order with these terms, or for a replace to them; None if they are valid."""
-        if terms.instrument not in TICKS:
+        if terms.instrument not in TICK_SIZES:
             return "unknown_instrument"
-        if terms.price % TICKS[terms.instrument]:
+        if terms.price % TICK_SIZES[terms.instrument]:
             return "invalid_price"
         if terms.quantity < 1:
             return "invalid_quantity"

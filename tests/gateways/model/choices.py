@@ -5,7 +5,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import replace
 from decimal import Decimal
 
-from tests.gateways.model.book import TICKS, Order, Terms
+from tests.gateways.model.book import TICK_SIZES, Order, Terms
 
 FEATURES = {
     "fix": "FIX sessions in 4.2, 4.4 and 5.0 SP2",
@@ -59,7 +59,7 @@ class Choices(random.Random):
 
     def new_terms(self) -> Terms:
         """The valid terms of a new order."""
-        instrument, side = self.choice(list(TICKS)), self.choice(("buy", "sell"))
+        instrument, side = self.choice(list(TICK_SIZES)), self.choice(("buy", "sell"))
         time_in_force = self.choice(("gtc", "gtc", "gtc", "day", "ioc"))
         post_only = time_in_force != "ioc" and self.random() < 0.15
         price, quantity, account = self._price(instrument, side), self.randint(1, 20), self.randint(1, 3)
@@ -88,4 +88,4 @@ class Choices(random.Random):
 
     def _price(self, instrument: str, side: str) -> Decimal:
         ticks = self.randint(-2, 5)
-        return MID_PRICE + TICKS.get(instrument, TICKS["OAK"]) * (-ticks if side == "buy" else ticks)
+        return MID_PRICE + TICK_SIZES.get(instrument, TICK_SIZES["OAK"]) * (-ticks if side == "buy" else ticks)

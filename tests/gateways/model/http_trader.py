@@ -10,7 +10,7 @@ from http.client import parse_headers
 from typing import Any
 
 from tests.gateways.http_venue import KEYS
-from tests.gateways.model.book import TICKS, Book, Order
+from tests.gateways.model.book import TICK_SIZES, Book, Order
 from tests.gateways.model.choices import MID_PRICE, RECENT, Choices
 from tests.gateways.model.history import RETRY_S, TIMEOUT_S, History, Mismatch, Stalled
 from tests.gateways.model.http_model import HttpModel, Request, contains, serial_order
@@ -51,7 +51,7 @@ class HttpTrader:
     def misprice(self) -> None:
         """Send a series of orders between two ticks, like a bot with a rounding error."""
         terms = self._choices.new_terms()
-        terms = replace(terms, price=terms.price + TICKS[terms.instrument] / 10)
+        terms = replace(terms, price=terms.price + TICK_SIZES[terms.instrument] / 10)
         self._run([Request("POST", terms=terms)] * self._choices.randint(5, 40))
 
     def wind_down(self, cancels_all: bool) -> None:

@@ -13,12 +13,12 @@ from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim.engine import Instrument
 from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
-from seriatim.tools.supervisor.driver import outside_driver
+from seriatim.tools.supervisor.driver import external_driver
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import wait_for
 from tests.gateways.http_venue import write_http_config
-from tests.gateways.model.book import TICKS
+from tests.gateways.model.book import TICK_SIZES
 from tests.gateways.model.history import TIMEOUT_S
 
 INSTRUMENT_IDS = {"OAK": 5, "ELM": 6}
@@ -70,23 +70,23 @@ class Processes:
         }
 
 
-def define(node: SupervisedNode, instrument: int, symbol: str) -> None:
+def define_instrument(node: SupervisedNode, instrument: int, symbol: str) -> None:
     """Define an instrument. Raises CommandRejected."""
     with Client(node.client_config(timeout_s=TIMEOUT_S)) as operator:
-        administer(operator, Instrument(instrument, symbol, TICKS[symbol], Decimal(1)))
+        administer(operator, Instrument(instrument, symbol, TICK_SIZES[symbol], Decimal(1)))
 
 
 @contextmanager
-def started(folder: Path, has_duplicate: bool) -> Iterator[Processes]:
+def running_venue(folder: Path, has_duplicate: bool) -> Iterator[Processes]:
     """Start a venue. With `has_duplicate` its journal has two instruments for ELM, from the old logic version."""
     with ExitStack() as stack:
-        aeron_dir = stack.enter_context(outside_driver(liveness_s=CLIENT_LIVENESS_NS / 1e9))
+        aeron_dir = stack.enter_context(external_driver(liveness_s=CLIENT_LIVENESS_NS / 1e9))
         journal, options = folder / "journal", ("--segment-mib", "4")
         node = stack.enter_context(SupervisedNode(journal, aeron_dir=aeron_dir, options=(*options, *OLD_LOGIC)))
         if has_duplicate:
-            define(node, DUPLICATE_ID, "ELM")
+            define_instrument(node, DUPLICATE_ID, "ELM")
         for symbol, instrument in INSTRUMENT_IDS.items():
-            define(node, instrument, symbol)
+            define_instrument(node, instrument, symbol)
         node.stop()
         node = stack.enter_context(SupervisedNode(journal, aeron_dir=aeron_dir, options=options))
         stack.enter_context(RecorderProcess(journal, folder / "log", aeron_dir=aeron_dir))

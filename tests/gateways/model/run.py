@@ -7,12 +7,12 @@ from itertools import product
 from pathlib import Path
 
 from seriatim.errors import CommandRejected
-from tests.gateways.model.book import TICKS, Book
+from tests.gateways.model.book import TICK_SIZES, Book
 from tests.gateways.model.choices import Choices
 from tests.gateways.model.fix_trader import FixTrader
 from tests.gateways.model.history import History, Mismatch
 from tests.gateways.model.http_trader import HttpTrader
-from tests.gateways.model.processes import DUPLICATE_ID, INSTRUMENT_IDS, Processes, define, started
+from tests.gateways.model.processes import DUPLICATE_ID, INSTRUMENT_IDS, Processes, define_instrument, running_venue
 
 FIX_VERSIONS = "FIX.4.2", "FIX.4.4", "FIX.5.0SP2"
 HTTP_KEYS = "alice", "bob"
@@ -54,7 +54,9 @@ class Run:
         for symbol, instrument in INSTRUMENT_IDS.items():
             for side in ("buy", "sell"):
                 orders, actual = self._book.queue(symbol, side), real_book.pop((instrument, side), [])
-                expected = [(order.order_id, int(order.terms.price / TICKS[symbol]), order.leaves) for order in orders]
+                expected = [
+                    (order.order_id, int(order.terms.price / TICK_SIZES[symbol]), order.leaves) for order in orders
+                ]
                 if actual != expected:
                     missing = [order for order, row in zip(orders, expected, strict=True) if row not in actual]
                     raise Mismatch(f"the {side} side of {symbol} should be {expected}\nand is {actual}", missing)
@@ -115,9 +117,9 @@ class Run:
             self._processes.begin_day()
 
     def _define_duplicate(self) -> None:
-        instrument, symbol = self._choices.choice((1, DUPLICATE_ID + 1)), self._choices.choice(list(TICKS))
+        instrument, symbol = self._choices.choice((1, DUPLICATE_ID + 1)), self._choices.choice(list(TICK_SIZES))
         try:
-            define(self._processes.node, instrument, symbol)
+            define_instrument(self._processes.node, instrument, symbol)
         except CommandRejected:
             self._history.checked["duplicate symbol"] += 1
         else:
@@ -130,7 +132,7 @@ def run(folder: Path, seed: int, steps: int, seconds: float = float("inf"), with
     Raises Mismatch with a report, and Stalled.
     """
     choices, history = Choices(seed, without), History()
-    with started(folder, choices.uses("duplicate-symbols")) as processes:
+    with running_venue(folder, choices.uses("duplicate-symbols")) as processes:
         trading, deadline = Run(processes, choices, history), time.monotonic() + seconds
         try:
             while history.step < steps and time.monotonic() < deadline:
