@@ -2,7 +2,7 @@
 groups:
   - name: seriatim
     rules:
-      - alert: NoFigures
+      - alert: MetricsDown
         expr: up{job="seriatim"} == 0
         for: 1m
         labels: {severity: page}
@@ -18,7 +18,7 @@ groups:
           summary: No node is running, so trading has stopped
           action: Check the node's log for the cause and restart it; it recovers from its journal.
 
-      - alert: NodeTakesNoOrders
+      - alert: NodeRefusingCommands
         expr: seriatim_node_intake_stopped == 1
         for: 5s
         labels: {severity: page}
@@ -58,7 +58,7 @@ groups:
           summary: Commands arrive faster than they are persisted; back pressure starts at 32 pending blocks
           action: Find the slow stage with `seriatim top`. Stop a flooding client with `seriatim admin session kill`.
 
-      - alert: VenueFull
+      - alert: VenueNearCapacity
         expr: seriatim_node_live_orders > 3.7e6 or seriatim_node_sessions > 0.9e6
         for: 1m
         labels: {severity: page}
@@ -98,7 +98,7 @@ groups:
           summary: Market data lags the node by more than 100,000 commands
           action: Give the publisher a dedicated core; check with `top` what competes for it.
 
-      - alert: GatewayCutOff
+      - alert: GatewayDisconnected
         expr: (seriatim_fix_connected == 0 or seriatim_http_connected == 0) and on() seriatim_node_up == 1
         for: 1m
         labels: {severity: page}
@@ -106,7 +106,7 @@ groups:
           summary: A gateway cannot reach the running node
           action: Check the gateway's log and restart the gateway; no orders are lost.
 
-      - alert: GatewayOrSinkGone
+      - alert: GatewayOrSinkDown
         expr: >-
           (max_over_time(seriatim_fix_connected[1d]) unless seriatim_fix_connected
           or max_over_time(seriatim_http_connected[1d]) unless seriatim_http_connected
@@ -126,14 +126,14 @@ groups:
           summary: A sink lags the recorder by more than 100,000 commands
           action: Check that the database is up and has free space. The sink catches up automatically.
 
-      - alert: KeysTried
+      - alert: RepeatedLogonFailures
         expr: increase(seriatim_node_refusals_total{reason="LogonDenied"}[10m]) > 20
         labels: {severity: ticket}
         annotations:
           summary: Repeated logon attempts with an invalid key
           action: The node's log has the name and the source address (`a logon was denied`).
 
-      - alert: ClockOff
+      - alert: ClockSkew
         expr: abs(seriatim_node_wall_clock_ahead_seconds) > 1
         for: 15m
         labels: {severity: ticket}

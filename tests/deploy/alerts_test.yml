@@ -20,13 +20,13 @@ tests:
     alert_rule_test:
       - {eval_time: 1h, alertname: NodeDown}
       - {eval_time: 1h, alertname: NodeStuck}
-      - {eval_time: 1h, alertname: NodeTakesNoOrders}
+      - {eval_time: 1h, alertname: NodeRefusingCommands}
       - {eval_time: 1h, alertname: NodeOverloaded}
       - {eval_time: 1h, alertname: DiskFullSoon}
       - {eval_time: 1h, alertname: RecorderDown}
       - {eval_time: 1h, alertname: MarketDataDown}
-      - {eval_time: 1h, alertname: GatewayCutOff}
-      - {eval_time: 1h, alertname: GatewayOrSinkGone}
+      - {eval_time: 1h, alertname: GatewayDisconnected}
+      - {eval_time: 1h, alertname: GatewayOrSinkDown}
       - {eval_time: 1h, alertname: SinkBehind}
 
   - name: stopped processes, a stuck node and a filling disk raise alerts
@@ -51,14 +51,14 @@ tests:
               summary: The node has written nothing for 10 s, although it writes a timestamp every second
               action: Check for a hung disk (`dmesg`), then restart the node.
       - eval_time: 15m
-        alertname: GatewayCutOff
+        alertname: GatewayDisconnected
         exp_alerts:
           - exp_labels: {severity: page, name: "127.0.0.1:9878"}
             exp_annotations:
               summary: A gateway cannot reach the running node
               action: Check the gateway's log and restart the gateway; no orders are lost.
       - eval_time: 20m
-        alertname: GatewayOrSinkGone
+        alertname: GatewayOrSinkDown
         exp_alerts:
           - exp_labels: {severity: page, name: "127.0.0.1:8080"}
             exp_annotations:
