@@ -24,7 +24,7 @@ from seriatim.tools.runtime.systemd import notify_ready
     "--log",
     type=NonEmptyPath(file_okay=False),
     show_default="JOURNAL-public",
-    help="Directory of the public log, which serves retransmissions. Created if missing.",
+    help="Directory of the public log: the feed's history, kept for retransmissions. Created if missing.",
 )
 @driver_option("Media driver directory; the driver may start later or restart")
 @click.option(
@@ -96,7 +96,7 @@ def command(
 ) -> None:
     """Publish the market data feed of the journal in directory JOURNAL.
 
-    A replica of the matching engine follows the journal. The feed carries orders by price and time, price levels,
+    A replica of the matching engine follows the journal. The feed carries individual orders (L3), price levels (L2),
     trades and statistics. It never reveals who owns an order.
 
     Only data that is on the node's disk is published, in either durability mode. Message numbers are stable across

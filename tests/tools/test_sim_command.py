@@ -38,6 +38,11 @@ def test_faults_are_named(text: str, names: tuple[str, ...]):
     assert faults_of(text) == names
 
 
+def test_the_help_explains_every_fault():
+    table = CliRunner().invoke(cli, ["sim", "--help"]).output.partition("Faults:\n")[2].partition("\n\n")[0]
+    assert tuple(line.split()[0] for line in table.splitlines()) == FAULTS
+
+
 @pytest.mark.parametrize("text", ["", "none,crash", "nonecrash", "all,crash", "crash,", "crash;cut", "ALL"])
 def test_an_invalid_fault_list_is_refused(text: str):
     with pytest.raises(click.UsageError, match="--faults takes all, none or comma-separated names"):

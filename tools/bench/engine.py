@@ -161,11 +161,11 @@ def show(report: dict[str, Any]) -> None:
 @click.option("--peers", "with_peers", is_flag=True, help="Also measure other engines, fetched from PyPI.")
 @json_option
 def command(*, operations: int, seconds: float, with_peers: bool, as_json: bool) -> None:
-    """Measure the matching engine alone, with all events produced.
+    """Measure the matching engine alone, including the cost of emitting events.
 
     Reports throughput, single-operation latency and the array API from Python, on the published flow used to compare
-    engines. A full run of a million operations checks its totals. It then measures how the cost grows with resting
-    orders, with instruments, and with 90 % cancels.
+    engines. With a million operations, the totals are checked against the published ones. It also measures how the cost
+    grows with resting orders, with instruments, and with 90 % cancels.
 
     --peers installs pinned versions of other engines from PyPI into a temporary directory, compiles a driver for their
     native APIs, and runs them on the same flow, alternating with ours. It takes an extra minute and needs a C++

@@ -170,10 +170,10 @@ def is_public(events: np.ndarray) -> bool:
 @folder_option
 @json_option
 def command(*, operations: int, idle_mode: str, orders: int, folder: Path, as_json: bool) -> None:
-    """Measure the market data feed: builder, receiver and publishing latency.
+    """Measure the market data feed: publisher cost, receiver throughput and latency.
 
-    Reports the builder's cost on top of a replay, the receiver's throughput, and the time from a client's own event to
-    the public update (`fsync`, one order in flight, publisher in a separate process).
+    Reports what deriving the feed adds to a replay, the receiver's throughput, and the time from a client's own event
+    to the public update (`fsync`, one order in flight, publisher in a separate process).
 
     \b
     Examples:

@@ -64,7 +64,7 @@ def command(
 ) -> None:
     """Run a node with simulated traders, show it live, then verify the journal.
 
-    At the end the journal is replayed on its own. The exit code is 1 if the replay's hashes differ from the node's.
+    At the end the journal is replayed independently. The exit code is 1 if the replay's hashes differ from the node's.
 
     \b
     Examples:

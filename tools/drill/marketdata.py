@@ -88,7 +88,7 @@ class PacketDropper:
 
 
 class SampledBooks(Books):
-    """Books that apply one packet at a time and record their state after each."""
+    """Books that apply one packet at a time, and record a sample whenever that leaves them exact and consistent."""
 
     def __init__(self, instrument: int, loss: PacketDropper | None) -> None:
         super().__init__()

@@ -35,7 +35,7 @@ DUMPED_BY_DEFAULT = 50
 @click.option("--ticks", is_flag=True, help="Include Tick messages, which only record the passing of time.")
 @click.option("--salvage", is_flag=True, help="If blocks are missing, print the remaining ones and report the gaps.")
 @KEY_FILE
-@click.option("--json", "as_json", is_flag=True, help="Print JSON lines, including ticks.")
+@click.option("--json", "as_json", is_flag=True, help="Print JSON lines, including Tick messages.")
 def dump_command(
     *,
     folder: Path,
@@ -50,8 +50,8 @@ def dump_command(
 ) -> None:
     """Print the messages of the journal in directory JOURNAL, one per line.
 
-    Ticks are omitted, except the one at --from-seq and, with --events, those that caused an event such as a scheduled
-    phase change. --ticks and --json include all of them.
+    Tick messages, which advance the time, are omitted, except one at --from-seq and, with --events, those that caused
+    an event such as a scheduled phase change. --ticks and --json include all of them.
 
     Fields are decoded with the schema stored in the journal, so any version can be read. The exit code is 1 if
     --from-seq does not exist, or if blocks are missing and --salvage is not given.

@@ -83,8 +83,8 @@ def truncate_command(
     """Remove the oldest segments of JOURNAL that are no longer needed.
 
     The node may be running; `seriatim node --keep` does the same automatically. A segment is kept if it comes after the
-    oldest snapshot, if a recorder, publisher or sink has not read it yet, or if no event log holds it. The output names
-    what blocks further truncation.
+    oldest snapshot, if a recorder, publisher or sink has not read it yet, or if no event log holds it. The output gives
+    the reason why no more could be removed.
 
     \b
     Examples:

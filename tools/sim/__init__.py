@@ -23,13 +23,13 @@ RELAXED_EVERY = 4
 @click.command("sim")
 @click.option("--seed", type=Integer(0), default=0, show_default=True, help="First seed.")
 @click.option("--seeds", type=Integer(1), default=1, show_default=True, help="Number of consecutive seeds.")
-@click.option("--steps", type=Integer(0), default=STEPS, show_default=True, help="Steps with faults per seed.")
+@click.option("--steps", type=Integer(0), default=STEPS, show_default=True, help="Steps per seed before faults stop.")
 @click.option("--clients", type=Integer(0, CLIENTS_MAX), default=CLIENTS, show_default=True, help="Simulated clients.")
 @click.option(
     "--faults",
     default="all",
     show_default=True,
-    help=f"Faults to inject: all, none, or a comma-separated list of {', '.join(FAULTS)}.",
+    help="Faults to inject: all, none, or a comma-separated list of those above.",
 )
 @click.option(
     "--durability",
@@ -62,6 +62,23 @@ def command(
     and that the log has no gap. At the end it checks that all clients catch up.
 
     A seed gives the same run on every machine. The exit code is 1 if an invariant is violated.
+
+    \b
+    Faults:
+      crash        the node crashes, possibly in the middle of a commit
+      restart      the node stops cleanly and restarts
+      cut          a connection breaks and loses its messages in flight
+      ghost        a client reconnects with old messages still in flight
+      corrupt      a bit of a command flips in transit
+      twice        a message is delivered twice
+      deaf         a client stops reading for a while (slow consumer)
+      rival        another client logs on to a client's session
+      slow-disk    commits are slow for a while
+      full-disk    the disk is full for a while
+      bit-rot      a bit of the journal flips while the node is down
+      clock-back   the clock is set back before a restart
+      operator     admin commands: phases, halts, limits, kills and busts
+      old-streams  client streams survive a crash and reach the next node
 
     \b
     Examples:
