@@ -25,7 +25,7 @@ from seriatim.schemas import OrdType, RejectReason, SelfTradePrevention, Side, T
 
 def new_order(state: EngineState, session: int, request: NewOrder, *, extended: bool) -> None:
     """Validate a new order, accept it, and match it or queue it as a stop."""
-    state.book(request.instrument)
+    state.book(request.instrument)  # rejects an unknown instrument
     check_values(state, request)
     check_cl_ord_id(state, request.cl_ord_id)
     check((session, request.cl_ord_id) not in state.live, RejectReason.DUPLICATE_CL_ORD_ID)
@@ -64,9 +64,9 @@ def emit_accepted(state: EngineState, order: Order, *, extended: bool) -> None:
     if not extended:
         state.emit(Accepted(*ids, *terms, *enums))
         return
-    quantities = order.stop_price, order.display, order.minimum
-    rest = order.expire_ns, order.group, order.post_only, order.prevention
-    state.emit(AcceptedExtended(*ids, *terms, *enums, *quantities, *rest))
+    conditions = order.stop_price, order.display, order.minimum
+    instructions = order.expire_ns, order.group, order.post_only, order.prevention
+    state.emit(AcceptedExtended(*ids, *terms, *enums, *conditions, *instructions))
 
 
 def check_passive(state: EngineState, order: Order) -> None:

@@ -81,7 +81,7 @@ def start_change(state: EngineState, change: InstrumentTask) -> None:
     if change.only is None:
         check(len(state.books) > 0, RejectReason.UNKNOWN_INSTRUMENT)
     else:
-        state.book(change.only)
+        state.book(change.only)  # rejects an unknown instrument
         if state.logic_version >= 4:
             supersede(state, change.only, type(change))
     start_task(state, change)

@@ -37,7 +37,7 @@ def set_limits(state: EngineState, session: int, limits: SetLimits) -> None:
 
 def set_position(state: EngineState, session: int, command: SetPosition) -> None:
     """Overwrite a position with one that is known from elsewhere."""
-    state.book(command.instrument)
+    state.book(command.instrument)  # rejects an unknown instrument
     check_scope(command.scope, command.id)
     check(abs(command.position) <= POSITION_MAX, RejectReason.INVALID_LIMITS)
     risk = entry(state, command.scope, command.id)

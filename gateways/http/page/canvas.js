@@ -2,7 +2,7 @@
 
 const FONT = "11px system-ui, sans-serif";
 export const GUTTER = 72;
-export const FOOT = 18;
+export const TIME_AXIS_HEIGHT = 18;
 
 /** Returns round axis values between `low` and `high`, about `count` at most. */
 export function axisTicks(low, high, count) {
@@ -48,7 +48,7 @@ export class Canvas {
     this.context.setTransform(scale, 0, 0, scale, 0, 0);
     this.context.clearRect(0, 0, width, height);
     this.context.font = FONT;
-    return width > GUTTER && height > FOOT;
+    return width > GUTTER && height > TIME_AXIS_HEIGHT;
   }
 
   /** Draws a horizontal grid line with its label in the gutter. */

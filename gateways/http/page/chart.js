@@ -1,13 +1,13 @@
 // The price chart: candlesticks, with volume bars below.
 
 import { Bars } from "./bars.js";
-import { Canvas, FOOT, GUTTER, axisTicks } from "./canvas.js";
+import { Canvas, GUTTER, TIME_AXIS_HEIGHT, axisTicks } from "./canvas.js";
 import { changed, find, write } from "./dom.js";
 import { abbreviated, decimalPlaces, grouped, timeOf } from "./format.js";
 
-const BAR = 7;
-const VOLUME = 0.16;
-const BARS_BETWEEN_TIMES = { 1: 15, 10: 18, 60: 15, 300: 24 };
+const BAR_WIDTH = 7;
+const VOLUME_HEIGHT_FRACTION = 0.16;
+const BARS_PER_TIME_LABEL = { 1: 15, 10: 18, 60: 15, 300: 24 };
 
 /** Returns the last `count` bars, with flat bars for the intervals without trades. */
 function withoutGaps(bars, interval, count) {
@@ -69,19 +69,19 @@ export class Chart {
     if (!isLoaded) return;
     find("#chart .empty").hidden = all.length > 0;
     if (!canvas.begin() || !all.length) return;
-    const count = Math.floor((canvas.width - GUTTER) / BAR);
+    const count = Math.floor((canvas.width - GUTTER) / BAR_WIDTH);
     const bars = withoutGaps(all, interval, count);
     const low = Math.min(...bars.map((bar) => bar.low));
     const high = Math.max(...bars.map((bar) => bar.high));
     const tick = Number(this.market.instrument.tick_size);
-    const floor = (canvas.height - FOOT) * (1 - VOLUME);
+    const priceHeight = (canvas.height - TIME_AXIS_HEIGHT) * (1 - VOLUME_HEIGHT_FRACTION);
     const margin = Math.max((high - low) * 0.06, tick);
-    const yOf = (price) => floor - ((price - low + margin) / (high - low + 2 * margin)) * floor;
+    const yOf = (price) => priceHeight - ((price - low + margin) / (high - low + 2 * margin)) * priceHeight;
     const right = canvas.width - GUTTER;
-    const xOf = (index) => right - (bars.length - index) * BAR;
+    const xOf = (index) => right - (bars.length - index) * BAR_WIDTH;
     const digits = decimalPlaces(this.market.instrument.tick_size);
     const lastAt = yOf(bars.at(-1).close);
-    for (const price of axisTicks(low - margin, high + margin, Math.max(floor / 44, 5))) {
+    for (const price of axisTicks(low - margin, high + margin, Math.max(priceHeight / 44, 5))) {
       const y = yOf(price);
       canvas.level(y, Math.abs(y - lastAt) < 16 ? "" : grouped(price.toFixed(digits)));
     }
@@ -92,12 +92,12 @@ export class Chart {
   }
 
   #times(bars, xOf) {
-    const every = BARS_BETWEEN_TIMES[this.bars.interval] * this.bars.interval;
+    const every = BARS_PER_TIME_LABEL[this.bars.interval] * this.bars.interval;
     const isRound = ({ time }) => time % every === 0;
     const hasRound = bars.some(isRound);
     bars.forEach((bar, index) => {
       if ((hasRound ? isRound(bar) : index === 0) && xOf(index) > 30)
-        this.canvas.timeLabel(xOf(index) + BAR / 2, timeOf(bar.time * 1000));
+        this.canvas.timeLabel(xOf(index) + BAR_WIDTH / 2, timeOf(bar.time * 1000));
     });
   }
 
@@ -106,16 +106,16 @@ export class Chart {
     const { context } = canvas;
     const maxVolume = Math.max(...bars.map((bar) => bar.volume), 1e-12);
     const [up, down] = [canvas.colour("buy"), canvas.colour("sell")];
-    const foot = canvas.height - FOOT;
+    const plotHeight = canvas.height - TIME_AXIS_HEIGHT;
     bars.forEach(({ open, high, low, close, volume }, index) => {
       const x = xOf(index);
       context.fillStyle = close < open ? down : up;
       context.fillRect(x + 2.5, yOf(high), 1, Math.max(yOf(low) - yOf(high), 1));
       const top = yOf(Math.max(open, close));
-      context.fillRect(x + 1, top, BAR - 3, Math.max(yOf(Math.min(open, close)) - top, 1));
+      context.fillRect(x + 1, top, BAR_WIDTH - 3, Math.max(yOf(Math.min(open, close)) - top, 1));
       context.globalAlpha = 0.35;
-      const tall = (volume / maxVolume) * foot * VOLUME * 0.9;
-      context.fillRect(x + 1, foot - tall, BAR - 3, tall);
+      const volumeHeight = (volume / maxVolume) * plotHeight * VOLUME_HEIGHT_FRACTION * 0.9;
+      context.fillRect(x + 1, plotHeight - volumeHeight, BAR_WIDTH - 3, volumeHeight);
       context.globalAlpha = 1;
     });
   }
@@ -135,11 +135,11 @@ export class Chart {
 
   /** Shows the values of the bar under the pointer, or of the last bar. */
   #showValues(bars, xOf, digits) {
-    const found = this.pointer === null ? -1 : bars.findIndex((_, index) => xOf(index) + BAR > this.pointer);
+    const found = this.pointer === null ? -1 : bars.findIndex((_, index) => xOf(index) + BAR_WIDTH > this.pointer);
     const bar = bars.at(found);
     if (this.pointer !== null && found >= 0) {
       this.canvas.context.fillStyle = this.canvas.colour("muted");
-      this.canvas.context.fillRect(xOf(found) + 2.5, 0, 1, this.canvas.height - FOOT);
+      this.canvas.context.fillRect(xOf(found) + 2.5, 0, 1, this.canvas.height - TIME_AXIS_HEIGHT);
     }
     const [open, high, low, close] = [bar.open, bar.high, bar.low, bar.close].map((price) =>
       grouped(price.toFixed(digits)),

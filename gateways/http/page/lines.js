@@ -1,6 +1,6 @@
 // Line charts of metrics over the last minutes.
 
-import { Canvas, FOOT, GUTTER, axisTicks } from "./canvas.js";
+import { Canvas, GUTTER, TIME_AXIS_HEIGHT, axisTicks } from "./canvas.js";
 import { changed, make, write } from "./dom.js";
 import { timeOf } from "./format.js";
 
@@ -47,12 +47,12 @@ export class LineChart {
     const window = Math.min(Math.max(last.time - samples[0].time, WINDOW_S[0]), WINDOW_S[1]);
     const shown = samples.filter(({ time }) => time >= last.time - window);
     const highest = Math.max(...shown.flatMap((sample) => this.series.map(([, read]) => read(sample))), 1e-9);
-    const foot = canvas.height - FOOT;
+    const plotHeight = canvas.height - TIME_AXIS_HEIGHT;
     const right = canvas.width - GUTTER;
-    const scale = axisTicks(0, highest, foot / 34);
+    const scale = axisTicks(0, highest, plotHeight / 34);
     const top = Math.max(highest, scale.at(-1)) * 1.05;
     const xOf = (time) => right - ((last.time - time) / window) * right;
-    const yOf = (value) => foot - (value / top) * (foot - 6);
+    const yOf = (value) => plotHeight - (value / top) * (plotHeight - 6);
     for (const value of scale) canvas.level(yOf(value), this.format(value));
     const every = window > 120 ? 60 : 20;
     for (let time = Math.ceil((last.time - window * 0.95) / every) * every; time < last.time; time += every) {

@@ -1,4 +1,4 @@
-//! Random sessions of all commands. Prices, instruments and ids are few, so that orders interact.
+//! Random scenarios with every kind of command. Prices, instruments and ids are few, so that orders interact.
 
 use crate::venue::{INSTRUMENTS, PublishingEngine, SESSIONS, terms};
 use engine::command::{
@@ -101,7 +101,7 @@ fn step() -> impl Strategy<Value = Step> {
         1 => ends.prop_map(Action::End),
         1 => prop::sample::select(vec![20, 300]).prop_map(Action::Burst),
     ];
-    // The longest delay exceeds the maximum throttling of an indication.
+    // The longest delay exceeds the longest interval for which an auction indication is conflated.
     let after = prop::sample::select(vec![0, 0, 1, 1_000, 50_000, 200_000_000]);
     (after, 0..SESSIONS, action).prop_map(|(after_ns, session, action)| Step { after_ns, session, action })
 }

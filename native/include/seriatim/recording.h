@@ -41,7 +41,7 @@ void seriatim_recording_free(seriatim_recording_t *recording);
 /* Like seriatim_replica_apply, and returns the blocks' output. */
 int seriatim_recording_apply(seriatim_recording_t *recording, seriatim_replica_t *replica, const uint8_t *bytes,
                              size_t length, seriatim_recorded_t *recorded);
-/* The state hash right after a seq: 1, or 0 if that was not recorded or is too long ago. */
+/* Writes the state hash right after `seq` to `hash`. Returns 1, or 0 if it was not recorded or is too old. */
 int seriatim_recording_hash(const seriatim_recording_t *recording, uint64_t seq, uint64_t *hash);
 /* Writes one session's events from `rows`, which hold whole commands. Returns how many there are; those beyond
  * `capacity` are left out. `answered` is sorted by seq. */

@@ -26,6 +26,7 @@ impl ClientBook {
             self.levels.clear();
             self.snapshots += 1;
         }
+        // An entry starts with MDEntryType (269) in a snapshot, and with MDUpdateAction (279) in an update.
         let first = if is_snapshot { 269 } else { 279 };
         let fields: Vec<_> = message.fields().collect();
         let starts: Vec<_> = (0..fields.len()).filter(|index| fields[*index].0 == first).collect();
@@ -40,6 +41,8 @@ impl ClientBook {
         }
     }
 
+    /// Reads MDEntryPx (270), MDEntrySize (271), MDEntryID (278) and NumberOfOrders (346). The types 0, 1 and 2 are
+    /// bid, offer and trade; the actions 0, 1 and 2 are new, change and delete.
     fn apply_entry(&mut self, get: &dyn Fn(i32) -> Option<String>) {
         let (change, kind) = (get(279), get(269).expect("a type").as_bytes()[0]);
         match (kind, change.as_deref()) {

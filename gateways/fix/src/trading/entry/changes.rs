@@ -132,8 +132,8 @@ pub(super) fn live_order<'a>(named: &OrderRef, orders: &'a Orders) -> Option<&'a
     }
 }
 
-/// Returns the instrument of Symbol (55). An order in a book that has lost its symbol to a lower instrument id can
-/// still be changed by that symbol.
+/// Returns the instrument of Symbol (55). A symbol that several instruments share resolves to the lowest id,
+/// unless the order is in one of the others.
 fn expected_instrument<'a>(
     message: &Message,
     named: &OrderRef,
