@@ -33,7 +33,7 @@ from seriatim.journal.format.layout import (
     segment_path,
     sync_parent,
 )
-from seriatim.journal.format.packing import stored
+from seriatim.journal.format.packing import stored_value
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.recovery import RecoveryResult, recover
 from seriatim.journal.storage.environment import is_in_place
@@ -218,7 +218,7 @@ class JournalWriter:
         """Commit a block (any contiguous buffer) as log entry `index`.
 
         `on_durable(index)` is called as soon as the block is on disk, before the writer's bookkeeping; from then on the
-        buffer may change. A node passes the block that it has already packed as `packed`: see `stored`.
+        buffer may change. A node passes the block that it has already packed as `packed`: see `stored_value`.
 
         Raises `OutOfOrder`, `JournalDamaged` or `BlockTooLarge` if the block does not continue the log, is malformed or
         is too large; nothing has changed then. Raises `JournalFull` if there is no space: append the block again later.
@@ -304,7 +304,7 @@ class JournalWriter:
         if tail is None or not tail.has_capacity(entry):
             self._checkpoint()
         if tail is None:
-            self._commit(entry.index, [stored(entry, self._format_version, packed)])
+            self._commit(entry.index, [stored_value(entry, self._format_version, packed)])
             return
         try:
             tail.put(entry)

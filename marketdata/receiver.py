@@ -97,7 +97,7 @@ class Receiver:
     @property
     def asked(self) -> int:
         """The number of requests sent."""
-        return 0 if self._streams is None else self._streams.asked
+        return 0 if self._streams is None else self._streams.requests_sent
 
     @property
     def is_silent(self) -> bool:

@@ -33,10 +33,10 @@ class GapProgress(NamedTuple):
 class GapRecovery:
     """Requests missing messages and snapshots. Without a request channel, gaps are given up at once."""
 
-    def __init__(self, aeron: Aeron, books: Books, route: ReceiverChannels, asked: int) -> None:
+    def __init__(self, aeron: Aeron, books: Books, route: ReceiverChannels, requests_sent: int) -> None:
         self._books = books
         self._publication: ExclusivePublication | None = None
-        self.asked = asked
+        self.requests_sent = requests_sent
         """The number of requests sent, including those through earlier media drivers."""
         self._correlation_id = 0
         self._gaps: dict[int, GapProgress] = {}  # by the gap's end, which stays fixed while it is filled
@@ -115,7 +115,7 @@ class GapRecovery:
         )
         if self._publication.offer(request.encode()) < 0:
             return False  # no publisher is connected, or back pressure
-        self.asked += 1
+        self.requests_sent += 1
         if kind is MarketRequestKind.MESSAGES:
             self._correlation_id = correlation_id
         return True

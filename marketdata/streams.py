@@ -16,26 +16,26 @@ CYCLE_SOURCE = 0
 
 
 class ReceiverStreams:
-    """A receiver's streams at one media driver. `asked` is the number of requests sent earlier. Raises Aeron's
+    """A receiver's streams at one media driver. `requests_sent` is the number of requests sent earlier. Raises Aeron's
     errors.
     """
 
-    def __init__(self, aeron: Aeron, books: Books, route: ReceiverChannels, asked: int) -> None:
+    def __init__(self, aeron: Aeron, books: Books, route: ReceiverChannels, requests_sent: int) -> None:
         # Untethered, so that a receiver that does not read is evicted and delays no other.
         channel = Channel.parse(route.channel).with_defaults(tether=False)
         self._books = books
         self._messages = aeron.add_subscription(channel, MARKET_STREAM)
         self._snapshots = aeron.add_subscription(channel, SNAPSHOT_STREAM)
-        self._recovery = GapRecovery(aeron, books, route, asked)
+        self._recovery = GapRecovery(aeron, books, route, requests_sent)
         self._batch = MessageBatch()
         self._received, self._foreign = books.heard
         self._received_at = time.monotonic()
         self._has_received = False
 
     @property
-    def asked(self) -> int:
+    def requests_sent(self) -> int:
         """The number of requests sent."""
-        return self._recovery.asked
+        return self._recovery.requests_sent
 
     @property
     def is_silent(self) -> bool:

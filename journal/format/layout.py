@@ -83,7 +83,7 @@ def spare_path(folder: Path, number: int) -> Path:
     return folder / f"{_SPARE_PREFIX}{number:04d}{_SUFFIX}"
 
 
-def new_path(path: Path) -> Path:
+def unfinished_path(path: Path) -> Path:
     """Temporary name of a file until it is complete."""
     return path.with_name(path.name + _NEW_SUFFIX)
 

@@ -18,7 +18,7 @@ GROWTH_MAX = 64
 _allocate = ffi.new_allocator(should_clear_after_alloc=False)
 
 
-def stored(block: Block, format_version: int, packed: Any = None) -> memoryview:
+def stored_value(block: Block, format_version: int, packed: Any = None) -> memoryview:
     """The value that a segment of this format stores for a block. `packed` is the block in the newest format, if the
     caller already has it.
     """

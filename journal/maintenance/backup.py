@@ -18,12 +18,20 @@ import lmdb
 
 from seriatim.journal.errors import JournalDamaged, JournalFailed, JournalFull, NotAJournal
 from seriatim.journal.format.block import Block
-from seriatim.journal.format.layout import KEY, new_path, scan, segment_path, snapshot_path, sync_folder, sync_parent
-from seriatim.journal.format.packing import stored
+from seriatim.journal.format.layout import (
+    KEY,
+    scan,
+    segment_path,
+    snapshot_path,
+    sync_folder,
+    sync_parent,
+    unfinished_path,
+)
+from seriatim.journal.format.packing import stored_value
 from seriatim.journal.format.position import Position
 from seriatim.journal.maintenance.inventory import check_complete
 from seriatim.journal.maintenance.recovery import trim_and_sync
-from seriatim.journal.maintenance.verification import check_segments, not_on_disk
+from seriatim.journal.maintenance.verification import check_segments, disk_mismatch
 from seriatim.journal.reader import JournalReader
 from seriatim.journal.storage.claims import WarningLogger
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
@@ -211,7 +219,7 @@ class _Backup:
         return {
             report.first_index: problem
             for report in check_segments(self._target, segments)
-            if (problem := report.problem or not_on_disk(segment_path(self._target, report.first_index)))
+            if (problem := report.problem or disk_mismatch(segment_path(self._target, report.first_index)))
         }
 
     def _end_of_copy(self) -> int:
@@ -254,7 +262,7 @@ class _Backup:
         with Meta(self._target) as meta:
             meta.raise_format(format_version)
         path = segment_path(self._target, first_index)
-        unfinished = new_path(path)
+        unfinished = unfinished_path(path)
         map_bytes = 2 * segment_path(self._reader.folder, segment).stat().st_size + BATCH_BYTES
         environment: Any = lmdb.open(
             str(unfinished), subdir=False, lock=False, map_size=map_bytes, max_dbs=0, mode=PRIVATE
@@ -273,7 +281,7 @@ class _Backup:
         batch: list[tuple[bytes, memoryview]] = []
         limit_bytes = self._bytes + BATCH_BYTES
         while self._bytes < limit_bytes and (run := self._reader.run(last_index)) is not None:
-            batch += [(KEY.pack(block.index), stored(block, format_version)) for block in run]
+            batch += [(KEY.pack(block.index), stored_value(block, format_version)) for block in run]
             self._bytes += len(run.data)
             self._on_progress(run.end.next_seq - 1)
         self._blocks += len(batch)
@@ -300,12 +308,15 @@ def _copy_snapshots(folder: Path, target: Path, indices: list[int]) -> int:
     for index in indices:
         if index not in existing:
             path = snapshot_path(target, index)
-            with snapshot_path(folder, index).open("rb") as source, open(new_path(path), "wb", opener=open_new) as copy:
+            with (
+                snapshot_path(folder, index).open("rb") as source,
+                open(unfinished_path(path), "wb", opener=open_new) as copy,
+            ):
                 shutil.copyfileobj(source, copy)
                 os.fchmod(copy.fileno(), file_mode(target))
                 copy.flush()
                 os.fsync(copy.fileno())
-            new_path(path).replace(path)
+            unfinished_path(path).replace(path)
     for index in existing[1:]:
         if index not in indices:
             snapshot_path(target, index).unlink()

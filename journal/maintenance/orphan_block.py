@@ -21,7 +21,7 @@ from seriatim.journal.format.block import (
     Block,
     block_bytes,
 )
-from seriatim.journal.format.layout import ORPHAN_NAME, new_path, segment_path, sync_folder
+from seriatim.journal.format.layout import ORPHAN_NAME, segment_path, sync_folder, unfinished_path
 from seriatim.journal.format.packing import unpacked
 from seriatim.journal.format.position import Position
 from seriatim.journal.storage.segment import Segment
@@ -92,9 +92,9 @@ def _decode_successor(data: bytes, position: Position) -> Block | None:
 
 def _write(path: Path, block: Block) -> None:
     """Save a durable copy of the block, because restoring it may overwrite the pages it was found in."""
-    with open(new_path(path), "wb", opener=open_new) as file:
+    with open(unfinished_path(path), "wb", opener=open_new) as file:
         file.write(block.data)
         file.flush()
         os.fsync(file.fileno())
-    new_path(path).replace(path)
+    unfinished_path(path).replace(path)
     sync_folder(path.parent)

@@ -123,21 +123,21 @@ def _with_disk_problems(folder: Path, report: Report, *, is_live: bool) -> Repor
     """Add a problem for each file that differs between page cache and disk. Blocks from there on do not count as
     valid.
     """
-    problems, last_good = [not_on_disk(folder / META_NAME)], report.last_good_index
+    problems, last_good = [disk_mismatch(folder / META_NAME)], report.last_good_index
     for segment in report.segments:
         # A direct read blocks writes to the same file, and a running writer has flushed all other pages.
         end_bytes = HEAD_BYTES if is_live and segment is report.segments[-1] else None
-        problems.append(not_on_disk(segment_path(folder, segment.first_index), end_bytes))
+        problems.append(disk_mismatch(segment_path(folder, segment.first_index), end_bytes))
         if problems[-1] is not None:
             last_good = min(last_good, segment.first_index - 1)
     if not is_live and (tail := folder / TAIL_NAME).exists():
-        problems.append(not_on_disk(tail, PAGES_RECOVERED_MAX * PAGE_BYTES))
+        problems.append(disk_mismatch(tail, PAGES_RECOVERED_MAX * PAGE_BYTES))
         if problems[-1] is not None:
             last_good = min(last_good, report.last_good_index - report.unfiled_blocks)
     return replace(report, problems=[*report.problems, *filter(None, problems)], last_good_index=last_good)
 
 
-def not_on_disk(path: Path, end_bytes: int | None = None) -> str | None:
+def disk_mismatch(path: Path, end_bytes: int | None = None) -> str | None:
     """The problem if a file's first `end_bytes` (default: LMDB's used pages) differ between page cache and disk, else
     None.
     """

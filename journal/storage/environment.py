@@ -29,7 +29,7 @@ from seriatim.journal.errors import (
     UnknownFormat,
     UsedAfterFork,
 )
-from seriatim.journal.format.layout import check_name, lock_path, new_path, not_readable
+from seriatim.journal.format.layout import check_name, lock_path, not_readable, unfinished_path
 from seriatim.journal.storage.lock import is_locked, is_marked_running
 from seriatim.journal.system.disk_space import NO_SPACE, probe_space, reserve_lock_file
 from seriatim.journal.system.network_fs import network_file_system
@@ -102,7 +102,7 @@ class Environment:
             code = error.code
             if code == errno.EIO:
                 start = used_bytes(self.path)
-                code = probe_space(new_path(self.path), start, start + 2 * size_bytes + TREE_BYTES)
+                code = probe_space(unfinished_path(self.path), start, start + 2 * size_bytes + TREE_BYTES)
             if code in NO_SPACE:
                 raise OSError(code, os.strerror(code)) from error
             raise

@@ -37,7 +37,7 @@ from seriatim.journal.errors import (
     SchemaMismatch,
     UnknownFormat,
 )
-from seriatim.journal.format.layout import FORMAT_VERSION, META_NAME, NEWEST_FORMAT, new_path
+from seriatim.journal.format.layout import FORMAT_VERSION, META_NAME, NEWEST_FORMAT, unfinished_path
 from seriatim.journal.storage.environment import Environment, open_environment, used_bytes
 from seriatim.journal.storage.preallocation import adopt, discard, write_zeros
 from seriatim.journal.system.disk_space import remedy
@@ -291,7 +291,7 @@ def copy_meta(meta: Meta, target: Path, *, first_segment: int, newest_segment: i
 def _write_meta(folder: Path, entries: dict[bytes, bytes]) -> None:
     """Write `meta.lmdb` atomically and durably."""
     path = folder / META_NAME
-    unfinished = new_path(path)
+    unfinished = unfinished_path(path)
     discard(unfinished)
     options = {"subdir": False, "lock": False, "map_size": MAP_BYTES, "max_dbs": 0, "mode": PRIVATE}
     environment: Any = lmdb.open(str(unfinished), **options)
@@ -311,7 +311,7 @@ def renew_meta(folder: Path) -> None:
     readers keep the old file. The caller holds the writer lock. Raises OSError.
     """
     path = folder / META_NAME
-    unfinished = new_path(path)
+    unfinished = unfinished_path(path)
     discard(unfinished)
     with path.open("rb") as source, open(unfinished, "xb", opener=open_new) as copy:
         shutil.copyfileobj(source, copy)

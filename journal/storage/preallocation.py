@@ -16,7 +16,7 @@ from pathlib import Path
 
 import lmdb
 
-from seriatim.journal.format.layout import lock_path, new_path, spare_path, sync_folder
+from seriatim.journal.format.layout import lock_path, spare_path, sync_folder, unfinished_path
 from seriatim.journal.storage.environment import used_bytes
 from seriatim.journal.storage.segment_size import grown_bytes, next_bytes
 from seriatim.journal.system.disk_space import make_lock_file
@@ -38,7 +38,7 @@ def make_segment_file(path: Path, size_bytes: int, fill: Callable[[Path, int, in
     `fill(path, start, end)` allocates its space: `write_zeros`, or `reserve`, which is instant but makes commits
     slower.
     """
-    unfinished = new_path(path)
+    unfinished = unfinished_path(path)
     discard(unfinished)
     try:
         lmdb.open(str(unfinished), subdir=False, lock=False, map_size=size_bytes, max_dbs=0, mode=PRIVATE).close()

@@ -10,7 +10,7 @@ import lmdb
 from seriatim.journal.errors import JournalDamaged
 from seriatim.journal.format.block import HEADER, HEADER_BYTES, Block, block_bytes
 from seriatim.journal.format.layout import FORMAT_VERSION, KEY, segment_path
-from seriatim.journal.format.packing import restored, stored
+from seriatim.journal.format.packing import restored, stored_value
 from seriatim.journal.storage.environment import Environment, open_environment
 
 
@@ -29,10 +29,12 @@ class Segment:
 
     def put(self, blocks: list[Block], format_version: int = FORMAT_VERSION) -> int:
         """Commit consecutive blocks; see `put_values`."""
-        return self.put_values(blocks[0].index, [stored(block, format_version) for block in blocks]) if blocks else 0
+        return (
+            self.put_values(blocks[0].index, [stored_value(block, format_version) for block in blocks]) if blocks else 0
+        )
 
     def put_values(self, first_index: int, values: Sequence[bytes | memoryview]) -> int:
-        """Commit blocks in their `stored` form in one transaction, and return their size. The data pages are durable on
+        """Commit blocks in their stored form in one transaction, and return their size. The data pages are durable on
         return, the meta page after the next commit or `sync` (see `orphan_block`). Raises as `Environment.writing`.
         """
         size_bytes = sum(map(len, values))

@@ -19,7 +19,7 @@ from typing import Any
 from seriatim._native import ffi
 from seriatim.journal.errors import JournalDamaged, OutOfOrder
 from seriatim.journal.format.block import HEADER_BYTES, Block, block_bytes
-from seriatim.journal.format.layout import TAIL_END_NAME, TAIL_NAME, new_path, not_readable, sync_folder
+from seriatim.journal.format.layout import TAIL_END_NAME, TAIL_NAME, not_readable, sync_folder, unfinished_path
 from seriatim.journal.format.position import Position
 from seriatim.journal.format.run import Run
 from seriatim.journal.storage.environment import file_key
@@ -130,7 +130,7 @@ def remove_tail(folder: Path) -> None:
 
 def _make(path: Path, pages: int) -> None:
     """Create the tail filled with zeros, so that a flush writes no file system metadata. Raises OSError."""
-    unfinished = new_path(path)
+    unfinished = unfinished_path(path)
     try:
         os.close(os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, PRIVATE))
         write_zeros(unfinished, 0, pages * PAGE_BYTES)

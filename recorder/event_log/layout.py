@@ -30,7 +30,14 @@ import numpy as np
 from seriatim.engine import EVENT
 from seriatim.journal.errors import EventLogMismatch
 from seriatim.journal.format.layout import LOG_META_NAME as META_NAME
-from seriatim.journal.format.layout import WRITER_LOCK_NAME, new_path, not_readable, scan, sync_folder, sync_parent
+from seriatim.journal.format.layout import (
+    WRITER_LOCK_NAME,
+    not_readable,
+    scan,
+    sync_folder,
+    sync_parent,
+    unfinished_path,
+)
 from seriatim.journal.system.permissions import file_mode, open_new
 
 FORMAT = 1
@@ -123,7 +130,7 @@ def row_bytes(folder: Path, default: int = EVENT.itemsize) -> int:
 
 def write_meta(folder: Path, cluster_id: bytes, row: np.dtype = EVENT) -> None:
     """Write `log.json` durably."""
-    unfinished, mode = new_path(folder / META_NAME), file_mode(folder)
+    unfinished, mode = unfinished_path(folder / META_NAME), file_mode(folder)
     sync_parent(folder)
     with open(unfinished, "w", opener=open_new) as file:
         os.fchmod(file.fileno(), mode)

@@ -16,7 +16,7 @@ from seriatim.journal import HistoryTruncated, JournalReader
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path, sync_folder
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.maintenance.inventory import check_complete
-from seriatim.journal.maintenance.verification import not_on_disk
+from seriatim.journal.maintenance.verification import disk_mismatch
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.claims import WarningLogger, readers
 from seriatim.journal.storage.environment import used_bytes
@@ -175,7 +175,7 @@ def _log_problem(folder: Path, last_seq: int, *, is_archived: bool) -> str:
         if not ends or ends[-1].problem or ends[-1].next_seq <= last_seq:
             reason = ends[-1].problem if ends and ends[-1].problem else f"it does not reach seq {last_seq}"
             return f"the log in {log} does not cover the blocks to be removed: {reason}"
-        if any(not_on_disk(segment_path(Path(log), end.first_seq)) for end in ends):
+        if any(disk_mismatch(segment_path(Path(log), end.first_seq)) for end in ends):
             return f"the log in {log} is in the page cache, but not all on disk: restart its writer"
         sync_folder(Path(log))
     if event_logs or is_archived:

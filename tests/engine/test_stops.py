@@ -111,7 +111,7 @@ def test_a_triggered_stop_limit_joins_the_back_of_the_queue(harness):
     assert harness.queue(Side.BUY, 101) == [(2, 5), (1, 5)]
 
 
-def test_a_replace_of_a_stop_moves_its_stop_price_and_of_a_stop_limit_its_limit(harness):
+def test_a_replace_changes_a_stops_trigger_price_but_a_stop_limits_limit_price(harness):
     harness.trade(100)
     harness.buy(1, 5, stop_price=105)
     harness.buy(2, 5, 110, stop_price=105)

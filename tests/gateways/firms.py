@@ -79,9 +79,9 @@ class Firm(ABC):
         """Wait for the first inbound message that satisfies `wanted`."""
         return wait_for(lambda: next(filter(wanted, list(self.inbound)), None), BOUND_S)
 
-    def reports(self, order: str = "") -> list[Message]:
+    def reports(self, cl_ord_id: str = "") -> list[Message]:
         """Return the execution reports received, optionally only those with this ClOrdID (11)."""
-        return [message for message in list(self.inbound) if message.kind == "8" and order in ("", message.get(11))]
+        return [message for message in list(self.inbound) if message.kind == "8" and cl_ord_id in ("", message.get(11))]
 
     def rejects(self) -> list[str]:
         """Return the session-level and business rejects of both sides."""

@@ -18,7 +18,7 @@ from hypothesis import strategies as st
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 
-HEAD = f"Host: venue\r\nAuthorization: Bearer {KEYS['alice']}\r\n"
+HEADERS = f"Host: venue\r\nAuthorization: Bearer {KEYS['alice']}\r\n"
 ORIGIN = "Origin: http://127.0.0.1\r\n"
 """A request with this header skips the fast path."""
 
@@ -32,7 +32,7 @@ def web(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HttpClient]:
 
 def post_request(body: str, extra: str = "", version: str = "1.1") -> bytes:
     length = len(body.encode())
-    return f"POST /orders HTTP/{version}\r\n{HEAD}{extra}Content-Length: {length}\r\n\r\n{body}".encode()
+    return f"POST /orders HTTP/{version}\r\n{HEADERS}{extra}Content-Length: {length}\r\n\r\n{body}".encode()
 
 
 def order(price: str, extra: str = "", version: str = "1.1") -> bytes:
@@ -62,7 +62,7 @@ def exchange(web: HttpClient, chunks_to_send: list[bytes], count: int) -> list[t
 
 
 def test_pipelined_requests_get_their_responses_in_order(web: HttpClient):
-    query = f"GET /orders HTTP/1.1\r\n{HEAD}\r\n".encode()
+    query = f"GET /orders HTTP/1.1\r\n{HEADERS}\r\n".encode()
     responses = exchange(
         web, [order("2.00") + query + order("2.01") + order("2.02", ORIGIN) + query + order("2.03")], 6
     )
@@ -93,7 +93,7 @@ H2C = "Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AA
 def test_an_upgrade_offer_is_ignored(web: HttpClient, offer: str, size: int):
     body = json.dumps([{"instrument": "OAK", "side": "buy", "quantity": 1, "price": "4.51"}])
     chunks = f"Transfer-Encoding: chunked\r\n\r\n{len(body):x}\r\n{body}\r\n0\r\n\r\n"
-    others = f"POST /orders HTTP/1.1\r\n{HEAD}{offer}{chunks}GET /ready HTTP/1.1\r\n{HEAD}{offer}\r\n"
+    others = f"POST /orders HTTP/1.1\r\n{HEADERS}{offer}{chunks}GET /ready HTTP/1.1\r\n{HEADERS}{offer}\r\n"
     data = order("4.50", offer) + others.encode()
     single, batch, ready = exchange(web, [data[start : start + size] for start in range(0, len(data), size)], 3)
     assert (single[2]["price"], batch[2][0]["order"]["price"], ready[2]) == ("4.50", "4.51", {"ready": True})
@@ -127,7 +127,7 @@ def test_a_connection_that_completes_no_request_is_closed(web: HttpClient):
         "an endless header of an order": (b"POST /orders HTTP/1.1\r\nX: ", b"x"),
         "empty lines": (b"", b"\r\n"),
         "empty lines after an order": (order("7.50"), b"\r\n"),
-        "an endless body": (f"POST /orders HTTP/1.1\r\n{HEAD}Content-Length: 9999\r\n\r\n".encode(), b" "),
+        "an endless body": (f"POST /orders HTTP/1.1\r\n{HEADERS}Content-Length: 9999\r\n\r\n".encode(), b" "),
         "an endless body after a refusal": (b"POST /orders HTTP/1.1\r\nContent-Length: 9999\r\n\r\n", b" "),
     }
     assert left_open(web.port, cases, 30) == []
@@ -188,9 +188,9 @@ PLAIN = {"instrument": '"OAK"', "side": '"buy"', "quantity": "1", "price": '"5.0
 @example({**PLAIN, "stop_price": '"6.00"', "type": '"stop_limit"', "display_quantity": "1"}, [])
 @example({**PLAIN, "minimum_quantity": "1", "self_trade_prevention": '"cancel_both"'}, [])
 @given(BODIES, st.lists(st.sampled_from(["price", "quantity", "side"]), max_size=1))
-def test_fast_path_and_application_respond_alike(web: HttpClient, fields: dict[str, str], twice: list[str]):
+def test_fast_path_and_application_respond_alike(web: HttpClient, fields: dict[str, str], duplicated: list[str]):
     """Both requests have the same Idempotency-Key, so the venue compares their commands too."""
-    members = [*((name, "6") for name in twice), *fields.items()]
+    members = [*((name, "6") for name in duplicated), *fields.items()]
     members_json, key = (
         ", ".join(f'"{name}": {value}' for name, value in members),
         f"Idempotency-Key: {uuid.uuid4()}\r\n",

@@ -64,7 +64,7 @@ def test_a_signal_ends_a_long_simulation(number: signal.Signals, extra: list[str
             process.kill()
 
 
-def test_the_maximum_number_of_clients_settles():
+def test_a_run_with_100_clients_passes_and_101_are_refused():
     assert sim("--clients", 100, "--steps", 2_000, "--seeds", 8)["failures"] == 0
     refused = CliRunner().invoke(cli, ["sim", "--clients", "101"])
     assert refused.exit_code == 2
