@@ -46,8 +46,8 @@ def fix_venue(folder: Path, *options: str) -> Iterator[Deployment]:
             yield deployment
 
 
-def order(number: str, side: int, quantity: int, price: str, symbol: str = "OAK") -> dict[int, object]:
-    return {11: number, 55: symbol, 54: side, 38: quantity, 40: 2, 44: price, 60: TIME}
+def order(cl_ord_id: str, side: int, quantity: int, price: str, symbol: str = "OAK") -> dict[int, object]:
+    return {11: cl_ord_id, 55: symbol, 54: side, 38: quantity, 40: 2, 44: price, 60: TIME}
 
 
 def self_signed(folder: Path, name: str, address: str = "127.0.0.1") -> None:

@@ -67,7 +67,7 @@ def _narrowed(owner: OwnerSettings, selection: Selection) -> OwnerSettings:
     )
 
 
-def unknown(settings: VenueSettings, selection: Selection) -> Iterator[str]:
+def unknown_id_errors(settings: VenueSettings, selection: Selection) -> Iterator[str]:
     """Yield a message for each selected ID that does not exist."""
     defined = {entry.terms.id for entry in settings.engine.instruments}
     opened = {entry.id for entry in settings.sessions}

@@ -13,7 +13,7 @@ from seriatim.sequencer.settings import VenueSettings, venue_settings
 from seriatim.tools.admin.instrument_names import InstrumentName, resolve_instrument
 from seriatim.tools.admin.owner_names import OwnerNames
 from seriatim.tools.admin.param_types import ID
-from seriatim.tools.admin.selection import Selection, selected, unknown
+from seriatim.tools.admin.selection import Selection, selected, unknown_id_errors
 from seriatim.tools.admin.settings_json import as_json_object
 from seriatim.tools.admin.settings_tables import settings_tables
 from seriatim.tools.journal.inspect import journal_info
@@ -72,7 +72,7 @@ def command(
         terms = {instrument.terms.id: instrument.terms for instrument in settings.engine.instruments}
         for table in settings_tables(filtered, terms, names, everything=selection.everything):
             console.print(table)
-    if missing := list(unknown(settings, selection)):
+    if missing := list(unknown_id_errors(settings, selection)):
         raise ConfigError("; ".join(missing))
 
 

@@ -1,6 +1,6 @@
 """Many market data subscribers in one process. It stands in for remote machines, so it runs at idle priority.
 
-python -m seriatim.tools.bench.subscriber_process PORT KEY CLIENTS DEAF
+python -m seriatim.tools.bench.subscriber_process PORT KEY CLIENTS SLOW_CONSUMERS
 
 Once all are connected, it prints cumulative counters as a JSON line every half second.
 """
@@ -18,7 +18,7 @@ INTERVAL_S = 0.5
 FIELDS = ("messages", "bytes", "told", "cut_off", "lost")
 
 
-def counted(port: int, key: str, clients: int, slow_consumers: int) -> Iterator[dict[str, int]]:
+def periodic_counters(port: int, key: str, clients: int, slow_consumers: int) -> Iterator[dict[str, int]]:
     """Run the subscribers and yield their counters periodically."""
     handle, counters = ffi.new("seriatim_web_load_t **"), ffi.new("seriatim_web_loaded_t *")
     check(lib.seriatim_web_load_new(port, key.encode(), clients, slow_consumers, handle))
@@ -31,5 +31,5 @@ def counted(port: int, key: str, clients: int, slow_consumers: int) -> Iterator[
 if __name__ == "__main__":
     os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
     raise_open_file_limit()
-    for line in counted(int(sys.argv[1]), sys.argv[2], int(sys.argv[3]), int(sys.argv[4])):
+    for line in periodic_counters(int(sys.argv[1]), sys.argv[2], int(sys.argv[3]), int(sys.argv[4])):
         print(json.dumps(line), flush=True)

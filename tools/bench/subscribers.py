@@ -66,15 +66,23 @@ class Subscribers:
 
 
 @contextmanager
-def run_subscribers(port: int, key: str, clients: int, deaf: int) -> Iterator[Subscribers]:
-    """Run `clients` connected subscribers, of which `deaf` never read."""
-    command = [sys.executable, "-m", "seriatim.tools.bench.subscriber_process", str(port), key, str(clients), str(deaf)]
+def run_subscribers(port: int, key: str, clients: int, slow_consumers: int) -> Iterator[Subscribers]:
+    """Run `clients` connected subscribers, of which `slow_consumers` never read."""
+    command = [
+        sys.executable,
+        "-m",
+        "seriatim.tools.bench.subscriber_process",
+        str(port),
+        key,
+        str(clients),
+        str(slow_consumers),
+    ]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         subscribers = Subscribers(process)
         reader = threading.Thread(target=subscribers.read_output, daemon=True)
         reader.start()
         try:
-            subscribers.await_first_message(clients - deaf)
+            subscribers.await_first_message(clients - slow_consumers)
             yield subscribers
         finally:
             process.kill()

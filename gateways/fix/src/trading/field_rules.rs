@@ -48,8 +48,8 @@ pub enum Rule {
     Honoured(u16),
     /// Accepted: it cannot change what trades, when, how much or for whom.
     Informational,
-    /// Accepted with one of these values, or with any if none is listed. In a request that selects orders or
-    /// instruments it needs a symbol, without which it would be a filter.
+    /// A description of the instrument, accepted with one of these values, or with any if none is listed. In a request
+    /// that selects orders or instruments it needs a symbol, without which it would be a filter.
     Describes(&'static [&'static str]),
     /// Accepted with one of these values.
     Only(&'static [&'static str]),

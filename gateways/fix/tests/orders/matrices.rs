@@ -10,7 +10,7 @@ use fix::trading::execution::Version::{self, Fix42, Fix44, Fix50};
 const CLIENT: u32 = 1;
 const OTHER: u32 = 2;
 
-/// A buying client and a selling counterparty, at one venue for each FIX version that has the same rows.
+/// Runs one matrix under several FIX versions. Each has its own venue, with a buying client and a selling counterparty.
 struct Matrix(Vec<OrderFixture>);
 
 fn matrix(versions: &[Version]) -> Matrix {
