@@ -35,7 +35,7 @@ def counters(aeron_dir: str) -> dict[str, int]:
 class PublishingVenue:
     """A node, its publisher, a client, and an oracle engine that executes the same commands."""
 
-    node: SupervisedNode
+    venue: SupervisedNode
     publisher: PublisherProcess
     client: Client
     engine: Engine
@@ -54,8 +54,8 @@ class PublishingVenue:
         """Wait until all acknowledged commands are published, and return the number of the next public message."""
         # The node's counters may lag behind its responses. A rejected command has a seq but no public message.
         seq = int(self.client.call(CancelOrder(UNKNOWN_ORDER_ID))["seq"][-1])
-        wait_for(lambda: counters(self.node.aeron_dir).get("public seq", 0) >= seq, bound_s)
-        return counters(self.node.aeron_dir)["public number"] + 1
+        wait_for(lambda: counters(self.venue.aeron_dir).get("public seq", 0) >= seq, bound_s)
+        return counters(self.venue.aeron_dir)["public number"] + 1
 
     def check(self, receiver: Receiver, bound_s: float = 20.0) -> None:
         """Wait until the receiver has caught up, and check that its book matches the engine's."""

@@ -240,7 +240,7 @@ def test_a_receiver_raises_when_another_venues_feed_replaces_its_own(tmp_path: P
         venue.check(receiver)
         venue.publisher.kill()
         venue.client.close()
-        venue.node.stop()
+        venue.venue.stop()
         with SupervisedNode(tmp_path / "two" / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as other:
             with Client(other.client_config()) as client:
                 client.call(instrument())
@@ -256,7 +256,7 @@ def test_without_a_publisher_nothing_becomes_current(aeron_dir: str):
 
 def test_a_second_publisher_on_a_channel_is_refused(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue:
-        second = PublisherProcess(venue.node.journal, tmp_path / "second", aeron_dir)
+        second = PublisherProcess(venue.venue.journal, tmp_path / "second", aeron_dir)
         with pytest.raises(Exception, match="publishes market data on aeron:ipc"), second:
             pass
 

@@ -45,25 +45,25 @@ class Listener:
 
 
 def test_a_receiver_misses_no_message_across_a_driver_restart(tmp_path: Path):
-    with market(tmp_path, None) as venue, Receiver(aeron_dir=venue.node.aeron_dir) as receiver:
+    with market(tmp_path, None) as venue, Receiver(aeron_dir=venue.venue.aeron_dir) as receiver:
         listener = Listener(receiver)
         wait_for(listener.poll)
         for seed in range(2):
             venue.trade(1_500, seed)
             listener.check_complete(venue)
-            venue.node.kill()  # the driver is in the same process
+            venue.venue.kill()  # the driver is in the same process
             wait_for(lambda: not listener.poll())
             assert len(receiver.orders(INSTRUMENT, Side.BUY))
-            venue.node.start()
+            venue.venue.start()
             venue.trade(1_500, seed + 10)
             listener.check_complete(venue)
 
 
 def test_waiting_for_a_dead_driver_times_out_with_the_reason(tmp_path: Path):
-    with market(tmp_path, None) as venue, Receiver(aeron_dir=venue.node.aeron_dir) as receiver:
+    with market(tmp_path, None) as venue, Receiver(aeron_dir=venue.venue.aeron_dir) as receiver:
         venue.trade(100)
         venue.check(receiver)
-        venue.node.kill()
+        venue.venue.kill()
         wait_for(lambda: receiver.poll() is not None and not receiver.is_current)
         with pytest.raises(NoAnswer, match=r"no media driver runs|no market data came"):
             receiver.wait_until_current(8.0)

@@ -11,7 +11,7 @@ from codec_samples import SAMPLES, coverage_samples
 from codec_strategies import any_message
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
-from sbe_java_inputs import encode_script, expected_json, normalise_names
+from sbe_java_script import encode_script, normal, printed
 
 import seriatim.schemas as bus
 from seriatim.schemas import TEMPLATES, Message, decode
@@ -81,7 +81,7 @@ def test_java_reads_what_python_wrote(sbe_java: Java, coverage: ModuleType) -> N
     for schema, samples in (("seriatim", SAMPLES), ("coverage", coverage_samples(coverage))):
         printed_lines = sbe_java(schema, "".join(f"print {sample.encode().hex()}\n" for sample in samples))
         for sample, text in zip(samples, printed_lines, strict=True):
-            assert normalise_names(json.loads(text)) == expected_json(sample)
+            assert normal(json.loads(text)) == printed(sample)
 
 
 @settings(max_examples=100, deadline=None, suppress_health_check=[*HealthCheck])  # pyright: ignore[reportArgumentType]

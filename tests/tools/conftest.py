@@ -1,10 +1,10 @@
 """Shared fixtures for the command tests."""
 
 import pytest
-from written_journal import WrittenJournal, write_journal
+from written_journal import Written, write_journal
 
 
 @pytest.fixture(scope="session")
-def written(tmp_path_factory: pytest.TempPathFactory) -> WrittenJournal:
+def written(tmp_path_factory: pytest.TempPathFactory) -> Written:
     """A journal written by a node. Tests must not modify it."""
     return write_journal(tmp_path_factory.mktemp("written") / "journal")

@@ -11,7 +11,7 @@ import pytest
 from click.testing import CliRunner
 from known_users import with_known_users
 from processes import wait_for
-from written_journal import WrittenJournal
+from written_journal import Written
 
 from seriatim.auth.keys import read_key
 from seriatim.client import Client
@@ -243,7 +243,7 @@ def test_live_orders_are_shown_with_their_owners(show: Show):
     assert "live orders" not in show("--instrument", "2")
 
 
-def test_orders_without_an_account_or_a_limit_are_shown_too(written: WrittenJournal):
+def test_orders_without_an_account_or_a_limit_are_shown_too(written: Written):
     lines = [re.sub(" +", " ", line).strip() for line in run("admin", "show", str(written.folder)).splitlines()]
     assert "session 1 operator 0 1 OAK 50 0 50" in lines
 
@@ -282,7 +282,7 @@ def test_an_expired_session_is_shown_on_request(tmp_path: Path):
     assert [line.split()[-1] for line in lines if line.split()[:1] == [str(session)]] == ["expired"]
 
 
-def test_absent_kinds_of_settings_are_reported(written: WrittenJournal):
+def test_absent_kinds_of_settings_are_reported(written: Written):
     lines = [line.strip() for line in run("admin", "show", str(written.folder)).splitlines()]
     for sentence in (
         "no instrument has rules",
@@ -292,7 +292,7 @@ def test_absent_kinds_of_settings_are_reported(written: WrittenJournal):
         assert sentence in lines
 
 
-def test_bad_paths_raise_seriatim_errors(journal: Path, written: WrittenJournal, tmp_path: Path):
+def test_bad_paths_raise_seriatim_errors(journal: Path, written: Written, tmp_path: Path):
     for path in (tmp_path / "nothing", tmp_path, Path(__file__)):
         with pytest.raises((NotAJournal, JournalError, OSError), match=re.escape(str(path))):
             read_settings(path, None, b"")

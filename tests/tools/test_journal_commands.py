@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 from click.testing import CliRunner
-from written_journal import WrittenJournal
+from written_journal import Written
 
 from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter, Meta
 from seriatim.schemas import SCHEMA, CancelOrder, Command, DefineInstrument, OpenSession, Origin, Roles, Tick
@@ -34,7 +34,7 @@ def dumped(folder: Path, *arguments: object) -> list[dict[str, Any]]:
     return [json.loads(line) for line in run("dump", folder, "--json", *arguments).splitlines()]
 
 
-def test_state_gives_the_hashes_that_the_node_gave_when_it_stopped(written: WrittenJournal):
+def test_state_gives_the_hashes_that_the_node_gave_when_it_stopped(written: Written):
     state = json.loads(run("state", written.folder, "--json"))
     assert {key: state[key] for key in STATE_KEYS} == {key: written.state[key] for key in STATE_KEYS}
     assert state["live_orders"] == 50
@@ -45,20 +45,20 @@ def test_state_gives_the_hashes_that_the_node_gave_when_it_stopped(written: Writ
     assert (state["blocks"], state["bytes"]) == (len(lengths), sum(lengths))
 
 
-def test_state_as_text_has_the_same_values(written: WrittenJournal):
+def test_state_as_text_has_the_same_values(written: Written):
     text = run("state", written.folder)
     assert written.state["outcome_hash"] in text
     assert "messages/s" in text
 
 
-def test_state_shows_no_progress_in_a_pipe(written: WrittenJournal):
+def test_state_shows_no_progress_in_a_pipe(written: Written):
     arguments = [sys.executable, "-m", "seriatim", "journal", "state", str(written.folder), "--json"]
     completed = subprocess.run(arguments, capture_output=True, text=True, check=True, timeout=60)
     assert completed.stderr == ""
     assert json.loads(completed.stdout)["state_hash"] == written.state["state_hash"]
 
 
-def test_state_reports_that_a_journal_ends_before_its_commit_position(written: WrittenJournal, tmp_path: Path):
+def test_state_reports_that_a_journal_ends_before_its_commit_position(written: Written, tmp_path: Path):
     short = tmp_path / "short"
     shutil.copytree(written.folder, short)
     with Meta(short) as meta:
@@ -67,7 +67,7 @@ def test_state_reports_that_a_journal_ends_before_its_commit_position(written: W
         run("state", short)
 
 
-def test_info_summarises_the_journal(written: WrittenJournal):
+def test_info_summarises_the_journal(written: Written):
     info = json.loads(run("info", written.folder, "--json"))
     assert info["last_seq"] == written.state["seq"]
     assert info["schema_versions"] == [SCHEMA.version]
@@ -79,7 +79,7 @@ def test_info_summarises_the_journal(written: WrittenJournal):
     assert "term 1" in run("info", written.folder)
 
 
-def test_dump_names_every_message_and_its_fields(written: WrittenJournal):
+def test_dump_names_every_message_and_its_fields(written: Written):
     messages = dumped(written.folder)
     assert [message["seq"] for message in messages] == list(range(1, written.state["seq"] + 1))
     names = [message["body"]["message"] for message in messages]
@@ -99,13 +99,13 @@ def test_dump_names_every_message_and_its_fields(written: WrittenJournal):
     }
 
 
-def test_dump_honours_from_seq_and_count(written: WrittenJournal):
+def test_dump_honours_from_seq_and_count(written: Written):
     assert [message["seq"] for message in dumped(written.folder, "--from-seq", 5, "--count", 2)] == [5, 6]
     assert dumped(written.folder, "--count", 0) == []
     assert len(run("dump", written.folder).splitlines()) == 51
 
 
-def test_dump_reports_where_it_stopped_and_how_to_continue(written: WrittenJournal):
+def test_dump_reports_where_it_stopped_and_how_to_continue(written: Written):
     def stderr(*arguments: object) -> str:
         return CliRunner().invoke(command, ["dump", str(written.folder), *map(str, arguments)]).stderr
 
@@ -117,7 +117,7 @@ def test_dump_reports_where_it_stopped_and_how_to_continue(written: WrittenJourn
 
 
 @pytest.mark.parametrize("form", [(), ("--json",), ("--count", "3")])
-def test_dump_from_a_seq_past_the_end_of_the_log_is_an_error(written: WrittenJournal, form: tuple[str, ...]):
+def test_dump_from_a_seq_past_the_end_of_the_log_is_an_error(written: Written, form: tuple[str, ...]):
     last_seq = written.state["seq"]
     arguments = [sys.executable, "-m", "seriatim", "journal", "dump", str(written.folder), *form, "--from-seq"]
     completed = subprocess.run([*arguments, f"{last_seq + 1}"], capture_output=True, text=True, check=False, timeout=60)
@@ -131,7 +131,7 @@ def test_dump_of_an_empty_log_reports_that_it_is_empty(tmp_path: Path):
     assert (result.exit_code, result.stdout, result.stderr) == (0, "", f"there is no message in {tmp_path} yet\n")
 
 
-def test_dump_names_the_roles_of_the_operator_and_of_a_user(written: WrittenJournal, tmp_path: Path):
+def test_dump_names_the_roles_of_the_operator_and_of_a_user(written: Written, tmp_path: Path):
     opened = next(line for line in run("dump", written.folder).splitlines() if " OpenSession " in line)
     assert " roles=[ALL] " in opened
     assert "bit 3" not in opened
@@ -141,7 +141,7 @@ def test_dump_names_the_roles_of_the_operator_and_of_a_user(written: WrittenJour
     assert " roles=[TRADE, OBSERVE] " in run("dump", tmp_path)
 
 
-def test_dump_as_text_has_one_message_per_line(written: WrittenJournal):
+def test_dump_as_text_has_one_message_per_line(written: Written):
     header, line = run("dump", written.folder, "--from-seq", 3, "--count", 1).splitlines()
     assert header.split() == ["seq", "time,", "UTC", "message", "[block", "and", "frame]"]
     message, _, frame = line.partition("  [")
@@ -151,7 +151,7 @@ def test_dump_as_text_has_one_message_per_line(written: WrittenJournal):
     assert re.fullmatch(r"block=\d+ epoch=1 number=1 .*session=1 .*crc=\d+ body_length=\d+\]", frame)
 
 
-def test_dump_raw_gives_the_bytes(written: WrittenJournal):
+def test_dump_raw_gives_the_bytes(written: Written):
     raw = bytes.fromhex(dumped(written.folder, "--raw", "--from-seq", 3, "--count", 1)[0]["body"])
     assert DefineInstrument.wrap(raw, Command.wrap(raw).encoded_length).symbol == "OAK"
 
@@ -229,7 +229,7 @@ def test_a_path_that_is_not_utf_8_is_an_error_and_creates_nothing(subcommand: st
     assert not list(tmp_path.iterdir())
 
 
-def test_dump_shows_the_events_below_each_command(written: WrittenJournal):
+def test_dump_shows_the_events_below_each_command(written: Written):
     order = next(
         line["seq"] for line in dumped(written.folder) if line["body"].get("fields", {}).get("cl_ord_id") == 1_000
     )

@@ -4,7 +4,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from written_journal import WrittenJournal
+from written_journal import Written
 
 from seriatim.tools.main import main
 
@@ -18,7 +18,7 @@ def refused(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str],
 
 
 def test_a_seq_that_the_journal_does_not_hold_is_reported(
-    written: WrittenJournal, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    written: Written, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ):
     last_seq = written.state["seq"]
     for seq in (last_seq + 1, 2**64, 2**80):

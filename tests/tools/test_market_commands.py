@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from click.testing import CliRunner
-from written_journal import WrittenJournal
+from written_journal import Written
 
 from seriatim.engine import BustTrade, NewOrder, Side
 from seriatim.tools.main import cli
@@ -21,20 +21,20 @@ def run(*arguments: str | Path, code: int = 0) -> str:
     return (str(result.exception) if code == 1 else result.output).strip()
 
 
-def test_a_journals_book_is_shown_with_its_best_prices(written: WrittenJournal):
+def test_a_journals_book_is_shown_with_its_best_prices(written: Written):
     title, *_, level = run("book", written.folder, "--once").splitlines()
     assert title == "1 OAK: continuous, last 100, volume 50, trades 50"
     assert level.split() == ["100", "50", "50"]
 
 
-def test_a_journals_book_as_json_is_in_ticks_and_lots(written: WrittenJournal):
+def test_a_journals_book_as_json_is_in_ticks_and_lots(written: Written):
     book = json.loads(run("book", written.folder, "--once", "--json"))
     assert (book["instrument"], book["symbol"], book["phase"], book["last"]) == (1, "OAK", "CONTINUOUS", 100)
     assert (book["bids"], book["asks"]) == ([], [{"price": 100, "quantity": 50, "orders": 50}])
     assert 0 < book["seq"] <= written.state["seq"]
 
 
-def test_a_journals_trades_are_listed_up_to_the_requested_number(written: WrittenJournal):
+def test_a_journals_trades_are_listed_up_to_the_requested_number(written: Written):
     header, *lines = run("trades", written.folder, "--once").splitlines()
     assert "aggressor" in header
     assert [line.split()[2:] for line in lines] == [
@@ -44,14 +44,14 @@ def test_a_journals_trades_are_listed_up_to_the_requested_number(written: Writte
     assert len(run("trades", written.folder, "--once", "--json").splitlines()) == 50
 
 
-def test_an_unlisted_instrument_is_an_error(written: WrittenJournal):
+def test_an_unlisted_instrument_is_an_error(written: Written):
     for command in ("book", "trades"):
         assert run(command, written.folder, "--once", "--instrument", "7", code=1).startswith(
             "instrument 7 is not listed"
         )
 
 
-def test_an_instrument_can_be_named_by_its_symbol(written: WrittenJournal):
+def test_an_instrument_can_be_named_by_its_symbol(written: Written):
     for command in ("book", "trades"):
         assert run(command, written.folder, "--once", "--instrument", "OAK") == run(command, written.folder, "--once")
         error = run(command, written.folder, "--once", "--instrument", "ELM", code=1)
@@ -67,7 +67,7 @@ def test_without_a_journal_or_a_publisher_the_error_suggests_both(tmp_path: Path
 
 def test_a_running_market_is_followed_by_its_journal_and_by_its_publisher(tmp_path: Path):
     with market(tmp_path, None) as venue:
-        sources = (str(venue.node.journal),), ("--aeron-dir", venue.node.aeron_dir)
+        sources = (str(venue.venue.journal),), ("--aeron-dir", venue.venue.aeron_dir)
         command = [sys.executable, "-m", "seriatim", "trades"]
         processes = [subprocess.Popen([*command, *source], stdout=subprocess.PIPE, text=True) for source in sources]
         try:

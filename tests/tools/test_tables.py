@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 from rich.console import Console
-from written_journal import WrittenJournal
+from written_journal import Written
 
 from seriatim.tools.bench import engine_curves, engine_flow
 from seriatim.tools.bench.journal import commits_table, read_sizes, reads_table
@@ -73,7 +73,7 @@ def test_benchmark_output_fits_80_columns(command_line: str, tmp_path: Path, mon
 
 
 @pytest.mark.parametrize("name", ["info", "state", "verify"])
-def test_journal_command_output_fits_80_columns(name: str, written: WrittenJournal):
+def test_journal_command_output_fits_80_columns(name: str, written: Written):
     assert_readable("\n".join(run_in_a_pipe("journal", name, written.folder.name, folder=written.folder.parent)))
 
 
@@ -94,12 +94,12 @@ def test_a_size_is_formatted_in_a_suitable_unit():
     assert [size(bytes_) for bytes_ in (0, 1_968, 5 << 20, 3 << 40)] == ["0 B", "1.9 KiB", "5.0 MiB", "3.0 TiB"]
 
 
-def test_the_hash_of_the_last_header_can_be_copied_in_one_piece(written: WrittenJournal):
+def test_the_hash_of_the_last_header_can_be_copied_in_one_piece(written: Written):
     lines = run_in_a_pipe("journal", "state", written.folder.name, folder=written.folder.parent)
     assert f"header hash: {written.state['header_hash']}" in lines
 
 
-def test_a_wrapped_problem_is_left_aligned(written: WrittenJournal, tmp_path: Path):
+def test_a_wrapped_problem_is_left_aligned(written: Written, tmp_path: Path):
     damaged = tmp_path / "damaged"
     shutil.copytree(written.folder, damaged)
     for segment in damaged.glob("0*.lmdb"):

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 import pytest
-from written_journal import WrittenJournal
+from written_journal import Written
 
 from seriatim.engine.state.snapshot.packing import crc32c, pack
 from seriatim.schemas import OutcomeKind, Roles
@@ -18,7 +18,7 @@ OUTCOME = pack("QqQQIIBB", 1, 1, 0, 0, 0, 0, OutcomeKind.NOT_EXECUTED, NO_REASON
 
 
 @pytest.fixture
-def saved(written: WrittenJournal) -> Iterator[bytes]:
+def saved(written: Written) -> Iterator[bytes]:
     """A replica's snapshot."""
     with replayed_journal(written.folder) as (replica, _):
         yield replica.save(CLUSTER)

@@ -13,14 +13,14 @@ from seriatim.tools.supervisor.node import SupervisedNode
 
 
 @dataclass(frozen=True)
-class WrittenJournal:
+class Written:
     """A journal's directory and its node's final state."""
 
     folder: Path
     state: dict[str, Any]
 
 
-def write_journal(folder: Path) -> WrittenJournal:
+def write_journal(folder: Path) -> Written:
     """Write a journal with one instrument, 100 sells at 100 ticks, and a buy that fills 50 of them."""
     with SupervisedNode(folder, options=("--segment-mib", "16")) as venue:
         with Client(venue.client_config(timeout_s=30)) as client:
@@ -30,7 +30,7 @@ def write_journal(folder: Path) -> WrittenJournal:
             client.send(orders(1, Side.BUY, quantity=50, first_id=1_000))
             client.wait_all()
         state = venue.stop()
-    return WrittenJournal(folder, state)
+    return Written(folder, state)
 
 
 def orders(count: int, side: Side, quantity: int, first_id: int) -> np.ndarray:

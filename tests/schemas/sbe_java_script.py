@@ -67,14 +67,12 @@ def _number(value: float) -> str:
     return value.hex().replace("inf", "Infinity") if isinstance(value, float) else str(int(value))
 
 
-def expected_json(block: Block) -> dict[str, Any]:
-    """Return the output expected of sbe-tool's JsonPrinter for a block, with names normalised as by `normalise_names`.
+def printed(block: Block) -> dict[str, Any]:
+    """Return the output expected of sbe-tool's JsonPrinter for a block, with names normalised as by `normal`.
 
     It prints a null as its encoded value, and every 64-bit number as signed.
     """
-    values = {
-        plain_name(member.name): _expected_value(member, getattr(block, member.name)) for member in block._members
-    }
+    values = {plain_name(member.name): _printed(member, getattr(block, member.name)) for member in block._members}
     return json.loads(json.dumps(values))
 
 
@@ -83,22 +81,22 @@ def plain_name(name: str) -> str:
     return name.replace("_", "").lower()
 
 
-def normalise_names(value: Any) -> Any:
+def normal(value: Any) -> Any:
     """Normalise the names in JsonPrinter's output."""
     if isinstance(value, dict):
-        return {plain_name(key): normalise_names(item) for key, item in value.items()}
-    return [normalise_names(item) for item in value] if isinstance(value, list) else value
+        return {plain_name(key): normal(item) for key, item in value.items()}
+    return [normal(item) for item in value] if isinstance(value, list) else value
 
 
-def _expected_value(member: Member[Any], value: Any) -> Any:  # noqa: PLR0911
+def _printed(member: Member[Any], value: Any) -> Any:  # noqa: PLR0911
     kind = member.type if isinstance(member, Field) else None
     match value:
         case Block():
-            return expected_json(value)
+            return printed(value)
         case Group():
-            return [expected_json(entry) for entry in value]
+            return [printed(entry) for entry in value]
         case None:
-            return _expected_null(member)
+            return _printed_null(member)
         case IntFlag():
             return {plain_name(choice.name or ""): choice in value for choice in type(value)}
         case IntEnum():
@@ -112,7 +110,7 @@ def _expected_value(member: Member[Any], value: Any) -> Any:  # noqa: PLR0911
     return value
 
 
-def _expected_null(member: Member[Any]) -> Any:
+def _printed_null(member: Member[Any]) -> Any:
     null = getattr(member, "null", None)
     if isinstance(null, bytes):
         return null.decode()
