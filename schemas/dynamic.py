@@ -43,7 +43,7 @@ class _Loader:
     """Builds at run time the classes that `codegen` generates as source."""
 
     def __init__(self, model: Model) -> None:
-        self.order = model.byte_order
+        self.byte_order = model.byte_order
         self.classes: dict[str, Any] = {}
         for type_spec in model.types.values():
             self.classes[type_spec.name] = (
@@ -57,7 +57,7 @@ class _Loader:
 
     def _composite(self, type_spec: CompositeSpec) -> type[Composite]:
         block = BlockSpec(type_spec.name, -1, 0, type_spec.size, type_spec.members, (), (), type_spec.description, "")
-        keywords = {"block_length": max(type_spec.size, 0), "byte_order": self.order}
+        keywords = {"block_length": max(type_spec.size, 0), "byte_order": self.byte_order}
         return self._block(block, Composite, type_spec.name, keywords)
 
     def _block(self, block: BlockSpec, base: type, qualname: str, keywords: dict[str, Any]) -> Any:
@@ -95,7 +95,7 @@ class _Loader:
 
     def _group(self, group: BlockSpec, owner: str) -> GroupField[Any]:
         assert group.dimensions is not None
-        keywords = {"block_length": group.block_length, "byte_order": self.order}
+        keywords = {"block_length": group.block_length, "byte_order": self.byte_order}
         entry = self._block(group, GroupEntry, f"{owner}.{pascal(group.name)}", keywords)
         return GroupField(entry, self.classes[group.dimensions.name], id=group.id, since=group.since)
 

@@ -42,7 +42,7 @@ _META = struct.Struct("<QHHHH II QQ I44x 32xQ8x QQ")
 _META_FLAG, _MAGIC, _DATA_VERSION = 0x08, 0xBEEFC0DE, 1
 
 TREE_BYTES = 64 << 10
-"""Upper bound of the pages that a transaction writes besides its value pages, which may be half empty."""
+"""Upper bound of the B-tree pages that a transaction writes in addition to the pages of its values."""
 SLOT_TIMEOUT_S, PAUSE_S = 0.5, 0.001
 """Time that a reader waits for a free slot, and the pause between attempts."""
 
@@ -155,7 +155,7 @@ def _open(path: Path, one_flush: bool) -> Environment:
         if shared is not None and shared._pid == os.getpid():
             shared.references += 1
             return shared
-        used_bytes(path)
+        used_bytes(path)  # raises if the file is truncated or not LMDB's
         readers_max = reserve_lock_file(path)
         network = network_file_system(path.parent)
         has_lock = network is None and os.access(lock_path(path), os.R_OK | os.W_OK)

@@ -45,7 +45,7 @@ FORMAT = 1
 SEQ = struct.Struct(">Q")
 RECORDS, SESSIONS, EVENTS, EVENTLESS, COMMANDS = b"r", b"s", b"t", b"u", b"w"
 COMMAND = struct.Struct(">IQ")
-"""Session and command number."""
+"""The value of an `EVENTLESS` entry: session and command number."""
 _UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json)\.new")
 _LOG_FILE_NAME = re.compile(r"\d{20}\.lmdb(-lock|\.new-lock)?|\d{20}\.snapshot|log\.json|set-aside-\d+")
 _RECORD_KEY = struct.Struct(">cQ")
@@ -115,10 +115,8 @@ def is_other_kind(meta: dict[str, object], row: np.dtype) -> bool:
 
 def describe(cluster_id: bytes, row: np.dtype = EVENT) -> dict[str, object]:
     """The content of `log.json` for a log of these rows, derived from the journal with this cluster id."""
-    columns = [
-        *(row.names or ()),
-        *(("reserved",) if row == EVENT else ()),
-    ]  # the last byte, which the dtype treats as padding
+    # "reserved" is an event row's last byte, which the dtype treats as padding.
+    columns = [*(row.names or ()), *(("reserved",) if row == EVENT else ())]
     return {"format": FORMAT, "cluster": cluster_id.hex(), "row_bytes": row.itemsize, "row": columns}
 
 

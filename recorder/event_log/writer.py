@@ -50,7 +50,7 @@ BATCH_BYTES = 32 << 20
 SPACE_FACTOR = 2
 """Segment space needed per byte of a batch, because pages are not completely filled."""
 TRIES = 3
-"""Attempts after EIO. A full disk may have had space again when it was probed; a failing disk keeps failing."""
+"""Commit attempts on EIO, which LMDB also reports for a disk that was only briefly full. A failing disk fails all."""
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)
 
 
@@ -97,6 +97,7 @@ class EventLogWriter:
         self._lock = WriterLock(self.folder)
         try:
             self.emptied = take_ownership(self.folder, cluster_id, row, can_remake=can_remake)
+            """True if a log in another release's format was set aside."""
         except BaseException:
             self._lock.close()
             raise

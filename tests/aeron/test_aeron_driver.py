@@ -94,8 +94,8 @@ def test_an_idle_driver_and_client_park() -> None:
         [idle] = idling([process.pid], lambda: time.sleep(2))
         process.communicate(b"\n", timeout=30)
     assert process.returncode == 0
-    assert idle.wake_ups_per_s < 1_100, idle  # 710
-    assert idle.relative_cpu < 3, idle  # one; a thread that spins makes it thirty
+    assert idle.wake_ups_per_s < 1_100, idle  # typically 710
+    assert idle.relative_cpu < 3, idle  # typically 1; about 30 if a thread spins
 
 
 def test_a_file_or_an_overlong_path_is_refused_as_the_directory(tmp_path: Path) -> None:

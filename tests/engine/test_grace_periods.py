@@ -11,6 +11,7 @@ GRACE_NS = 30 * SECOND
 CANCELLED = ["1 cancelled 5: DISCONNECTED"]
 LOST = SessionEnd.DISCONNECTED
 CONFIRMING = ConfigureSession(CancelOn.DISCONNECT | CancelOn.UNCONFIRMED_LOGON, GRACE_NS)
+"""With this setting a logon alone does not stop the grace period: the client confirms it by configuring again."""
 
 
 @pytest.fixture
@@ -68,7 +69,7 @@ def test_a_confirmed_logon_stops_the_period(with_grace: EngineHarness):
     assert with_grace.tick(DAY_NS) == []
 
 
-def test_logons_are_confirmed_only_with_a_period_and_from_version_7_on(harness: EngineHarness):
+def test_unconfirmed_logon_requires_a_grace_period_and_logic_version_7(harness: EngineHarness):
     assert harness.do(ConfigureSession(CONFIRMING.cancel_on), ME) == ["rejected: INVALID_LIMITS"]
     older = EngineHarness(type(harness.engine)(logic_version=6))
     assert older.do(CONFIRMING, ME) == ["rejected: INVALID_LIMITS"]

@@ -28,5 +28,5 @@ def test_idle_observers_park_however_many_counters_the_driver_has(tmp_path: Path
         observers = idling([recorder.process.pid, publisher.process.pid], lambda: time.sleep(3))
         assert len(counters) == COUNTERS
     for observer in observers:  # two threads of each wake up to poll for requests
-        assert observer.wake_ups_per_s < 450, observer  # 280
-        assert observer.relative_cpu < 3, observer  # one
+        assert observer.wake_ups_per_s < 450, observer  # typically 280
+        assert observer.relative_cpu < 3, observer  # typically 1

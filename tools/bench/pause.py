@@ -55,7 +55,7 @@ def measure_node(durability: str, settings: PauseSettings, folder: Path) -> dict
         assert venue.process is not None
         with Client(venue.client_config()) as client:
             administer(client, terms())
-            wait_prepared(venue.journal)
+            wait_prepared(venue.journal)  # segment preallocation would count as idle CPU use
             idle_percent = cpu_percent(venue.process.pid, settings.seconds)
             calls_ns, writes_ns = alternate(client, PageWriter(folder / "written"), settings)
         venue.stop()

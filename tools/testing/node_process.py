@@ -30,6 +30,7 @@ class NodeProcess:
         self._durability, self._options = durability, options
         self._stack = ExitStack()
         self.venue: SupervisedNode | None = None
+        """The supervised node process, once it has been started."""
 
     @property
     def journal(self) -> Path:

@@ -24,6 +24,7 @@ pub struct Responder {
     /// Encoded routing fields of the responses; see [`Route`].
     route: Vec<u8>,
     fields: Vec<u8>,
+    /// `Text` (58) of a reject. A security list reuses the buffer for its instrument entries.
     text: Vec<u8>,
     command: Vec<u8>,
 }

@@ -144,7 +144,7 @@ impl WebSocketClient {
                 Some(is_authenticated) => {
                     (self.codec, self.is_authenticated) = (Some(WebSocketCodec::new()), is_authenticated)
                 }
-                None => self.closing_ns = Some(now_ns),
+                None => self.closing_ns = Some(now_ns), // the handshake was refused
             }
             return true;
         };
