@@ -14,7 +14,7 @@ from seriatim.config import IPC, default_aeron_dir, driver_folder
 from seriatim.engine import Instrument
 from seriatim.errors import Disconnected, NoAnswer, UsedAfterFork
 from seriatim.marketdata.books import Books, ReceiverState, Statistics
-from seriatim.marketdata.settings import ReceiverChannels, check_fixed
+from seriatim.marketdata.settings import ReceiverChannels, check_fixed_port_channel
 from seriatim.marketdata.streams import ReceiverStreams
 from seriatim.schemas import Side
 from seriatim.sequencer.service.driver_link import DriverLink
@@ -49,7 +49,7 @@ class Receiver:
         asks: bool = True,
         books: Books | None = None,
     ) -> None:
-        check_fixed("channel", channel)
+        check_fixed_port_channel("channel", channel)
         if requests is None and channel.startswith(IPC):
             requests = IPC
         self._channels = ReceiverChannels(channel, requests if asks else None, response_channel)

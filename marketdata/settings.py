@@ -27,7 +27,7 @@ def feed_of(cluster_id: bytes) -> int:
     return int.from_bytes(cluster_id[:8], "little")
 
 
-def check_fixed(what: str, text: str) -> None:
+def check_fixed_port_channel(what: str, text: str) -> None:
     """Raise ConfigError for an invalid channel, or one with an ephemeral port, which no peer could know."""
     check_channel(what, text)
     parameters = Channel.parse(text).parameters
@@ -50,9 +50,9 @@ class ReceiverChannels:
     """The channel for responses; None for a default on this host."""
 
     def __post_init__(self) -> None:
-        check_fixed("channel", self.channel)
+        check_fixed_port_channel("channel", self.channel)
         if self.requests is not None:
-            check_fixed("requests", self.requests)
+            check_fixed_port_channel("requests", self.requests)
         if self.response is not None:
             check_channel("response_channel", self.response)
 
@@ -104,7 +104,7 @@ class PublisherConfig:
             raise ConfigError("channels (--channel) is empty; name at least one Aeron channel, such as aeron:ipc")
         for name, channels in (("channels (--channel)", self.channels), ("requests (--requests)", self.requests)):
             for channel in channels:
-                check_fixed(name, channel)
+                check_fixed_port_channel(name, channel)
             if len(set(channels)) < len(channels):
                 raise ConfigError(f"{name} names a channel twice; name it once")
             check_reach(channels, self.listen_beyond_loopback)

@@ -36,13 +36,13 @@ def json_writer(block: type[Block], version: int) -> Callable[[Any, int], str] |
     if block._parts or any(field.type.composite is not None for field in fields):
         return None
     template = "{" + ", ".join(f'"{member.name}": {_placeholder(member, version)}' for member in block._members) + "}"
-    conversions = [(index, text) for index, field in enumerate(fields) if (text := _converter(field)) is not None]
+    conversions = [(index, convert) for index, field in enumerate(fields) if (convert := _converter(field)) is not None]
     unpack_from = Struct(block._order + _struct_format(fields)).unpack_from
 
     def write(buffer: Any, offset: int) -> str:
         items = list(unpack_from(buffer, offset))
-        for index, text in conversions:
-            items[index] = text(items[index])
+        for index, convert in conversions:
+            items[index] = convert(items[index])
         return template % tuple(items)
 
     return write
@@ -66,11 +66,11 @@ def _struct_format(fields: list[Field[Any]]) -> str:
 def _converter(field: Field[Any]) -> Callable[[Any], Any] | None:
     """Return the function that converts an item to JSON, or None for an integer that needs no conversion."""
     kind, null, from_item = field.type, field.null, field.wire.from_item
-    number = kind.inner if isinstance(kind, Optional) else kind
-    if isinstance(number, Primitive) and field.wire.code in _INTEGER_CODES:
+    value_type = kind.inner if isinstance(kind, Optional) else kind
+    if isinstance(value_type, Primitive) and field.wire.code in _INTEGER_CODES:
         return None if null is None else lambda item: "null" if item == null else item
 
-    def text(item: Any) -> str:
+    def to_json(item: Any) -> str:
         return json.dumps(plain(item if from_item is None else from_item(item)))
 
-    return text if field.wire.code in "fd" else lru_cache(text)  # -0.0 and 0.0 are equal but print differently
+    return to_json if field.wire.code in "fd" else lru_cache(to_json)  # -0.0 and 0.0 are equal but print differently

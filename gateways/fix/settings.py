@@ -13,7 +13,7 @@ from seriatim.engine.state.limits import GRACE_MAX_NS
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.hours import Hours, read_hours
 from seriatim.gateways.settings import Tls, address_of, check_distinct, is_beyond_loopback, read_tls, read_venue
-from seriatim.marketdata.settings import check_fixed
+from seriatim.marketdata.settings import check_fixed_port_channel
 
 LISTEN = "127.0.0.1:9878"
 MARKET_DATA = "127.0.0.1:9978"
@@ -113,7 +113,7 @@ class FixConfig:
         check_settings(self.venue, ClientConfig)
         check_comp_id(self.comp_id)
         check_types(self, "")
-        check_fixed("market-channel", self.market_channel)
+        check_fixed_port_channel("market-channel", self.market_channel)
         if not self.listen:
             raise ConfigError(f"listen is empty; name an address for clients, such as {LISTEN}")
         names = [counterparty.comp_id for counterparty in self.counterparties]

@@ -21,7 +21,7 @@ RESULT = Struct("=QQQBBB5x")
 NUMBER_MAX = 2**64 - 1
 """The largest event number or order id."""
 RECORD = Struct("=HI")
-"""Kind and length of a record, as `codec.h` describes them."""
+"""Kind and length of a record, as `http_orders.h` describes them."""
 COMMAND, LIST_DIGEST, REJECT_REASON = range(3)
 
 Prepared = bytes | HttpError
@@ -173,7 +173,7 @@ class OrderTracker:
 
     def query(self, query: AccountQuery, number: int = 0) -> bytes | None:
         """Return the JSON response. It is empty if the order is unknown or the executions are no longer retained, and
-        None if the codec does not know an instrument yet.
+        None if the codec does not know an instrument yet. `number` is an order id, or an event number for EXECUTIONS.
         """
         codec = self._codec
         status = lib.seriatim_trader_tell(self._native, codec.native, query, number, codec.text, codec.length)

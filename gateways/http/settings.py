@@ -10,7 +10,7 @@ from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.keys import ApiKey, Scope
 from seriatim.gateways.settings import Tls, check_distinct, check_user, is_beyond_loopback, read_tls, read_venue
-from seriatim.marketdata.settings import check_fixed
+from seriatim.marketdata.settings import check_fixed_port_channel
 
 LISTEN, MARKET_LISTEN = "127.0.0.1:8080", "127.0.0.1:8081"
 PER_SECOND, PER_SECOND_MAX = 10, 50
@@ -70,7 +70,7 @@ class HttpConfig:
             raise ConfigError(
                 f'market-url is {self.market_url!r}; write it as "wss://prices.example/", without a query'
             )
-        check_fixed("market-channel", self.market_channel)
+        check_fixed_port_channel("market-channel", self.market_channel)
 
 
 def _check_unique(keys: tuple[ApiKey, ...]) -> None:

@@ -262,7 +262,7 @@ class Node:
             self._writer,
             lambda: wall_ahead[0],
             self._publish_free_bytes,
-            self._stop_intake,
+            self._set_intake_stopped,
             log=log,
             retention=self._retention,
         )
@@ -336,7 +336,7 @@ class Node:
         A stopping node raises instead of waiting. With `fsync` durability no client has seen a response to those
         commands.
         """
-        self._stop_intake(True)
+        self._set_intake_stopped(True)
         log.error("journal full, intake stopped", error=f"{full_error}, and the node resumes by itself")
         while not self._ended.wait(FULL_RETRY_S):
             try:
@@ -345,7 +345,7 @@ class Node:
                 if self._stopping:
                     raise stopped_while_full(error) from error
                 continue
-            self._stop_intake(False)
+            self._set_intake_stopped(False)
             log.info("journal has room again, intake open")
             return
 
@@ -354,7 +354,7 @@ class Node:
             disk = os.statvfs(self.config.journal)
             self._free_bytes_counter.value = disk.f_bavail * disk.f_frsize
 
-    def _stop_intake(self, stopped: bool) -> None:
+    def _set_intake_stopped(self, stopped: bool) -> None:
         lib.seriatim_node_stop_intake(self._native, stopped)
 
     def _fail(self, error: BaseException) -> None:

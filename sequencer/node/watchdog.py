@@ -22,7 +22,7 @@ class WatchedJournal(Protocol):
 class Watchdog:
     """Runs the checks twice a second, between commits, and logs each finding once.
 
-    While the journal is away from its path, `stop_intake` rejects new commands, because a restart would not find them.
+    While the journal is away from its path, it stops the intake of commands, because a restart would not find them.
     """
 
     def __init__(
@@ -30,7 +30,7 @@ class Watchdog:
         journal: WatchedJournal,
         wall_ahead_ns: Callable[[], int],
         publish_free_bytes: Callable[[], object],
-        stop_intake: Callable[[bool], None],
+        set_intake_stopped: Callable[[bool], None],
         *,
         log: Log,
         retention: Retention | None = None,
@@ -38,7 +38,7 @@ class Watchdog:
         self._journal = journal
         self._wall_ahead_ns = wall_ahead_ns
         self._publish_free_bytes = publish_free_bytes
-        self._stop_intake = stop_intake
+        self._set_intake_stopped = set_intake_stopped
         self._log = log
         self._retention = retention
         self._checked_at = 0.0
@@ -65,14 +65,14 @@ class Watchdog:
         try:
             self._journal.check_place()
         except JournalMoved as moved:
-            self._stop_intake(True)
+            self._set_intake_stopped(True)
             if self.moved is None:
                 self._log.error("journal moved, intake stopped", error=str(moved))
             self.moved = moved
             return
         if self.moved is not None:
             self.moved = None
-            self._stop_intake(False)
+            self._set_intake_stopped(False)
             self._log.info("journal is back, intake open")
 
     def _check_clock(self) -> None:

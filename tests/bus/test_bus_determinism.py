@@ -112,7 +112,7 @@ def test_a_restart_preserves_the_log_sessions_and_books(journal: Path):
     assert numbers_by_session(stamped(journal)) == {session: list(range(1, 3_004))}
 
 
-def test_a_node_that_starts_and_stops_keeps_its_hashes_and_adds_an_epoch(journal: Path):
+def test_a_node_that_starts_and_stops_keeps_its_outcome_hash_and_adds_an_epoch(journal: Path):
     venue = SupervisedNode(journal, options=SMALL_SEGMENTS)
     with venue:
         with Client(venue.client_config()) as client:

@@ -75,7 +75,7 @@ def test_a_start_without_a_block_leaves_no_trace_in_the_log(folder: Path):
     assert len(list(folder.glob("0*.lmdb"))) == 2
 
 
-def test_one_message_and_one_mebibyte_are_both_a_block(folder: Path):
+def test_blocks_from_one_message_to_one_mebibyte_round_trip(folder: Path):
     with open_writer(folder, segment_bytes=8 << 20) as writer:
         for messages in (1, 8192, 1):
             for block in chain(1, writer.position, messages=messages):

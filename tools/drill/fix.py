@@ -98,7 +98,7 @@ def trade(
         for trader in traders:
             trader.start()
         run = FixRun(node, gateway, recorder, traders)
-        kills = _kill_all(run, options, on_progress)
+        kills = _kill_repeatedly(run, options, on_progress)
         for trader in traders:
             trader.finish(FINISH_TIMEOUT_S)
         for trader in traders:
@@ -120,7 +120,7 @@ def _define_instrument(node: SupervisedNode) -> None:
         administer(client, DefineInstrument(instrument=1, symbol=SYMBOL, tick_size=cent, lot_size=one))
 
 
-def _kill_all(run: FixRun, options: FixDrillOptions, on_progress: Callable[[int], None]) -> int:
+def _kill_repeatedly(run: FixRun, options: FixDrillOptions, on_progress: Callable[[int], None]) -> int:
     """Run the kills and return their number."""
     rng, start_s = random.Random(options.seed), time.monotonic()
     _await_outcomes(run, start_s)

@@ -89,7 +89,7 @@ def kill_drill(
         run = KillRun(venue, *_start_traders(stack, options, folder, venue, ipc_and_udp))
         _await_responses(run, time.monotonic_ns())
         _await_second_segment(run)
-        _kill_all(run, options, on_progress)
+        _kill_repeatedly(run, options, on_progress)
         await_truncated(venue.journal, recorder)
         _finish(run.traders)
         state = venue.stop()
@@ -134,7 +134,7 @@ def _kill(process: "subprocess.Popen[bytes]") -> None:
     process.wait()
 
 
-def _kill_all(run: KillRun, options: KillDrillOptions, on_progress: Callable[[int], None]) -> None:
+def _kill_repeatedly(run: KillRun, options: KillDrillOptions, on_progress: Callable[[int], None]) -> None:
     rng = random.Random(options.seed)
     for number in range(options.times):
         if rng.random() < EARLY_KILLS:

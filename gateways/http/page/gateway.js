@@ -29,12 +29,12 @@ export class Gateway {
   }
 
   /** Returns the response body, or throws a Problem. */
-  async request(method, path, content, head = {}) {
+  async request(method, path, content, extraHeaders = {}) {
     let response;
     try {
       response = await fetch(path, {
         method,
-        headers: { Authorization: `Bearer ${this.key}`, ...head },
+        headers: { Authorization: `Bearer ${this.key}`, ...extraHeaders },
         body: content === undefined ? undefined : JSON.stringify(content),
         signal: AbortSignal.timeout(TIMEOUT_MS),
       });
