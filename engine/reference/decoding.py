@@ -43,7 +43,7 @@ OLD_LAYOUTS = {
     MASS_CANCEL: "<IB",
     DEFINE_INSTRUMENT: "<I16sqbqb",
 }
-LAYOUTS_OF_3 = OLD_LAYOUTS | {
+LAYOUTS_FROM_V3 = OLD_LAYOUTS | {
     EXTENDED: "<QqqqqqqIIIBBBBB",
     CONFIGURE_SESSION: "<B",
     61: "<Iqqqqqq",
@@ -55,8 +55,8 @@ LAYOUTS_OF_3 = OLD_LAYOUTS | {
     67: "<BIIq",
     68: "<BIB",
 }
-LAYOUTS_OF_4 = LAYOUTS_OF_3 | {69: "<IB"}
-LAYOUTS_OF_7 = LAYOUTS_OF_4 | {110: "<QQIB", REPLACE_EXTENDED: "<QQQqqqqqqqIBBBBB", 112: "<16sIB"}
+LAYOUTS_FROM_V4 = LAYOUTS_FROM_V3 | {69: "<IB"}
+LAYOUTS_FROM_V7 = LAYOUTS_FROM_V4 | {110: "<QQIB", REPLACE_EXTENDED: "<QQQqqqqqqqIBBBBB", 112: "<16sIB"}
 
 
 def rules(instrument_id: int, *values: int) -> SetInstrumentRules:
@@ -116,8 +116,8 @@ BUILDERS: dict[int, Callable[..., Command]] = {
     CONFIGURE_SESSION: ConfigureSession,
     DEFINE_INSTRUMENT: instrument,
     61: rules,
-    62: lambda number, phase: SetPhase(phase, number),
-    63: lambda number, time_ns, interval_ns, phase: SchedulePhase(number, phase, time_ns, interval_ns),
+    62: lambda instrument_id, phase: SetPhase(phase, instrument_id),
+    63: lambda instrument_id, time_ns, interval_ns, phase: SchedulePhase(instrument_id, phase, time_ns, interval_ns),
     64: ClearSchedule,
     65: BustTrade,
     66: SetLimits,
@@ -136,8 +136,8 @@ def layouts(logic_version: int) -> dict[int, str]:
     if logic_version < 3:
         return OLD_LAYOUTS
     if logic_version < 4:
-        return LAYOUTS_OF_3
-    return LAYOUTS_OF_4 if logic_version < 7 else LAYOUTS_OF_7
+        return LAYOUTS_FROM_V3
+    return LAYOUTS_FROM_V4 if logic_version < 7 else LAYOUTS_FROM_V7
 
 
 def decode(body: bytes, logic_version: int = 4) -> Command:

@@ -1,5 +1,5 @@
-//! With an up-to-date view of its orders, a gateway gets from an engine held at logic version 6 what the newest engine
-//! would do.
+//! A gateway translates extended cancels and replaces for an engine at logic version 6. If its view of the orders is up
+//! to date, the outcome must equal that of the newest engine.
 
 use engine::command::*;
 use engine::event::{Event, RejectReason};

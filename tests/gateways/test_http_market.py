@@ -150,9 +150,8 @@ def test_the_first_subscriber_gets_earlier_trades(tmp_path: Path):
     with market(tmp_path) as venue:
         wait_for(lambda: venue.web.request("GET", "/instruments/OAK/book").status == 200)
         trade(venue, "OAK", 20, 1)
-        wait_for(
-            lambda: venue.web.request("GET", "/instruments/OAK/statistics").body["volume"] != "0"
-        )  # it is published
+        # Subscribe only after the trades are published.
+        wait_for(lambda: venue.web.request("GET", "/instruments/OAK/statistics").body["volume"] != "0")
         with venue.subscriber(subscribe=["OAK"]) as client:
             assert client.receive()["trades"]
 

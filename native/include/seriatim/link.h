@@ -1,5 +1,5 @@
-/* A connection that many sessions share: one publication in, one subscription out. One thread at a time, for the link
- * and all of its sessions (native/src/client/link.rs). */
+/* A connection that many sessions share: one ingress publication, one egress subscription. Only one thread at a time
+ * may use the link and its sessions (native/src/client/link.rs). */
 #pragma once
 
 #include "client.h"
@@ -11,7 +11,7 @@ typedef struct {
     seriatim_logon_t logon;
     bool takes_copies; /* of other sessions' events */
     bool tells_apart;  /* the node names each copy's recipient; without that a link carries one session */
-    uint8_t refusal;   /* the schema's RefusalReason, and nothing else is set; 0 if the session is logged on */
+    uint8_t refusal;   /* 0 if logged on; else the schema's RefusalReason, and the other fields are unset */
 } seriatim_logon_answer_t;
 
 int seriatim_link_new(const seriatim_streams_t *streams, seriatim_link_t **link);

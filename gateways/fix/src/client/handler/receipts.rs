@@ -1,5 +1,6 @@
 //! Receipts: how the gateway learns that a client has received its reports. A FIX engine handles messages in sequence,
-//! so the response to a `TestRequest` and a completed logout both confirm everything before them.
+//! so the response to a `TestRequest` and a completed logout both confirm everything before them. An event is
+//! settled once no report up to it has to be carried over a sequence reset.
 
 use super::{LogoutExchange, OrderEntryHandler};
 use crate::client::annotation::Annotation;
