@@ -89,6 +89,8 @@ __all__ = [
     "MassCancel",
     "MassCancelResponse",
     "MassCancelled",
+    "MemberRole",
+    "MemberStatus",
     "MessageHeader",
     "MissedReason",
     "NamedSessions",
@@ -111,6 +113,8 @@ __all__ = [
     "OutcomeKind",
     "PhaseChanged",
     "QueryOutcome",
+    "RaftKind",
+    "RaftMessage",
     "ReduceOrder",
     "Reduced",
     "Refreshed",
@@ -284,6 +288,7 @@ class RefusalReason(IntEnum):
     NOT_FOR_OTHERS = 19  # the user may not log on on behalf of others, or of this user
     USER_DISABLED = 20  # the user is disabled or was removed from the user list
     USER_NOT_LISTED = 21  # the node accepts only users in its user list
+    NOT_LEADER = 22  # this member of the cluster is not the leader
 
 
 class OutcomeKind(IntEnum):
@@ -510,6 +515,30 @@ class UserAction(IntEnum):
     ENABLE = 2  # lifts Disable, Kill and removal from the user list
     KILL = 3  # cancels live orders and rejects new ones; logons remain
     RELEASE = 4  # lifts Kill only
+
+
+class RaftKind(IntEnum):
+    """Kind of a Raft message."""
+
+    APPEND = 1
+    APPEND_RESPONSE = 2
+    HEARTBEAT = 3
+    HEARTBEAT_RESPONSE = 4
+    PRE_VOTE = 5
+    PRE_VOTE_RESPONSE = 6
+    VOTE = 7
+    VOTE_RESPONSE = 8
+    TRANSFER_VOTE = 9  # a Vote that the leader asked for, so its lease does not apply
+    TIMEOUT_NOW = 10  # the leader hands over to the receiver
+    CATCH_UP = 11  # the leader's memory begins after this index, so the receiver must copy segments
+
+
+class MemberRole(IntEnum):
+    """Role of a member in its cluster."""
+
+    FOLLOWER = 1
+    CANDIDATE = 2
+    LEADER = 3
 
 
 class Command(Message, schema=SCHEMA, template_id=1, block_length=32):
@@ -879,7 +908,8 @@ class Refused(Message, schema=SCHEMA, template_id=24, block_length=21):
     __slots__ = ()
 
     number = Field(UINT64, at=0, id=34)  # of the command, or the correlation id of a logon
-    expected = Field(UINT64, at=8, id=10024)  # the next command number that the session must send
+    # the next command number that the session must send; with NotLeader, the id of the leader or 0
+    expected = Field(UINT64, at=8, id=10024)
     session = Field(UINT32, at=16, id=10002)  # Never reused; 0 is the sequencer itself.
     reason = Field(Enumeration(RefusalReason, UINT8), at=20, id=10025)
 
@@ -2432,6 +2462,80 @@ class NamedSessions(Message, schema=SCHEMA, template_id=114, block_length=16):
         self._build(rows, rows_left, row_bytes, crc)
 
 
+class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=78):
+    """A message of Raft. An Append may be followed by one block, as a segment stores it."""
+
+    __slots__ = ()
+
+    # Random id of a journal, chosen at creation and shared by all nodes of a cluster.
+    cluster = Field(Bytes(16), at=0, id=10081)
+    term = Field(UINT64, at=16, id=10011)
+    index = Field(UINT64, at=24, id=10010)  # Position of a block in the log, from 1.
+    log_term = Field(UINT64, at=32, id=10124)  # term of the block at index
+    commit = Field(UINT64, at=40, id=10125)  # Position of a block in the log, from 1.
+    commit_term = Field(UINT64, at=48, id=10126)  # term of the block at commit
+    reject_hint = Field(UINT64, at=56, id=10127)  # the last block that may match
+    # the log's time at the sender, if it knows it
+    time = Field(Optional(INT64, null=-9223372036854775808), at=64, id=60)
+    body_length = Field(UINT32, at=72, id=9)  # of the block
+    kind = Field(Enumeration(RaftKind, UINT8), at=76, id=10128)
+    reject = Field(Enumeration(Boolean, UINT8), at=77, id=10129)
+
+    def __init__(
+        self,
+        *,
+        cluster: bytes,
+        term: int,
+        index: int,
+        log_term: int,
+        commit: int,
+        commit_term: int,
+        reject_hint: int,
+        time: int | None = None,
+        body_length: int,
+        kind: RaftKind,
+        reject: Boolean,
+    ) -> None:
+        self._build(cluster, term, index, log_term, commit, commit_term, reject_hint, time, body_length, kind, reject)
+
+
+class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=82):
+    """A member's periodic report of its progress and its state hash."""
+
+    __slots__ = ()
+
+    # Random id of a journal, chosen at creation and shared by all nodes of a cluster.
+    cluster = Field(Bytes(16), at=0, id=10081)
+    term = Field(UINT64, at=16, id=10011)
+    leader = Field(UINT64, at=24, id=10130)  # Id of a member of a cluster; 0 for none.
+    index = Field(UINT64, at=32, id=10010)  # of the last block in its log
+    commit = Field(UINT64, at=40, id=10125)  # Position of a block in the log, from 1.
+    checkpointed = Field(UINT64, at=48, id=10131)  # of the last block in its segments
+    seq = Field(UINT64, at=56, id=10005)  # of the last frame of the last block that it has executed
+    state_hash = Field(UINT64, at=64, id=10071)  # after that frame
+    settings_digest = Field(UINT64, at=72, id=10133)  # of the settings that must be equal on all members
+    role = Field(Enumeration(MemberRole, UINT8), at=80, id=10134)
+    # false while it is stopping or its disk is full or stalled
+    healthy = Field(Enumeration(Boolean, UINT8), at=81, id=10135)
+
+    def __init__(
+        self,
+        *,
+        cluster: bytes,
+        term: int,
+        leader: int,
+        index: int,
+        commit: int,
+        checkpointed: int,
+        seq: int,
+        state_hash: int,
+        settings_digest: int,
+        role: MemberRole,
+        healthy: Boolean,
+    ) -> None:
+        self._build(cluster, term, leader, index, commit, checkpointed, seq, state_hash, settings_digest, role, healthy)
+
+
 TEMPLATES: Mapping[int, type[Message]] = {
     Command.TEMPLATE_ID: Command,
     Sequenced.TEMPLATE_ID: Sequenced,
@@ -2526,6 +2630,8 @@ TEMPLATES: Mapping[int, type[Message]] = {
     SetUserStatus.TEMPLATE_ID: SetUserStatus,
     NamedSessionsRequest.TEMPLATE_ID: NamedSessionsRequest,
     NamedSessions.TEMPLATE_ID: NamedSessions,
+    RaftMessage.TEMPLATE_ID: RaftMessage,
+    MemberStatus.TEMPLATE_ID: MemberStatus,
 }
 
 

@@ -1,7 +1,8 @@
 <?xml version="1.0" encoding="UTF-8" standalone="yes"?>
 <!-- All messages of the bus. Field ids are FIX tags where one exists; custom ids start at 10001. Template ids are grouped:
      1 bus headers, 10 order entry, 20 between a client and a node (never sequenced), 30 sequenced by the node itself,
-     40 events, 60 administration, 70 event log and followers, 80 market data, 110 further commands.
+     40 events, 60 administration, 70 event log and followers, 80 market data, 110 further commands,
+     120 between the members of a cluster.
      docs/reference/protocol.md describes their use. -->
 <sbe:messageSchema xmlns:sbe="http://fixprotocol.io/2016/sbe"
                    xmlns:xi="http://www.w3.org/2001/XInclude"
@@ -172,7 +173,7 @@
     </sbe:message>
     <sbe:message name="Refused" id="24" description="Refusal of a logon, or of a command that did not enter the log.">
         <field name="number" id="34" type="CommandNumber" description="of the command, or the correlation id of a logon"/>
-        <field name="expected" id="10024" type="CommandNumber" description="the next command number that the session must send"/>
+        <field name="expected" id="10024" type="CommandNumber" description="the next command number that the session must send; with NotLeader, the id of the leader or 0"/>
         <field name="session" id="10002" type="SessionId"/>
         <field name="reason" id="10025" type="RefusalReason"/>
     </sbe:message>
@@ -723,5 +724,34 @@
         <field name="last" id="31" type="OptionalPriceTicks"/>
         <field name="volume" id="387" type="QuantityLots"/>
         <field name="trades" id="2490" type="uint64"/>
+    </sbe:message>
+
+    <!-- Between the members of a cluster, inside TLS. The connection identifies sender and receiver. -->
+
+    <sbe:message name="RaftMessage" id="120" description="A message of Raft. An Append may be followed by one block, as a segment stores it.">
+        <field name="cluster" id="10081" type="ClusterId"/>
+        <field name="term" id="10011" type="uint64"/>
+        <field name="index" id="10010" type="LogIndex"/>
+        <field name="logTerm" id="10124" type="uint64" description="term of the block at index"/>
+        <field name="commit" id="10125" type="LogIndex"/>
+        <field name="commitTerm" id="10126" type="uint64" description="term of the block at commit"/>
+        <field name="rejectHint" id="10127" type="LogIndex" description="the last block that may match"/>
+        <field name="time" id="60" type="OptionalTimeNs" description="the log's time at the sender, if it knows it"/>
+        <field name="bodyLength" id="9" type="LengthBytes" description="of the block"/>
+        <field name="kind" id="10128" type="RaftKind"/>
+        <field name="reject" id="10129" type="Boolean"/>
+    </sbe:message>
+    <sbe:message name="MemberStatus" id="121" description="A member's periodic report of its progress and its state hash.">
+        <field name="cluster" id="10081" type="ClusterId"/>
+        <field name="term" id="10011" type="uint64"/>
+        <field name="leader" id="10130" type="MemberId"/>
+        <field name="index" id="10010" type="LogIndex" description="of the last block in its log"/>
+        <field name="commit" id="10125" type="LogIndex"/>
+        <field name="checkpointed" id="10131" type="LogIndex" description="of the last block in its segments"/>
+        <field name="seq" id="10005" type="SequenceNumber" description="of the last frame of the last block that it has executed"/>
+        <field name="stateHash" id="10071" type="uint64" description="after that frame"/>
+        <field name="settingsDigest" id="10133" type="uint64" description="of the settings that must be equal on all members"/>
+        <field name="role" id="10134" type="MemberRole"/>
+        <field name="healthy" id="10135" type="Boolean" description="false while it is stopping or its disk is full or stalled"/>
     </sbe:message>
 </sbe:messageSchema>

@@ -23,6 +23,7 @@
     <type name="CommandNumber" primitiveType="uint64" description="Position of a command in its session, from 1."/>
     <type name="EventNumber" primitiveType="uint64" description="Position of an event among its session's events, from 1."/>
     <type name="LogIndex" primitiveType="uint64" description="Position of a block in the log, from 1."/>
+    <type name="MemberId" primitiveType="uint64" description="Id of a member of a cluster; 0 for none."/>
     <type name="SessionId" primitiveType="uint32" description="Never reused; 0 is the sequencer itself."/>
     <type name="Epoch" primitiveType="uint32" description="Incremented at each restart (log epoch) or logon (session epoch)."/>
     <type name="TimeNs" primitiveType="int64" description="Nanoseconds since 1970-01-01T00:00:00Z."/>
@@ -226,6 +227,7 @@
         <validValue name="NotForOthers" description="the user may not log on on behalf of others, or of this user">19</validValue>
         <validValue name="UserDisabled" description="the user is disabled or was removed from the user list">20</validValue>
         <validValue name="UserNotListed" description="the node accepts only users in its user list">21</validValue>
+        <validValue name="NotLeader" description="this member of the cluster is not the leader">22</validValue>
     </enum>
     <enum name="OutcomeKind" encodingType="uint8" description="Final outcome of a command.">
         <validValue name="Accepted">1</validValue>
@@ -237,6 +239,24 @@
         <validValue name="Relaxed" description="sequenced; written to the journal afterwards">1</validValue>
         <validValue name="Fsync" description="committed to this node's disk">2</validValue>
         <validValue name="Quorum" description="committed by a majority">3</validValue>
+    </enum>
+    <enum name="RaftKind" encodingType="uint8" description="Kind of a Raft message.">
+        <validValue name="Append">1</validValue>
+        <validValue name="AppendResponse">2</validValue>
+        <validValue name="Heartbeat">3</validValue>
+        <validValue name="HeartbeatResponse">4</validValue>
+        <validValue name="PreVote">5</validValue>
+        <validValue name="PreVoteResponse">6</validValue>
+        <validValue name="Vote">7</validValue>
+        <validValue name="VoteResponse">8</validValue>
+        <validValue name="TransferVote" description="a Vote that the leader asked for, so its lease does not apply">9</validValue>
+        <validValue name="TimeoutNow" description="the leader hands over to the receiver">10</validValue>
+        <validValue name="CatchUp" description="the leader's memory begins after this index, so the receiver must copy segments">11</validValue>
+    </enum>
+    <enum name="MemberRole" encodingType="uint8" description="Role of a member in its cluster.">
+        <validValue name="Follower">1</validValue>
+        <validValue name="Candidate">2</validValue>
+        <validValue name="Leader">3</validValue>
     </enum>
     <enum name="EntryType" encodingType="uint8" description="Content of a log entry.">
         <validValue name="Block" description="sequenced frames">1</validValue>

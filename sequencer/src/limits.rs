@@ -41,6 +41,9 @@ pub const SESSIONS_PER_RELAXED_EPOCH: u32 = 1 << 14;
 /// grant is being persisted.
 pub const SESSIONS_GRANTED: u32 = 1 << 16;
 
+/// Maximum refusals that a leader holds until its next commit. Further ones are dropped, and their clients retry.
+pub const HELD_REFUSALS_MAX: usize = 1 << 12;
+
 /// Maximum detached sessions examined in one expiry scan.
 pub const EXPIRY_SEARCH_MAX: usize = 256;
 

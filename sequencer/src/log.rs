@@ -1,6 +1,8 @@
 //! The log's byte formats: frames, the blocks that hold them, and how the journal packs them.
 
 pub mod block;
+pub mod end;
 pub mod frame;
 pub mod origin;
 pub mod packing;
+pub mod stored;

@@ -2,7 +2,9 @@
 //! and close lost connections. The production agent runs it over Aeron and a writer thread; the simulator runs the same
 //! code over a faulty network and disk.
 
+pub mod held_refusals;
 pub mod ingress;
+pub mod redirector;
 pub mod responses;
 pub mod steady_time;
 pub mod streams;
@@ -12,10 +14,11 @@ use crate::ingress::intake::{Attached, ConnectionId};
 use crate::limits::INGRESS_MESSAGE_BYTES_MAX;
 use crate::log::block::BlockError;
 use crate::log::frame::SequencedFrame;
-use crate::replica::Applied;
+use crate::replica::{Applied, Replica};
 use crate::sequencer::{self, CheckedCommand, Sequencer, TimeJump};
 use crate::session::drop_copies::DropCopies;
 use engine::event::Event;
+use held_refusals::HeldRefusals;
 use ingress::{DeniedLogon, Ingress};
 use responses::{FlushState, ResponseStreams};
 use streams::IngressStreams;
@@ -57,6 +60,9 @@ pub trait NodeObserver {
     /// Called when a frame has been executed.
     #[inline]
     fn executed(&mut self, _frame: &SequencedFrame, _applied: Applied, _events: &[Event]) {}
+    /// Called when the last frame of a block has been executed.
+    #[inline]
+    fn block_executed(&mut self, _replica: &Replica) {}
 }
 
 impl NodeObserver for () {}
@@ -103,6 +109,7 @@ pub struct Node<A> {
     pub heartbeat_interval_ns: i64,
     heartbeat_ns: i64,
     streams: IngressStreams,
+    held_refusals: HeldRefusals,
     /// Buffer for a private copy of the message being processed.
     message: Vec<u8>,
     lost: Vec<ConnectionId>,
@@ -120,6 +127,7 @@ impl<A: ResponseStreams> Node<A> {
             heartbeat_interval_ns: HEARTBEAT_INTERVAL_NS,
             heartbeat_ns: 0,
             streams: IngressStreams::default(),
+            held_refusals: HeldRefusals::default(),
             message: Vec::with_capacity(INGRESS_MESSAGE_BYTES_MAX),
             lost: Vec::new(),
             closed_connections: Vec::new(),
@@ -142,6 +150,9 @@ impl<A: ResponseStreams> Node<A> {
         let mut work = 0;
         if polls_ingress {
             work += self.poll_ingress(ingress, journal.is_stopped(), observer).map_err(NodeError::Ingress)?;
+        }
+        if !self.held_refusals.is_empty() {
+            work += self.release_refusals();
         }
         let newly_stamped = self.sequencer.positions().stamped - stamped;
         work += self.write(journal);
@@ -234,6 +245,7 @@ impl<A: ResponseStreams> Node<A> {
                 break; // no capacity to stamp: the next cycle retries
             }
             self.egress.forget(connection);
+            self.held_refusals.forget(connection);
             self.egress.connections.remove(connection);
             self.streams.remove(connection);
         }
@@ -252,5 +264,10 @@ impl<A: ResponseStreams, W: NodeObserver> sequencer::FrameSink for ObservedEgres
     fn applied(&mut self, frame: &SequencedFrame, applied: Applied, events: &mut Vec<Event>, copies: &DropCopies) {
         self.observer.executed(frame, applied, events);
         self.egress.applied(frame, applied, events, copies);
+    }
+
+    #[inline]
+    fn block_executed(&mut self, replica: &Replica) {
+        self.observer.block_executed(replica);
     }
 }

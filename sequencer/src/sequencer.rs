@@ -78,6 +78,9 @@ impl CheckedCommand {
 pub trait FrameSink {
     /// Handles an executed frame. It may take `events`; `copies` holds the drop copy subscriptions.
     fn applied(&mut self, frame: &SequencedFrame, applied: Applied, events: &mut Vec<Event>, copies: &DropCopies);
+    /// Handles the end of a block; `replica` has executed its last frame.
+    #[inline]
+    fn block_executed(&mut self, _replica: &Replica) {}
 }
 
 /// Orders commands into a log, and executes its released frames.
@@ -111,6 +114,11 @@ pub struct Sequencer {
 impl Sequencer {
     /// Continues the log from `replica` at wall clock time `now_ns`, and stamps the opening of a new epoch.
     pub fn new(config: SequencerConfig, replica: Replica, now_ns: i64) -> Self {
+        Self::in_term(config, replica, now_ns, 1)
+    }
+
+    /// Like [`Sequencer::new`], with blocks of this Raft term.
+    pub fn in_term(config: SequencerConfig, replica: Replica, now_ns: i64, term: u64) -> Self {
         let position = replica.position();
         let seq = position.seq;
         let first_session = replica.first_session_after();
@@ -126,7 +134,7 @@ impl Sequencer {
             config,
             intake: Intake::from_executed(replica.sessions(), (first_session, end)),
             access: Access::default(),
-            blocks: BlockRing::after(replica.log(), 1),
+            blocks: BlockRing::after(replica.log(), term),
             positions: LogProgress { stamped: seq, released: seq, persisted: seq, executed: seq },
             epoch: position.epoch + 1,
             epoch_seq: seq + 1,
@@ -155,6 +163,13 @@ impl Sequencer {
     /// Returns the executed state.
     pub fn replica(&self) -> &Replica {
         &self.replica
+    }
+
+    /// Discards the frames that are not executed, and returns the executed state. `log` is the block that ends with
+    /// the last executed frame.
+    pub fn into_replica(mut self, log: LogPosition) -> Replica {
+        self.replica.log = log;
+        self.replica
     }
 
     /// Returns the last sealed block.

@@ -2,10 +2,10 @@
 
 use crate::error::guard;
 use sequencer::log::block::{SealedBlock, split};
+use sequencer::log::end::LogEnd;
 use sequencer::log::frame::{SequencedFrame, aligned, sequenced_length};
 use sequencer::log::packing::{format2, pack, unpack};
 use sequencer_io::error::{Code, Error};
-use sequencer_io::node::tail::LogEnd;
 use std::ffi::c_int;
 
 /// A command of the log: `seriatim_command_place_t`.

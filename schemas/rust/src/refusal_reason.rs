@@ -22,6 +22,7 @@ pub enum RefusalReason {
     NotForOthers = 0x13_u8,
     UserDisabled = 0x14_u8,
     UserNotListed = 0x15_u8,
+    NotLeader = 0x16_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -50,6 +51,7 @@ impl From<u8> for RefusalReason {
             0x13_u8 => Self::NotForOthers,
             0x14_u8 => Self::UserDisabled,
             0x15_u8 => Self::UserNotListed,
+            0x16_u8 => Self::NotLeader,
             _ => Self::NullVal,
         }
     }
@@ -79,6 +81,7 @@ impl From<RefusalReason> for u8 {
             RefusalReason::NotForOthers => 0x13_u8,
             RefusalReason::UserDisabled => 0x14_u8,
             RefusalReason::UserNotListed => 0x15_u8,
+            RefusalReason::NotLeader => 0x16_u8,
             RefusalReason::NullVal => 0xff_u8,
         }
     }
@@ -110,6 +113,7 @@ impl core::str::FromStr for RefusalReason {
             "NotForOthers" => Ok(Self::NotForOthers),
             "UserDisabled" => Ok(Self::UserDisabled),
             "UserNotListed" => Ok(Self::UserNotListed),
+            "NotLeader" => Ok(Self::NotLeader),
             _ => Ok(Self::NullVal),
         }
     }
@@ -139,6 +143,7 @@ impl core::fmt::Display for RefusalReason {
             Self::NotForOthers => write!(f, "NotForOthers"),
             Self::UserDisabled => write!(f, "UserDisabled"),
             Self::UserNotListed => write!(f, "UserNotListed"),
+            Self::NotLeader => write!(f, "NotLeader"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

@@ -113,8 +113,7 @@ impl Block {
             header.index(index).term(term).first_seq(first_seq).time(time_ns).previous_hash(previous);
             header.count(self.count).body_length(body_length as u32).entry_type(EntryType::Block).reserved(&[0; 3])
         });
-        let crc = checksum(&self.bytes[..self.length]);
-        self.bytes[CRC_OFFSET..BLOCK_HEADER_BYTES].copy_from_slice(&crc.to_le_bytes());
+        write_checksum(&mut self.bytes[..self.length]);
         header_hash(&self.bytes)
     }
 }
@@ -227,14 +226,19 @@ impl<'a> Iterator for Frames<'a> {
     }
 }
 
-fn header_fields(block: &[u8]) -> block_header_codec::BlockHeaderDecoder<'_> {
+pub(super) fn header_fields(block: &[u8]) -> block_header_codec::BlockHeaderDecoder<'_> {
     block_header_codec::BlockHeaderDecoder::default().wrap(ReadBuf::new(block), MESSAGE_HEADER_BYTES, 0, 0)
+}
+
+pub(super) fn write_checksum(block: &mut [u8]) {
+    let crc = checksum(block);
+    block[CRC_OFFSET..BLOCK_HEADER_BYTES].copy_from_slice(&crc.to_le_bytes());
 }
 
 fn checksum(block: &[u8]) -> u32 {
     crc32c::crc32c_append(crc32c::crc32c(&block[..CRC_OFFSET]), &block[BLOCK_HEADER_BYTES..])
 }
 
-fn header_hash(block: &[u8]) -> HeaderHash {
+pub(super) fn header_hash(block: &[u8]) -> HeaderHash {
     Sha256::digest(&block[..BLOCK_HEADER_BYTES]).into()
 }

@@ -77,7 +77,7 @@ impl<A: ResponseStreams> Node<A> {
         let first = self.streams.begin(count);
         let mut received = 0;
         for index in (first..count).chain(0..first) {
-            let connection = self.connection(ingress.name(index), index);
+            let connection = self.streams.connection(ingress.name(index), index, &mut self.egress.connections);
             let is_below_in_flight_limit = self.sequencer.is_below_in_flight_limit(self.streams.in_flight(connection));
             if !is_below_in_flight_limit && count > 1 {
                 continue;
@@ -88,15 +88,6 @@ impl<A: ResponseStreams> Node<A> {
             self.streams.in_flight(connection).add(self.sequencer.open_block(), poll.stamped_bytes);
         }
         Ok(received)
-    }
-
-    #[inline]
-    fn connection(&mut self, stream: i64, slot_hint: usize) -> ConnectionId {
-        self.streams.mark_seen(stream, slot_hint).unwrap_or_else(|| {
-            let connection = self.streams.add(stream);
-            self.egress.connections.add(connection, stream);
-            connection
-        })
     }
 
     #[inline]
@@ -190,24 +181,16 @@ impl<A: ResponseStreams> Node<A> {
     fn refuse(&mut self, connection: ConnectionId, refusal: Refusal) {
         self.counts.refused += 1;
         self.counts.refusals[usize::from(u8::from(refusal.reason)) % REFUSAL_REASONS_MAX] += 1;
-        let session = refusal.session;
-        if !self.egress.refuse(connection, refusal) {
-            self.sequencer.refusal_unsent(session);
+        if !self.send_or_hold(connection, refusal) {
+            self.sequencer.refusal_unsent(refusal.session);
         }
     }
 
     #[cold]
     fn connect(&mut self, connection: ConnectionId, message: &[u8]) {
-        let root_end = MESSAGE_HEADER_BYTES + connect_codec::SBE_BLOCK_LENGTH as usize;
-        let Some(channel) = message.get(root_end..).and_then(var_data).filter(|_| has_block(message, root_end)) else {
-            return self.bad_frame(connection, FrameError::Short);
-        };
-        let fields = connect_codec::ConnectDecoder::default().wrap(ReadBuf::new(message), MESSAGE_HEADER_BYTES, 0, 0);
-        let is_supported_version = fields.protocol_version() == PROTOCOL_VERSION;
-        let (stream_id, correlation_id) = (fields.response_stream(), fields.correlation_id());
-        let request = Connect { channel, stream_id, correlation_id, is_supported_version };
+        let Some(request) = read_connect(message) else { return self.bad_frame(connection, FrameError::Short) };
         let is_connected = self.egress.connections.connect(connection, &request);
-        self.counts.refused += u64::from(!is_connected || !is_supported_version);
+        self.counts.refused += u64::from(!is_connected || !request.is_supported_version);
     }
 
     /// Detaches one session from a connection that other sessions keep using.
@@ -253,15 +236,7 @@ impl<A: ResponseStreams> Node<A> {
     fn log_on(&mut self, poll: &StreamPoll, message: &[u8], observer: &mut impl NodeObserver) {
         let connection = poll.connection;
         let root_end = MESSAGE_HEADER_BYTES + logon_codec::SBE_BLOCK_LENGTH as usize;
-        if message.len() < root_end || !has_block(message, root_end) {
-            return self.bad_frame(connection, FrameError::Short);
-        }
-        let fields = logon_codec::LogonDecoder::default().wrap(
-            ReadBuf::new(message),
-            MESSAGE_HEADER_BYTES,
-            logon_codec::SBE_BLOCK_LENGTH,
-            SBE_SCHEMA_VERSION,
-        );
+        let Some(fields) = read_logon(message) else { return self.bad_frame(connection, FrameError::Short) };
         let (number, session) = (fields.correlation_id(), fields.session());
         let claimed = self.claim(connection, &fields, ClaimFields::find_in(&message[root_end..]));
         let opened = match claimed {
@@ -281,12 +256,29 @@ impl<A: ResponseStreams> Node<A> {
                 }
                 if attached.replaced != 0 && attached.replaced != connection {
                     let (session, reason) = (attached.session, RefusalReason::StaleEpoch);
-                    self.egress.refuse(attached.replaced, Refusal { number: 0, expected: 0, session, reason });
+                    self.send_or_hold(attached.replaced, Refusal { number: 0, expected: 0, session, reason });
                 }
             }
             Err(reason) => self.refuse(connection, Refusal { number, expected: 0, session, reason }),
         }
     }
+}
+
+/// Decodes a `Connect` message.
+pub(super) fn read_connect(message: &[u8]) -> Option<Connect<'_>> {
+    let root_end = MESSAGE_HEADER_BYTES + connect_codec::SBE_BLOCK_LENGTH as usize;
+    let channel = message.get(root_end..).and_then(var_data).filter(|_| has_block(message, root_end))?;
+    let fields = connect_codec::ConnectDecoder::default().wrap(ReadBuf::new(message), MESSAGE_HEADER_BYTES, 0, 0);
+    let is_supported_version = fields.protocol_version() == PROTOCOL_VERSION;
+    let (stream_id, correlation_id) = (fields.response_stream(), fields.correlation_id());
+    Some(Connect { channel, stream_id, correlation_id, is_supported_version })
+}
+
+/// Decodes the root block of a `Logon` message.
+pub(super) fn read_logon(message: &[u8]) -> Option<LogonDecoder<'_>> {
+    let (offset, length) = (MESSAGE_HEADER_BYTES, logon_codec::SBE_BLOCK_LENGTH);
+    let is_complete = message.len() >= offset + length as usize && has_block(message, offset + length as usize);
+    is_complete.then(|| LogonDecoder::default().wrap(ReadBuf::new(message), offset, length, SBE_SCHEMA_VERSION))
 }
 
 /// Returns true if the root block has exactly this schema version's length.

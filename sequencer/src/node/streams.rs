@@ -1,6 +1,7 @@
 //! Table of the clients' ingress streams. Each has a small connection id while it exists, and a count of its in-flight
 //! bytes.
 
+use super::responses::ResponseStreams;
 use crate::ingress::in_flight::{InFlightBytes, InFlightTable};
 use crate::ingress::intake::ConnectionId;
 use crate::session::users::{OPERATOR, UserName};
@@ -35,9 +36,29 @@ impl IngressStreams {
         self.first
     }
 
-    /// Marks a stream as seen and returns its connection, or `None` if it is new. `slot_hint` is its likely slot.
+    /// Marks a stream as seen and returns its connection. A new one is added to `responses`. `slot_hint` is its likely
+    /// slot.
     #[inline]
-    pub fn mark_seen(&mut self, name: i64, slot_hint: usize) -> Option<ConnectionId> {
+    pub fn connection(&mut self, name: i64, slot_hint: usize, responses: &mut impl ResponseStreams) -> ConnectionId {
+        self.mark_seen(name, slot_hint).unwrap_or_else(|| {
+            let connection = self.add(name);
+            responses.add(connection, name);
+            connection
+        })
+    }
+
+    /// Iterates over all connections.
+    pub fn connections(&self) -> impl Iterator<Item = ConnectionId> {
+        (1..).zip(&self.slots).filter(|(_, slot)| slot.is_some()).map(|(connection, _)| connection)
+    }
+
+    /// Forgets all in-flight bytes, whose blocks were discarded.
+    pub fn clear_in_flight(&mut self) {
+        self.in_flight = InFlightTable::default();
+    }
+
+    #[inline]
+    fn mark_seen(&mut self, name: i64, slot_hint: usize) -> Option<ConnectionId> {
         let matches = |slot: &Option<Stream>| slot.as_ref().is_some_and(|stream| stream.name == name);
         let slot_index = match self.slots.get(slot_hint) {
             Some(slot) if matches(slot) => slot_hint,
@@ -49,9 +70,8 @@ impl IngressStreams {
         Some(slot_index as ConnectionId + 1)
     }
 
-    /// Assigns a connection id to a new stream.
     #[cold]
-    pub fn add(&mut self, name: i64) -> ConnectionId {
+    fn add(&mut self, name: i64) -> ConnectionId {
         let slot_index = self.slots.iter().position(Option::is_none).unwrap_or(self.slots.len());
         if slot_index == self.slots.len() {
             self.slots.push(None);

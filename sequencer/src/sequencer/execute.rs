@@ -49,6 +49,9 @@ impl Sequencer {
             }
         }
         intake.prune_executed(sender, replica.sessions());
+        if rest.is_empty() {
+            egress.block_executed(replica);
+        }
         let executed_bytes = frames.len() - rest.len();
         blocks.mark_executed(executed_bytes);
         Ok(())

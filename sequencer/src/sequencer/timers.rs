@@ -22,15 +22,22 @@ impl Sequencer {
         self.enforce_access();
         let is_tick_due = self.now_ns - self.stamped_ns >= self.config.tick_interval_ns || self.is_work_due();
         let is_allowed = self.last_tick.allows_another(self.positions.executed, &self.replica, self.now_ns);
-        if is_tick_due && is_allowed && !self.draining && self.has_capacity(NODE_COMMAND_BYTES_MAX) {
-            self.stamp_node_command(node_commands::tick);
-            self.last_tick.set(self.positions.stamped, self.stamped_ns);
+        if is_tick_due && is_allowed {
+            self.stamp_tick();
         }
         if self.now_ns >= self.next_expiry_scan_ns && !self.draining {
             self.next_expiry_scan_ns = self.now_ns + self.config.tick_interval_ns;
             self.expire_sessions();
         }
         Ok(())
+    }
+
+    /// Stamps a tick, unless the sequencer is draining or has no capacity.
+    pub(crate) fn stamp_tick(&mut self) {
+        if !self.draining && self.has_capacity(NODE_COMMAND_BYTES_MAX) {
+            self.stamp_node_command(node_commands::tick);
+            self.last_tick.set(self.positions.stamped, self.stamped_ns);
+        }
     }
 
     /// Stamps the expiry of sessions that have been detached for too long. Candidates come from the executed state; the

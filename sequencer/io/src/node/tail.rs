@@ -1,38 +1,12 @@
 //! The journal's tail, which its writer lends to the node: a small block is committed with one write and one flush,
 //! without Python.
 
-use sequencer::log::block::{HeaderHash, SealedBlock};
+use sequencer::log::end::LogEnd;
 use std::ffi::c_int;
 use std::io::Error;
 
 /// Part of the journal's format, as in `journal/storage/tail.py`.
 const PAGE_BYTES: usize = 4096;
-
-/// The position of a log after a block: `seriatim_log_end_t`.
-#[repr(C)]
-#[derive(Clone, Copy)]
-pub struct LogEnd {
-    /// Index of the last block.
-    pub index: u64,
-    next_seq: u64,
-    term: u64,
-    time_ns: i64,
-    hash: HeaderHash,
-}
-
-impl LogEnd {
-    /// Advances past `block` if it is valid and the next in the chain. Returns false otherwise.
-    pub fn advance(&mut self, block: &[u8]) -> bool {
-        let Ok(block) = SealedBlock::read(block) else { return false };
-        let follows = block.index == self.index + 1 && block.previous == self.hash;
-        if !follows || block.first_seq != self.next_seq || block.term < self.term {
-            return false;
-        }
-        let SealedBlock { index, term, time_ns, hash, .. } = block;
-        *self = Self { index, next_seq: block.first_seq + u64::from(block.count), term, time_ns, hash };
-        true
-    }
-}
 
 /// The tail's files and the end of the log: `seriatim_tail_t`.
 #[repr(C)]

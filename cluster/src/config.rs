@@ -1,0 +1,65 @@
+//! A member's configuration.
+
+use sequencer::sequencer::SequencerConfig;
+use sequencer::session::users::{Assigned, UserName};
+
+/// Id of a member, never 0.
+pub type MemberId = u64;
+/// Id of a cluster, which is that of its journal.
+pub type ClusterId = [u8; 16];
+
+/// Raft ticks in an election timeout.
+pub(crate) const ELECTION_TICKS: usize = 10;
+/// Raft ticks between two heartbeats, and between two status reports.
+pub(crate) const HEARTBEAT_TICKS: usize = 2;
+
+/// Settings of the replication.
+#[derive(Clone, Debug)]
+pub struct ClusterConfig {
+    /// The cluster's id.
+    pub cluster: ClusterId,
+    /// This member's id.
+    pub id: MemberId,
+    /// All members, this one included, in the same order everywhere.
+    pub members: Vec<MemberId>,
+    /// Time without a leader after which a follower votes for another. The first member campaigns after 1.1 times as
+    /// long, and each further one 0.2 later. Fixed timeouts make a simulation repeatable.
+    pub election_timeout_ns: i64,
+    /// Time for which a write may be outstanding before a leader hands over.
+    pub stall_timeout_ns: i64,
+    /// Memory for recent blocks. A follower that is further behind must copy segments.
+    pub retained_bytes: usize,
+    /// Digest of the settings that must be equal on all members, such as the users.
+    pub settings_digest: u64,
+}
+
+impl ClusterConfig {
+    /// Iterates over the other members.
+    pub fn peers(&self) -> impl Iterator<Item = MemberId> + Clone {
+        self.members.iter().copied().filter(|member| *member != self.id)
+    }
+
+    /// Returns the number of members that form a majority.
+    pub fn majority(&self) -> usize {
+        self.members.len() / 2 + 1
+    }
+
+    /// Returns the interval of Raft's ticks.
+    pub fn tick_ns(&self) -> i64 {
+        self.election_timeout_ns / ELECTION_TICKS as i64
+    }
+}
+
+/// Settings with which a leader opens its epoch.
+#[derive(Clone, Debug)]
+pub struct EpochConfig {
+    /// The durability is always `Quorum`. The logic version applies to an empty log; a leader continues that of the
+    /// log, because the other members may not know a newer one.
+    pub sequencer: SequencerConfig,
+    /// Accounts and self-trade groups of users.
+    pub assigned: Vec<Assigned>,
+    /// The names of all users.
+    pub users: Vec<UserName>,
+    /// True if gateways cannot log on for other names.
+    pub listed_users_only: bool,
+}

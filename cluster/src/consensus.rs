@@ -1,0 +1,307 @@
+//! Raft, connected to the write-ahead log and the peers. It orders blocks, and does not look inside them.
+
+mod log;
+mod persistence;
+mod ready;
+mod receive;
+
+use crate::clock::LogClock;
+use crate::config::{ClusterConfig, ELECTION_TICKS, HEARTBEAT_TICKS, MemberId};
+use crate::error::MemberError;
+use crate::ports::{Now, Peers, Storage};
+use crate::wire::{Rejection, Status};
+use journal::record::HardState;
+use journal::recovery::Recovered;
+use log::BlockLog;
+use messages::member_role::MemberRole;
+use persistence::Persistence;
+use raft::{RawNode, StateRole};
+use sequencer::log::end::LogEnd;
+
+/// Uncommitted blocks that a leader may have: one is being flushed while the next is on its way.
+const UNCOMMITTED_BLOCKS_MAX: u64 = 2;
+/// Unacknowledged blocks per follower. One that lags gets this many per flush.
+const UNACKNOWLEDGED_BLOCKS_MAX: usize = 256;
+/// Ticks without a write after which the commit index is written on its own.
+const COMMIT_RECORD_TICKS: i64 = 2;
+
+/// The durable state from which a member starts.
+pub struct StoredLog<'a> {
+    /// The end of the segments.
+    pub checkpointed: LogEnd,
+    /// The contents of the write-ahead log's file.
+    pub file: &'a [u8],
+    /// The result of recovering `file` after that checkpoint.
+    pub wal: Recovered,
+}
+
+/// The last report of another member.
+#[derive(Clone, Copy, Debug)]
+pub struct PeerReport {
+    /// The member's id.
+    pub id: MemberId,
+    /// Its status, and the steady time at which that arrived; `None` before its first report.
+    pub status: Option<(Status, i64)>,
+}
+
+/// Totals since the member started.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ConsensusCounts {
+    /// Messages dropped as invalid.
+    pub rejected: u64,
+    /// Messages that could not be sent.
+    pub unsent: u64,
+    /// Leadership transfers that this member began.
+    pub transfers: u64,
+}
+
+/// One member's Raft.
+pub struct Consensus {
+    config: ClusterConfig,
+    raft: RawNode<BlockLog>,
+    persistence: Persistence,
+    pub(crate) clock: LogClock,
+    /// Blocks that were received or proposed, until Raft has accepted or ignored their entries.
+    offered: Vec<Box<[u8]>>,
+    reports: Vec<PeerReport>,
+    now: Now,
+    next_tick_ns: i64,
+    is_disk_healthy: bool,
+    is_stopping: bool,
+    /// Totals since the start.
+    pub counts: ConsensusCounts,
+    /// The sender of the last invalid message and the reason, until the caller takes it.
+    pub rejection: Option<(MemberId, Rejection)>,
+}
+
+impl Consensus {
+    /// Starts as a follower.
+    pub(crate) fn new(config: ClusterConfig, stored: StoredLog, now: Now) -> Self {
+        let StoredLog { checkpointed, file, wal } = stored;
+        let mut log = BlockLog::new(checkpointed, &config.members);
+        // A block that does not continue the segments was replaced while this member copied them from another.
+        for location in wal.blocks {
+            if !log.push(file[location.offset as usize..][..location.length as usize].into(), Some(location)) {
+                break;
+            }
+        }
+        let last = log.end();
+        let initial = &mut log.initial_state.hard_state;
+        // Copied blocks can be of a later term than the write-ahead log knows.
+        (initial.term, initial.vote) =
+            if wal.state.term >= last.term { (wal.state.term, wal.state.vote) } else { (last.term, 0) };
+        initial.commit = wal.state.commit.clamp(checkpointed.index, last.index);
+        let persistence = Persistence::new(wal.ring, wal.state, &log, checkpointed.index, now.steady_ns);
+        let logger = slog::Logger::root(slog::Discard, slog::o!());
+        let raft = RawNode::new(&raft_config(&config, checkpointed.index), log, &logger);
+        Self {
+            raft: raft.expect("the configuration is valid"),
+            persistence,
+            clock: LogClock::new(now),
+            offered: Vec::new(),
+            reports: config.peers().map(|id| PeerReport { id, status: None }).collect(),
+            now,
+            next_tick_ns: now.steady_ns + config.tick_ns(),
+            is_disk_healthy: true,
+            is_stopping: false,
+            counts: ConsensusCounts::default(),
+            rejection: None,
+            config,
+        }
+    }
+
+    /// Returns the settings.
+    pub fn config(&self) -> &ClusterConfig {
+        &self.config
+    }
+
+    /// Returns the current term.
+    pub fn term(&self) -> u64 {
+        self.raft.raft.term
+    }
+
+    /// Returns the id of the leader, or 0 if none is known.
+    pub fn leader(&self) -> MemberId {
+        self.raft.raft.leader_id
+    }
+
+    /// Returns Raft's role.
+    pub fn role(&self) -> MemberRole {
+        match self.raft.raft.state {
+            StateRole::Follower => MemberRole::Follower,
+            StateRole::PreCandidate | StateRole::Candidate => MemberRole::Candidate,
+            StateRole::Leader => MemberRole::Leader,
+        }
+    }
+
+    /// Returns the index of the last block known to be committed.
+    pub fn commit(&self) -> u64 {
+        self.raft.raft.raft_log.committed
+    }
+
+    /// Returns the end of the log, uncommitted blocks included.
+    pub fn end(&self) -> LogEnd {
+        self.raft.store().end()
+    }
+
+    /// Returns the end of the log after block `index`, if that is in memory or directly precedes it.
+    pub fn end_at(&self, index: u64) -> Option<LogEnd> {
+        self.raft.store().end_at(index)
+    }
+
+    /// Returns a block as stored, if it is in memory.
+    pub fn block(&self, index: u64) -> Option<&[u8]> {
+        self.raft.store().get(index).map(|block| &*block.bytes)
+    }
+
+    /// Returns the index of the last block that is durable in a segment.
+    pub fn checkpointed(&self) -> u64 {
+        self.persistence.checkpointed
+    }
+
+    /// Returns the percentage of the write-ahead log that is in use.
+    pub fn wal_used_percent(&self) -> u64 {
+        self.persistence.used_percent()
+    }
+
+    /// Returns the other members' last reports.
+    pub fn reports(&self) -> &[PeerReport] {
+        &self.reports
+    }
+
+    /// Returns a report's status, unless its member has been silent for several election timeouts.
+    pub fn recent(&self, report: &PeerReport) -> Option<Status> {
+        let is_recent =
+            |(_, received_ns): &(Status, i64)| self.now.steady_ns - received_ns < 3 * self.config.election_timeout_ns;
+        report.status.filter(is_recent).map(|(status, _)| status)
+    }
+
+    /// Returns true unless the disk is full or stalled.
+    pub fn is_disk_healthy(&self) -> bool {
+        self.is_disk_healthy
+    }
+
+    /// Returns the lead of the wall clock over the log's time, as of when this member last led or knew no leader.
+    pub fn wall_ahead_ns(&self) -> i64 {
+        self.clock.wall_ahead_ns
+    }
+
+    /// Returns the steady time of Raft's next tick.
+    pub fn next_tick_ns(&self) -> i64 {
+        self.next_tick_ns
+    }
+
+    /// Returns true if this member is the leader of `term`.
+    pub(crate) fn leads(&self, term: u64) -> bool {
+        self.role() == MemberRole::Leader && self.term() == term
+    }
+
+    /// Returns true if this member should be the leader when it can.
+    pub(crate) fn is_eligible(&self) -> bool {
+        self.is_disk_healthy && !self.is_stopping
+    }
+
+    /// Stops campaigning, and writes the commit index without delay.
+    pub(crate) fn begin_stop(&mut self) {
+        self.is_stopping = true;
+    }
+
+    /// Returns true if all of Raft's state is durable.
+    pub(crate) fn is_durable(&self) -> bool {
+        self.persistence.is_idle(self.hard_state())
+    }
+
+    /// Collects the disk's progress, reads messages, advances Raft's time, and sends and writes the results. Returns
+    /// the amount of work done.
+    pub(crate) fn poll(
+        &mut self,
+        now: Now,
+        peers: &mut impl Peers,
+        storage: &mut impl Storage,
+    ) -> Result<usize, MemberError> {
+        self.now = now;
+        let mut work = usize::from(self.persistence.poll(self.raft.mut_store(), storage));
+        self.release_durable(peers);
+        work += self.receive(peers)?;
+        let is_stalled = |since_ns| now.steady_ns - since_ns > self.config.stall_timeout_ns;
+        self.is_disk_healthy = !storage.is_full() && !self.persistence.waiting_since_ns().is_some_and(is_stalled);
+        if now.steady_ns >= self.next_tick_ns {
+            self.tick();
+        }
+        Ok(work + self.handle_ready(peers, storage)?)
+    }
+
+    /// Ticks once however much time has passed, so that a pause of this process does not start an election.
+    fn tick(&mut self) {
+        self.next_tick_ns =
+            (self.next_tick_ns + self.config.tick_ns()).max(self.now.steady_ns + self.config.tick_ns() / 2);
+        let is_leader = self.role() == MemberRole::Leader;
+        if is_leader || self.leader() == 0 {
+            self.clock.follow_wall(self.now);
+        }
+        // An ineligible member stops short of campaigning. The leader's lease has expired by then, so it still votes.
+        let would_campaign = self.raft.raft.election_elapsed + 1 >= self.raft.raft.randomized_election_timeout();
+        if is_leader || self.is_eligible() || !would_campaign {
+            self.raft.tick();
+        }
+    }
+
+    /// Returns true if the leader can take another block. Raft refuses one during a transfer.
+    pub(crate) fn can_propose(&self) -> bool {
+        self.end().index - self.commit() < UNCOMMITTED_BLOCKS_MAX && !self.is_transferring()
+    }
+
+    /// Appends the leader's next block, and starts sending and writing it.
+    pub(crate) fn propose(&mut self, stored: &[u8], peers: &mut impl Peers, storage: &mut impl Storage) {
+        self.offered.push(stored.into());
+        self.raft.propose(Vec::new(), Vec::new()).expect("`can_propose` was checked");
+        self.handle_ready(peers, storage).expect("the sequencer's block continues the log");
+    }
+
+    /// Returns true while a leadership transfer is in progress. Raft abandons it after an election timeout.
+    pub(crate) fn is_transferring(&self) -> bool {
+        self.raft.raft.lead_transferee.is_some()
+    }
+
+    /// Iterates over the peers that could take over.
+    pub(crate) fn healthy_peers(&self) -> impl Iterator<Item = MemberId> {
+        let is_healthy = |report: &&PeerReport| self.recent(report).is_some_and(|status| status.is_healthy);
+        self.reports.iter().filter(is_healthy).map(|report| report.id)
+    }
+
+    /// Starts a transfer to the healthy follower with the longest log. Returns false if there is none.
+    pub(crate) fn transfer_leadership(&mut self) -> bool {
+        let matched = |id| self.raft.raft.prs().get(id).map_or(0, |progress| progress.matched);
+        let Some(successor) = self.healthy_peers().max_by_key(|id| matched(*id)) else { return false };
+        self.counts.transfers += 1;
+        self.raft.transfer_leader(successor);
+        true
+    }
+
+    /// Frees the memory of old blocks, but of none after `executed`.
+    pub(crate) fn compact(&mut self, executed: u64) {
+        let index = executed.min(self.persistence.checkpointed).min(self.raft.raft.raft_log.applied);
+        self.raft.mut_store().compact(index, self.config.retained_bytes);
+    }
+
+    fn hard_state(&self) -> HardState {
+        HardState { term: self.term(), vote: self.raft.raft.vote, commit: self.commit() }
+    }
+}
+
+fn raft_config(config: &ClusterConfig, applied: u64) -> raft::Config {
+    let rank = config.members.iter().position(|member| *member == config.id).expect("the members include this one");
+    let election_ticks = ELECTION_TICKS + 1 + 2 * rank;
+    raft::Config {
+        election_tick: ELECTION_TICKS,
+        heartbeat_tick: HEARTBEAT_TICKS,
+        min_election_tick: election_ticks,
+        max_election_tick: election_ticks + 1, // exclusive, so Raft's random choice has one outcome
+        applied,
+        max_size_per_msg: 0, // one entry per message
+        max_inflight_msgs: UNACKNOWLEDGED_BLOCKS_MAX,
+        check_quorum: true,
+        pre_vote: true,
+        ..raft::Config::new(config.id)
+    }
+}

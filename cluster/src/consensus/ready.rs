@@ -1,0 +1,101 @@
+//! Carries out what Raft has decided: stores its entries, and sends its messages as early as is safe.
+
+use super::persistence::Batch;
+use super::{COMMIT_RECORD_TICKS, Consensus};
+use crate::error::MemberError;
+use crate::ports::{Lane, Peers, Storage};
+use crate::wire;
+use raft::SnapshotStatus;
+use raft::eraftpb::{Entry, Message, MessageType};
+use sequencer::log::end::index_and_term;
+
+impl Consensus {
+    /// Handles Raft's output until it has none, and publishes the committed blocks. Returns the amount of work done.
+    pub(super) fn handle_ready(
+        &mut self,
+        peers: &mut impl Peers,
+        storage: &mut impl Storage,
+    ) -> Result<usize, MemberError> {
+        let idle_ns = if self.is_stopping { 0 } else { COMMIT_RECORD_TICKS * self.config.tick_ns() };
+        let mut work = 0;
+        loop {
+            if self.raft.has_ready() {
+                self.take_ready(peers)?;
+                work += 1;
+            }
+            let state = self.hard_state();
+            self.persistence.write(state, self.raft.store(), storage, self.now.steady_ns, idle_ns);
+            self.release_durable(peers);
+            if !self.raft.has_ready() {
+                break;
+            }
+        }
+        self.offered.clear();
+        Ok(work + self.persistence.publish(self.commit(), self.raft.store(), storage))
+    }
+
+    fn take_ready(&mut self, peers: &mut impl Peers) -> Result<(), MemberError> {
+        let mut ready = self.raft.ready();
+        ready.entries().iter().try_for_each(|entry| self.store(entry))?;
+        let (number, mut immediate, mut held) =
+            (ready.number(), ready.take_messages(), ready.take_persisted_messages());
+        self.raft.advance_append_async(ready);
+        self.raft.advance_apply();
+        // Raft lets all of a follower's messages wait for the disk, so a stall of the followers' disks would depose the
+        // leader. A heartbeat response claims nothing but the term.
+        let durable_term = self.persistence.durable_term;
+        let is_safe = |message: &mut Message| {
+            message.msg_type == MessageType::MsgHeartbeatResponse && message.term <= durable_term
+        };
+        immediate.extend(held.extract_if(.., is_safe));
+        self.persistence.push(Batch {
+            number,
+            last_index: self.end().index,
+            messages: held,
+            created_ns: self.now.steady_ns,
+        });
+        immediate.iter().for_each(|message| self.send(message, peers));
+        Ok(())
+    }
+
+    /// Puts an entry's block into the log, replacing the blocks from its index on.
+    fn store(&mut self, entry: &Entry) -> Result<(), MemberError> {
+        let log = self.raft.mut_store();
+        log.truncate(entry.index - 1);
+        self.persistence.truncated(entry.index - 1);
+        let offered = self.offered.iter_mut().find(|block| index_and_term(block) == Some((entry.index, entry.term)));
+        // The only entry without a block is the one with which this member has begun its term. It is built here and
+        // shipped, because its header holds the schema version, which may differ between members.
+        let block = offered.map_or_else(|| log.end().empty_block(entry.term).into(), std::mem::take);
+        if log.push(block, None) { Ok(()) } else { Err(MemberError::ForeignHistory { index: entry.index }) }
+    }
+
+    /// Reports the durable batches to Raft, and sends the messages that waited for them.
+    pub(super) fn release_durable(&mut self, peers: &mut impl Peers) {
+        while let Some(batch) = self.persistence.pop_durable() {
+            self.raft.on_persist_ready(batch.number);
+            batch.messages.iter().for_each(|message| self.send(message, peers));
+        }
+    }
+
+    fn send(&mut self, message: &Message, peers: &mut impl Peers) {
+        let block = match message.entries.first() {
+            None => &[],
+            Some(entry) => match self.raft.store().get(entry.index) {
+                Some(block) if block.end.term == entry.term => &*block.bytes,
+                _ => return, // this member has been deposed since, and the block was replaced
+            },
+        };
+        let header =
+            wire::encode_raft(&self.config.cluster, message, self.clock.known(self.now.steady_ns), block.len());
+        let lane = if message.msg_type == MessageType::MsgAppend { Lane::Blocks } else { Lane::Control };
+        let is_sent = peers.send(message.to, lane, &header, block);
+        self.counts.unsent += u64::from(!is_sent);
+        match message.msg_type {
+            MessageType::MsgAppend if !is_sent => self.raft.report_unreachable(message.to),
+            // The follower catches up on its own. Raft probes it at the snapshot's index after each heartbeat.
+            MessageType::MsgSnapshot => self.raft.report_snapshot(message.to, SnapshotStatus::Finish),
+            _ => {}
+        }
+    }
+}

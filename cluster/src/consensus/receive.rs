@@ -1,0 +1,90 @@
+//! Checks the peers' messages, and passes them to Raft.
+
+use super::Consensus;
+use crate::config::MemberId;
+use crate::error::MemberError;
+use crate::ports::Peers;
+use crate::wire::{self, Received, Rejection};
+use raft::eraftpb::{Message, MessageType};
+
+/// Multiple of the retained memory at which a follower stops accepting blocks, because its disk or its engine lags.
+const BACKLOG_FACTOR: usize = 2;
+
+impl Consensus {
+    /// Reads the available messages. Returns the amount of work done.
+    pub(super) fn receive(&mut self, peers: &mut impl Peers) -> Result<usize, MemberError> {
+        let mut result = Ok(());
+        let work = peers.receive(&mut |sender, bytes| {
+            if result.is_ok() {
+                result = self.on_message(sender, bytes);
+            }
+        });
+        result.map(|()| work)
+    }
+
+    fn on_message(&mut self, sender: MemberId, bytes: &[u8]) -> Result<(), MemberError> {
+        let report = self.reports.iter_mut().find(|report| report.id == sender);
+        match (report, wire::decode(&self.config.cluster, bytes)) {
+            (None, _) => self.reject(sender, Rejection::UnknownSender),
+            (_, Err(rejection)) => self.reject(sender, rejection),
+            (Some(report), Ok(Received::Status(status))) => report.status = Some((status, self.now.steady_ns)),
+            (_, Ok(Received::Raft { message, block, time_ns })) => {
+                let message = Message { from: sender, to: self.config.id, ..message };
+                time_ns.inspect(|time_ns| self.on_time(&message, *time_ns));
+                return self.step(message, block);
+            }
+        }
+        Ok(())
+    }
+
+    fn reject(&mut self, sender: MemberId, rejection: Rejection) {
+        self.counts.rejected += 1;
+        self.rejection = Some((sender, rejection));
+    }
+
+    fn on_time(&mut self, message: &Message, time_ns: i64) {
+        // Only heartbeats count, because an append may have waited behind others.
+        if message.msg_type == MessageType::MsgHeartbeat && message.term >= self.term() {
+            self.clock.follow_leader(self.now.steady_ns, time_ns, message.term);
+        } else {
+            self.clock.follow_peer(self.now.steady_ns, time_ns);
+        }
+    }
+
+    fn step(&mut self, message: Message, block: &[u8]) -> Result<(), MemberError> {
+        let log = &self.raft.raft.raft_log;
+        let (last_index, is_current) = (log.last_index(), message.term >= self.term());
+        match message.msg_type {
+            MessageType::MsgHeartbeat if is_current && message.commit > last_index => {
+                return Err(MemberError::LostBlocks { acknowledged: message.commit, last_index });
+            }
+            MessageType::MsgSnapshot => {
+                let has_block = message.index <= log.committed || log.match_term(message.index, message.log_term);
+                let behind = MemberError::Behind { leader: message.from, index: message.index };
+                return if has_block || !is_current { Ok(()) } else { Err(behind) };
+            }
+            MessageType::MsgAppendResponse if self.leads(message.term) && message.index > last_index => {
+                self.reject(message.from, Rejection::Malformed);
+                return Ok(());
+            }
+            MessageType::MsgTimeoutNow if !self.is_eligible() => return Ok(()),
+            MessageType::MsgAppend if !block.is_empty() => {
+                if self.has_backlog() {
+                    return Ok(());
+                }
+                self.offered.push(block.into());
+            }
+            _ => {}
+        }
+        self.raft.step(message).expect("the message is of a remote kind, and its sender is a member");
+        Ok(())
+    }
+
+    /// Returns true if too much memory waits for the disk or the engine. That frees it without further blocks only if
+    /// it is committed, so a member whose uncommitted blocks alone exceed the limit must accept more.
+    fn has_backlog(&self) -> bool {
+        let is_large = self.raft.store().memory_bytes() > BACKLOG_FACTOR * self.config.retained_bytes;
+        let is_waiting = self.persistence.waiting_since_ns().is_some() || self.block(self.commit()).is_some();
+        is_large && is_waiting
+    }
+}

@@ -1,0 +1,54 @@
+//! The reasons for which a member stops.
+
+use crate::config::MemberId;
+use sequencer::log::block::BlockError;
+use sequencer::node::NodeError;
+
+/// A condition that ends a member's duty cycles.
+#[derive(Debug)]
+pub enum MemberError {
+    /// The leader no longer has the blocks that this member needs in memory. The caller copies them from another
+    /// member's segments, and then creates a new member.
+    Behind {
+        /// The leader's id.
+        leader: MemberId,
+        /// The last block that is not in the leader's memory.
+        index: u64,
+    },
+    /// This member's log lacks blocks that it has acknowledged: it was wiped or rolled back. It must be replaced,
+    /// because it may have forgotten its vote too.
+    LostBlocks {
+        /// A block that it has acknowledged.
+        acknowledged: u64,
+        /// Its last block.
+        last_index: u64,
+    },
+    /// The leader's block does not continue this member's log, although their terms match: the journals have different
+    /// histories.
+    ForeignHistory {
+        /// Index of that block.
+        index: u64,
+    },
+    /// This member's state hash differs from those of a majority.
+    Diverged {
+        /// The last seq at which it is known to have agreed with a peer; 0 for none.
+        agreed_seq: u64,
+        /// The first seq at which it is known to differ.
+        seq: u64,
+    },
+    /// A committed block cannot be executed.
+    Block {
+        /// Index of the block.
+        index: u64,
+        /// The cause.
+        error: BlockError,
+    },
+    /// The leader's node, or the ingress, has failed.
+    Node(NodeError),
+}
+
+impl From<NodeError> for MemberError {
+    fn from(error: NodeError) -> Self {
+        Self::Node(error)
+    }
+}

@@ -1,0 +1,82 @@
+//! Compares this member's state hash with its peers'. Every member notes the hash at the end of each block, and reports
+//! the newest. The hash is chained, so one comparison covers all earlier frames.
+
+use crate::config::MemberId;
+use crate::error::MemberError;
+use sequencer::replica::Replica;
+use std::collections::VecDeque;
+
+/// Number of own hashes kept for the reports of peers that lag.
+const HISTORY_MAX: usize = 1 << 16;
+
+struct PeerHash {
+    id: MemberId,
+    /// A reported seq and hash that this member has not reached yet.
+    pending: Option<(u64, u64)>,
+    /// The first seq at which the hashes differed, unless they have agreed since.
+    differs_at: Option<u64>,
+}
+
+/// The recent state hashes of this member, and the results of comparing them.
+pub struct StateHashes {
+    /// Pairs of seq and hash, oldest first; never empty.
+    history: VecDeque<(u64, u64)>,
+    peers: Vec<PeerHash>,
+    agreed_seq: u64,
+}
+
+impl StateHashes {
+    pub fn new(peers: impl Iterator<Item = MemberId>, replica: &Replica) -> Self {
+        let peers = peers.map(|id| PeerHash { id, pending: None, differs_at: None }).collect();
+        let mut hashes = Self { history: VecDeque::with_capacity(HISTORY_MAX), peers, agreed_seq: 0 };
+        hashes.record(replica);
+        hashes
+    }
+
+    /// Notes the hash of a replica that has executed a whole block.
+    pub fn record(&mut self, replica: &Replica) {
+        if self.history.len() == HISTORY_MAX {
+            self.history.pop_front();
+        }
+        self.history.push_back((replica.position().seq, replica.state_hash()));
+    }
+
+    /// Returns the last seq noted, with its hash.
+    pub fn newest(&self) -> (u64, u64) {
+        self.history[self.history.len() - 1]
+    }
+
+    /// Takes a peer's report, or `None` if it has gone silent: a member that has stopped must not count against the
+    /// others. An older report that is still pending has priority, or a member that lags would never compare any.
+    pub fn on_report(&mut self, id: MemberId, report: Option<(u64, u64)>) {
+        let Some(peer) = self.peers.iter_mut().find(|peer| peer.id == id) else { return };
+        match report {
+            Some(_) => peer.pending = peer.pending.or(report),
+            None => (peer.pending, peer.differs_at) = (None, None),
+        }
+    }
+
+    /// Compares the reports that this member has reached. Fails if `majority` peers differ from it.
+    pub fn compare(&mut self, majority: usize) -> Result<(), MemberError> {
+        let (executed, _) = self.newest();
+        for peer in &mut self.peers {
+            let Some((seq, hash)) = peer.pending.take_if(|(seq, _)| *seq <= executed) else { continue };
+            match self.history.binary_search_by_key(&seq, |(seq, _)| *seq) {
+                Ok(slot) if self.history[slot].1 != hash => peer.differs_at = peer.differs_at.or(Some(seq)),
+                // Agreement before the first difference proves nothing: the peer may be replaying its journal.
+                Ok(_) if peer.differs_at.is_none_or(|differs_at| seq >= differs_at) => {
+                    (peer.differs_at, self.agreed_seq) = (None, self.agreed_seq.max(seq));
+                }
+                _ => {}
+            }
+        }
+        let differences = self.peers.iter().filter_map(|peer| peer.differs_at);
+        match differences.clone().min() {
+            Some(seq) if differences.count() >= majority => Err(MemberError::Diverged {
+                agreed_seq: Some(self.agreed_seq).filter(|agreed| *agreed < seq).unwrap_or(0),
+                seq,
+            }),
+            _ => Ok(()),
+        }
+    }
+}

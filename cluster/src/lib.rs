@@ -1,0 +1,14 @@
+//! The pure core of a cluster member: replicates the sequencer's blocks with Raft, and executes those that are
+//! committed. Its inputs are messages, times and the disk's progress; its outputs are messages and records.
+//!
+//! Read in this order: [`config`], [`ports`], [`wire`], [`consensus`], [`member`].
+#![forbid(unsafe_code)]
+
+mod clock;
+pub mod config;
+pub mod consensus;
+pub mod error;
+mod hashes;
+pub mod member;
+pub mod ports;
+pub mod wire;

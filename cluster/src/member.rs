@@ -1,0 +1,215 @@
+//! A member of a cluster. As a follower it applies committed blocks to a replica; as the leader it runs the same node
+//! as a single machine does, with the cluster as its journal. A failover is thus a restart on another machine.
+
+mod leader;
+mod reports;
+
+use crate::config::{ClusterConfig, EpochConfig};
+use crate::consensus::{Consensus, StoredLog};
+use crate::error::MemberError;
+use crate::hashes::StateHashes;
+use crate::ports::{Now, Peers, Storage};
+use leader::Leader;
+use messages::member_role::MemberRole;
+use sequencer::limits::BLOCK_BODY_BYTES_MAX;
+use sequencer::log::stored::BlockCodec;
+use sequencer::node::ingress::Ingress;
+use sequencer::node::redirector::Redirector;
+use sequencer::node::responses::ResponseStreams;
+use sequencer::node::{Node, NodeObserver};
+use sequencer::replica::{LogPosition, Replica};
+
+/// Bytes of frames after which a follower's duty cycle stops applying blocks, so that it keeps responding.
+const APPLY_BYTES_PER_CYCLE: usize = BLOCK_BODY_BYTES_MAX / 4;
+
+/// Hook that sees a member's decisions, in addition to those of its node. `()` observes nothing.
+pub trait MemberObserver: NodeObserver {
+    /// Called before a member starts to serve clients as the leader of `term`; `replica` has executed the whole log.
+    fn promoted(&mut self, _term: u64, _replica: &Replica) {}
+    /// Called after it has stopped serving them.
+    fn demoted(&mut self) {}
+}
+
+impl MemberObserver for () {}
+
+/// The streams and the disk that one duty cycle uses.
+pub struct Io<'a, I, P, S> {
+    /// The clients' streams.
+    pub ingress: &'a mut I,
+    /// The connections to the other members.
+    pub peers: &'a mut P,
+    /// The member's disk.
+    pub storage: &'a mut S,
+}
+
+struct Follower<A> {
+    replica: Replica,
+    redirector: Redirector<A>,
+}
+
+enum Role<A> {
+    /// Also a candidate, and an elected leader that has not yet executed the whole log.
+    Follower(Box<Follower<A>>),
+    Leader(Box<Leader<A>>),
+    /// A change of role has failed.
+    Failed,
+}
+
+/// A member without I/O: the caller supplies streams, disk and time.
+pub struct Member<A> {
+    /// Raft, with the log's recent blocks.
+    pub consensus: Consensus,
+    role: Role<A>,
+    epoch_config: EpochConfig,
+    codec: BlockCodec,
+    hashes: StateHashes,
+    next_report_ns: i64,
+    /// Steady time before which no further leadership transfer starts.
+    next_transfer_ns: i64,
+    /// Steady time at which [`Member::stop`] was called.
+    stop_ns: Option<i64>,
+    is_in_consensus: bool,
+}
+
+impl<A: ResponseStreams> Member<A> {
+    /// Creates a follower. `replica` has applied exactly the blocks in the segments.
+    pub fn new(
+        config: ClusterConfig,
+        epoch_config: EpochConfig,
+        stored: StoredLog,
+        replica: Replica,
+        connections: A,
+        now: Now,
+    ) -> Self {
+        assert_eq!(replica.log(), stored.checkpointed.position(), "the replica is at the end of the segments");
+        Self {
+            hashes: StateHashes::new(config.peers(), &replica),
+            consensus: Consensus::new(config, stored, now),
+            role: Role::Follower(Box::new(Follower { replica, redirector: Redirector::new(connections) })),
+            epoch_config,
+            codec: BlockCodec::default(),
+            next_report_ns: now.steady_ns,
+            next_transfer_ns: now.steady_ns,
+            stop_ns: None,
+            is_in_consensus: false,
+        }
+    }
+
+    /// Runs one duty cycle. Returns the amount of work done, 0 if idle. After an error the member must not run again.
+    pub fn duty_cycle(
+        &mut self,
+        now: Now,
+        io: &mut Io<impl Ingress, impl Peers, impl Storage>,
+        observer: &mut impl MemberObserver,
+    ) -> Result<usize, MemberError> {
+        self.is_in_consensus = true;
+        let mut work = self.consensus.poll(now, io.peers, io.storage)?;
+        self.is_in_consensus = false;
+        if matches!(&self.role, Role::Leader(leader) if !self.consensus.leads(leader.term)) {
+            self.demote(observer)?;
+        }
+        work += match self.role {
+            Role::Leader(_) => self.lead(now, io, observer)?,
+            _ => self.follow(now, io.ingress, observer)?,
+        };
+        self.hand_over_if_unfit(now);
+        if now.steady_ns >= self.next_report_ns {
+            self.exchange_reports(now, io.peers)?;
+        }
+        self.consensus.compact(self.executed().index);
+        Ok(work)
+    }
+
+    fn follow(
+        &mut self,
+        now: Now,
+        ingress: &mut impl Ingress,
+        observer: &mut impl MemberObserver,
+    ) -> Result<usize, MemberError> {
+        let Role::Follower(follower) = &mut self.role else { return Ok(0) };
+        let Follower { replica, redirector } = &mut **follower;
+        let (mut work, mut applied_bytes) = (0, 0);
+        while replica.log().index < self.consensus.commit() && applied_bytes < APPLY_BYTES_PER_CYCLE {
+            let index = replica.log().index + 1;
+            let failed = |error| MemberError::Block { index, error };
+            let stored = self.consensus.block(index).expect("a block stays in memory until it is executed");
+            let block = self.codec.unpack(stored).map_err(failed)?;
+            work += 1 + replica.apply_block(block, |_, _, _| {}).map_err(failed)? as usize;
+            applied_bytes += block.len();
+            self.hashes.record(replica);
+            observer.block_executed(replica);
+        }
+        if self.consensus.role() != MemberRole::Leader {
+            return Ok(work + redirector.duty_cycle(ingress, self.consensus.leader())?);
+        }
+        // The log ends with this leader's empty block, whose commit also commits all earlier ones. Until then logons
+        // wait in their streams.
+        if replica.log().index == self.consensus.end().index && self.stop_ns.is_none() {
+            self.promote(now, observer);
+            work += 1;
+        }
+        Ok(work)
+    }
+
+    /// Begins a graceful stop: a leader finishes the commands that it has accepted, and hands over.
+    pub fn stop(&mut self, now: Now) {
+        self.stop_ns.get_or_insert(now.steady_ns);
+        self.consensus.begin_stop();
+        if let Some(node) = self.node_mut() {
+            node.drain();
+        }
+    }
+
+    /// Returns true once a graceful stop has finished, or has taken longer than a drain and a transfer may.
+    pub fn has_stopped(&self, now: Now) -> bool {
+        let Some(stop_ns) = self.stop_ns else { return false };
+        let config = self.consensus.config();
+        let has_successor =
+            self.consensus.role() == MemberRole::Leader && self.consensus.healthy_peers().next().is_some();
+        let is_executed = self.node().map_or(self.executed().index == self.consensus.commit(), Node::is_finished);
+        let is_overdue = now.steady_ns - stop_ns > config.stall_timeout_ns + 2 * config.election_timeout_ns;
+        is_overdue || !has_successor && is_executed && self.consensus.is_durable()
+    }
+
+    /// Returns the node, while this member serves clients as the leader.
+    pub fn node(&self) -> Option<&Node<A>> {
+        if let Role::Leader(leader) = &self.role { Some(&leader.node) } else { None }
+    }
+
+    /// Like [`Member::node`], mutably.
+    pub fn node_mut(&mut self) -> Option<&mut Node<A>> {
+        if let Role::Leader(leader) = &mut self.role { Some(&mut leader.node) } else { None }
+    }
+
+    /// Returns the executed state, unless a change of role has failed.
+    pub fn replica(&self) -> Option<&Replica> {
+        match &self.role {
+            Role::Follower(follower) => Some(&follower.replica),
+            Role::Leader(leader) => Some(leader.node.sequencer.replica()),
+            Role::Failed => None,
+        }
+    }
+
+    /// Returns the client connections, unless a change of role has failed.
+    pub fn connections(&mut self) -> Option<&mut A> {
+        match &mut self.role {
+            Role::Follower(follower) => Some(&mut follower.redirector.connections),
+            Role::Leader(leader) => Some(&mut leader.node.egress.connections),
+            Role::Failed => None,
+        }
+    }
+
+    /// Returns the last block that a follower has applied, or that a leader has released for execution.
+    pub fn executed(&self) -> LogPosition {
+        match &self.role {
+            Role::Follower(follower) => follower.replica.log(),
+            Role::Leader(leader) => leader.released,
+            Role::Failed => LogPosition::default(),
+        }
+    }
+
+    /// Returns true if a duty cycle that has panicked was in Raft, and so no command is to blame.
+    pub fn is_in_consensus(&self) -> bool {
+        self.is_in_consensus
+    }
+}

@@ -1,0 +1,152 @@
+//! The leader's side of a member: promotion, the node's duty cycle, handing over and demotion.
+
+use super::{Follower, Io, Member, MemberObserver, Role};
+use crate::consensus::Consensus;
+use crate::error::MemberError;
+use crate::hashes::StateHashes;
+use crate::ports::{Now, Peers, Storage};
+use engine::event::Event;
+use messages::durability::Durability;
+use messages::member_role::MemberRole;
+use sequencer::ingress::intake::{Attached, ConnectionId};
+use sequencer::log::frame::SequencedFrame;
+use sequencer::log::stored::BlockCodec;
+use sequencer::node::ingress::Ingress;
+use sequencer::node::responses::ResponseStreams;
+use sequencer::node::{Journal, Node, NodeObserver};
+use sequencer::replica::{Applied, LogPosition, Replica};
+use sequencer::sequencer::{CheckedCommand, Sequencer, SequencerConfig};
+
+/// Election timeouts between two transfers. No block is accepted during one, so failing ones must leave time between.
+const TRANSFER_INTERVAL_TIMEOUTS: i64 = 3;
+
+pub(super) struct Leader<A> {
+    pub node: Node<A>,
+    pub term: u64,
+    /// The last block that was committed while this member led. Later commits may be of another leader's blocks.
+    pub released: LogPosition,
+}
+
+impl<A: ResponseStreams> Member<A> {
+    /// Turns a follower that has executed the whole log into the leader, which opens a new epoch.
+    pub(super) fn promote(&mut self, now: Now, observer: &mut impl MemberObserver) {
+        let Role::Follower(follower) = std::mem::replace(&mut self.role, Role::Failed) else { return };
+        let Follower { replica, redirector } = *follower;
+        let (term, released, epoch) = (self.consensus.term(), replica.log(), &self.epoch_config);
+        observer.promoted(term, &replica);
+        self.consensus.clock.lead(now.steady_ns, replica.position().time_ns, term);
+        let logic_version = Some(replica.logic_version()).filter(|version| *version != 0);
+        let logic_version = logic_version.unwrap_or(epoch.sequencer.logic_version);
+        let config = SequencerConfig { durability: Durability::Quorum, logic_version, ..epoch.sequencer };
+        let mut sequencer = Sequencer::in_term(config, replica, self.consensus.clock.at(now.steady_ns), term);
+        epoch.assigned.iter().for_each(|assigned| sequencer.assign(assigned));
+        sequencer.list_users(epoch.users.iter().copied(), epoch.listed_users_only);
+        self.role = Role::Leader(Box::new(Leader { node: redirector.promote(sequencer), term, released }));
+    }
+
+    pub(super) fn lead(
+        &mut self,
+        now: Now,
+        io: &mut Io<impl Ingress, impl Peers, impl Storage>,
+        observer: &mut impl MemberObserver,
+    ) -> Result<usize, MemberError> {
+        let Self { role: Role::Leader(leader), consensus, codec, hashes, is_in_consensus, .. } = self else {
+            return Ok(0);
+        };
+        let committed = consensus.end_at(consensus.commit()).expect("the last committed block is in memory");
+        leader.released = committed.position();
+        let now_ns = consensus.clock.at(now.steady_ns);
+        let (peers, storage, released) = (&mut *io.peers, &mut *io.storage, committed.index);
+        let mut journal = ReplicatedJournal { consensus, codec, peers, storage, released, is_in_consensus };
+        Ok(leader.node.duty_cycle(now_ns, io.ingress, &mut journal, &mut HashingObserver { hashes, observer })?)
+    }
+
+    /// Transfers leadership if the disk is full or stalled, or once a stopping leader has finished its commands.
+    pub(super) fn hand_over_if_unfit(&mut self, now: Now) {
+        if self.consensus.is_eligible() || self.consensus.role() != MemberRole::Leader {
+            return;
+        }
+        let is_draining = self.consensus.is_disk_healthy() && self.node().is_some_and(|node| !node.is_finished());
+        if !is_draining && now.steady_ns >= self.next_transfer_ns && self.consensus.transfer_leadership() {
+            self.next_transfer_ns =
+                now.steady_ns + TRANSFER_INTERVAL_TIMEOUTS * self.consensus.config().election_timeout_ns;
+        }
+    }
+
+    /// Turns a deposed leader into a follower. Its uncommitted blocks stay in the log until Raft decides their fate.
+    pub(super) fn demote(&mut self, observer: &mut impl MemberObserver) -> Result<(), MemberError> {
+        let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Failed) else { return Ok(()) };
+        let mut hashing = HashingObserver { hashes: &mut self.hashes, observer };
+        let (replica, redirector) = leader.node.step_down(leader.released, &mut hashing)?;
+        self.role = Role::Follower(Box::new(Follower { replica, redirector }));
+        self.next_transfer_ns = i64::MIN;
+        observer.demoted();
+        Ok(())
+    }
+}
+
+/// The cluster as the node's journal: a block is persisted when it is committed.
+struct ReplicatedJournal<'a, P, S> {
+    consensus: &'a mut Consensus,
+    codec: &'a mut BlockCodec,
+    peers: &'a mut P,
+    storage: &'a mut S,
+    released: u64,
+    is_in_consensus: &'a mut bool,
+}
+
+impl<P: Peers, S: Storage> Journal for ReplicatedJournal<'_, P, S> {
+    #[inline]
+    fn persisted(&mut self) -> u64 {
+        self.released
+    }
+
+    #[inline]
+    fn is_free(&self) -> bool {
+        self.consensus.can_propose()
+    }
+
+    fn write(&mut self, _index: u64, block: &[u8]) {
+        *self.is_in_consensus = true;
+        self.consensus.propose(self.codec.pack(block), self.peers, self.storage);
+        *self.is_in_consensus = false;
+    }
+
+    #[inline]
+    fn is_stopped(&self) -> bool {
+        !self.consensus.is_disk_healthy()
+    }
+}
+
+/// An observer that also notes the state hash after each block.
+struct HashingObserver<'a, W> {
+    hashes: &'a mut StateHashes,
+    observer: &'a mut W,
+}
+
+impl<W: NodeObserver> NodeObserver for HashingObserver<'_, W> {
+    #[inline]
+    fn on_command(&mut self, connection: ConnectionId, command: &CheckedCommand) {
+        self.observer.on_command(connection, command);
+    }
+
+    #[inline]
+    fn attached(&mut self, connection: ConnectionId, attached: &Attached) {
+        self.observer.attached(connection, attached);
+    }
+
+    #[inline]
+    fn moved(&mut self, connection: ConnectionId, session: u32) {
+        self.observer.moved(connection, session);
+    }
+
+    #[inline]
+    fn executed(&mut self, frame: &SequencedFrame, applied: Applied, events: &[Event]) {
+        self.observer.executed(frame, applied, events);
+    }
+
+    fn block_executed(&mut self, replica: &Replica) {
+        self.hashes.record(replica);
+        self.observer.block_executed(replica);
+    }
+}

@@ -1,0 +1,177 @@
+//! The SBE messages between members. Raft's own types are never serialised, so no input reaches a protobuf parser.
+
+use crate::config::{ClusterId, MemberId};
+use engine::message;
+use messages::boolean::Boolean;
+use messages::member_role::MemberRole;
+use messages::raft_kind::RaftKind;
+use messages::{ReadBuf, member_status_codec, raft_message_codec};
+use raft::CAMPAIGN_TRANSFER;
+use raft::eraftpb::{Entry, Message, MessageType};
+use sequencer::limits::{BLOCK_BODY_BYTES_MAX, BLOCK_HEADER_BYTES};
+use sequencer::log::end::index_and_term;
+use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+
+/// Length of a Raft message without its block.
+pub const RAFT_BYTES: usize = MESSAGE_HEADER_BYTES + raft_message_codec::SBE_BLOCK_LENGTH as usize;
+/// Length of a status report.
+pub const STATUS_BYTES: usize = MESSAGE_HEADER_BYTES + member_status_codec::SBE_BLOCK_LENGTH as usize;
+/// Maximum length of a message.
+pub const MESSAGE_BYTES_MAX: usize = RAFT_BYTES + BLOCK_HEADER_BYTES + BLOCK_BODY_BYTES_MAX;
+
+const KINDS: [(RaftKind, MessageType); 11] = [
+    (RaftKind::Append, MessageType::MsgAppend),
+    (RaftKind::AppendResponse, MessageType::MsgAppendResponse),
+    (RaftKind::Heartbeat, MessageType::MsgHeartbeat),
+    (RaftKind::HeartbeatResponse, MessageType::MsgHeartbeatResponse),
+    (RaftKind::PreVote, MessageType::MsgRequestPreVote),
+    (RaftKind::PreVoteResponse, MessageType::MsgRequestPreVoteResponse),
+    (RaftKind::Vote, MessageType::MsgRequestVote),
+    (RaftKind::VoteResponse, MessageType::MsgRequestVoteResponse),
+    (RaftKind::TransferVote, MessageType::MsgRequestVote),
+    (RaftKind::TimeoutNow, MessageType::MsgTimeoutNow),
+    (RaftKind::CatchUp, MessageType::MsgSnapshot),
+];
+
+/// A member's progress, as it reports it to its peers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Status {
+    /// Its role.
+    pub role: MemberRole,
+    /// Its term.
+    pub term: u64,
+    /// The leader that it knows, or 0.
+    pub leader: MemberId,
+    /// Index of the last block in its log.
+    pub last_index: u64,
+    /// Index of the last block that it knows to be committed.
+    pub commit: u64,
+    /// Index of the last block in its segments.
+    pub checkpointed: u64,
+    /// The last seq of the last block that it has executed.
+    pub seq: u64,
+    /// Its state hash at that seq.
+    pub state_hash: u64,
+    /// See [`crate::config::ClusterConfig::settings_digest`].
+    pub settings_digest: u64,
+    /// False while it is stopping, or its disk is full or stalled.
+    pub is_healthy: bool,
+}
+
+/// A decoded message.
+pub enum Received<'a> {
+    /// A message for Raft. Sender and receiver are not set.
+    Raft {
+        /// The message. An append has an entry without data for its block.
+        message: Message,
+        /// The block of an append, as stored; otherwise empty.
+        block: &'a [u8],
+        /// The log's time at the sender, if it knows it.
+        time_ns: Option<i64>,
+    },
+    /// A status report.
+    Status(Status),
+}
+
+/// The reason for which a message is dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rejection {
+    /// It is not a valid message.
+    Malformed,
+    /// It names another cluster.
+    WrongCluster,
+    /// Its sender is not another member.
+    UnknownSender,
+}
+
+/// Encodes a Raft message that `block_bytes` of a block follow.
+pub fn encode_raft(cluster: &ClusterId, raft: &Message, time_ns: Option<i64>, block_bytes: usize) -> [u8; RAFT_BYTES] {
+    let listed = KINDS.iter().find(|(_, message_type)| *message_type == raft.msg_type);
+    let (kind, _) = *listed.expect("members neither forward proposals nor read through Raft");
+    let kind = if raft.context == CAMPAIGN_TRANSFER { RaftKind::TransferVote } else { kind };
+    let (index, log_term) = match raft.snapshot.as_ref() {
+        Some(snapshot) => (snapshot.get_metadata().index, snapshot.get_metadata().term),
+        None => (raft.index, raft.log_term),
+    };
+    let mut bytes = [0; RAFT_BYTES];
+    message!(raft_message_codec::RaftMessageEncoder, bytes, |fields| {
+        fields.cluster(cluster).term(raft.term).index(index).log_term(log_term).commit(raft.commit);
+        fields.commit_term(raft.commit_term).reject_hint(raft.reject_hint).time_opt(time_ns);
+        fields.body_length(block_bytes as u32).kind(kind).reject(boolean(raft.reject))
+    });
+    bytes
+}
+
+/// Encodes a status report.
+pub fn encode_status(cluster: &ClusterId, status: &Status) -> [u8; STATUS_BYTES] {
+    let mut bytes = [0; STATUS_BYTES];
+    message!(member_status_codec::MemberStatusEncoder, bytes, |fields| {
+        fields.cluster(cluster).term(status.term).leader(status.leader).index(status.last_index);
+        fields.commit(status.commit).checkpointed(status.checkpointed).seq(status.seq).state_hash(status.state_hash);
+        fields.settings_digest(status.settings_digest).role(status.role).healthy(boolean(status.is_healthy))
+    });
+    bytes
+}
+
+/// Decodes a message of this cluster. Fields that a later schema version has added are skipped.
+pub fn decode<'a>(cluster: &ClusterId, bytes: &'a [u8]) -> Result<Received<'a>, Rejection> {
+    let header = MessageHeader::read(bytes).filter(|_| bytes.len() <= MESSAGE_BYTES_MAX).ok_or(Rejection::Malformed)?;
+    let root_bytes = MESSAGE_HEADER_BYTES + usize::from(header.block_length);
+    let (root, block) = bytes.split_at_checked(root_bytes).ok_or(Rejection::Malformed)?;
+    let (named_cluster, received) = match (header.template, root_bytes) {
+        (raft_message_codec::SBE_TEMPLATE_ID, RAFT_BYTES..) => decode_raft(root, block).ok_or(Rejection::Malformed)?,
+        (member_status_codec::SBE_TEMPLATE_ID, STATUS_BYTES..) => decode_status(root),
+        _ => return Err(Rejection::Malformed),
+    };
+    if named_cluster == *cluster { Ok(received) } else { Err(Rejection::WrongCluster) }
+}
+
+fn decode_raft<'a>(root: &[u8], block: &'a [u8]) -> Option<(ClusterId, Received<'a>)> {
+    let fields = raft_message_codec::RaftMessageDecoder::default().wrap(ReadBuf::new(root), MESSAGE_HEADER_BYTES, 0, 0);
+    let (kind, msg_type) = *KINDS.iter().find(|(kind, _)| *kind == fields.kind())?;
+    let mut message = Message {
+        msg_type,
+        term: fields.term(),
+        index: fields.index(),
+        log_term: fields.log_term(),
+        commit: fields.commit(),
+        commit_term: fields.commit_term(),
+        reject_hint: fields.reject_hint(),
+        reject: fields.reject() == Boolean::True,
+        ..Message::default()
+    };
+    if kind == RaftKind::TransferVote {
+        message.context = CAMPAIGN_TRANSFER.into();
+    }
+    if !block.is_empty() {
+        let (index, term) = index_and_term(block).filter(|_| kind == RaftKind::Append)?;
+        (Some(index) == message.index.checked_add(1) && (1..=message.term).contains(&term)).then_some(())?;
+        message.entries.push(Entry { index, term, ..Entry::default() });
+    }
+    // Raft treats term 0 as a local message, and gives the blocks that it does not have term 0.
+    let names_block = kind != RaftKind::Append || (message.index == 0) == (message.log_term == 0);
+    let is_valid = message.term != 0 && names_block && block.len() == fields.body_length() as usize;
+    is_valid.then(|| (fields.cluster(), Received::Raft { message, block, time_ns: fields.time() }))
+}
+
+fn decode_status<'a>(root: &[u8]) -> (ClusterId, Received<'a>) {
+    let buffer = ReadBuf::new(root);
+    let fields = member_status_codec::MemberStatusDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
+    let status = Status {
+        role: fields.role(),
+        term: fields.term(),
+        leader: fields.leader(),
+        last_index: fields.index(),
+        commit: fields.commit(),
+        checkpointed: fields.checkpointed(),
+        seq: fields.seq(),
+        state_hash: fields.state_hash(),
+        settings_digest: fields.settings_digest(),
+        is_healthy: fields.healthy() == Boolean::True,
+    };
+    (fields.cluster(), Received::Status(status))
+}
+
+fn boolean(value: bool) -> Boolean {
+    if value { Boolean::True } else { Boolean::False }
+}

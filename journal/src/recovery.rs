@@ -1,0 +1,117 @@
+//! Reads a write-ahead log after a stop or a crash.
+//!
+//! Only the newest record can be torn, and it was not acknowledged, so it is ignored. Corruption of the newest record
+//! looks the same. Any other needed record that is invalid is reported as damage.
+
+use crate::record::{HardState, PAGE_BYTES, RecordHeader, read_file_header};
+use crate::ring::{LiveRecord, Location, Ring, SIZE_BYTES_MIN};
+use std::collections::VecDeque;
+use std::fmt;
+use std::ops::Range;
+
+/// The contents of a write-ahead log.
+#[derive(Debug)]
+pub struct Recovered {
+    /// The state for further records. The file must be flushed before the first: after a process crash the newest
+    /// record may be only in the page cache.
+    pub ring: Ring,
+    /// The hard state of the newest record.
+    pub state: HardState,
+    /// The blocks after the checkpoint, in order.
+    pub blocks: Vec<Location>,
+}
+
+/// The loss of data that had been durable.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Damage {
+    /// The first page is invalid.
+    FileHeader,
+    /// The file does not have the size that its header states.
+    Size,
+    /// The newest durable record, with the term and the vote, is invalid.
+    HardState,
+    /// The record that holds the block with this index is invalid.
+    Block(u64),
+}
+
+impl fmt::Display for Damage {
+    fn fmt(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
+        match self {
+            Self::FileHeader => write!(formatter, "its header is corrupt"),
+            Self::Size => write!(formatter, "it was truncated or extended"),
+            Self::HardState => write!(formatter, "its newest complete record is corrupt"),
+            Self::Block(index) => write!(formatter, "block {index} is corrupt or missing"),
+        }
+    }
+}
+
+/// A record with a valid header and body.
+struct ValidRecord {
+    offset: usize,
+    header: RecordHeader,
+    blocks: Vec<Range<usize>>,
+}
+
+/// The valid record headers of a file with their offsets, ordered by sequence number.
+struct Headers(Vec<(RecordHeader, usize)>);
+
+impl Headers {
+    fn scan(file: &[u8], salt: u64) -> Self {
+        let offsets = (PAGE_BYTES..file.len()).step_by(PAGE_BYTES);
+        let mut headers: Vec<_> =
+            offsets.filter_map(|offset| Some((RecordHeader::read(salt, &file[offset..])?, offset))).collect();
+        headers.sort_by_key(|(header, _)| header.sequence);
+        Self(headers)
+    }
+
+    /// Returns the valid record with this sequence number. The header of a torn attempt may have the same number.
+    fn record(&self, file: &[u8], sequence: u64) -> Option<ValidRecord> {
+        let first = self.0.partition_point(|(header, _)| header.sequence < sequence);
+        let mut attempts = self.0[first..].iter().take_while(|(header, _)| header.sequence == sequence);
+        attempts
+            .find_map(|&(header, offset)| Some(ValidRecord { offset, header, blocks: header.blocks(file, offset)? }))
+    }
+}
+
+/// Reads the whole `file`. All blocks through `checkpointed` are durable in segments.
+pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
+    let (size_bytes, salt) = read_file_header(file).ok_or(Damage::FileHeader)?;
+    if size_bytes != file.len() as u64 || file.len() < SIZE_BYTES_MIN || !file.len().is_multiple_of(PAGE_BYTES) {
+        return Err(Damage::Size);
+    }
+    let headers = Headers::scan(file, salt);
+    let highest = headers.0.last().ok_or(Damage::HardState)?.0.sequence;
+    let newest = headers.record(file, highest).or_else(|| headers.record(file, highest.saturating_sub(1)));
+    let mut record = newest.ok_or(Damage::HardState)?;
+    let newest = record.header;
+
+    // Walks back from the newest record: each one supplies the blocks before those of its successors.
+    let capacity = size_bytes - PAGE_BYTES as u64;
+    let mut position = capacity + (record.offset - PAGE_BYTES) as u64;
+    let end = position + newest.padded_bytes() as u64;
+    let mut live = VecDeque::with_capacity(file.len() / PAGE_BYTES);
+    let (mut blocks, mut needed) = (Vec::new(), newest.last_index());
+    loop {
+        let RecordHeader { first_index, sequence, .. } = record.header;
+        if needed > record.header.last_index() {
+            return Err(Damage::Block(needed));
+        }
+        live.push_front(LiveRecord { position, needed_through: if first_index <= needed { needed } else { 0 } });
+        for index in (first_index.max(checkpointed + 1)..=needed).rev() {
+            let block = &record.blocks[(index - first_index) as usize];
+            blocks.push(Location { index, offset: block.start as u32, length: block.len() as u32 });
+        }
+        needed = needed.min(first_index - 1);
+        if needed <= checkpointed {
+            break;
+        }
+        let older = headers.record(file, sequence.saturating_sub(1)).ok_or(Damage::Block(needed))?;
+        let distance = (record.offset as u64 + capacity - older.offset as u64) % capacity;
+        position = position.checked_sub(distance).filter(|_| distance > 0).ok_or(Damage::Block(needed))?;
+        record = older;
+    }
+    blocks.reverse();
+    let (sequence, last_index) = (newest.sequence, newest.last_index());
+    let ring = Ring { salt, capacity, live, end, sequence, last_index, checkpointed };
+    Ok(Recovered { ring, state: newest.state, blocks })
+}

@@ -1,0 +1,152 @@
+//! The write-ahead log against a model, under torn writes and bit flips.
+
+use journal::record::{HardState, PAGE_BYTES};
+use journal::recovery::{Damage, recover};
+use journal::ring::{Record, Ring};
+use proptest::prelude::*;
+
+const SIZE_BYTES: usize = 33 * PAGE_BYTES;
+const SECTOR_BYTES: usize = 512;
+
+/// The durable state that a file must hold.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct Model {
+    state: HardState,
+    /// All blocks, from index 1.
+    log: Vec<Vec<u8>>,
+}
+
+struct Wal {
+    ring: Ring,
+    file: Vec<u8>,
+    model: Model,
+    checkpointed: u64,
+}
+
+impl Wal {
+    fn new() -> Self {
+        let (ring, mut file) = Ring::create(SIZE_BYTES, 0x5a17, HardState::default(), 0);
+        file.resize(SIZE_BYTES, 0);
+        Self { ring, file, model: Model::default(), checkpointed: 0 }
+    }
+
+    /// Encodes a record in a new term that replaces up to `replaced` blocks. Returns it with the model after it.
+    fn encode(&mut self, replaced: u64, lengths: &[usize]) -> Option<(Record, Model)> {
+        let (mut record, mut next) = (Record::default(), self.model.clone());
+        let kept = (next.log.len() as u64).saturating_sub(replaced).max(self.checkpointed);
+        next.state = HardState { term: next.state.term + 1, vote: replaced, commit: self.checkpointed };
+        next.log.truncate(kept as usize);
+        next.log.extend(lengths.iter().map(|length| vec![next.state.term as u8 | 1; *length]));
+        let after = |index: u64| next.log[index as usize..].iter().map(Vec::as_slice);
+        self.ring.checkpointed(self.checkpointed);
+        let first_index = if self.ring.append(next.state, kept + 1, after(kept), &mut record) {
+            kept + 1
+        } else if self.ring.rewrite(next.state, after(self.checkpointed), kept, &mut record) {
+            self.checkpointed + 1
+        } else {
+            return None;
+        };
+        next.log.truncate(first_index as usize - 1 + record.locations.len());
+        Some((record, next))
+    }
+
+    /// Writes the sectors that the bits of `sectors` select, repeating every 64.
+    fn write(&mut self, record: &Record, sectors: u64) {
+        for (number, sector) in record.bytes.chunks(SECTOR_BYTES).enumerate() {
+            if sectors >> (number % 64) & 1 == 1 {
+                self.file[record.offset + number * SECTOR_BYTES..][..SECTOR_BYTES].copy_from_slice(sector);
+            }
+        }
+    }
+
+    fn append(&mut self, lengths: &[usize]) -> Record {
+        let (record, next) = self.encode(0, lengths).expect("the ring has space");
+        self.write(&record, u64::MAX);
+        self.model = next;
+        record
+    }
+
+    fn recover(&mut self) -> Result<Model, Damage> {
+        let recovered = recover(&self.file, self.checkpointed)?;
+        let mut log = self.model.log[..self.checkpointed as usize].to_vec();
+        for block in &recovered.blocks {
+            assert_eq!(block.index, log.len() as u64 + 1);
+            log.push(self.file[block.offset as usize..][..block.length as usize].to_vec());
+        }
+        self.ring = recovered.ring;
+        Ok(Model { state: recovered.state, log })
+    }
+}
+
+proptest! {
+    #[test]
+    fn a_crash_keeps_every_durable_record_and_all_or_nothing_of_a_torn_one(
+        steps in prop::collection::vec(
+            (0..4u64, prop::collection::vec(1..7000usize, 0..4), prop::option::weighted(0.2, any::<u64>()), 0..3u64),
+            1..120,
+        ),
+    ) {
+        let mut wal = Wal::new();
+        for (replaced, lengths, torn_sectors, checkpointed_more) in steps {
+            wal.checkpointed = (wal.checkpointed + checkpointed_more / 2).min(wal.model.log.len() as u64);
+            let Some((record, next)) = wal.encode(replaced / 2, &lengths) else { continue };
+            wal.write(&record, torn_sectors.unwrap_or(u64::MAX));
+            if torn_sectors.is_some() {
+                let recovered = wal.recover().expect("a torn write is no damage");
+                prop_assert!(recovered == wal.model || recovered == next);
+                wal.model = recovered;
+            } else {
+                wal.model = next;
+            }
+        }
+        prop_assert_eq!(wal.recover(), Ok(wal.model));
+    }
+
+    #[test]
+    fn a_flipped_bit_before_the_newest_record_is_reported_or_harmless(bit in 0..8 * 6 * PAGE_BYTES) {
+        let mut wal = Wal::new();
+        wal.append(&[5000, 3000]);
+        wal.append(&[8000]);
+        prop_assert_eq!(wal.append(&[]).offset, 6 * PAGE_BYTES);
+        wal.file[bit / 8] ^= 1 << (bit % 8);
+        if let Ok(recovered) = wal.recover() {
+            prop_assert_eq!(recovered, wal.model);
+        }
+    }
+}
+
+#[test]
+fn votes_do_not_fill_the_ring_behind_an_uncommitted_block() {
+    let mut wal = Wal::new();
+    wal.append(&[6000, 6000]);
+    for _ in 0..200 {
+        wal.append(&[]);
+        assert_eq!(wal.recover().as_ref(), Ok(&wal.model));
+    }
+}
+
+#[test]
+fn a_corrupt_record_before_a_torn_one_is_damage() {
+    let mut wal = Wal::new();
+    let offsets = [wal.append(&[100]).offset, wal.append(&[100]).offset];
+    offsets.iter().for_each(|offset| wal.file[offset + 100] ^= 1);
+    assert_eq!(wal.recover(), Err(Damage::HardState));
+}
+
+#[test]
+fn a_truncated_or_zeroed_file_is_damage() {
+    let mut wal = Wal::new();
+    wal.file[PAGE_BYTES..].fill(0);
+    assert_eq!(wal.recover(), Err(Damage::HardState));
+    wal.file.truncate(SIZE_BYTES - PAGE_BYTES);
+    assert_eq!(wal.recover(), Err(Damage::Size));
+    wal.file.clear();
+    assert_eq!(wal.recover(), Err(Damage::FileHeader));
+}
+
+#[test]
+fn a_block_larger_than_a_record_is_refused() {
+    let mut wal = Wal::new();
+    let block = vec![0; wal.ring.body_bytes_max()];
+    assert!(!wal.ring.append(HardState::default(), 1, [block.as_slice()].into_iter(), &mut Record::default()));
+}

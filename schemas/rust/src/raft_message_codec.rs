@@ -1,0 +1,452 @@
+use crate::*;
+
+pub use decoder::RaftMessageDecoder;
+pub use encoder::RaftMessageEncoder;
+
+pub use crate::SBE_SCHEMA_ID;
+pub use crate::SBE_SCHEMA_VERSION;
+pub use crate::SBE_SEMANTIC_VERSION;
+
+pub const SBE_BLOCK_LENGTH: u16 = 78;
+pub const SBE_TEMPLATE_ID: u16 = 120;
+
+pub mod encoder {
+    use super::*;
+    use message_header_codec::*;
+
+    #[derive(Debug, Default)]
+    pub struct RaftMessageEncoder<'a> {
+        buf: WriteBuf<'a>,
+        initial_offset: usize,
+        offset: usize,
+        limit: usize,
+    }
+
+    impl<'a> Writer<'a> for RaftMessageEncoder<'a> {
+        #[inline]
+        fn get_buf_mut(&mut self) -> &mut WriteBuf<'a> {
+            &mut self.buf
+        }
+    }
+
+    impl<'a> Encoder<'a> for RaftMessageEncoder<'a> {
+        #[inline]
+        fn get_limit(&self) -> usize {
+            self.limit
+        }
+
+        #[inline]
+        fn set_limit(&mut self, limit: usize) {
+            self.limit = limit;
+        }
+
+        /// Set all optional fields to their 'null' values.
+        #[inline]
+        fn nullify_optional_fields(&mut self) -> &mut Self {
+            self.time_opt(None);
+            self
+        }
+    }
+
+    impl<'a> RaftMessageEncoder<'a> {
+        pub fn wrap(mut self, buf: WriteBuf<'a>, offset: usize) -> Self {
+            let limit = offset + SBE_BLOCK_LENGTH as usize;
+            self.buf = buf;
+            self.initial_offset = offset;
+            self.offset = offset;
+            self.limit = limit;
+            self
+        }
+
+        #[inline]
+        pub const fn encoded_length(&self) -> usize {
+            self.limit - self.offset
+        }
+
+        pub fn header(self, offset: usize) -> MessageHeaderEncoder<Self> {
+            let mut header = MessageHeaderEncoder::default().wrap(self, offset);
+            header.block_length(SBE_BLOCK_LENGTH);
+            header.template_id(SBE_TEMPLATE_ID);
+            header.schema_id(SBE_SCHEMA_ID);
+            header.version(SBE_SCHEMA_VERSION);
+            header
+        }
+
+        #[inline]
+        pub fn cluster_at(&mut self, index: usize, value: u8) -> &mut Self {
+            let offset = self.offset;
+            let buf = self.get_buf_mut();
+            buf.put_u8_at(offset + index, value);
+            self
+        }
+
+        /// primitive array field 'cluster'
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 0
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn cluster(&mut self, value: &[u8]) -> &mut Self {
+            debug_assert_eq!(16, value.len());
+            let offset = self.offset;
+            let buf = self.get_buf_mut();
+            buf.put_slice_at(offset, value);
+            self
+        }
+
+        /// primitive array field 'cluster' from an Iterator
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 0
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn cluster_from_iter(&mut self, iter: impl Iterator<Item = u8>) -> &mut Self {
+            let offset = self.offset;
+            let buf = self.get_buf_mut();
+            for (i, v) in iter.enumerate() {
+                buf.put_u8_at(offset + i, v);
+            }
+            self
+        }
+
+        /// primitive array field 'cluster' with zero padding
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 0
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn cluster_zero_padded(&mut self, value: &[u8]) -> &mut Self {
+            let iter = value
+                .iter()
+                .copied()
+                .chain(std::iter::repeat(0_u8))
+                .take(16);
+            self.cluster_from_iter(iter);
+            self
+        }
+
+        /// primitive field 'term'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 16
+        /// - encodedLength: 8
+        /// - version: 0
+        #[inline]
+        pub fn term(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 16;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'index'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 24
+        /// - encodedLength: 8
+        /// - version: 0
+        #[inline]
+        pub fn index(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 24;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'logTerm'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 32
+        /// - encodedLength: 8
+        /// - version: 0
+        #[inline]
+        pub fn log_term(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 32;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'commit'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 40
+        /// - encodedLength: 8
+        /// - version: 0
+        #[inline]
+        pub fn commit(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 40;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'commitTerm'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 48
+        /// - encodedLength: 8
+        /// - version: 0
+        #[inline]
+        pub fn commit_term(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 48;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'rejectHint'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 56
+        /// - encodedLength: 8
+        /// - version: 0
+        #[inline]
+        pub fn reject_hint(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 56;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'time'
+        /// - min value: -9223372036854775807
+        /// - max value: 9223372036854775807
+        /// - null value: -9223372036854775808_i64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 64
+        /// - encodedLength: 8
+        /// - version: 0
+        #[inline]
+        pub fn time(&mut self, value: i64) -> &mut Self {
+            let offset = self.offset + 64;
+            self.get_buf_mut().put_i64_at(offset, value);
+            self
+        }
+
+        /// optional primitive field 'time'
+        /// - min value: -9223372036854775807
+        /// - max value: 9223372036854775807
+        /// - null value: -9223372036854775808_i64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 64
+        /// - encodedLength: 8
+        /// - version: 0
+        /// Set to `None` to encode the field null value.
+        #[inline]
+        pub fn time_opt(&mut self, value: Option<i64>) -> &mut Self {
+            match value {
+                Some(value) => self.time(value),
+                None => self.time(-9223372036854775808_i64),
+            };
+            self
+        }
+
+        /// primitive field 'bodyLength'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 72
+        /// - encodedLength: 4
+        /// - version: 0
+        #[inline]
+        pub fn body_length(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 72;
+            self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn kind(&mut self, value: raft_kind::RaftKind) -> &mut Self {
+            let offset = self.offset + 76;
+            self.get_buf_mut().put_u8_at(offset, value as u8);
+            self
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn reject(&mut self, value: boolean::Boolean) -> &mut Self {
+            let offset = self.offset + 77;
+            self.get_buf_mut().put_u8_at(offset, value as u8);
+            self
+        }
+    }
+} // end encoder
+
+pub mod decoder {
+    use super::*;
+    use message_header_codec::*;
+
+    #[derive(Clone, Copy, Debug, Default)]
+    pub struct RaftMessageDecoder<'a> {
+        buf: ReadBuf<'a>,
+        initial_offset: usize,
+        offset: usize,
+        limit: usize,
+        pub acting_block_length: u16,
+        pub acting_version: u16,
+    }
+
+    impl ActingVersion for RaftMessageDecoder<'_> {
+        #[inline]
+        fn acting_version(&self) -> u16 {
+            self.acting_version
+        }
+    }
+
+    impl<'a> Reader<'a> for RaftMessageDecoder<'a> {
+        #[inline]
+        fn get_buf(&self) -> &ReadBuf<'a> {
+            &self.buf
+        }
+    }
+
+    impl<'a> Decoder<'a> for RaftMessageDecoder<'a> {
+        #[inline]
+        fn get_limit(&self) -> usize {
+            self.limit
+        }
+
+        #[inline]
+        fn set_limit(&mut self, limit: usize) {
+            self.limit = limit;
+        }
+    }
+
+    impl<'a> RaftMessageDecoder<'a> {
+        pub fn wrap(
+            mut self,
+            buf: ReadBuf<'a>,
+            offset: usize,
+            acting_block_length: u16,
+            acting_version: u16,
+        ) -> Self {
+            let limit = offset + acting_block_length as usize;
+            self.buf = buf;
+            self.initial_offset = offset;
+            self.offset = offset;
+            self.limit = limit;
+            self.acting_block_length = acting_block_length;
+            self.acting_version = acting_version;
+            self
+        }
+
+        #[inline]
+        pub const fn encoded_length(&self) -> usize {
+            self.limit - self.offset
+        }
+
+        pub fn header(self, mut header: MessageHeaderDecoder<ReadBuf<'a>>, offset: usize) -> Self {
+            debug_assert_eq!(SBE_TEMPLATE_ID, header.template_id());
+            let acting_block_length = header.block_length();
+            let acting_version = header.version();
+
+            self.wrap(
+                header.parent().unwrap(),
+                offset + message_header_codec::ENCODED_LENGTH,
+                acting_block_length,
+                acting_version,
+            )
+        }
+
+        #[inline]
+        pub fn cluster(&self) -> [u8; 16] {
+            let buf = self.get_buf();
+            ReadBuf::get_bytes_at(buf.data, self.offset)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn term(&self) -> u64 {
+            self.get_buf().get_u64_at(self.offset + 16)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn index(&self) -> u64 {
+            self.get_buf().get_u64_at(self.offset + 24)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn log_term(&self) -> u64 {
+            self.get_buf().get_u64_at(self.offset + 32)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn commit(&self) -> u64 {
+            self.get_buf().get_u64_at(self.offset + 40)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn commit_term(&self) -> u64 {
+            self.get_buf().get_u64_at(self.offset + 48)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn reject_hint(&self) -> u64 {
+            self.get_buf().get_u64_at(self.offset + 56)
+        }
+
+        /// primitive field - 'OPTIONAL' { null_value: '-9223372036854775808_i64' }
+        #[inline]
+        pub fn time(&self) -> Option<i64> {
+            let value = self.get_buf().get_i64_at(self.offset + 64);
+            if value == -9223372036854775808_i64 {
+                None
+            } else {
+                Some(value)
+            }
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn body_length(&self) -> u32 {
+            self.get_buf().get_u32_at(self.offset + 72)
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn kind(&self) -> raft_kind::RaftKind {
+            self.get_buf().get_u8_at(self.offset + 76).into()
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn reject(&self) -> boolean::Boolean {
+            self.get_buf().get_u8_at(self.offset + 77).into()
+        }
+    }
+} // end decoder

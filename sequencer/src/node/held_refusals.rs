@@ -1,0 +1,81 @@
+//! Delays final refusals in a cluster. A leader may have been deposed without knowing it, and would then refuse from
+//! stale state: a session that it does not know may exist. A frame that is stamped after the request and then committed
+//! proves that it was still the leader.
+
+use super::Node;
+use super::responses::ResponseStreams;
+use crate::egress::refusal::Refusal;
+use crate::ingress::intake::ConnectionId;
+use crate::limits::HELD_REFUSALS_MAX;
+use messages::durability::Durability;
+use messages::refusal_reason::RefusalReason;
+use std::collections::VecDeque;
+
+struct HeldRefusal {
+    /// The frame that must be executed first.
+    seq: u64,
+    connection: ConnectionId,
+    refusal: Refusal,
+}
+
+/// The refusals that wait for a commit, oldest first.
+#[derive(Default)]
+pub(super) struct HeldRefusals(VecDeque<HeldRefusal>);
+
+impl HeldRefusals {
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Drops the refusals for a closed connection, whose id may be reused.
+    pub fn forget(&mut self, connection: ConnectionId) {
+        self.0.retain(|held| held.connection != connection);
+    }
+}
+
+/// Returns true if the reason depends on the log, and makes a client give up.
+pub fn is_final(reason: RefusalReason) -> bool {
+    use RefusalReason::*;
+    match reason {
+        NumberReused | OutcomeForgotten | StaleEpoch | UnknownSession | TooManySessions | SessionExpired => true,
+        AnotherUsers | ShareUsed | SessionInUse | UserDisabled => true,
+        Gap | NotLoggedOn | WindowFull | IntakeStopped | NotLeader => false,
+        BadCrc | BadFrame | TooLong | LogonDenied | UnsupportedVersion | NotForOthers | UserNotListed | NullVal => {
+            false
+        }
+    }
+}
+
+impl<A: ResponseStreams> Node<A> {
+    /// Sends a refusal, now or after the next commit. Returns false if it cannot be sent.
+    #[cold]
+    pub(super) fn send_or_hold(&mut self, connection: ConnectionId, refusal: Refusal) -> bool {
+        if self.sequencer.durability() != Durability::Quorum || !is_final(refusal.reason) {
+            return self.egress.refuse(connection, refusal);
+        }
+        let has_space = self.held_refusals.0.len() < HELD_REFUSALS_MAX;
+        if has_space {
+            let seq = self.sequencer.positions().stamped + 1;
+            self.held_refusals.0.push_back(HeldRefusal { seq, connection, refusal });
+        }
+        has_space
+    }
+
+    /// Sends the refusals whose frame has been executed, and stamps a tick if the next one's frame is missing. Returns
+    /// the number sent.
+    #[cold]
+    pub(super) fn release_refusals(&mut self) -> usize {
+        let positions = self.sequencer.positions();
+        let due = self.held_refusals.0.partition_point(|held| held.seq <= positions.executed);
+        for HeldRefusal { connection, refusal, .. } in self.held_refusals.0.drain(..due) {
+            if !self.egress.refuse(connection, refusal) {
+                self.sequencer.refusal_unsent(refusal.session);
+            }
+        }
+        if self.held_refusals.0.front().is_some_and(|held| held.seq > positions.stamped) {
+            self.sequencer.stamp_tick();
+        }
+        due
+    }
+}

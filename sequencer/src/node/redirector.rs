@@ -1,0 +1,91 @@
+//! The client connections of a cluster member that is not the leader. They move into a [`Node`] when the member is
+//! promoted, and back when it steps down.
+
+use super::ingress::{Ingress, PollAction, read_connect, read_logon};
+use super::responses::ResponseStreams;
+use super::streams::IngressStreams;
+use super::{Node, NodeError, NodeObserver};
+use crate::egress::Egress;
+use crate::egress::refusal::{REFUSED_BYTES, Refusal};
+use crate::ingress::intake::ConnectionId;
+use crate::log::frame::MessageHeader;
+use crate::replica::{LogPosition, Replica};
+use crate::sequencer::Sequencer;
+use messages::refusal_reason::RefusalReason;
+use messages::{connect_codec, logon_codec};
+
+/// Accepts connections, and refuses every logon with `NotLeader`.
+pub struct Redirector<A> {
+    /// The client connections.
+    pub connections: A,
+    streams: IngressStreams,
+    closed: Vec<ConnectionId>,
+}
+
+impl<A: ResponseStreams> Redirector<A> {
+    /// Creates a redirector without connections.
+    pub fn new(connections: A) -> Self {
+        Self { connections, streams: IngressStreams::default(), closed: Vec::new() }
+    }
+
+    /// Polls every stream once. `leader` is the id of the leader, or 0. Returns the amount of work done.
+    pub fn duty_cycle(&mut self, ingress: &mut impl Ingress, leader: u64) -> Result<usize, NodeError> {
+        let mut work = 0;
+        for index in 0..ingress.refresh() {
+            let connection = self.streams.connection(ingress.name(index), index, &mut self.connections);
+            let mut take = |message: &[u8]| self.respond(connection, message, leader);
+            work += ingress.receive(index, &mut take).map_err(NodeError::Ingress)?;
+        }
+        self.connections.flush(&mut self.closed);
+        self.closed.drain(..).for_each(|connection| self.connections.cut(connection));
+        self.streams.collect_unseen(&mut self.closed);
+        for connection in self.closed.drain(..) {
+            self.connections.remove(connection);
+            self.streams.remove(connection);
+        }
+        Ok(work)
+    }
+
+    /// Commands are dropped: their client has no logon here, and resends them after its next one.
+    fn respond(&mut self, connection: ConnectionId, message: &[u8], leader: u64) -> PollAction {
+        let template = MessageHeader::read(message).map(|header| header.template);
+        if template == Some(connect_codec::SBE_TEMPLATE_ID) {
+            // Over IPC the sender can still modify the message, so the channel is validated and used from a copy.
+            let copy = std::hint::black_box(message.to_vec());
+            read_connect(&copy).map(|request| self.connections.connect(connection, &request));
+        } else if template == Some(logon_codec::SBE_TEMPLATE_ID)
+            && let Some(logon) = read_logon(message)
+        {
+            let (number, session) = (logon.correlation_id(), logon.session());
+            let refusal = Refusal { number, expected: leader, session, reason: RefusalReason::NotLeader };
+            self.connections.push(connection, REFUSED_BYTES, |buffer| refusal.write(buffer));
+        }
+        PollAction::Continue
+    }
+
+    /// Returns the node that serves these connections with `sequencer`.
+    pub fn promote(self, sequencer: Sequencer) -> Node<A> {
+        let egress = Egress::new(self.connections, sequencer.durability());
+        Node { streams: self.streams, ..Node::new(sequencer, egress) }
+    }
+}
+
+impl<A: ResponseStreams> Node<A> {
+    /// Executes and delivers the released frames, which end with block `log`. Discards the other frames and the held
+    /// refusals, and cuts off all clients, so that they look for the new leader.
+    pub fn step_down(
+        mut self,
+        log: LogPosition,
+        observer: &mut impl NodeObserver,
+    ) -> Result<(Replica, Redirector<A>), NodeError> {
+        self.sequencer.persisted(log.index);
+        while self.sequencer.positions().executed < self.sequencer.positions().released {
+            self.execute(0, observer).map_err(NodeError::Frame)?;
+        }
+        self.flush();
+        let Self { sequencer, egress: Egress { mut connections, .. }, mut streams, .. } = self;
+        streams.connections().for_each(|connection| connections.cut(connection));
+        streams.clear_in_flight();
+        Ok((sequencer.into_replica(log), Redirector { connections, streams, closed: Vec::new() }))
+    }
+}
