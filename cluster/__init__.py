@@ -1,0 +1,1 @@
+"""A cluster: three or five members that replicate the log with Raft."""

@@ -1,0 +1,1 @@
+//! Runs a cluster member over Aeron and a disk.
