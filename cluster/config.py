@@ -1,0 +1,184 @@
+"""The cluster file: the members of a cluster, with their addresses and files."""
+
+import ipaddress
+import os
+import re
+from collections import Counter
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Annotated, Any
+
+from seriatim._common.validation import Range, check_types, from_table, named_tables, path_in, read_toml
+from seriatim.aeron import Channel
+from seriatim.auth.keys import check_channel
+from seriatim.config import PORT_MAX, driver_folder
+from seriatim.errors import ConfigError
+
+CLUSTER_SIZES = (3, 5)
+CLUSTER_ID_BYTES = 16
+MEMBER_ID_MAX = 65_535
+TIMEOUT_MS = Range(20, 60_000)
+"""Raft ticks ten times per election timeout, and a member's duty cycle runs about once per millisecond."""
+TIMEOUT_NS = Range(TIMEOUT_MS.minimum * 1_000_000, TIMEOUT_MS.maximum * 1_000_000)
+ADDRESS = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[A-Za-z0-9_.-]+)):(?P<port>[0-9]{1,5})")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class MemberConfig:
+    """Settings of one member.
+
+    Attributes:
+        id: The member's id, which its journal and its certificate also hold.
+        peer: Address at which the other members reach it, as HOST:PORT: UDP for Raft, TCP for the copy service.
+        ingress: Aeron channels on which it receives commands.
+        journal: Directory of its journal.
+        certificate: PEM file of its certificate.
+        key: PEM file of that certificate's private key.
+        aeron_dir: Directory of its media driver; None for the default.
+    """
+
+    id: Annotated[int, Range(1, MEMBER_ID_MAX)]
+    peer: str
+    ingress: tuple[str, ...]
+    journal: Path
+    certificate: Path
+    key: Path
+    aeron_dir: str | None = None
+
+    def __post_init__(self) -> None:
+        table = f"[member.{self.id}]"
+        check_types(self, table)
+        split_address(self.peer, f"{table}: peer")
+        if not self.ingress:
+            raise ConfigError(f"{table}: ingress is empty; name at least one Aeron channel")
+        for channel in self.ingress:
+            check_channel(f"{table}: ingress", channel)
+        if self.aeron_dir is not None:
+            object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
+
+    @property
+    def address(self) -> tuple[str, int]:
+        """Host and port of `peer`."""
+        return split_address(self.peer, "peer")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClusterConfig:
+    """Settings that all members of a cluster share.
+
+    Attributes:
+        cluster_id: The cluster's id, which its journals and certificates also hold.
+        ca: PEM file of the certificate authority that signed the members' certificates.
+        members: Three or five members, in the order of their ids.
+        election_timeout_ns: Time without a leader after which a follower votes for another.
+        stall_timeout_ns: Time for which a leader's disk may hang before it hands over.
+    """
+
+    cluster_id: bytes
+    ca: Path
+    members: tuple[MemberConfig, ...]
+    election_timeout_ns: Annotated[int, TIMEOUT_NS] = 500_000_000
+    stall_timeout_ns: Annotated[int, TIMEOUT_NS] = 1_000_000_000
+
+    def __post_init__(self) -> None:
+        check_types(self)
+        object.__setattr__(self, "members", tuple(sorted(self.members, key=lambda member: member.id)))
+        if len(self.cluster_id) != CLUSTER_ID_BYTES:
+            raise ConfigError(f"cluster_id has {len(self.cluster_id)} bytes; it must have {CLUSTER_ID_BYTES}")
+        check_size(len(self.members))
+        _check_distinct([f"the id {member.id}" for member in self.members])
+        _check_distinct([resource for member in self.members for resource in _exclusive_resources(member)])
+
+    def member(self, member_id: int) -> MemberConfig:
+        """Return the member with this id. Raises ConfigError if there is none."""
+        for member in self.members:
+            if member.id == member_id:
+                return member
+        ids = ", ".join(str(member.id) for member in self.members)
+        raise ConfigError(f"the cluster has no member {member_id!r}; use one of {ids}")
+
+
+def certificate_name(cluster_id: bytes, member_id: int) -> str:
+    """The DNS name in a member's certificate. It is never resolved."""
+    return f"member-{member_id}.{cluster_id.hex()}.seriatim.invalid"
+
+
+def check_size(members: int) -> None:
+    """Raise ConfigError unless a cluster can have this many members."""
+    if members not in CLUSTER_SIZES:
+        raise ConfigError(f"a cluster has three or five members, not {members}")
+
+
+def split_address(address: str, what: str) -> tuple[str, int]:
+    """Split HOST:PORT, with an IPv6 host in brackets. Raises ConfigError, which calls the setting `what`."""
+    match = ADDRESS.fullmatch(address)
+    if not match or not 0 < int(match["port"]) <= PORT_MAX:
+        raise ConfigError(f"{what} is {address!r}; it must be HOST:PORT, such as 10.0.0.1:9401 or [::1]:9401")
+    host = match["ipv6"] or match["host"]
+    try:
+        ip = ipaddress.ip_address(host)
+    except ValueError:
+        if match["ipv6"]:
+            raise ConfigError(f"{what} is {address!r}; the brackets must hold an IPv6 address") from None
+        return host.lower(), int(match["port"])
+    if ip.is_unspecified or ip.is_multicast:
+        raise ConfigError(f"{what} is {address!r}; it must be the address at which the others reach this member")
+    return str(ip), int(match["port"])
+
+
+def load_cluster(path: Path | str) -> ClusterConfig:
+    """Read a cluster file. Relative paths in it start at its directory. Raises ConfigError, which names the file."""
+    file = Path(path).expanduser()
+    return read_toml(file, lambda table: _read_cluster(table, file.absolute().parent))
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class _TopLevel:
+    """The keys of a cluster file outside the members' tables."""
+
+    id: str
+    ca: Path
+    election_timeout_ms: Annotated[int, TIMEOUT_MS] = 500
+    stall_timeout_ms: Annotated[int, TIMEOUT_MS] = 1_000
+
+    def __post_init__(self) -> None:
+        check_types(self, "")
+        if not re.fullmatch(f"[0-9A-Fa-f]{{{2 * CLUSTER_ID_BYTES}}}", self.id):
+            raise ConfigError(f"id is {self.id!r}; it must be the 32 hexadecimal digits that `cluster init` wrote")
+
+
+def _read_cluster(table: dict[str, Any], folder: Path) -> ClusterConfig:
+    top = from_table(_TopLevel, table, "the file", folder, tables=["member"])
+    return ClusterConfig(
+        cluster_id=bytes.fromhex(top.id),
+        ca=top.ca,
+        members=tuple(_read_member(name, member, folder) for name, member in named_tables(table, "member")),
+        election_timeout_ns=top.election_timeout_ms * 1_000_000,
+        stall_timeout_ns=top.stall_timeout_ms * 1_000_000,
+    )
+
+
+def _read_member(name: str, table: dict[str, Any], folder: Path) -> MemberConfig:
+    what = f"[member.{name}]"
+    if not re.fullmatch("[0-9]{1,9}", name):
+        raise ConfigError(f"{what} must be named by the member's id, such as [member.1]")
+    if isinstance(aeron_dir := table.get("aeron-dir"), str) and os.sep in aeron_dir:
+        table = table | {"aeron-dir": str(path_in(folder, f"{what}: aeron-dir", aeron_dir))}
+    return from_table(MemberConfig, table, what, folder, id=int(name))
+
+
+def _exclusive_resources(member: MemberConfig) -> list[str]:
+    """Descriptions of what no two members, and no two channels of one member, can share."""
+    host, port = member.address
+    resources = [f"the address {host}:{port}", f"the journal {os.path.normpath(member.journal)} on {host}"]
+    for channel in member.ingress:
+        endpoint = Channel.parse(channel).parameters.get("endpoint", "")
+        ingress_host, _, ingress_port = endpoint.rpartition(":")
+        if ingress_host not in ("", "0.0.0.0", "[::]"):
+            resources.append(f"the address {ingress_host.strip('[]').lower()}:{ingress_port}")
+    return resources
+
+
+def _check_distinct(resources: list[str]) -> None:
+    if repeated := [resource for resource, count in Counter(resources).items() if count > 1]:
+        raise ConfigError(f"{repeated[0]} is used twice; give each member its own")
