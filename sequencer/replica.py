@@ -86,8 +86,13 @@ class Replica:
         with ffi.from_buffer(snapshot) as data, ffi.from_buffer(cluster_id) as cluster:
             assert len(cluster) == CLUSTER_ID_BYTES, "pass the cluster id from the journal's meta"
             check(lib.seriatim_replica_load(data, len(data), cluster, handle))
+        return cls.adopt(handle[0], skips)
+
+    @classmethod
+    def adopt(cls, native: Any, skips: Iterable[Skip] = ()) -> Self:
+        """Take ownership of a native replica."""
         replica = cls.__new__(cls)
-        replica._adopt(handle[0], skips)
+        replica._adopt(native, skips)
         return replica
 
     def save(self, cluster_id: bytes) -> bytes:

@@ -186,6 +186,12 @@ impl Consensus {
         self.clock.wall_ahead_ns
     }
 
+    /// Returns the log's time at `now`.
+    #[inline]
+    pub fn time_ns(&self, now: Now) -> i64 {
+        self.clock.at(now.steady_ns)
+    }
+
     /// Returns the steady time of Raft's next tick.
     pub fn next_tick_ns(&self) -> i64 {
         self.next_tick_ns

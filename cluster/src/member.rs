@@ -190,6 +190,11 @@ impl<A: ResponseStreams> Member<A> {
         }
     }
 
+    /// Returns the replica of a follower, from which a later member can continue.
+    pub fn into_replica(self) -> Option<Replica> {
+        if let Role::Follower(follower) = self.role { Some(follower.replica) } else { None }
+    }
+
     /// Returns the client connections, unless a change of role has failed.
     pub fn connections(&mut self) -> Option<&mut A> {
         match &mut self.role {

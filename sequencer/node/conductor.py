@@ -21,40 +21,25 @@ from typing import Any, Self
 
 from seriatim._common.log import Log
 from seriatim._native import ffi, lib
-from seriatim._transport.drivers import (
-    add_asleep_counter,
-    check_running,
-    check_startable,
-    needs_hot_driver,
-    start_driver,
-)
-from seriatim.aeron import Aeron, DriverActiveError
-from seriatim.config import DURABILITIES, NodeConfig, check_settings
+from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import NodeFailed, SeriatimError, UsedAfterFork, check
 from seriatim.journal import JournalFull, JournalReader, JournalWriter
 from seriatim.journal.format.layout import NEWEST_FORMAT
 from seriatim.journal.storage.lock import check_unlocked
-from seriatim.metrics.counters import NODE, NODE_PARTS
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
 from seriatim.sequencer.node.affinity import avoiding_core
-from seriatim.sequencer.node.ingress import check_channels, open_ingress
-from seriatim.sequencer.node.native_users import native_assigned, native_users
+from seriatim.sequencer.node.ingress import check_channels
 from seriatim.sequencer.node.notices import log_notices
-from seriatim.sequencer.node.retention import Retention, RetentionSettings
-from seriatim.sequencer.node.watchdog import Watchdog
+from seriatim.sequencer.node.resources import NodeResources, check_driver, start_own_driver
+from seriatim.sequencer.node.retention import start_retention
 from seriatim.sequencer.recovery.overrides import check_overrides_reached
 from seriatim.sequencer.recovery.replay import Replayed, remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica, State, read_state
-from seriatim.sequencer.service.channel_lock import INGRESS, check_no_running_node, lock_channels
 
 log = Log("seriatim.node")
 
-COUNTER_TYPE_ID = NODE
-"""Type id of a node's Aeron counters. The label names the counter, and the key is the journal's cluster id."""
-
-WALL_AHEAD = "wall clock ahead ns"
 POLL_MS = 500
 FULL_RETRY_S = 0.5
 SWITCH_INTERVAL_S = 1e-4
@@ -100,12 +85,13 @@ class Node:
             sys.setswitchinterval(SWITCH_INTERVAL_S)
             check_channels(self.config.ingress)
             check_unlocked(Path(self.config.journal))  # first: this is the clearest error for a second node
-            self._check_driver()
+            check_driver(self._stack, self.config)
             self._writer = open_writer(self.config)
             self._stack.callback(self._writer.undo)  # removes a journal created by a start that fails
             self._stack.enter_context(self._writer)
-            replica = self._recover()
-            self._retention = self._start_retention()
+            if self._writer.recovery.unclean:
+                log.warning("the last node did not stop in order: if it was relaxed, what it answered last may be gone")
+            replica, self.replayed = recover_replica(self.config, self._on_replay)
             previous_version = replica.state.logic_version
             self._native = self._build(replica)
             self._upgrade_format()
@@ -202,98 +188,13 @@ class Node:
         if self._pid != os.getpid():
             raise UsedAfterFork(f"this node runs in process {self._pid}; a forked child cannot use it")
 
-    def _check_driver(self) -> None:
-        """Check the driver and the channels early, before a new journal of hundreds of MiB is created in vain."""
-        if self.config.own_driver:
-            try:
-                check_startable(self.config.aeron_dir)
-            except DriverActiveError:
-                check_no_running_node(self.config.aeron_dir)
-                raise
-        else:
-            check_running(self.config.aeron_dir)
-            self._lock_ingress()
-
-    def _lock_ingress(self) -> None:
-        lock_channels(self._stack, INGRESS, self.config.aeron_dir, self.config.ingress)
-
-    def _recover(self) -> Replica:
-        if self._writer.recovery.unclean:
-            log.warning("the last node did not stop in order: if it was relaxed, what it answered last may be gone")
-        with JournalReader(self.config.journal) as reader:
-            replica = restore_replica(reader, self.config.key, log)
-            if replica.state.index:
-                log.info("snapshot loaded", **state_summary(replica.state))
-            self.replayed = replay(remaining_blocks(reader), replica, self._on_replay)
-            check_overrides_reached(reader, replica)
-        if self.replayed.blocks:
-            messages_per_second = round(self.replayed.messages_per_second)
-            log.info("journal replayed", **state_summary(replica.state), messages_per_second=messages_per_second)
-        return replica
-
-    def _start_retention(self) -> Retention | None:
-        config = self.config
-        if config.keep_bytes is None:
-            return None
-        archive = None if config.archive is None else str(config.archive)
-        settings = RetentionSettings(str(config.journal), config.keep_bytes, archive, config.key.hex())
-        return self._stack.enter_context(Retention(settings, log))
-
     def _build(self, replica: Replica) -> Any:
-        config = self.config
-        if config.own_driver:
-            spins = config.low_latency and needs_hot_driver(config.ingress)
-            self._stack.enter_context(start_driver(config.aeron_dir, spins))
-            self._lock_ingress()  # not earlier: a starting driver empties its directory
-        aeron = self._stack.enter_context(Aeron(config.aeron_dir, name="seriatim-node"))
-        subscriptions = [open_ingress(aeron, channel) for channel in config.ingress]
-        labels, journal_id = counter_labels(), self._writer.meta.cluster_id
-        plain_labels = [label for label in labels if "{" not in label]
-        counters = aeron.add_counters(COUNTER_TYPE_ID, plain_labels, journal_id)
-        counters += aeron.add_counters(NODE_PARTS, labels[len(plain_labels) :], journal_id)
-        self._free_bytes_counter = aeron.add_counter(COUNTER_TYPE_ID, "disk free bytes", journal_id)
-        asleep = add_asleep_counter(aeron)
-        # Keep references: their finalizers close them, which must not happen before the node has ended.
-        self._keep_alive = (subscriptions, counters, asleep)
-        pointers = ffi.new("aeron_subscription_t *[]", [subscription.pointer for subscription in subscriptions])
-        addresses = ffi.new("int64_t *[]", [ffi.cast("int64_t *", counter.address) for counter in counters])
-        wall_ahead = addresses[labels.index(WALL_AHEAD)]
-        self._watchdog = Watchdog(
-            self._writer,
-            lambda: wall_ahead[0],
-            self._publish_free_bytes,
-            self._set_intake_stopped,
-            log=log,
-            retention=self._retention,
-        )
-        (users, keys), assigned = native_users(config), native_assigned(config)
-        native_config = ffi.new(
-            "seriatim_node_config_t *",
-            {
-                "client": aeron.pointer,
-                "subscriptions": pointers,
-                "subscription_count": len(subscriptions),
-                "counters": addresses,
-                "asleep": ffi.cast("int64_t *", asleep.address),
-                "users": users,
-                "user_count": len(keys),
-                "assigned": assigned,
-                "assigned_count": len(assigned),
-                "nonce_seed": list(os.urandom(32)),
-                "tick_interval_ns": config.tick_interval_ns,
-                "session_expiry_ns": config.session_expiry_ns,
-                "park_max_ns": config.park_max_ns,
-                "backlog_bytes": config.backlog_bytes,
-                "room_orders": config.room_orders,
-                "logic_version": config.logic_version or 0,
-                "durability": DURABILITIES[config.durability],
-                "hot": config.low_latency,
-                "answers_beyond_loopback": config.listen_beyond_loopback,
-                "listed_users_only": config.listed_users_only,
-            },
-        )
+        retention = start_retention(self._stack, self.config, log)
+        start_own_driver(self._stack, self.config)
+        self._resources = NodeResources(self._stack, self.config, self._writer.meta.cluster_id)
+        self._watchdog = self._resources.watchdog(self._writer, self._set_intake_stopped, retention)
         node = ffi.new("seriatim_node_t **")
-        check(lib.seriatim_node_new(native_config, replica.release(), node))
+        check(lib.seriatim_node_new(self._resources.native_config, replica.release(), node))
         return ffi.gc(node[0], lib.seriatim_node_free)
 
     def _run_agent(self) -> None:
@@ -326,7 +227,7 @@ class Node:
                 except JournalFull as full:
                     self._wait_for_space(block, full, persisted)
             elif outcome == NOTICE:
-                log_notices(native)
+                log_notices(partial(lib.seriatim_node_notice, native))
             self._watchdog.do_work()
         self._watchdog.check_now()  # so that `stop` can report a moved journal
 
@@ -348,11 +249,6 @@ class Node:
             self._set_intake_stopped(False)
             log.info("journal has room again, intake open")
             return
-
-    def _publish_free_bytes(self) -> None:
-        with suppress(OSError):  # the journal was moved, which the watchdog reports
-            disk = os.statvfs(self.config.journal)
-            self._free_bytes_counter.value = disk.f_bavail * disk.f_frsize
 
     def _set_intake_stopped(self, stopped: bool) -> None:
         lib.seriatim_node_stop_intake(self._native, stopped)
@@ -396,6 +292,20 @@ def stopped_while_full(full_error: JournalFull) -> JournalFull:
     )
 
 
+def recover_replica(config: NodeConfig, on_replay: Callable[[int, int], None] | None) -> tuple[Replica, Replayed]:
+    """Restore the newest snapshot, and replay the rest of the journal."""
+    with JournalReader(config.journal) as reader:
+        replica = restore_replica(reader, config.key, log)
+        if replica.state.index:
+            log.info("snapshot loaded", **state_summary(replica.state))
+        replayed = replay(remaining_blocks(reader), replica, on_replay)
+        check_overrides_reached(reader, replica)
+    if replayed.blocks:
+        messages_per_second = round(replayed.messages_per_second)
+        log.info("journal replayed", **state_summary(replica.state), messages_per_second=messages_per_second)
+    return replica, replayed
+
+
 def state_summary(state: State) -> dict[str, Any]:
     """The fields of a state that go into log lines. The node prints the full state when it exits."""
     return {name: value for name, value in state.as_dict().items() if name in ("seq", "outcome_hash", "state_hash")}
@@ -410,15 +320,3 @@ def open_writer(config: NodeConfig) -> JournalWriter:
         schema_version=SCHEMA.version,
         segment_bytes=config.segment_bytes,
     )
-
-
-def counter_labels() -> list[str]:
-    """The labels of a node's counters."""
-    labels = []
-    while label := lib.seriatim_node_counter_label(len(labels)):
-        text = ffi.string(label)
-        assert isinstance(text, bytes)
-        labels.append(text.decode())
-    if not labels:
-        raise NodeFailed("the native library defines no counters; it was built from another version")
-    return labels

@@ -6,11 +6,12 @@ import json
 import os
 import subprocess
 import sys
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import asdict, dataclass
 from typing import Self
 
 from seriatim._common.log import Log
+from seriatim.config import NodeConfig
 
 READ_BYTES = 1 << 16
 END_TIMEOUT_S = 5.0
@@ -81,3 +82,12 @@ class Retention:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+def start_retention(stack: ExitStack, config: NodeConfig, log: Log) -> Retention | None:
+    """Start the child process until `stack` closes, unless the node keeps its whole journal."""
+    if config.keep_bytes is None:
+        return None
+    archive = None if config.archive is None else str(config.archive)
+    settings = RetentionSettings(str(config.journal), config.keep_bytes, archive, config.key.hex())
+    return stack.enter_context(Retention(settings, log))

@@ -56,6 +56,14 @@ class NodeFailed(SeriatimError):
     """A node has stopped because of an error."""
 
 
+class MemberUnfit(NodeFailed):
+    """A cluster member's journal has lost what it acknowledged, or has another history. It must not rejoin."""
+
+
+class MemberDiverged(NodeFailed):
+    """A cluster member executed the same log as the others, and reached a different state hash than the majority."""
+
+
 class RecorderFailed(SeriatimError):
     """The journal or event log of a running recorder was removed or replaced."""
 
@@ -204,6 +212,9 @@ BY_CODE: dict[int, type[SeriatimError]] = {
     lib.SERIATIM_PANIC: NodeFailed,
     lib.SERIATIM_DISCONNECTED: Disconnected,
     lib.SERIATIM_SESSION_CLOSED: SessionEnded,
+    lib.SERIATIM_MEMBER_UNFIT: MemberUnfit,
+    lib.SERIATIM_MEMBER_DIVERGED: MemberDiverged,
+    lib.SERIATIM_WAL_FAILED: NodeFailed,
     lib.SERIATIM_SKIP_REFUSED: OverrideRefused,
     lib.SERIATIM_UNKNOWN_LOGIC: UnknownLogic,
     lib.SERIATIM_BAD_SNAPSHOT: SnapshotRefused,

@@ -40,6 +40,9 @@
 #define SERIATIM_TIME_JUMP -30
 #define SERIATIM_DISCONNECTED -31
 #define SERIATIM_SESSION_CLOSED -32
+#define SERIATIM_MEMBER_UNFIT -33
+#define SERIATIM_MEMBER_DIVERGED -34
+#define SERIATIM_WAL_FAILED -35
 
 /* The bindings to Aeron. */
 #define SERIATIM_FORKED -40     /* the object belongs to the parent of this forked process */

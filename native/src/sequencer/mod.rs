@@ -3,6 +3,7 @@
 mod blocks;
 mod fault_injection;
 mod node;
+pub mod node_config;
 mod recording;
 pub mod replica;
 mod response_channel;

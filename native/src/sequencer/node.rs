@@ -1,78 +1,22 @@
 //! C ABI of a node. One thread runs it, the journal thread takes blocks from it, and any thread may stop it.
 
+use super::node_config::{NodeConfig, Parts};
 use super::replica::State;
-use crate::engine::handle::elements;
 use crate::error::guard;
-use aeron_io::idle::IdleStrategy;
-use aeron_io::parking::Parker;
-use aeron_io::sys::{aeron_subscription_t, aeron_t};
-use engine::Engine;
-use engine::logic::{LOGIC_VERSION, LOGIC_VERSION_MIN};
-use messages::assigned_kind::AssignedKind;
 use messages::durability::Durability;
-use messages::roles::Roles;
 use sequencer::egress::Egress;
-use sequencer::limits::ASSIGNED_MAX;
 use sequencer::replica::Replica;
-use sequencer::sequencer::{Sequencer, SequencerConfig};
-use sequencer::session::users::{self, Assigned, UserName};
+use sequencer::sequencer::Sequencer;
 use sequencer_io::clock::Clock;
 use sequencer_io::error::{Code, Error};
 use sequencer_io::node::agent::Agent;
-use sequencer_io::node::connections::Connections;
-use sequencer_io::node::counters::{Counters, labels};
+use sequencer_io::node::counters::labels;
 use sequencer_io::node::handoff::{JournalHandoff, Next};
-use sequencer_io::node::ingress::Ingress;
 use sequencer_io::node::notices::Notice;
 use sequencer_io::node::tail::Tail;
-use sequencer_io::node::users::{Credentials, Users};
 use std::cell::UnsafeCell;
 use std::ffi::{c_char, c_int};
-use std::sync::atomic::AtomicI64;
 use std::time::Duration;
-
-/// A user that may log on: `seriatim_user_t`.
-#[repr(C)]
-pub struct User {
-    key: *const u8,
-    key_length: usize,
-    name: UserName,
-    roles: u8,
-}
-
-/// A range assigned to a user: `seriatim_assigned_t`.
-#[repr(C)]
-pub struct AssignedRow {
-    first: u32,
-    last: u32,
-    user: UserName,
-    kind: u8,
-}
-
-/// A node's configuration: `seriatim_node_config_t`.
-#[repr(C)]
-pub struct NodeConfig {
-    client: *mut aeron_t,
-    subscriptions: *const *mut aeron_subscription_t,
-    subscription_count: usize,
-    counters: *const *const AtomicI64,
-    asleep: *const AtomicI64,
-    users: *const User,
-    user_count: usize,
-    assigned: *const AssignedRow,
-    assigned_count: usize,
-    nonce_seed: [u8; 32],
-    tick_interval_ns: i64,
-    session_expiry_ns: i64,
-    park_max_ns: u64,
-    backlog_bytes: u64,
-    room_orders: u32,
-    logic_version: u32,
-    durability: u8,
-    hot: bool,
-    responds_beyond_loopback: bool,
-    listed_users_only: bool,
-}
 
 /// A block for the journal: `seriatim_block_t`.
 #[repr(C)]
@@ -205,77 +149,25 @@ unsafe fn build(config: &NodeConfig, mut replica: Replica) -> Result<Node, Error
     if !matches!(durability, Durability::Relaxed | Durability::Fsync) {
         return Err(Error::new(Code::InvalidArgument, "durability is relaxed or fsync on one node"));
     }
-    let (subscriptions, counters, users) = unsafe {
-        (
-            std::slice::from_raw_parts(config.subscriptions, config.subscription_count).to_vec(),
-            std::slice::from_raw_parts(config.counters, labels().len()).to_vec(),
-            known_users(std::slice::from_raw_parts(config.users, config.user_count)),
-        )
-    };
+    let Parts {
+        sequencer: sequencer_config,
+        assigned,
+        users,
+        connections,
+        ingress,
+        counters,
+        idle,
+        unparker,
+        park_max,
+    } = unsafe { config.parts(&mut replica)? };
     let clock = Clock::start(replica.position().time_ns);
-    let NodeConfig { tick_interval_ns, session_expiry_ns, .. } = *config;
-    let logic_version = check_logic(config.logic_version, replica.logic_version())?;
-    let config_of_order = SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version };
-    replica.reserve_orders(config.room_orders).map_err(|_| no_room(config.room_orders))?;
-    let assigned = unsafe { elements(config.assigned, config.assigned_count) };
-    let assigned = check_assigned(assigned, logic_version)?;
-    let mut sequencer = Sequencer::new(config_of_order, replica, clock.now_ns());
+    let mut sequencer = Sequencer::new(sequencer_config, replica, clock.now_ns());
     assigned.iter().for_each(|assigned| sequencer.assign(assigned));
-    sequencer.list_users(users.0.iter().map(|known| known.user.name), config.listed_users_only);
-    let NodeConfig { client, nonce_seed, responds_beyond_loopback, backlog_bytes, .. } = *config;
-    let connections = Connections::new(client, users, nonce_seed, responds_beyond_loopback, backlog_bytes as usize);
-    let egress = Egress::new(connections, durability);
-    let parker = Parker::new(config.asleep);
-    let handoff = JournalHandoff::new(config.hot, parker.unparker());
-    let park_max = Duration::from_nanos(config.park_max_ns);
-    let idle = IdleStrategy::new(config.hot, park_max, parker);
-    let node = sequencer::node::Node::new(sequencer, egress);
-    let agent = Agent::new(node, Ingress::new(subscriptions), Counters::new(counters), idle, park_max, clock);
+    sequencer.list_users(users, config.listed_users_only);
+    let handoff = JournalHandoff::new(config.hot, unparker);
+    let node = sequencer::node::Node::new(sequencer, Egress::new(connections, durability));
+    let agent = Agent::new(node, ingress, counters, idle, park_max, clock);
     Ok(Node { handoff, agent: UnsafeCell::new(agent) })
-}
-
-/// # Safety
-/// Each user's `key` points to `key_length` readable bytes.
-unsafe fn known_users(users: &[User]) -> Users {
-    let known = |user: &User| Credentials {
-        user: users::User { name: user.name, roles: Roles::new(user.roles) },
-        key: unsafe { std::slice::from_raw_parts(user.key, user.key_length) }.to_vec(),
-    };
-    Users(users.iter().map(known).collect())
-}
-
-/// Converts the configured assignments for the log, if every replica will accept them.
-fn check_assigned(rows: &[AssignedRow], logic_version: u32) -> Result<Vec<Assigned>, Error> {
-    let mut trial = Engine::new();
-    trial.set_logic_version(logic_version);
-    let fits = |row: &AssignedRow| {
-        let assigned =
-            Assigned { user: row.user, kind: AssignedKind::from(row.kind), first: row.first, last: row.last };
-        trial.assign(assigned.kind, assigned.first, assigned.last, assigned.user).then_some(assigned)
-    };
-    let assigned = if rows.len() > ASSIGNED_MAX { None } else { rows.iter().map(fits).collect() };
-    assigned.ok_or_else(|| Error::new(Code::InvalidArgument, "the assignments to users cannot be recorded in the log"))
-}
-
-fn no_room(orders: u32) -> Error {
-    let why = format!("cannot allocate {orders} live orders of at least 64 bytes each; ask for fewer (--room-orders)");
-    Error::new(Code::InvalidArgument, why)
-}
-
-/// Returns the logic version of the epoch that the node opens: the requested one, or the newest for 0.
-fn check_logic(wanted: u32, before: u32) -> Result<u32, Error> {
-    let version = if wanted == 0 { LOGIC_VERSION } else { wanted };
-    if !(LOGIC_VERSION_MIN..=LOGIC_VERSION).contains(&version) {
-        let known =
-            format!("logic version {version} is unknown; this release knows {LOGIC_VERSION_MIN} to {LOGIC_VERSION}");
-        return Err(Error::new(Code::InvalidArgument, known));
-    }
-    if version < before {
-        let back =
-            format!("the journal follows logic version {before} already, and cannot go back to version {version}");
-        return Err(Error::new(Code::InvalidArgument, back));
-    }
-    Ok(version)
 }
 
 /// The label of counter `index`, or null after the last.

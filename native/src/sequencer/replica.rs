@@ -4,7 +4,7 @@ use super::fault_injection;
 use crate::engine::handle::{InstrumentRow, LevelRow, elements_mut};
 use crate::error::guard;
 use messages::side::Side;
-use sequencer::log::block::{BlockError, split};
+use sequencer::log::block::split;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::{LogPosition, Replica};
 use sequencer::session::table::Session;
@@ -103,7 +103,7 @@ pub fn apply_block(
     }));
     match applied {
         Ok(Ok(count)) => Ok(count as c_int),
-        Ok(Err(error)) => Err(bad_block(replica, error)),
+        Ok(Err(error)) => Err(Error::bad_block(replica, error)),
         // The position moves when a frame is done.
         Err(panic) => Err(Error::poison(replica.position().seq + 1, &*panic)),
     }
@@ -178,23 +178,4 @@ pub unsafe extern "C" fn seriatim_replica_instruments(
         *place = InstrumentRow::in_phase(found, engine.phase(found.id).unwrap_or_default());
     });
     engine.instruments().count()
-}
-
-fn bad_block(replica: &Replica, error: BlockError) -> Error {
-    let (index, seq) = (replica.log().index + 1, replica.position().seq + 1);
-    let (code, why) = match error {
-        BlockError::NotABlock => (Code::BadBlock, "the bytes are not a block"),
-        BlockError::Length => (Code::BadBlock, "it is not as long as its header says"),
-        BlockError::Crc => (Code::BadBlock, "its checksum does not agree"),
-        BlockError::Index => (Code::BadBlock, "it has another index"),
-        BlockError::Chain => (Code::BadBlock, "it does not follow the block before it"),
-        BlockError::Frame => (Code::BadBlock, "a frame in it does not follow the one before"),
-        BlockError::Skip => (Code::SkipRefused, "an override skips this seq, but was created for another command"),
-        BlockError::Logic => (
-            Code::UnknownLogic,
-            "from here on the journal follows rules that this release does not know; replay it with the release that wrote it, or a \
-             newer one",
-        ),
-    };
-    Error { seq, ..Error::new(code, format!("block {index} cannot be applied from seq {seq} on: {why}")) }
 }

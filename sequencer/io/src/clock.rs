@@ -12,7 +12,8 @@ pub fn steady_ns() -> i64 {
     time.tv_sec * 1_000_000_000 + time.tv_nsec
 }
 
-fn wall_ns() -> i64 {
+/// Returns nanoseconds since the Unix epoch, by the wall clock.
+pub fn wall_ns() -> i64 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as i64
 }
 

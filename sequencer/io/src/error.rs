@@ -1,6 +1,9 @@
 //! The error type of the I/O crates and of the C ABI: a code and a message.
 
 use engine::snapshot::SnapshotError;
+use sequencer::log::block::BlockError;
+use sequencer::node::NodeError;
+use sequencer::replica::Replica;
 use std::ffi::CStr;
 
 /// A negative error code. `common.h` lists all of them; those above -10 are Aeron's own.
@@ -33,6 +36,12 @@ pub enum Code {
     Disconnected = -31,
     /// The session has logged off.
     SessionClosed = -32,
+    /// A member's journal lacks blocks that it has acknowledged, or has another history.
+    MemberUnfit = -33,
+    /// A member's state hash differs from the majority's.
+    MemberDiverged = -34,
+    /// A member's write-ahead log cannot be read or written.
+    WalFailed = -35,
     /// The object belongs to the parent of this forked process.
     Forked = -40,
     /// Another call is polling this subscription.
@@ -70,6 +79,26 @@ impl Error {
         Self { code: Code::Poison, message, seq }
     }
 
+    /// Creates the error for a block that `replica` cannot apply.
+    pub fn bad_block(replica: &Replica, error: BlockError) -> Self {
+        let (index, seq) = (replica.log().index + 1, replica.position().seq + 1);
+        let (code, why) = match error {
+            BlockError::NotABlock => (Code::BadBlock, "the bytes are not a block"),
+            BlockError::Length => (Code::BadBlock, "it is not as long as its header says"),
+            BlockError::Crc => (Code::BadBlock, "its checksum does not agree"),
+            BlockError::Index => (Code::BadBlock, "it has another index"),
+            BlockError::Chain => (Code::BadBlock, "it does not follow the block before it"),
+            BlockError::Frame => (Code::BadBlock, "a frame in it does not follow the one before"),
+            BlockError::Skip => (Code::SkipRefused, "an override skips this seq, but was created for another command"),
+            BlockError::Logic => (
+                Code::UnknownLogic,
+                "from here on the journal follows rules that this release does not know; replay it with the release \
+                 that wrote it, or a newer one",
+            ),
+        };
+        Self { seq, ..Self::new(code, format!("block {index} cannot be applied from seq {seq} on: {why}")) }
+    }
+
     /// Creates an error from Aeron's last error message on this thread.
     pub fn aeron(operation: &str) -> Self {
         // SAFETY: `aeron_errmsg` returns a NUL-terminated thread-local string.
@@ -87,5 +116,24 @@ pub fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
 impl From<SnapshotError> for Error {
     fn from(error: SnapshotError) -> Self {
         Self::new(Code::BadSnapshot, error.to_string())
+    }
+}
+
+impl From<NodeError> for Error {
+    fn from(cause: NodeError) -> Self {
+        match cause {
+            NodeError::TimeJump(jump) => {
+                let seconds = (jump.to_ns - jump.from_ns) / 1_000_000_000;
+                let text = format!(
+                    "{seconds} s passed between two clock readings: the machine was suspended, or the process stopped. \
+                 Nothing is lost; start the node again"
+                );
+                Self::new(Code::TimeJump, text)
+            }
+            NodeError::Frame(error) => {
+                Self::new(Code::BadBlock, format!("a stamped frame cannot be executed: {error:?}"))
+            }
+            NodeError::Ingress(panic) => Self::new(Code::Panic, panic),
+        }
     }
 }

@@ -4,14 +4,12 @@ use super::Node;
 use super::counters::Counters;
 use super::handoff::{Commits, JournalHandoff};
 use super::ingress::Ingress;
-use super::notices::{DenialLimiter, Notice};
+use super::notices::Warnings;
 use super::statistics::CommandStatistics;
 use crate::clock::Clock;
-use crate::error::{Code, Error};
+use crate::error::Error;
 use aeron_io::driver_parking::DriverWaker;
 use aeron_io::idle::{BACKLOG_WORK, IdleStrategy};
-use sequencer::limits::SESSIONS;
-use sequencer::node::NodeError;
 use sequencer::node::responses::FlushState;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -24,9 +22,6 @@ const DETAILS_INTERVAL_NS: i64 = 100_000_000;
 const WOKEN_PARK_MAX: Duration = Duration::from_millis(10);
 /// Time that a stopping node gives clients to read its last messages.
 const LINGER_NS: i64 = 1_000_000_000;
-
-const CUT_OFF: &str = "Aeron has cut this node off: its media driver is gone, or the process was stopped for too long. \
-    All stamped commands are in the journal. Restart the driver if it is a separate process, then restart the node";
 
 /// The state of a node's main thread.
 pub struct Agent {
@@ -45,9 +40,7 @@ pub struct Agent {
     wall_ahead_ns: i64,
     housekeeping_ns: i64,
     details_ns: i64,
-    denials: DenialLimiter,
-    /// Number of free sessions at the last warning.
-    sessions_left: u32,
+    warnings: Warnings,
 }
 
 impl Agent {
@@ -67,14 +60,13 @@ impl Agent {
             ingress,
             counters,
             commits: Commits::default(),
-            statistics: CommandStatistics::new(),
+            statistics: CommandStatistics::default(),
             idle,
             clock,
             wall_ahead_ns: 0,
             housekeeping_ns: 0,
             details_ns: 0,
-            denials: DenialLimiter::default(),
-            sessions_left: SESSIONS.max,
+            warnings: Warnings::default(),
         }
     }
 
@@ -138,11 +130,9 @@ impl Agent {
         let now_ns = self.clock.now_ns();
         self.statistics.end_cycle(now_ns);
         let mut journal = handoff.journal(&mut self.commits, now_ns);
-        let mut work =
-            self.node.duty_cycle(now_ns, &mut self.ingress, &mut journal, &mut self.statistics).map_err(to_error)?;
-        if let Some(denied) = self.node.denied.take() {
-            let source = self.ingress.source(denied.stream);
-            self.denials.notice(denied.user, source, now_ns).inspect(|notice| handoff.notify(*notice));
+        let mut work = self.node.duty_cycle(now_ns, &mut self.ingress, &mut journal, &mut self.statistics)?;
+        if self.node.denied.is_some() {
+            self.warnings.denied(&mut self.node, &mut self.ingress, now_ns).inspect(|notice| handoff.notify(*notice));
         }
         if now_ns >= self.housekeeping_ns {
             self.housekeeping_ns = now_ns + HOUSEKEEPING_INTERVAL_NS;
@@ -152,21 +142,14 @@ impl Agent {
     }
 
     fn housekeeping(&mut self, now_ns: i64, handoff: &JournalHandoff) -> Result<usize, Error> {
-        let connections = &mut self.node.egress.connections;
-        if connections.is_cut_off() {
-            return Err(Error::new(Code::Aeron, CUT_OFF));
-        }
-        for (image, reason) in connections.unreachable(now_ns) {
-            self.ingress.reject(image, reason);
-        }
-        let completed = connections.complete_publications();
+        let completed = self.node.egress.connections.maintain(&mut self.ingress, now_ns)?;
         self.wall_ahead_ns = self.clock.follow_wall();
         self.publish(handoff);
         if now_ns >= self.details_ns {
             self.details_ns = now_ns + DETAILS_INTERVAL_NS;
             self.counters.publish_details(&self.node, &self.commits, &self.statistics);
         }
-        self.warn_if_sessions_low(handoff);
+        self.warnings.sessions_low(&self.node).inspect(|notice| handoff.notify(*notice));
         let senders_wake = self.node.egress.connections.all_clients_wake();
         self.idle.park_up_to(if senders_wake { self.woken_park_max(now_ns) } else { self.park_max }, senders_wake);
         Ok(completed)
@@ -180,29 +163,5 @@ impl Agent {
     fn publish(&mut self, handoff: &JournalHandoff) {
         let is_intake_stopped = handoff.is_intake_stopped();
         self.counters.publish(&self.node, &self.commits, &self.statistics, self.wall_ahead_ns, is_intake_stopped);
-    }
-
-    /// Warns early that sessions are running out: when half are left, and again each time that number halves.
-    fn warn_if_sessions_low(&mut self, handoff: &JournalHandoff) {
-        let left = SESSIONS.max - self.node.sequencer.replica().sessions().count();
-        if left <= self.sessions_left / 2 {
-            self.sessions_left = left;
-            handoff.notify(Notice::sessions_low(left));
-        }
-    }
-}
-
-fn to_error(cause: NodeError) -> Error {
-    match cause {
-        NodeError::TimeJump(jump) => {
-            let seconds = (jump.to_ns - jump.from_ns) / 1_000_000_000;
-            let text = format!(
-                "{seconds} s passed between two clock readings: the machine was suspended, or the process stopped. \
-                 Nothing is lost; start the node again"
-            );
-            Error::new(Code::TimeJump, text)
-        }
-        NodeError::Frame(error) => Error::new(Code::BadBlock, format!("a stamped frame cannot be executed: {error:?}")),
-        NodeError::Ingress(panic) => Error::new(Code::Panic, panic),
     }
 }

@@ -1,9 +1,11 @@
 //! The egress side of each connection: the response publication that its client requested, its challenge and its
 //! outbox.
 
+use super::ingress::Ingress;
 use super::response_channel::is_allowed_response_channel;
 use super::response_stream::{Publication, StreamRequest, start_async_add};
 use super::users::Users;
+use crate::error::{Code, Error};
 use crate::outbox::Outbox;
 use aeron_io::sys::{
     aeron_async_add_exclusive_publication_cancel, aeron_async_add_exclusive_publication_poll,
@@ -36,6 +38,9 @@ const UNREACHABLE: &CStr = c"the node cannot respond on this connection";
 const NO_SPACE: &CStr =
     c"the directory of the node's media driver has no space for another client's response stream. Close a client \
     that is not needed, or give the directory more memory (in a container: --shm-size)";
+
+const CUT_OFF: &str = "Aeron has cut this node off: its media driver is gone, or the process was stopped for too long. \
+    All stamped commands are in the journal. Restart the driver if it is a separate process, then restart the node";
 
 /// Aeron's error code for a driver without space for a log buffer.
 const STORAGE_SPACE: i32 = -12;
@@ -104,11 +109,15 @@ impl Connections {
         }
     }
 
-    /// Returns true if Aeron has closed the node's client: the driver is gone, or this process was stopped for too
-    /// long.
-    pub fn is_cut_off(&self) -> bool {
+    /// Rejects the images of unreachable clients, and completes new response publications. Returns their number. Fails
+    /// if Aeron has closed the node's client.
+    pub fn maintain(&mut self, ingress: &mut Ingress, now_ns: i64) -> Result<usize, Error> {
         // SAFETY: the owner keeps the client allocated while the node lives.
-        unsafe { aeron_is_closed(self.client) }
+        if unsafe { aeron_is_closed(self.client) } {
+            return Err(Error::new(Code::Aeron, CUT_OFF));
+        }
+        self.unreachable(now_ns).for_each(|(image, reason)| ingress.reject(image, reason));
+        Ok(self.complete_publications())
     }
 
     /// Returns the number of connections.
@@ -140,7 +149,7 @@ impl Connections {
     }
 
     /// Completes the publications that Aeron has added, and challenges their clients. Returns how many.
-    pub fn complete_publications(&mut self) -> usize {
+    fn complete_publications(&mut self) -> usize {
         let mut completed = 0;
         for index in 0..self.slots.len() {
             let Some(Connection { state: State::Adding { async_add, .. }, .. }) = self.slots[index] else { continue };
@@ -178,7 +187,7 @@ impl Connections {
 
     /// Returns the images to reject, with the reason: connections without space for a response stream, and those
     /// unreachable for too long. An unreachable one is returned again after each further timeout.
-    pub fn unreachable(&mut self, now_ns: i64) -> impl Iterator<Item = (i64, &'static CStr)> {
+    fn unreachable(&mut self, now_ns: i64) -> impl Iterator<Item = (i64, &'static CStr)> {
         self.slots.iter_mut().flatten().filter_map(move |connection| {
             let is_connected =
                 matches!(&connection.state, State::Open { publication, .. } if publication.is_connected());

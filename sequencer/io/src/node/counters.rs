@@ -4,6 +4,7 @@ use super::Node;
 use super::handoff::Commits;
 use super::statistics::{CommandStatistics, refusal_reasons};
 use crate::histogram::LatencyHistogram;
+use sequencer::replica::Replica;
 use sequencer::sequencer::Sequencer;
 use std::ffi::CString;
 use std::sync::LazyLock;
@@ -137,6 +138,28 @@ impl Counters {
             statistics.trades.0,
         ];
         write(&self.addresses, values.into_iter());
+    }
+
+    /// Publishes the counters that apply to a cluster member that is not the leader. It executes only committed blocks.
+    pub fn publish_follower(&mut self, replica: &Replica, connection_count: usize) {
+        let (position, hash) = (replica.position(), replica.state_hash());
+        (self.pending, self.published) = (None, StateCheck { seq: position.seq, hash });
+        let value = |label| match label {
+            "stamped seq" | "released seq" | "persisted seq" | "executed seq" | "checked seq" => Some(position.seq),
+            "time ns" => Some(position.time_ns as u64),
+            "epoch" => Some(u64::from(position.epoch)),
+            "connections" => Some(connection_count as u64),
+            "sessions" => Some(u64::from(replica.sessions().count())),
+            "live orders" => Some(replica.engine().live_orders()),
+            "outcome hash" => Some(replica.engine().outcome_hash()),
+            "checked hash" => Some(hash),
+            "checked sum" => Some(position.seq ^ hash),
+            "wall clock ahead ns" | "blocks waiting" | "intake stopped" => Some(0),
+            _ => None,
+        };
+        for (slot, label) in LABELS.into_iter().enumerate() {
+            write(self.addresses.get(slot..).unwrap_or_default(), value(label).into_iter());
+        }
     }
 
     /// Publishes the per-reason and latency counters. Call it less often than `publish`: there are so many that writing

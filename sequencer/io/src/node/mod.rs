@@ -10,7 +10,7 @@ pub mod notices;
 mod packed;
 pub mod response_channel;
 mod response_stream;
-mod statistics;
+pub mod statistics;
 pub mod tail;
 pub mod users;
 

@@ -1,5 +1,8 @@
 //! Warnings that the agent raises, and that the journal thread logs between two blocks.
 
+use super::Node;
+use super::ingress::Ingress;
+use sequencer::limits::SESSIONS;
 use sequencer::session::users::UserName;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -23,16 +26,35 @@ pub struct Notice {
     count: u64,
 }
 
-impl Notice {
-    /// Creates the warning that only `left` sessions remain.
-    pub fn sessions_low(left: u32) -> Self {
-        Self { kind: 2, user: [0; 16], source: [0; 64], count: u64::from(left) }
+/// Decides which warnings about a node's clients are due.
+#[derive(Default)]
+pub struct Warnings {
+    denials: DenialLimiter,
+    /// Number of free sessions at the last warning.
+    sessions_left: Option<u32>,
+}
+
+impl Warnings {
+    /// Takes the node's last denied logon, and returns a notice unless the rate limit is reached.
+    #[cold]
+    pub fn denied(&mut self, node: &mut Node, ingress: &mut Ingress, now_ns: i64) -> Option<Notice> {
+        let denied = node.denied.take()?;
+        self.denials.notice(denied.user, ingress.source(denied.stream), now_ns)
+    }
+
+    /// Warns early that sessions are running out: when half are left, and again each time that number halves.
+    pub fn sessions_low(&mut self, node: &Node) -> Option<Notice> {
+        let left = SESSIONS.max - node.sequencer.replica().sessions().count();
+        (left <= self.sessions_left.unwrap_or(SESSIONS.max) / 2).then(|| {
+            self.sessions_left = Some(left);
+            Notice { kind: 2, user: [0; 16], source: [0; 64], count: u64::from(left) }
+        })
     }
 }
 
 /// Rate limiter for notices of denied logons.
 #[derive(Default)]
-pub struct DenialLimiter {
+struct DenialLimiter {
     window_start_ns: i64,
     logged: u32,
     unlogged: u64,
@@ -41,7 +63,7 @@ pub struct DenialLimiter {
 impl DenialLimiter {
     /// Counts a denied logon, and returns a notice unless the rate limit is reached.
     #[cold]
-    pub fn notice(&mut self, user: UserName, source: [u8; 64], now_ns: i64) -> Option<Notice> {
+    fn notice(&mut self, user: UserName, source: [u8; 64], now_ns: i64) -> Option<Notice> {
         if now_ns - self.window_start_ns >= MINUTE_NS {
             (self.window_start_ns, self.logged) = (now_ns, 0);
         }

@@ -36,8 +36,8 @@ pub struct CommandStatistics {
 /// Greater than every reason code in the schema.
 const REASONS_MAX: usize = 64;
 
-impl CommandStatistics {
-    pub fn new() -> Self {
+impl Default for CommandStatistics {
+    fn default() -> Self {
         Self {
             executed: Vec::with_capacity(FRAMES_PER_CYCLE_MAX),
             orders: LatencyHistogram::default(),
@@ -48,7 +48,9 @@ impl CommandStatistics {
             rejects: [0; REASONS_MAX],
         }
     }
+}
 
+impl CommandStatistics {
     /// Records the latency of the last duty cycle's commands, whose events were sent by `now_ns`.
     #[inline]
     pub fn end_cycle(&mut self, now_ns: i64) {
@@ -111,7 +113,7 @@ mod tests {
 
     #[test]
     fn every_counter_has_a_label() {
-        assert_eq!(CommandStatistics::labels().count(), CommandStatistics::new().values().count());
+        assert_eq!(CommandStatistics::labels().count(), CommandStatistics::default().values().count());
         assert!(CommandStatistics::labels().any(|label| label == "rejects{reason=TooManyKeys}"));
     }
 }
