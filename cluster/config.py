@@ -35,6 +35,7 @@ class MemberConfig:
         certificate: PEM file of its certificate.
         key: PEM file of that certificate's private key.
         aeron_dir: Directory of its media driver; None for the default.
+        recorder: Aeron channel on which a recorder beside it serves clients; None if there is none.
     """
 
     id: Annotated[int, Range(1, MEMBER_ID_MAX)]
@@ -44,6 +45,7 @@ class MemberConfig:
     certificate: Path
     key: Path
     aeron_dir: str | None = None
+    recorder: str | None = None
 
     def __post_init__(self) -> None:
         table = f"[member.{self.id}]"
@@ -53,6 +55,8 @@ class MemberConfig:
             raise ConfigError(f"{table}: ingress is empty; name at least one Aeron channel")
         for channel in self.ingress:
             check_channel(f"{table}: ingress", channel)
+        if self.recorder is not None:
+            check_channel(f"{table}: recorder", self.recorder)
         if self.aeron_dir is not None:
             object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
 

@@ -191,6 +191,8 @@ class ClientConfig:
         recorder: Aeron channel of a recorder, from which the client replays events that it missed. By default a local
             client tries `aeron:ipc` for two seconds; "" for none.
         fallback: Transport to the node and its recorder for when UDP is blocked: a `Fallback`, or its address.
+        members: For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
+        recorders: For a cluster, in place of `recorder`: the channels of several recorders, which are tried in turn.
     """
 
     aeron_dir: str = field(default_factory=default_aeron_dir)
@@ -203,6 +205,8 @@ class ClientConfig:
     reconnect_s: float = 30.0
     recorder: str | None = None
     fallback: Fallback | str | None = None
+    members: tuple[str, ...] = ()
+    recorders: tuple[str, ...] = ()
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
@@ -216,6 +220,22 @@ class ClientConfig:
             if not isinstance(text, str):
                 raise ConfigError(f"{name} is {text!r}; it must be an Aeron channel, such as aeron:ipc")
         check_types(self)
+        if self.members and self.ingress != IPC:
+            raise ConfigError("both ingress and members are set; use ingress for a single node, members for a cluster")
+        if self.recorders and self.recorder is not None:
+            raise ConfigError("both recorder and recorders are set; name all recorders in recorders")
+        if self.members and self.fallback is not None:
+            raise ConfigError("a fallback leads to a single node; leave it out with members")
+        for name, channels in (("members", self.members), ("recorders", self.recorders)):
+            for channel in channels:
+                check_channel(name, channel)
+            if len(set(channels)) < len(channels):
+                raise ConfigError(f"{name} names a channel twice; name it once")
+
+    @property
+    def ingress_channels(self) -> tuple[str, ...]:
+        """The channels on which the venue may receive commands: `members`, or else `ingress`."""
+        return self.members or (self.ingress,)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

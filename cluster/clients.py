@@ -1,0 +1,22 @@
+"""Client settings for a cluster."""
+
+from typing import Any
+
+from seriatim.cluster.config import ClusterConfig, MemberConfig
+from seriatim.config import IPC, ClientConfig
+
+
+def client_config(cluster: ClusterConfig, **settings: Any) -> ClientConfig:
+    """Return the settings of a client of `cluster`, with its members and their recorders. Raises ConfigError.
+
+    `settings` are other fields of `ClientConfig`. The media driver in `aeron_dir` should not be embedded in a member,
+    or the client loses it with that member.
+    """
+    if settings.get("recorder") is None:
+        settings.setdefault("recorders", tuple(member.recorder for member in cluster.members if member.recorder))
+    return ClientConfig(members=tuple(_ingress(member) for member in cluster.members), **settings)
+
+
+def _ingress(member: MemberConfig) -> str:
+    """The member's first network channel, because IPC reaches it only through its own media driver."""
+    return next((channel for channel in member.ingress if not channel.startswith(IPC)), member.ingress[0])
