@@ -1,8 +1,9 @@
 """Client settings for a cluster."""
 
+from pathlib import Path
 from typing import Any
 
-from seriatim.cluster.config import ClusterConfig, MemberConfig
+from seriatim.cluster.config import ClusterConfig, MemberConfig, load_cluster
 from seriatim.config import IPC, ClientConfig
 
 
@@ -15,6 +16,11 @@ def client_config(cluster: ClusterConfig, **settings: Any) -> ClientConfig:
     if settings.get("recorder") is None:
         settings.setdefault("recorders", tuple(member.recorder for member in cluster.members if member.recorder))
     return ClientConfig(members=tuple(_ingress(member) for member in cluster.members), **settings)
+
+
+def venue_config(cluster_file: Path | None, **settings: Any) -> ClientConfig:
+    """Return the settings of a client of the cluster in that file, or without one of a single node."""
+    return ClientConfig(**settings) if cluster_file is None else client_config(load_cluster(cluster_file), **settings)
 
 
 def _ingress(member: MemberConfig) -> str:

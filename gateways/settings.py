@@ -10,10 +10,11 @@ from typing import Any
 
 from seriatim._common.validation import check_keys, check_types, from_table, path_in
 from seriatim.auth.keys import check_channel
+from seriatim.cluster.clients import venue_config
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
 
-VENUE_FIELDS = {"user", "aeron-dir", "ingress", "egress", "recorder"}
+VENUE_FIELDS = {"user", "aeron-dir", "ingress", "egress", "recorder", "members", "recorders"}
 BACKLOG = 1_024
 
 
@@ -86,11 +87,14 @@ def open_listening_socket(text: str) -> socket.socket:
 def read_venue(path: Path, settings: Mapping[str, Any], aeron_dir: str) -> ClientConfig:
     """Parse the table [venue] of the file at `path`, with `aeron_dir` as the default. Raises ConfigError."""
     table = settings.get("venue", {})
-    check_keys(table, VENUE_FIELDS | {"key-file"}, "[venue]")
+    check_keys(table, VENUE_FIELDS | {"key-file", "cluster"}, "[venue]")
     overrides = {name.replace("-", "_"): table[name] for name in table.keys() & VENUE_FIELDS}
     key_file = path_in(path.parent, "[venue]: key-file", table["key-file"]) if "key-file" in table else None
     try:
-        venue = ClientConfig(key_file=key_file, **{"aeron_dir": aeron_dir, **overrides})
+        if "cluster" in table and table.keys() & {"ingress", "members"}:
+            raise ConfigError("cluster names the members; remove ingress and members")
+        cluster_file = path_in(path.parent, "cluster", table["cluster"]) if "cluster" in table else None
+        venue = venue_config(cluster_file, key_file=key_file, **{"aeron_dir": aeron_dir, **overrides})
         check_channel("ingress", venue.ingress)
         for name, channel in (("egress", venue.egress), ("recorder", venue.recorder)):
             if channel:

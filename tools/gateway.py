@@ -10,7 +10,8 @@ from click.core import ParameterSource
 from rich.text import Text
 
 from seriatim._common.log import Log
-from seriatim.config import IPC, ClientConfig
+from seriatim.cluster.clients import venue_config
+from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.gateway import FixGateway
 from seriatim.gateways.fix.settings import LISTEN, MARKET_DATA, FixConfig, read_config
@@ -34,16 +35,16 @@ log = Log("seriatim.gateway")
 
 
 def gateway_options(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the common gateway options: credentials, media driver, parent process and log format."""
+    """Add the common gateway options: cluster, credentials, media driver, parent process and log format."""
     as_json = click.option("--json", "as_json", is_flag=True, help="Log as JSON lines.")
     driver = driver_option("Directory of the node's media driver")
     return client_options(driver(parent_options(as_json(command))))
 
 
-def refuse_credential_options(key_file: Path | None, user: str) -> None:
+def refuse_venue_options(cluster_file: Path | None, key_file: Path | None, user: str) -> None:
     """Raise UsageError for options that cannot be combined with --config."""
-    if key_file is not None or user:
-        raise click.UsageError("with --config, set user and key-file in the file's [venue] table")
+    if cluster_file is not None or key_file is not None or user:
+        raise click.UsageError("with --config, set cluster, user and key-file in the file's [venue] table")
 
 
 def checked_file(path: Path | None, venue: ClientConfig, aeron_dir: str) -> SettingsFile:
@@ -82,6 +83,7 @@ def fix(
     config_file: Path | None,
     listen: tuple[str, ...],
     market_data: tuple[str, ...],
+    cluster_file: Path | None,
     key_file: Path | None,
     user: str,
     aeron_dir: str,
@@ -102,10 +104,10 @@ def fix(
     parent_exited = parent_watch(with_parent, parent_pid)
     set_up_logs(as_json)
     if config_file is not None:
-        refuse_credential_options(key_file, user)
+        refuse_venue_options(cluster_file, key_file, user)
         config = read_config(config_file, aeron_dir)
     else:
-        config = FixConfig(venue=ClientConfig(aeron_dir=aeron_dir, ingress=IPC, key_file=key_file, user=user))
+        config = FixConfig(venue=venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user))
     file = checked_file(config_file, config.venue, aeron_dir)
     warn(*file.overrides("listen", "--listen", listen), *file.overrides("market-data", "--market-data", market_data))
     config = replace(config, listen=listen or config.listen, market_data=market_data or config.market_data)
@@ -126,6 +128,7 @@ def http(
     config_file: Path | None,
     listen: str | None,
     market_data: str | None,
+    cluster_file: Path | None,
     key_file: Path | None,
     user: str,
     aeron_dir: str,
@@ -147,12 +150,12 @@ def http(
     parent_exited = parent_watch(with_parent, parent_pid)
     set_up_logs(as_json)
     if config_file is not None:
-        refuse_credential_options(key_file, user)
+        refuse_venue_options(cluster_file, key_file, user)
         config = read_http_config(config_file, aeron_dir)
     else:
         secret = new_secret()
         print_line(f"API key for this run: {secret}")
-        venue = ClientConfig(aeron_dir=aeron_dir, ingress=IPC, key_file=key_file, user=user)
+        venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user)
         api_key = ApiKey(name="first", hash=hash_of(secret), scopes=frozenset((Scope.TRADE, Scope.OPERATE)))
         config = HttpConfig(venue=venue, keys=(api_key,))
     file = checked_file(config_file, config.venue, aeron_dir)

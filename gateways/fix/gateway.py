@@ -27,7 +27,8 @@ from seriatim._common.log import Log
 from seriatim._common.native_results import error_message
 from seriatim._native import ffi, lib
 from seriatim._transport.connection import Connection, refused_logon
-from seriatim._transport.recorder_connection import RecorderLines
+from seriatim._transport.connector import Connector, silence_s
+from seriatim._transport.recorder_connection import RecorderLines, recorder_channel
 from seriatim._transport.response_stream import new_correlation_id
 from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import instruments
@@ -84,7 +85,7 @@ class FixGateway:
     def __init__(self, config: FixConfig, *, admit: Admit | None = None) -> None:
         check_settings(config, FixConfig)
         self.config = config
-        is_local = config.venue.recorder is None and config.venue.ingress.startswith(IPC)
+        is_local = config.venue.recorder is None and not config.venue.recorders and recorder_channel(config.venue)
         self._recorder_config = replace(config.venue, recorder=IPC) if is_local else config.venue
         """Settings for recorder queries. A recorder is required, so the gateway waits for it as long as for the
         node.
@@ -92,6 +93,7 @@ class FixGateway:
         self._admit = admission(config) if admit is None else admit
         self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
         self._custom_dictionaries = [party.comp_id for party in config.counterparties if party.dictionary is not None]
+        self._connector = Connector(config.venue)
         self._connection: Connection | None = None
         self._clients: dict[int, _Client] = {}
         self._subscribers: set[int] = set()
@@ -220,16 +222,16 @@ class FixGateway:
             self._connection = None
             log.warning("the venue is gone; clients stay while it comes back")
         try:
-            self._connection = Connection(self.config.venue, time.monotonic() + CONNECT_S)
+            self._connection = self._connector.connect(time.monotonic() + CONNECT_S)
         except (Disconnected, NoAnswer) as error:
             self._status.venue = f"not reached: {error}"
             log.warning("no venue yet", error=str(error))
             return
         self._needs_connection = False
         self._load_instruments()
-        lib.seriatim_fix_connected(self._gateway, self._connection.native())
+        lib.seriatim_fix_connected(self._gateway, self._connection.native(), round(silence_s(self.config.venue) * 1e9))
         event = "the venue is back" if self._has_started else "gateway started"
-        log.info(event, ports=self.ports, venue=self.config.venue.ingress)
+        log.info(event, ports=self.ports, venue=self._connection.ingress)
         self._status.venue, self._has_started = CONNECTED, True
         self._status.write()
 

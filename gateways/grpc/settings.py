@@ -33,6 +33,8 @@ class GrpcConfig:
     def __post_init__(self) -> None:
         check_settings(self.venue, ClientConfig)
         check_types(self, "")
+        if self.venue.members or self.venue.recorders:
+            raise ConfigError("the gRPC gateway relays to one node and one recorder; set ingress and recorder instead")
         if is_beyond_loopback(self.listen, self.listen_beyond_loopback) and self.tls is None:
             raise ConfigError(
                 f"{self.listen} is reachable from other machines, so orders must be encrypted in transit: add [tls]"

@@ -107,7 +107,7 @@ async def _serve(
         host, port = address_of(config.listen)[0], listener.getsockname()[1]  # a certificate may have only the name
         address = f"{'http' if tls is None else 'https'}://{f'[{host}]' if ':' in host else host}:{port}"
         market = "nowhere" if market_data.address is None else "{}:{}".format(*market_data.address)
-        log.info("gateway started", address=address, market_data=market, venue=config.venue.ingress)
+        log.info("gateway started", address=address, market_data=market, venue=" ".join(config.venue.ingress_channels))
         gc.collect()
         gc.freeze()  # scanning all imported objects would stall orders for 20 ms or more
         on_start(address)

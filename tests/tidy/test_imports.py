@@ -29,7 +29,7 @@ MAY_IMPORT = {
     "marketdata": SERVER | {"recorder"},
     "simulator": SERVER,
     "sinks": SERVER | {"recorder"},
-    "gateways": CLIENT | {"marketdata", "metrics", "sequencer"},
+    "gateways": CLIENT | {"cluster", "marketdata", "metrics", "sequencer"},
     "tools": SERVER | {"cluster", "gateways", "marketdata", "recorder", "simulator", "sinks"},
     "__init__": SERVER | {"recorder"},
     "__main__": {"tools"},

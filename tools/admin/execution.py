@@ -15,6 +15,7 @@ import numpy as np
 from seriatim._common.limits import CLIENT_TIMEOUT_S
 from seriatim.auth.keys import read_key
 from seriatim.client._admin import administer, command_name
+from seriatim.cluster.clients import venue_config
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import Command, EventKind, Instrument, events_of
 from seriatim.engine.reasons import REJECT_TEXTS
@@ -68,6 +69,7 @@ def sends_command(build_command: Callable[..., Command]) -> Callable[..., None]:
         *,
         aeron_dir: str,
         ingress: str,
+        cluster_file: Path | None,
         key_file: Path | None,
         user: str,
         timeout_s: float,
@@ -76,8 +78,16 @@ def sends_command(build_command: Callable[..., Command]) -> Callable[..., None]:
     ) -> None:
         command = build_command(**options)
         key = read_key(key_file)
-        config = ClientConfig(
-            aeron_dir=aeron_dir, ingress=ingress, key=key, user=user, timeout_s=timeout_s, reconnect_s=timeout_s
+        if cluster_file is not None and ingress != IPC:
+            raise click.UsageError("--cluster names the members; omit --ingress")
+        config = venue_config(
+            cluster_file,
+            aeron_dir=aeron_dir,
+            ingress=ingress,
+            key=key,
+            user=user,
+            timeout_s=timeout_s,
+            reconnect_s=timeout_s,
         )
         execute(config, command, as_json)
 

@@ -5,7 +5,7 @@ rejected.
 import secrets
 from enum import Enum, auto
 
-from seriatim._transport.connection import Connection
+from seriatim._transport.connector import Connector
 from seriatim._transport.session_claim import Claim
 from seriatim.config import ClientConfig
 from seriatim.engine import Command, RiskScope, SetKillSwitch, SetLimits, SetPosition
@@ -38,7 +38,7 @@ def session_status(config: ClientConfig, command: Command) -> SessionStatus | No
     if not isinstance(command, SetLimits | SetPosition | SetKillSwitch) or command.scope != RiskScope.SESSION:
         return None
     try:
-        connection = Connection(config)
+        connection = Connector(config).connect()
     except SeriatimError:
         return None
     try:

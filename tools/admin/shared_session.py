@@ -68,7 +68,7 @@ def _logged_on(config: ClientConfig, saved: SavedSession | None) -> Client:
 @contextmanager
 def _session_file(config: ClientConfig) -> Iterator[int | None]:
     """Yield the locked session file; None if another command holds it or it cannot be created."""
-    digest = hashlib.sha256(f"{config.user}\n{config.ingress}".encode()).hexdigest()[:16]
+    digest = hashlib.sha256("\n".join((config.user, *config.ingress_channels)).encode()).hexdigest()[:16]
     path = Path(config.aeron_dir) / f"seriatim-admin-{digest}"
     try:
         fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)

@@ -51,9 +51,12 @@ def user_options(peers: str) -> Callable[[F], F]:
 
 
 def client_options(command: F) -> F:
-    """`--key-file` and `--user` for a command that logs on."""
+    """`--cluster`, `--key-file` and `--user` for a command that logs on."""
+    cluster = click.option(
+        "--cluster", "cluster_file", type=FILE, help="Cluster file: connect to its leader instead of a single node."
+    )
     key_file = click.option(
         "--key-file", type=FILE, help="Key of --user, or the operator's key. [default: the empty key]"
     )
     user = click.option("--user", metavar="NAME", default="", help="User to log on as. [default: the operator]")
-    return key_file(user(command))
+    return cluster(key_file(user(command)))

@@ -20,6 +20,9 @@ use sequencer::sequencer::{CheckedCommand, Sequencer, SequencerConfig};
 /// Election timeouts between two transfers. No block is accepted during one, so failing ones must leave time between.
 const TRANSFER_INTERVAL_TIMEOUTS: i64 = 3;
 
+/// Shorter than a single node's, because a client detects a killed or paused leader by its silence.
+const CLIENT_HEARTBEAT_INTERVAL_NS: i64 = 200_000_000;
+
 pub(super) struct Leader<A> {
     pub node: Node<A>,
     pub term: u64,
@@ -41,7 +44,9 @@ impl<A: ResponseStreams> Member<A> {
         let mut sequencer = Sequencer::in_term(config, replica, self.consensus.clock.at(now.steady_ns), term);
         epoch.assigned.iter().for_each(|assigned| sequencer.assign(assigned));
         sequencer.list_users(epoch.users.iter().copied(), epoch.listed_users_only);
-        self.role = Role::Leader(Box::new(Leader { node: redirector.promote(sequencer), term, released }));
+        let mut node = redirector.promote(sequencer);
+        node.heartbeat_interval_ns = CLIENT_HEARTBEAT_INTERVAL_NS;
+        self.role = Role::Leader(Box::new(Leader { node, term, released }));
     }
 
     pub(super) fn lead(

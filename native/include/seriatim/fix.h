@@ -46,8 +46,9 @@ int seriatim_fix_wish(const seriatim_fix_t *gateway, uint64_t timeout_ns, seriat
 const char *seriatim_fix_figure_label(size_t index);
 uint64_t seriatim_fix_figure(const seriatim_fix_t *gateway, size_t index);
 
-/* Supplies streams to the venue, which must stay open until the gateway requests new ones. */
-void seriatim_fix_connected(const seriatim_fix_t *gateway, const seriatim_streams_t *streams);
+/* Supplies streams to the venue, which must stay open until the gateway requests new ones. It does so at the latest
+ * when nothing has arrived on them for `silence_ns`. */
+void seriatim_fix_connected(const seriatim_fix_t *gateway, const seriatim_streams_t *streams, int64_t silence_ns);
 /* The settings with which a client is admitted. */
 typedef struct {
     int64_t day_began_ns;    /* time of today's sequence number reset; 0 without daily resets */

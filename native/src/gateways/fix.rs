@@ -241,8 +241,8 @@ pub unsafe extern "C" fn seriatim_fix_wish(
 /// `gateway` is live; `streams` is readable, and its Aeron objects stay open until the gateway requests new ones or has
 /// ended.
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn seriatim_fix_connected(gateway: *const FixGateway, streams: *const Streams) {
-    unsafe { (*gateway).send_to_orders(OrderMessage::Connected(SentStreams(*streams))) };
+pub unsafe extern "C" fn seriatim_fix_connected(gateway: *const FixGateway, streams: *const Streams, silence_ns: i64) {
+    unsafe { (*gateway).send_to_orders(OrderMessage::Connected { streams: SentStreams(*streams), silence_ns }) };
 }
 
 /// # Safety

@@ -2,7 +2,7 @@
 //! promoted, and back when it steps down.
 
 use super::ingress::{Ingress, PollAction, read_connect, read_logon};
-use super::responses::ResponseStreams;
+use super::responses::{Connect, ResponseStreams};
 use super::streams::IngressStreams;
 use super::{Node, NodeError, NodeObserver};
 use crate::egress::Egress;
@@ -14,7 +14,7 @@ use crate::sequencer::Sequencer;
 use messages::refusal_reason::RefusalReason;
 use messages::{connect_codec, logon_codec};
 
-/// Accepts connections, and refuses every logon with `NotLeader`.
+/// Responds to every connect and every logon with `NotLeader`. The connection stays open.
 pub struct Redirector<A> {
     /// The client connections.
     pub connections: A,
@@ -52,7 +52,8 @@ impl<A: ResponseStreams> Redirector<A> {
         if template == Some(connect_codec::SBE_TEMPLATE_ID) {
             // Over IPC the sender can still modify the message, so the channel is validated and used from a copy.
             let copy = std::hint::black_box(message.to_vec());
-            read_connect(&copy).map(|request| self.connections.connect(connection, &request));
+            read_connect(&copy)
+                .map(|request| self.connections.connect(connection, &Connect { redirect: Some(leader), ..request }));
         } else if template == Some(logon_codec::SBE_TEMPLATE_ID)
             && let Some(logon) = read_logon(message)
         {

@@ -37,6 +37,8 @@ pub struct Connect<'a> {
     pub correlation_id: u64,
     /// True if the client uses this node's protocol version.
     pub is_supported_version: bool,
+    /// Set by a member that is not the leader: the leader's id, or 0. A `NotLeader` refusal then precedes the greeting.
+    pub redirect: Option<u64>,
 }
 
 /// The streams on which clients receive responses.
@@ -56,6 +58,12 @@ pub trait ResponseStreams: Outboxes {
     fn cut(&mut self, connection: ConnectionId);
     /// Removes a closed connection. Its id may be reused.
     fn remove(&mut self, connection: ConnectionId);
+}
+
+/// Queues the refusal of a connection by a member that is not the leader. `leader` is the leader's id, or 0.
+pub fn redirect(out: &mut impl FrameOutput, correlation_id: u64, leader: u64) {
+    let refusal = Refusal { number: correlation_id, expected: leader, session: 0, reason: RefusalReason::NotLeader };
+    out.push(REFUSED_BYTES, |buffer| refusal.write(buffer));
 }
 
 /// Queues the first message to a client: a challenge, or a refusal of its protocol version.

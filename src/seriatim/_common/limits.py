@@ -45,6 +45,11 @@ NODE_SILENCE_S = 5.0
 unless the node died in the middle of a message.
 """
 
+MEMBER_SILENCE_S = 1.5
+"""Silence after which a client looks for another leader. A leader sends five heartbeats per second, and with the
+default election timeout its successor is elected by then.
+"""
+
 CLIENT_TIMEOUT_S = 10.0
 """Default response timeout: long enough to notice that the node was killed, and to log on to its successor."""
 

@@ -10,7 +10,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from typing import Any, Protocol, TypeVar
 
-from seriatim._common.limits import DRIVER_TIMEOUT_MS
+from seriatim._common.limits import DRIVER_TIMEOUT_MS, MEMBER_SILENCE_S
 from seriatim._native import ffi, lib
 from seriatim._transport.drivers import add_asleep_counter, check_accepted, driver_runs
 from seriatim._transport.response_stream import Streams, new_correlation_id
@@ -42,6 +42,14 @@ ASKED_AGAIN = 19, 20
 STREAM = struct.Struct("<8xii")
 """Session and stream in the key of such a counter."""
 FRAME_ALIGNMENT = 8
+
+
+class NotLeader(NoAnswer):
+    """A member of a cluster refused the connection. `leader` is the id of the leader, or 0 if it knows none."""
+
+    def __init__(self, message: str, leader: int) -> None:
+        super().__init__(message)
+        self.leader = leader
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,12 +110,17 @@ class SessionConnection(Protocol):
 class Connection:
     """One client's streams to and from a node.
 
-    Raises Disconnected if there is no driver, NoAnswer if no node answers.
+    Raises Disconnected if there is no driver, NoAnswer if no node answers, NotLeader if a follower does.
     """
 
-    def __init__(self, config: ClientConfig, deadline: float = math.inf) -> None:
-        """`deadline`, of the monotonic clock, for the logon too, should the config's timeout be later."""
+    def __init__(
+        self, config: ClientConfig, deadline: float = math.inf, ingress: str = "", attempt_s: float = math.inf
+    ) -> None:
+        """`deadline`, of the monotonic clock, for the logon too, should the config's timeout be later. `ingress`
+        replaces the config's channel. `attempt_s` limits the wait for the challenge.
+        """
         self._config = config
+        self.ingress = ingress or config.ingress
         begin = time.monotonic()
         self._deadline = min(begin + config.timeout_s, deadline)
         self._patience_s = round(max(self._deadline - begin, 0.0), 1)
@@ -119,7 +132,7 @@ class Connection:
             raise Disconnected(f"no media driver: {error}. Start a node, or `seriatim driver`") from error
         try:
             with reaching():
-                self._open()
+                self._open(attempt_s)
         except BaseException:
             self.close()
             raise
@@ -134,14 +147,17 @@ class Connection:
                 )
             time.sleep(POLL_PAUSE_S)
 
-    def _open(self) -> None:
+    def _open(self, attempt_s: float) -> None:
         config = self._config
         self._asleep = add_asleep_counter(self._aeron)
-        streams = Streams(self._aeron, config.ingress, INGRESS_STREAM, config.egress)
+        streams = Streams(self._aeron, self.ingress, INGRESS_STREAM, config.egress)
         self._subscription, self._publication = streams.subscription, streams.publication
+        limits = self._deadline, self._patience_s
+        self._deadline, self._patience_s = min(limits, (time.monotonic() + attempt_s, attempt_s))
         self._wait(lambda: self._publication.is_connected, "no node listens on {ingress}; is it running?")
         self._offer(streams.connect(PROTOCOL_VERSION))
         self._nonce = bytes(self._await_message(Challenge, streams.correlation_id)[0].nonce)
+        self._deadline, self._patience_s = limits
 
     def renew(self) -> None:
         """Its patience begins anew: it was made ahead of its logon."""
@@ -241,7 +257,7 @@ class Connection:
         while not condition():
             check_accepted(self._aeron)
             if time.monotonic() > self._deadline:
-                raise NoAnswer(why.format(ingress=self._config.ingress) + f" (waited {self._patience_s} s)")
+                raise NoAnswer(why.format(ingress=self.ingress) + f" (waited {self._patience_s} s)")
             time.sleep(POLL_PAUSE_S)
 
     def _offer(self, message: bytes) -> None:
@@ -250,20 +266,31 @@ class Connection:
     def _await_message(self, kind: type[T], correlation_id: int) -> tuple[T, Event | None]:
         """The next message of that kind, and the header in front of it if it is an event's body."""
         found: list[tuple[T, Event | None]] = []
+        heard_at = time.monotonic()
 
         def on_fragment(data: memoryview, _header: object) -> None:
             for event, message in frames(data):
                 if isinstance(message, kind):
                     found.append((message, event))
                 elif isinstance(message, Refused) and message.number == correlation_id:
-                    raise refused_logon(message.reason)
+                    raise self._refusal(message)
 
         def arrived() -> bool:
-            self._subscription.poll(on_fragment, 1)  # what follows a logon belongs to the hot path
+            nonlocal heard_at
+            if self._subscription.poll(on_fragment, 1):  # what follows a logon belongs to the hot path
+                heard_at = time.monotonic()
+            elif kind is SessionOpened and self._config.members and time.monotonic() - heard_at > MEMBER_SILENCE_S:
+                raise NoAnswer(f"the leader on {self.ingress} was lost during the logon")
             return bool(found)
 
         self._wait(arrived, f"the node on {{ingress}} sent no {kind.__name__}")
         return found[0]
+
+    def _refusal(self, refused: Refused) -> LogonRefused | NotLeader:
+        if refused.reason is not RefusalReason.NOT_LEADER:
+            return refused_logon(refused.reason)
+        state = f"follows member {refused.expected}" if refused.expected else "knows no leader"
+        return NotLeader(f"the member on {self.ingress} {state}", refused.expected)
 
 
 def refused_logon(reason: RefusalReason) -> LogonRefused:

@@ -17,6 +17,7 @@ from enum import StrEnum
 import structlog
 
 from seriatim._transport.connection import Connection, reaching
+from seriatim._transport.connector import Connector
 from seriatim._transport.grpc_relay import Relay, load_grpc
 from seriatim.aeron import AeronError
 from seriatim.config import ClientConfig, Fallback
@@ -80,7 +81,7 @@ class Way:
 def by_udp(config: ClientConfig, deadline: float = math.inf) -> Way:
     """A connection by UDP. Raises what a Connection raises."""
     deadline = min(deadline, time.monotonic() + UDP_PATIENCE_S)
-    return Way(Path.UDP, config, Connection(config, deadline))
+    return Way(Path.UDP, config, Connector(config).connect(deadline))
 
 
 def by_grpc(config: ClientConfig, deadline: float = math.inf) -> Way:
@@ -92,7 +93,7 @@ def by_grpc(config: ClientConfig, deadline: float = math.inf) -> Way:
     recorder = relay.channel if config.recorder else config.recorder
     relayed = replace(config, ingress=relay.channel, egress=None, recorder=recorder)
     try:
-        return Way(Path.GRPC, relayed, Connection(relayed, deadline), relay)
+        return Way(Path.GRPC, relayed, Connector(relayed).connect(deadline), relay)
     except BaseException:
         relay.retire()
         raise

@@ -26,11 +26,11 @@ LOOK_FOR_S = 2.0
 
 
 def recorder_channel(config: ClientConfig) -> str:
-    """Where a client looks for a recorder: where it was told to, or else beside a node on its machine; empty for
-    nowhere."""
+    """Where a client without `recorders` looks for one: where it was told to, or else beside a single node on its
+    machine; empty for nowhere."""
     if config.recorder is not None:
         return config.recorder
-    return config.ingress if config.ingress.startswith(IPC) else ""
+    return config.ingress if config.ingress.startswith(IPC) and not config.members else ""
 
 
 class RecorderLine:
@@ -42,7 +42,7 @@ class RecorderLine:
     def __init__(
         self, aeron_dir: str, channel: str, response_channel: str | None, on_message: Callable[[memoryview], None]
     ) -> None:
-        self._aeron_dir, self._channel = aeron_dir, channel
+        self._aeron_dir, self.channel = aeron_dir, channel
         self._response_channel = response_channel
         self.on_message = on_message
         """Takes each message; whoever asks next over the line sets another."""
@@ -53,18 +53,15 @@ class RecorderLine:
         self._sender: int | None = None
 
     @classmethod
-    def of_client(cls, config: ClientConfig, on_message: Callable[[memoryview], None]) -> "RecorderLine | None":
-        """To the recorder that a client has been told of, or may look for on its own machine; None if there is none."""
-        channel = recorder_channel(config)
-        if not channel:
-            return None
+    def of_client(cls, config: ClientConfig, channel: str, on_message: Callable[[memoryview], None]) -> "RecorderLine":
+        """To one of a client's recorders."""
         return cls(config.aeron_dir, channel, None if channel.startswith(IPC) else config.egress, on_message)
 
     def connecting(self, key: bytes, request: MakeRequest) -> Iterator[str]:
         """Connects, if need be, proves the key and asks; gives what it waits for whenever there is nothing to do but
         look again. Raises Disconnected, and what `on_message` raises.
         """
-        no_recorder = f"no recorder serves followers on {self._channel}"
+        no_recorder = f"no recorder serves followers on {self.channel}"
         try:
             if self._streams is None:
                 yield from self._open(no_recorder)
@@ -75,7 +72,7 @@ class RecorderLine:
             while streams.publication.offer(signed) < 0:
                 yield no_recorder
         except AeronError as error:
-            raise Disconnected(f"cannot reach a recorder on {self._channel}: {error}") from error
+            raise Disconnected(f"cannot reach a recorder on {self.channel}: {error}") from error
 
     def _open(self, no_recorder: str) -> Iterator[str]:
         """Both streams, and what the recorder wants to be answered."""
@@ -83,7 +80,7 @@ class RecorderLine:
             yield f"no media driver in {self._aeron_dir}"
         self._aeron = aeron = Aeron(self._aeron_dir, name="seriatim-follower", driver_timeout_ms=DRIVER_TIMEOUT_MS)
         yield no_recorder
-        streams = Streams(aeron, self._channel, FOLLOW_STREAM, self._response_channel)
+        streams = Streams(aeron, self.channel, FOLLOW_STREAM, self._response_channel)
         self._subscription, publication = streams.subscription, streams.publication
         while not publication.is_connected:
             yield no_recorder
@@ -93,7 +90,7 @@ class RecorderLine:
             # Said again, should a recorder that has died have been all who listened.
             if time.monotonic() > ask_at and publication.offer(connect) > 0:
                 ask_at = time.monotonic() + ASK_INTERVAL_S
-            yield f"the recorder on {self._channel} sent no challenge"
+            yield f"the recorder on {self.channel} sent no challenge"
             check_accepted(aeron)
             self.poll()
         self._streams = streams

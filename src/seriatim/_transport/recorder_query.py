@@ -8,7 +8,13 @@ import numpy as np
 
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._native import ffi, lib
-from seriatim._transport.recorder_connection import LOOK_FOR_S, MakeRequest, RecorderLine, RecorderLines
+from seriatim._transport.recorder_connection import (
+    LOOK_FOR_S,
+    MakeRequest,
+    RecorderLine,
+    RecorderLines,
+    recorder_channel,
+)
 from seriatim.aeron import AeronError
 from seriatim.auth._follow_proof import Request
 from seriatim.config import ClientConfig
@@ -19,6 +25,11 @@ RETRY_PAUSE_S = 0.05
 PAUSE_S = 0.0005
 FINAL = {FollowEnd.DENIED, FollowEnd.NOT_ALLOWED, FollowEnd.UNSUPPORTED_VERSION, FollowEnd.FAILED}
 """A recorder that says so says it again."""
+TURN_MIN_S = 0.75
+"""Time without progress after which the next of several recorders is asked. It doubles with each round."""
+
+_preferred: dict[tuple[str, ...], str] = {}
+"""The one of each list of recorders that this process asks first, so that not every query waits for a dead one."""
 
 
 class Question:
@@ -26,6 +37,8 @@ class Question:
 
     A recorder must answer within `patience_s`; if the client was told of none, one is looked for during `LOOK_FOR_S`.
     With `lines` it takes one of them, and gives it back when all is answered.
+
+    Of several recorders it asks the next when one is gone, or lags because its member is down or cut off.
     """
 
     def __init__(
@@ -42,13 +55,15 @@ class Question:
         self._line: RecorderLine | None = None
         self._steps: Iterator[str] | None = None
         self._why = "none was looked for yet"
-        self._step_at = self._heard_at = 0.0
+        self._step_at = self._heard_at = self._progress_at = 0.0
+        self._turns_timed_out = 0
         self.begin()
 
     def begin(self) -> None:
         """Its patience begins now."""
         self._begun_at = time.monotonic()
-        self._give_up_at = self._begun_at + (self._patience_s if self._config.recorder else LOOK_FOR_S)
+        is_configured = self._config.recorder or self._config.recorders
+        self._give_up_at = self._begun_at + (self._patience_s if is_configured else LOOK_FOR_S)
 
     def ask_by(self, config: ClientConfig) -> None:
         """Goes on another way, if it is another one."""
@@ -74,6 +89,7 @@ class Question:
                 self._heard_at = now
             elif now - self._heard_at > NODE_SILENCE_S or not self._line.is_connected:
                 self.lose("it is gone")
+            self._move_on_if_stalled(now)
         except (AeronError, Disconnected) as error:
             self.lose(str(error))
         if now > self._give_up_at and not self.is_asked:
@@ -81,20 +97,31 @@ class Question:
         answers, self._answers = self._answers, []
         return answers
 
+    def _move_on_if_stalled(self, now: float) -> None:
+        count = len(self._config.recorders)
+        if count < 2 or self._line is None:
+            return
+        if now - self._progress_at > TURN_MIN_S * 2 ** (self._turns_timed_out // count):
+            self._turns_timed_out += 1
+            self.lose(f"the one on {self._line.channel} lags" if self.is_asked else self._why)
+
     def _connect(self, now: float) -> None:
         if self._steps is None:
+            recorders = self._config.recorders
+            channel = _preferred.get(recorders, recorders[0]) if recorders else recorder_channel(self._config)
+            if not channel:
+                self._why = "this client has none (ClientConfig.recorder)"
+                raise self.given_up()
+            self._progress_at = now
             self._line = self._lines.take() if self._lines is not None else None
             if self._line is not None:
                 self._line.on_message = self._take
             else:
-                self._line = RecorderLine.of_client(self._config, self._take)
-            if self._line is None:
-                self._why = "this client has none (ClientConfig.recorder)"
-                raise self.given_up()
+                self._line = RecorderLine.of_client(self._config, channel, self._take)
             self._steps = self._line.connecting(self._config.key, self._request)
         waits_for = next(self._steps, None)
         if waits_for is None:
-            self._steps, self._heard_at = None, now
+            self._steps, self._heard_at, self._progress_at = None, now, now
             self._give_up_at = max(self._give_up_at, self._begun_at + self._patience_s)
         else:
             self._why = waits_for
@@ -110,6 +137,7 @@ class Question:
         self._give_up_at = time.monotonic() + self._patience_s  # it is there, and perhaps behind
         if isinstance(message, FollowPosition):
             return
+        self._progress_at = time.monotonic()
         behind = data[message.encoded_length :]
         if isinstance(message, FollowEnded):
             is_complete = message.reason is FollowEnd.COMPLETE
@@ -128,6 +156,9 @@ class Question:
 
     def lose(self, why: str) -> None:
         """Nothing more comes over this line: the next step begins anew, in a moment."""
+        recorders = self._config.recorders
+        if self._line is not None and self._line.channel in recorders:
+            _preferred[recorders] = recorders[(recorders.index(self._line.channel) + 1) % len(recorders)]
         self.close()
         self._why = why
         self._step_at = time.monotonic() + RETRY_PAUSE_S

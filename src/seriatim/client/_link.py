@@ -19,9 +19,9 @@ from typing import Any, Self
 import numpy as np
 
 from seriatim._common.exclusive import CallGuard, guarded
-from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._native import ffi, lib
-from seriatim._transport.connection import Connection, LoggedOn, refused_logon
+from seriatim._transport.connection import Connection, LoggedOn, SessionConnection, refused_logon
+from seriatim._transport.connector import Connector, silence_s
 from seriatim._transport.response_stream import new_correlation_id
 from seriatim._transport.session_claim import Claim
 from seriatim.client._blocking import REST_MAX_S, Buffers, Client
@@ -103,6 +103,7 @@ class Link:
         self.connections = 0
         """How many there were."""
         self._guard = self.turn
+        self._connector = Connector(self.config)
         self._connection: Connection | None = None
         self._native: Any = None
         self._tells_apart = True
@@ -110,6 +111,8 @@ class Link:
         """By the place that the native link gives them."""
         self._used: dict[LinkSession, None] = {}
         """Those that may keep something that the native link has given already."""
+        self._away: dict[LinkSession, None] = {}
+        """Those that have not logged on over the current connection, which one session's call may have made."""
         self.catching_up = CatchingUp()
         self._places = np.empty(READY_MAX, np.uint32)
         self._heard_bytes = 0
@@ -127,7 +130,7 @@ class Link:
         """Connects. Raises NoAnswer if no node answers in time, ConfigError if this link is connected already."""
         if self._native is not None:
             raise ConfigError("this link is connected; close it first, or make another")
-        connection = Connection(self.config)
+        connection = self._connector.connect()
         native = ffi.new("seriatim_link_t **")
         try:
             checked(lib.seriatim_link_new(connection.native(), native))
@@ -186,8 +189,7 @@ class Link:
             left_s = max(deadline - time.monotonic(), 0.0)
             try:
                 found = self._look(min(left_s, REST_MAX_S if behind else LISTEN_INTERVAL_S))
-                if self.is_silent():
-                    self._disconnect()
+                self.disconnect_if_silent()
             except Disconnected:
                 if not self.waits:
                     raise
@@ -212,13 +214,15 @@ class Link:
         the configuration says."""
         waits, self.waits = self.waits, True
         try:
-            return [] if self.is_connected else self._log_on_again(patience_s)
+            return [] if self.is_connected and not self._away else self._log_on_again(patience_s)
         finally:
             self.waits = waits
 
     def _look(self, timeout_s: float) -> "list[LinkSession]":
         native, count = self.native, self.buffers.taken
         checked(lib.seriatim_link_check_connected(native))
+        if self._away:
+            raise Disconnected("sessions of this link must log on again; Link.come_back does that")
         places = ffi.from_buffer("uint32_t[]", self._places)
         wait_ns = round(timeout_s * 1e9)
         checked(lib.seriatim_link_ready(native, time.monotonic_ns(), wait_ns, places, READY_MAX, count))
@@ -238,7 +242,7 @@ class Link:
                 if time.monotonic() > now + patience_s:
                     raise Disconnected(f"no node took this link back in {patience_s} s: {error}") from error
                 time.sleep(RECONNECT_PAUSE_S)
-        away = [session for session in self._sessions.values() if session.may_return]
+        away, self._away = [session for session in self._away if session.may_return], {}
         with suppress(Disconnected):
             for session in away:
                 session.ask()
@@ -256,21 +260,24 @@ class Link:
         native = self.native
         if self._connection is None or not self.is_connected:
             self._disconnect()
-            connection = Connection(self.config, deadline)
+            connection = self._connector.connect(deadline)
             checked(lib.seriatim_link_reconnect(native, connection.native()))
             self._goes_over(connection)
             return connection
         return self._connection
 
-    def is_silent(self) -> bool:
-        """After a look for something new: has nothing come for long, not even a heartbeat?"""
+    def disconnect_if_silent(self) -> bool:
+        """After a read: close the connection if not even a heartbeat has come for long. Returns True if it did."""
         now = time.monotonic()
-        if now >= self._listen_at and self._connection is not None:
-            self._listen_at = now + LISTEN_INTERVAL_S
-            heard_bytes = self._connection.heard_bytes()
-            if heard_bytes != self._heard_bytes:
-                self._heard_bytes, self._heard_at = heard_bytes, now
-        return now - self._heard_at > NODE_SILENCE_S
+        if now < self._listen_at or self._connection is None:
+            return False
+        self._listen_at = now + LISTEN_INTERVAL_S
+        heard_bytes = self._connection.heard_bytes()
+        if heard_bytes != self._heard_bytes:
+            self._heard_bytes, self._heard_at = heard_bytes, now
+        elif now - self._heard_at > silence_s(self.config):
+            self._disconnect()
+        return self._connection is None
 
     def ask(self, claim: Claim, native: Any) -> int:
         """Sends a logon; gives its correlation id."""
@@ -282,13 +289,15 @@ class Link:
     def await_logon(self, correlation_id: int) -> LoggedOn:
         """The answer to a logon. Raises LogonRefused, NoAnswer or Disconnected."""
         answer = ffi.new("seriatim_logon_answer_t *")
-        if not checked(
-            lib.seriatim_link_answer(self.native, correlation_id, round(self.config.timeout_s * 1e9), answer)
-        ):
-            lib.seriatim_link_give_up(self.native, correlation_id)
-            raise NoAnswer(
-                f"the node on {self.config.ingress} does not answer a logon (waited {self.config.timeout_s} s)"
-            )
+        timeout_s = self.config.timeout_s
+        deadline, step_ns = time.monotonic() + timeout_s, round(min(timeout_s, LISTEN_INTERVAL_S) * 1e9)
+        while not checked(lib.seriatim_link_answer(self.native, correlation_id, step_ns, answer)):
+            if self.config.members and self.disconnect_if_silent():
+                raise NoAnswer("the leader was lost during the logon")
+            if time.monotonic() > deadline:
+                lib.seriatim_link_give_up(self.native, correlation_id)
+                assert self._connection is not None
+                raise NoAnswer(f"the node on {self._connection.ingress} does not answer a logon (waited {timeout_s} s)")
         if answer.refusal:
             raise refused_logon(RefusalReason(answer.refusal))
         self._tells_apart = answer.tells_apart
@@ -313,10 +322,15 @@ class Link:
             raise LogonRefused(text, RefusalReason.UNSUPPORTED_VERSION)
         self._sessions[place] = session
 
+    def logged_on(self, session: "LinkSession") -> None:
+        """A session has logged on over the current connection."""
+        self._away.pop(session, None)
+
     def left(self, place: int, session: "LinkSession") -> None:
         """A session is closed."""
         self._sessions.pop(place, None)
         self._used.pop(session, None)
+        self._away.pop(session, None)
         self.catching_up.leave(session)
 
     def used(self, session: "LinkSession") -> None:
@@ -326,6 +340,7 @@ class Link:
     def _goes_over(self, connection: Connection) -> None:
         self._connection = connection
         self.connections += 1
+        self._away = dict.fromkeys(self._sessions.values())
         self._heard_at = time.monotonic()
 
     def _disconnect(self) -> None:
@@ -465,6 +480,10 @@ class LinkSession(Client):
         self._link.reach(deadline)
         return self._line
 
+    def _logged_on_over(self, connection: SessionConnection, logon: LoggedOn) -> None:
+        self._link.logged_on(self)
+        super()._logged_on_over(connection, logon)
+
     def _check_open(self) -> None:
         failure, self._failure = self._failure, None
         if failure is not None:
@@ -485,5 +504,5 @@ class LinkSession(Client):
         super()._reconnect(deadline)
 
     def _reconnect_if_silent(self) -> None:
-        if self._link.is_silent():
+        if self._link.disconnect_if_silent():
             self._reconnect()

@@ -10,7 +10,6 @@ from typing import Any
 import numpy as np
 
 from seriatim._common.exclusive import guarded
-from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._transport.connection import Connection, LoggedOn, SessionConnection
 from seriatim._transport.paths import UDP_SILENCE_S, Path, Paths
 from seriatim.client._calls import joined
@@ -34,7 +33,8 @@ class PathLink(SessionLink):
     def path(self) -> str:
         """What carries this client's commands now: `ipc`, `udp` or `grpc`."""
         if self._paths is None:
-            return Path.IPC.value if self.config.ingress.startswith(IPC) else Path.UDP.value
+            is_ipc = all(channel.startswith(IPC) for channel in self.config.ingress_channels)
+            return Path.IPC.value if is_ipc else Path.UDP.value
         return self._paths.path.value
 
     @property
@@ -111,4 +111,4 @@ class PathLink(SessionLink):
 
     @property
     def _silence_s(self) -> float:
-        return UDP_SILENCE_S if self._paths is not None and self._paths.path is Path.UDP else NODE_SILENCE_S
+        return UDP_SILENCE_S if self._paths is not None and self._paths.path is Path.UDP else super()._silence_s

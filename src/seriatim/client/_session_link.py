@@ -10,10 +10,10 @@ from dataclasses import replace
 from typing import Any
 
 from seriatim._common.exclusive import CallGuard, guarded
-from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._common.numbers import U32_MAX, U64_MAX, whole_number
 from seriatim._native import ffi, lib
-from seriatim._transport.connection import Connection, LoggedOn, SessionConnection
+from seriatim._transport.connection import LoggedOn, SessionConnection
+from seriatim._transport.connector import Connector, silence_s
 from seriatim._transport.session_claim import NO_TAG, Claim
 from seriatim.client._calls import LastEvent
 from seriatim.client._catch_up import Missed
@@ -24,6 +24,7 @@ from seriatim.errors import (
     Disconnected,
     LogLost,
     LogonRefused,
+    NoAnswer,
     NodeFailed,
     OutcomeUnknown,
     SeriatimError,
@@ -75,6 +76,7 @@ class SessionLink:
             tenant=tenant,
             client_tag=client_tag,
         )
+        self._connector = Connector(self.config)
         self._connection: SessionConnection | None = None
         self._native: Any = None
         self._logon: LoggedOn | None = None
@@ -98,7 +100,18 @@ class SessionLink:
         """
         if self._native is not None:
             raise ConfigError(f"this client is connected, with session {self.session}; close it first, or make another")
-        connection = self._open_connection(math.inf)
+        if not self.config.members:
+            return self._first_logon(self._open_connection(math.inf))
+        deadline = time.monotonic() + self.config.timeout_s
+        while True:
+            connection = self._open_connection(deadline)
+            try:
+                return self._first_logon(connection)
+            except (Disconnected, NoAnswer):  # the leader has failed meanwhile
+                if time.monotonic() > deadline:
+                    raise
+
+    def _first_logon(self, connection: SessionConnection) -> None:
         try:
             logon = connection.log_on(self._next_claim())
             native = ffi.new("seriatim_session_t **")
@@ -240,7 +253,7 @@ class SessionLink:
     @property
     def _silence_s(self) -> float:
         """A node that was silent for longer is gone."""
-        return NODE_SILENCE_S
+        return silence_s(self.config)
 
     @property
     def _venue(self) -> ClientConfig:
@@ -261,7 +274,6 @@ class SessionLink:
             except SeriatimError as error:
                 self._give_up(error, late=time.monotonic() > deadline)
                 time.sleep(RECONNECT_PAUSE_S)
-        self._heard_at = time.monotonic()
         if trouble:
             self._mend(Trouble(trouble))
 
@@ -288,11 +300,12 @@ class SessionLink:
         return replace(self._claim, resumes=self._claim.resumes or self._native is not None)
 
     def _open_connection(self, deadline: float) -> SessionConnection:
-        return Connection(self.config, deadline)
+        return self._connector.connect(deadline)
 
     def _logged_on_over(self, connection: SessionConnection, logon: LoggedOn) -> None:
         returns = self._last_event is not None or self._logon is not None
         self._connection, self._logon = connection, logon
+        self._heard_at = time.monotonic()
         self._claim = replace(self._claim, session=logon.session)
         is_missing = bool(lib.seriatim_session_missed(self._native, self._gap))
         copies = returns and logon.takes_copies

@@ -120,8 +120,13 @@ pub enum ConductorRequest {
 
 /// A message from the conductor to the order entry loop.
 pub enum OrderMessage {
-    /// The streams to the venue.
-    Connected(SentStreams),
+    /// Supplies a connection to the venue.
+    Connected {
+        /// Its streams.
+        streams: SentStreams,
+        /// Silence after which it counts as lost.
+        silence_ns: i64,
+    },
     /// Logs a client's session on at the venue, for the first time or again.
     LogOn {
         /// The connection.

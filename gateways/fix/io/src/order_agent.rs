@@ -43,6 +43,10 @@ pub struct OrderAgent {
     inbox: Receiver<OrderMessage>,
     ready_slots: Vec<u32>,
     last_tick_ns: i64,
+    /// Silence after which the venue counts as lost: a killed or paused leader closes no stream.
+    silence_ns: i64,
+    /// Time since the venue's last message, counted in ticks, so that a pause of this process does not add to it.
+    silent_ns: i64,
     /// Time at which the loop ends at the latest, once it is stopping.
     stop_deadline_ns: Option<i64>,
     cycles: u32,
@@ -89,6 +93,8 @@ impl OrderAgent {
             inbox,
             ready_slots: vec![0; READY_PER_POLL],
             last_tick_ns: 0,
+            silence_ns: i64::MAX,
+            silent_ns: 0,
             stop_deadline_ns: None,
             cycles: 0,
             idle: SocketIdleStrategy::default(),
@@ -196,7 +202,10 @@ impl OrderAgent {
 
     fn on_message(&mut self, message: OrderMessage, now_ns: i64) {
         match message {
-            OrderMessage::Connected(streams) => self.connect(&streams.0),
+            OrderMessage::Connected { streams, silence_ns } => {
+                (self.silence_ns, self.silent_ns) = (silence_ns, 0);
+                self.connect(&streams.0);
+            }
             OrderMessage::LogOn { client, admission, message, correlation_id } => {
                 let connection = self.connections.get_mut(&client);
                 if connection
@@ -286,7 +295,17 @@ impl OrderAgent {
         count > 0
     }
 
+    fn check_silence(&mut self) {
+        let Some(link) = self.shared.link.clone().filter(|_| self.shared.is_linked) else { return };
+        let link = &mut *link.borrow_mut();
+        self.silent_ns = if link.take_has_received() { 0 } else { self.silent_ns + TICK_NS };
+        if self.silent_ns > self.silence_ns {
+            self.on_venue_lost(link);
+        }
+    }
+
     fn tick(&mut self, now_ns: i64) {
+        self.check_silence();
         for (id, connection) in &mut self.connections {
             connection.tick(&mut self.shared, now_ns);
             schedule(&mut self.ready_queue, *id, connection);

@@ -64,6 +64,7 @@ pub struct Link {
     /// Points to the `Reader` of the current poll. The assembler passes this box's address to [`on_message`].
     reader: Box<*mut c_void>,
     is_shared: bool,
+    has_received: bool,
     /// True once the streams may have been closed.
     is_disconnected: bool,
     /// Created on demand, for callers with an event loop of their own.
@@ -99,6 +100,7 @@ impl Link {
             assembler,
             reader,
             is_shared,
+            has_received: false,
             is_disconnected: false,
             wakeup: None,
         })
@@ -148,6 +150,11 @@ impl Link {
                 && aeron_subscription_is_connected(self.streams.subscription)
         };
         if is_connected && !self.core.is_lost() { Ok(()) } else { Err(disconnected()) }
+    }
+
+    /// Returns true if anything, if only a heartbeat, has been read since the last call.
+    pub fn take_has_received(&mut self) -> bool {
+        std::mem::take(&mut self.has_received)
     }
 
     /// Sends a logon with this correlation id. `slot` identifies the session if it was logged on before.
@@ -298,6 +305,7 @@ impl Link {
             let handler = aeron_controlled_fragment_assembler_handler;
             aeron_subscription_controlled_poll(subscription, handler, assembler.cast(), FRAGMENTS_PER_POLL)
         };
+        self.has_received |= polled > 0;
         if polled < 0 { Err(Error::aeron("poll for events")) } else { Ok(reader.rows.count) }
     }
 

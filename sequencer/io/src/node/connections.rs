@@ -17,7 +17,7 @@ use sequencer::egress::Outboxes;
 use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::ingress::intake::ConnectionId;
 use sequencer::node::responses::Connect;
-use sequencer::node::responses::{FlushState, ResponseStreams, greet};
+use sequencer::node::responses::{FlushState, ResponseStreams, greet, redirect};
 use sequencer::session::users::{User, UserName};
 use sha2::{Digest, Sha256};
 use std::ffi::CStr;
@@ -226,6 +226,9 @@ impl Connections {
         let seed = Sha256::new_with_prefix(self.nonce_seed);
         let nonce: [u8; 32] = seed.chain_update(self.nonce_count.to_le_bytes()).finalize().into();
         let mut outbox = Outbox::new(self.client, publication.0);
+        if let Some(leader) = request.redirect {
+            redirect(&mut outbox, request.correlation_id, leader);
+        }
         greet(&mut outbox, request.correlation_id, request.is_supported_version, &nonce);
         if let Some(connection) = self.get_mut(connection) {
             connection.state = State::Open { outbox, nonce, publication };

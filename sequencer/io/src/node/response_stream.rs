@@ -17,13 +17,16 @@ pub struct StreamRequest {
     pub correlation_id: u64,
     /// True if the client uses this node's protocol version.
     pub is_supported_version: bool,
+    /// The leader's id, or 0, if a member that is not the leader has read the request.
+    pub redirect: Option<u64>,
 }
 
 impl StreamRequest {
     /// Returns `None` if the channel contains a NUL.
     pub fn new(connect: &Connect) -> Option<Self> {
-        let Connect { stream_id, correlation_id, is_supported_version, .. } = *connect;
-        Some(Self { channel: CString::new(connect.channel).ok()?, stream_id, correlation_id, is_supported_version })
+        let Connect { stream_id, correlation_id, is_supported_version, redirect, .. } = *connect;
+        let channel = CString::new(connect.channel).ok()?;
+        Some(Self { channel, stream_id, correlation_id, is_supported_version, redirect })
     }
 
     /// Returns true if both requests name the same channel and stream id.
