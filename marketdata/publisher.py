@@ -20,7 +20,7 @@ from seriatim.marketdata.feed import Feed, FeedOpener
 from seriatim.marketdata.public_log import INDEX_SESSION, WORD, PublicLog, UncommittedPackets, words_of
 from seriatim.marketdata.replica import MarketReplica, Packets
 from seriatim.marketdata.settings import PublisherConfig, feed_of
-from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress
+from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
 from seriatim.recorder.event_log import TERMS
 from seriatim.sequencer.recovery.overrides import authenticated_skips
 from seriatim.sequencer.recovery.snapshot_store import load_newest_snapshot
@@ -40,9 +40,11 @@ class Publisher(LogBuilder):
     row = WORD
     commit_interval_s = 1.0  # a commit delays publication, and uncommitted packets are served from memory
 
-    def __init__(self, config: PublisherConfig, *, on_progress: OnProgress | None = None) -> None:
+    def __init__(
+        self, config: PublisherConfig, *, on_progress: OnProgress | None = None, stopped: Stopped | None = None
+    ) -> None:
         check_settings(config, PublisherConfig)
-        super().__init__(config, on_progress=on_progress)
+        super().__init__(config, on_progress=on_progress, stopped=stopped)
         self.config = config
         self._uncommitted = UncommittedPackets()
         self._is_live = False

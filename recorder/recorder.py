@@ -11,7 +11,7 @@ from typing import Any
 from seriatim.config import RecorderConfig, check_settings
 from seriatim.errors import ReplicaDiffers
 from seriatim.journal.format.run import Run
-from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress
+from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
 from seriatim.recorder.endpoints import EndpointOpener
 from seriatim.recorder.hash_check import HashChecker
 from seriatim.recorder.replica import RecordingReplica
@@ -29,9 +29,11 @@ class Recorder(LogBuilder):
     what = "event log"
     rest_s = 0.02
 
-    def __init__(self, config: RecorderConfig, *, on_progress: OnProgress | None = None) -> None:
+    def __init__(
+        self, config: RecorderConfig, *, on_progress: OnProgress | None = None, stopped: Stopped | None = None
+    ) -> None:
         check_settings(config, RecorderConfig)
-        super().__init__(config, on_progress=on_progress)
+        super().__init__(config, on_progress=on_progress, stopped=stopped)
         self.config = config
         self.events = 0
         """Events recorded since it was started."""

@@ -135,7 +135,7 @@ def command(
 
         with ExitStack() as stack:
             with progress("catching up", end_seq) as advance_to:
-                publisher = stack.enter_context(Publisher(config, on_progress=advance_to))
+                publisher = stack.enter_context(Publisher(config, on_progress=advance_to, stopped=should_stop))
                 publisher.catch_up(should_stop)
             if not once:
                 notify_ready()

@@ -115,7 +115,7 @@ def record(config: RecorderConfig, once: bool, should_stop: Callable[[], bool]) 
     end_seq = journal_end(config.journal)
     with ExitStack() as stack:
         with progress("catching up", end_seq) as advance_to:
-            recorder = stack.enter_context(Recorder(config, on_progress=advance_to))
+            recorder = stack.enter_context(Recorder(config, on_progress=advance_to, stopped=should_stop))
             start_s = time.monotonic()
             recorder.catch_up(should_stop)
             elapsed_s = time.monotonic() - start_s

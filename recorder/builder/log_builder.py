@@ -51,6 +51,7 @@ IDLE_MIN_S, IDLE_MAX_S = 0.001, 0.05
 """Range of the idle backoff, which bounds the latency of queries. A new journal block ends the wait at once."""
 
 OnProgress = Callable[[int], None]
+Stopped = Callable[[], bool]
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,6 +89,9 @@ class LogBuilder(ABC):
 
     `on_progress(seq)` is called a few times a second until it has caught up.
 
+    Beside a cluster member whose journal ends before the log, entering waits for the missing blocks. It raises
+    RecorderFailed if `stopped()` becomes true meanwhile.
+
     Raises the journal's errors, `JournalLocked` and `EventLogMismatch` for the log, and PositionGone if the journal was
     truncated too far.
     """
@@ -103,8 +107,11 @@ class LogBuilder(ABC):
     rest_s: ClassVar[float] = 0.0
     """Pause after reading, to batch blocks: ten cost little more than one."""
 
-    def __init__(self, config: BuilderConfig, *, on_progress: OnProgress | None = None) -> None:
+    def __init__(
+        self, config: BuilderConfig, *, on_progress: OnProgress | None = None, stopped: Stopped | None = None
+    ) -> None:
         self._settings = config
+        self._stopped = stopped
         self.log = Log(f"seriatim.{self.who}")
         self.recorded = 0
         """Commands recorded since it was started."""
@@ -127,6 +134,7 @@ class LogBuilder(ABC):
             self._reader = self._stack.enter_context(JournalReader(config.journal))
             self._reader.check_complete()
             cluster_id = self._reader.meta.cluster_id
+            self._is_beside_member = len(self._reader.meta.membership) > 1
             self._writer = self._stack.enter_context(
                 EventLogWriter(
                     config.log,
@@ -211,9 +219,9 @@ class LogBuilder(ABC):
         the log was set aside or a node has just recovered.
         """
         for end in filter(lambda end: end.index, self._restore_within_log()):
-            while (run := self._reader.run(end.index)) is not None:
-                self._execute(run)
-                self._note(run)
+            self._replay_through(end.index)
+            if self._is_beside_member:
+                self._await_member(end.index)
             if self._reader.next_index <= end.index:
                 if self._await_node_recovery():
                     return False
@@ -224,6 +232,30 @@ class LogBuilder(ABC):
                 self._set_aside(end.first_seq, problem, is_damaged=False)
                 return False
         return True
+
+    def _replay_through(self, index: int) -> None:
+        while (run := self._reader.run(index)) is not None:
+            self._execute(run)
+            self._note(run)
+
+    def _await_member(self, index: int) -> None:
+        """Replay through block `index` as the member's journal grows. A power cut can make a member forget that its
+        last blocks were committed. The cluster never loses them, so there is no timeout.
+        """
+        if self._reader.next_index <= index:
+            self.log.info(
+                f"the {self.what} is ahead of the journal; waiting for the member to catch up",
+                journal_index=self._reader.next_index - 1,
+                log_index=index,
+            )
+        while self._reader.next_index <= index:
+            if self._stopped is not None and self._stopped():
+                raise RecorderFailed(
+                    f"stopped while the {self.what} was ahead of the journal in {self._settings.journal}; it is "
+                    "unchanged. Start the member, and a majority of its cluster"
+                )
+            time.sleep(IDLE_MAX_S)
+            self._replay_through(index)
 
     def _await_node_recovery(self) -> bool:
         """Wait for a node's recovery, because after a power cut the journal's last block may be unreachable until then.

@@ -160,7 +160,7 @@ def test_a_client_detects_a_dead_node_by_its_silence_when_aeron_does_not(
     journal: Path, monkeypatch: pytest.MonkeyPatch
 ):
     """A stream never closes if its publisher is killed mid-message, or if the driver has long timeouts."""
-    monkeypatch.setattr("seriatim.client._session_link.NODE_SILENCE_S", 2.0)
+    monkeypatch.setattr("seriatim._transport.connector.NODE_SILENCE_S", 2.0)
     with external_driver(
         client_liveness_timeout_ns=60_000_000_000, publication_unblock_timeout_ns=70_000_000_000
     ) as driver:
