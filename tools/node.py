@@ -44,6 +44,7 @@ POLL_S = 0.25
 @driver_option("Media driver directory; clients must use the same one")
 @click.option(
     "--outside-driver",
+    "external_driver",
     is_flag=True,
     help="Use the standalone driver (`seriatim driver`) in --aeron-dir instead of an embedded one.",
 )
