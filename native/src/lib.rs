@@ -4,6 +4,7 @@
 //! blocks rely.
 
 mod aeron;
+mod certificates;
 mod client;
 mod crc;
 mod engine;

@@ -10,6 +10,7 @@ macro_rules! opaque {
 
 opaque!(
     aeron_async_add_exclusive_publication_t,
+    aeron_async_add_subscription_t,
     aeron_context_t,
     aeron_controlled_fragment_assembler_t,
     aeron_counter_t,
@@ -35,6 +36,7 @@ pub const AERON_ACTION_CONTINUE: c_int = 4;
 
 pub type aeron_reserved_value_supplier_t = Option<unsafe extern "C" fn(*mut c_void, *mut u8, usize) -> i64>;
 pub type aeron_notification_t = Option<unsafe extern "C" fn(*mut c_void)>;
+pub type aeron_on_image_t = Option<unsafe extern "C" fn(*mut c_void, *mut aeron_subscription_t, *mut aeron_image_t)>;
 pub type aeron_fragment_handler_t = unsafe extern "C" fn(*mut c_void, *const u8, usize, *mut aeron_header_t);
 pub type aeron_controlled_fragment_handler_t =
     unsafe extern "C" fn(*mut c_void, *const u8, usize, *mut aeron_header_t) -> c_int;
@@ -130,6 +132,7 @@ unsafe extern "C" {
     pub fn aeron_subscription_is_closed(subscription: *mut aeron_subscription_t) -> bool;
     pub fn aeron_subscription_close(subscription: *mut aeron_subscription_t, on_complete: aeron_notification_t, clientd: *mut c_void) -> c_int;
     pub fn aeron_header_position_bits_to_shift(header: *mut aeron_header_t) -> usize;
+    pub fn aeron_header_context(header: *mut aeron_header_t) -> *mut c_void;
     pub fn aeron_header_position(header: *mut aeron_header_t) -> i64;
 
     pub fn aeron_image_controlled_poll(image: *mut aeron_image_t, handler: aeron_controlled_fragment_handler_t, clientd: *mut c_void, fragment_limit: usize) -> c_int;
@@ -154,6 +157,8 @@ unsafe extern "C" {
     pub fn aeron_async_add_exclusive_publication(adding: *mut *mut aeron_async_add_exclusive_publication_t, client: *mut aeron_t, uri: *const c_char, stream_id: i32) -> c_int;
     pub fn aeron_async_add_exclusive_publication_poll(publication: *mut *mut aeron_exclusive_publication_t, adding: *mut aeron_async_add_exclusive_publication_t) -> c_int;
     pub fn aeron_async_add_exclusive_publication_cancel(client: *mut aeron_t, adding: *mut aeron_async_add_exclusive_publication_t) -> c_int;
+    pub fn aeron_async_add_subscription(adding: *mut *mut aeron_async_add_subscription_t, client: *mut aeron_t, uri: *const c_char, stream_id: i32, on_available: aeron_on_image_t, available_clientd: *mut c_void, on_unavailable: aeron_on_image_t, unavailable_clientd: *mut c_void) -> c_int;
+    pub fn aeron_async_add_subscription_poll(subscription: *mut *mut aeron_subscription_t, adding: *mut aeron_async_add_subscription_t) -> c_int;
     pub fn aeron_exclusive_publication_constants(publication: *mut aeron_exclusive_publication_t, constants: *mut aeron_publication_constants_t) -> c_int;
     pub fn aeron_subscription_for_each_image(subscription: *mut aeron_subscription_t, handler: unsafe extern "C" fn(*mut aeron_image_t, *mut c_void), clientd: *mut c_void);
     pub fn aeron_controlled_fragment_assembler_create(assembler: *mut *mut aeron_controlled_fragment_assembler_t, delegate: aeron_controlled_fragment_handler_t, clientd: *mut c_void) -> c_int;

@@ -1,1 +1,3 @@
 //! Runs a cluster member over Aeron and a disk.
+
+pub mod peers;
