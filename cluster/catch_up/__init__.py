@@ -1,0 +1,7 @@
+"""Catch-up: members copy committed blocks and snapshots from each other, outside Raft."""
+
+from seriatim.cluster.catch_up.copier import catch_up
+from seriatim.cluster.catch_up.segment_repair import repair
+from seriatim.cluster.catch_up.service import CopyService
+
+__all__ = ["CopyService", "catch_up", "repair"]

@@ -1,0 +1,76 @@
+"""Copies the committed blocks that a member has missed."""
+
+import contextlib
+import threading
+import time
+
+from seriatim.cluster.catch_up.install import begin_at, copy_snapshot, invalid_block, log, store_skips, write_segment
+from seriatim.cluster.catch_up.protocol import BATCH_BYTES
+from seriatim.cluster.catch_up.source import Inventory, Source, Stopped
+from seriatim.cluster.catch_up.sources import Sources
+from seriatim.cluster.config import ClusterConfig
+from seriatim.config import NodeConfig
+from seriatim.journal import JournalDamaged, Meta, OutOfOrder
+from seriatim.journal.storage.lock import WriterLock, preventing_truncation
+from seriatim.sequencer.node.conductor import open_writer
+
+
+def catch_up(
+    cluster: ClusterConfig, member_id: int, config: NodeConfig, through_index: int, stop: threading.Event
+) -> None:
+    """Append blocks from the other members to this member's journal, whose writer must be closed.
+
+    Returns once the segments reach block `through_index` and are close to the end of a source's, or once `stop` is set.
+    Until then it waits for a member that can supply them. After a crash the journal opens, or `repair` completes it.
+
+    Raises the errors of `JournalWriter`, OSError, and ConfigError if the certificate cannot be used.
+    """
+    sources, started_at = Sources(cluster, member_id, stop), time.monotonic()
+    with contextlib.closing(_Copier(config, through_index)) as copier, contextlib.suppress(Stopped):
+        first_index = copier.next_index()
+        sources.copy(copier.next_index, copier.copy_from)
+        seconds = round(time.monotonic() - started_at, 3)
+        log.info("blocks copied", first_index=first_index, last_index=copier.next_index() - 1, seconds=seconds)
+
+
+class _Copier:
+    def __init__(self, config: NodeConfig, through_index: int) -> None:
+        self._config = config
+        self._through_index = through_index
+        self._writer = open_writer(config)
+
+    def next_index(self) -> int:
+        return self._writer.position.index + 1
+
+    def copy_from(self, source: Source) -> bool:
+        """Copy what this source has. Return True if the journal has caught up."""
+        inventory = source.inventory()
+        if inventory.first_index > self.next_index():
+            if self.next_index() > self._through_index:
+                return True
+            self._skip_gap(source, inventory)
+        while True:
+            store_skips(self._writer.meta, inventory.skips, self._config.key, self._writer.position.next_seq)
+            if not (values := source.blocks(self.next_index())):
+                return self.next_index() > self._through_index
+            try:
+                self._writer.append_stored(values)
+            except (JournalDamaged, OutOfOrder) as error:
+                raise invalid_block(error) from None
+            # Under load a source never runs out, but a short batch shows that its end is near.
+            if self.next_index() > self._through_index and sum(map(len, values)) < BATCH_BYTES // 4:
+                store_skips(self._writer.meta, inventory.skips, self._config.key, self._writer.position.next_seq)
+                return True
+
+    def _skip_gap(self, source: Source, inventory: Inventory) -> None:
+        """Continue from a snapshot of a source that has truncated the next block."""
+        folder = self._config.journal
+        first_index, values = copy_snapshot(source, inventory, self._writer.meta, self.next_index())
+        self._writer.close()
+        with contextlib.closing(WriterLock(folder)), preventing_truncation(folder), Meta(folder) as meta:
+            write_segment(folder, first_index, values)
+            begin_at(meta, first_index)
+        self._writer = open_writer(self._config)
+
+    def close(self) -> None:
+        self._writer.close()

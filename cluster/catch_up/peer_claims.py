@@ -1,0 +1,30 @@
+"""The other members' claims on this member's journal, so that truncation keeps what they have not stored yet."""
+
+from pathlib import Path
+
+from seriatim.journal.storage.claims import Claim
+
+
+class PeerClaims:
+    """One claim per peer, named `member-N`. It is locked only while the peer is connected, so the claim of an absent
+    peer lapses when the disk is nearly full, or can be released. That peer then catches up from a snapshot.
+    """
+
+    def __init__(self, journal: Path) -> None:
+        self._journal = journal
+        self._held: dict[int, Claim] = {}
+
+    def create(self, peer: int) -> None:
+        """Make sure that a peer has a claim, even if it never connects. Raises OSError."""
+        Claim(self._journal, f"member-{peer}").close()
+
+    def update(self, peer: int, *, is_connected: bool, checkpointed: int) -> None:
+        """Record that a peer has the blocks through `checkpointed` in its segments. Raises OSError."""
+        claim = self._held.get(peer)
+        if claim is not None and not (is_connected and claim.path.exists()):
+            self._held.pop(peer).close()
+        if is_connected:
+            if peer not in self._held:
+                self._held[peer] = Claim(self._journal, f"member-{peer}")
+            if checkpointed > self._held[peer].index:
+                self._held[peer].advance(checkpointed)

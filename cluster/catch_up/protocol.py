@@ -1,0 +1,68 @@
+"""Messages of the copy service: a JSON object and a binary payload. See `docs/reference/cluster.md`."""
+
+import json
+import socket
+import struct
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from seriatim.errors import SeriatimError
+
+PREFIX = struct.Struct("<II")
+"""Lengths of the JSON object and of the payload."""
+VALUE_LENGTH = struct.Struct("<I")
+BATCH_BYTES = 2 << 20
+"""Blocks or snapshot bytes per response: enough to hide a round trip and a flush, and little to repeat."""
+REQUEST_BYTES_MAX = 4_096
+RESPONSE_BYTES_MAX = 16 << 20
+
+Fields = dict[str, Any]
+
+
+class CopyFailed(SeriatimError):
+    """Another member's copy service is unreachable, has stalled or refused, or has sent invalid data."""
+
+
+def send_message(connection: socket.socket, fields: Fields, payload: bytes = b"") -> None:
+    """Send one message. Raises OSError."""
+    text = json.dumps(fields).encode()
+    connection.sendall(PREFIX.pack(len(text), len(payload)) + text + payload)
+
+
+def receive_message(read_into: Callable[[memoryview], int], bytes_max: int) -> tuple[Fields, memoryview]:
+    """Receive one message. Raises CopyFailed if it is malformed, and ConnectionError at the end of the stream."""
+    text_bytes, payload_bytes = PREFIX.unpack(_read(read_into, PREFIX.size))
+    if text_bytes + payload_bytes > bytes_max:
+        raise CopyFailed(f"a message has {text_bytes + payload_bytes} bytes; the limit is {bytes_max}")
+    body = _read(read_into, text_bytes + payload_bytes)
+    try:
+        fields = json.loads(bytes(body[:text_bytes]))
+    except (ValueError, RecursionError):
+        fields = None
+    if not isinstance(fields, dict):
+        raise CopyFailed("a message does not begin with a JSON object")
+    return fields, body[text_bytes:]
+
+
+def _read(read_into: Callable[[memoryview], int], size_bytes: int) -> memoryview:
+    buffer, filled = memoryview(bytearray(size_bytes)), 0
+    while filled < size_bytes:
+        if not (received := read_into(buffer[filled:])):
+            raise ConnectionResetError("the connection was closed")
+        filled += received
+    return buffer
+
+
+def join_values(values: Sequence[bytes]) -> bytes:
+    """Encode stored blocks as a payload."""
+    return b"".join(part for value in values for part in (VALUE_LENGTH.pack(len(value)), value))
+
+
+def split_values(payload: memoryview) -> list[bytes]:
+    """Decode a payload of stored blocks. A truncated one fails its checksum later."""
+    values, offset = [], 0
+    while offset < len(payload):
+        start = offset + VALUE_LENGTH.size
+        offset = start + int.from_bytes(payload[offset:start], "little")
+        values.append(bytes(payload[start:offset]))
+    return values

@@ -1,0 +1,167 @@
+"""Replaces a member's damaged or missing segments with copies from the other members."""
+
+import contextlib
+import threading
+from dataclasses import dataclass
+from pathlib import Path
+
+from seriatim.cluster.catch_up.install import (
+    begin_at,
+    check_values,
+    copy_snapshot,
+    log,
+    set_aside,
+    store_skips,
+    write_segment,
+)
+from seriatim.cluster.catch_up.protocol import CopyFailed
+from seriatim.cluster.catch_up.source import Source, Stopped
+from seriatim.cluster.catch_up.sources import Sources
+from seriatim.cluster.config import ClusterConfig
+from seriatim.config import NodeConfig
+from seriatim.journal import JournalDamaged, Meta
+from seriatim.journal.format.layout import scan, segment_path
+from seriatim.journal.format.position import Position
+from seriatim.journal.maintenance.verification import SegmentReport, check_segments
+from seriatim.journal.storage.lock import WriterLock, preventing_truncation
+
+SEGMENT_BYTES_MAX = 32 << 20
+"""Size of a replacement segment, which is assembled in memory."""
+
+
+@dataclass(slots=True)
+class Hole:
+    """Blocks to fetch again. It shrinks from the front as they arrive."""
+
+    first_index: int
+    end_index: int
+    """Exclusive. At the end of the journal it is a minimum, because the member may have had more."""
+    before: Position | None
+    """The position before the first block, if it is known."""
+    end_hash: bytes | None
+    """The hash of the last block, as the next segment names it; None at the end of the journal."""
+
+
+def repair(cluster: ClusterConfig, member_id: int, config: NodeConfig, stop: threading.Event) -> None:
+    """Verify all segments of this member's journal, whose writer must be closed, and fetch the damaged and missing ones
+    again. Waits for a member that can supply them, or until `stop` is set. It can be repeated after a crash.
+
+    Raises `JournalDamaged` if no segment needs repair: the damage is then in the write-ahead log or the metadata, and
+    the member must be replaced. Otherwise raises as `catch_up`.
+    """
+    folder, sources = config.journal, Sources(cluster, member_id, stop)
+    with contextlib.closing(WriterLock(folder)), preventing_truncation(folder), Meta(folder) as meta:
+        segments = scan(folder).segments
+        if is_interrupted := meta.first_segment in segments[1:]:
+            begin_at(meta, meta.first_segment)
+        holes, intact_end = find_holes(folder, meta)
+        if not holes and not is_interrupted:
+            raise JournalDamaged(
+                f"the segments in {folder} are intact, so its damage cannot be repaired from another member. A member "
+                "that has lost its write-ahead log or its metadata must be replaced"
+            )
+        with contextlib.suppress(Stopped):
+            while holes:
+                log.warning("blocks are damaged or missing, and are copied again", first_index=holes[0].first_index)
+                filler = _Filler(meta, config, holes.pop(0), intact_end)
+                sources.copy(filler.next_index, filler.copy_from)
+                if filler.has_skipped:
+                    holes, intact_end = find_holes(folder, meta)
+
+
+def find_holes(folder: Path, meta: Meta) -> tuple[list[Hole], int]:
+    """The holes between and after the intact segments, and the index after the last intact block. A child process reads
+    every block.
+    """
+    reports = check_segments(folder, scan(folder).segments)
+    holes, next_index, position = [], meta.first_segment, None
+    for report in reports:
+        if report.problem is None and report.blocks:
+            if report.first_index > next_index:
+                holes.append(Hole(next_index, report.first_index, position, bytes.fromhex(report.previous_hash)))
+            next_index, position = report.last_index + 1, _position_after(report)
+    end_index = max(next_index, meta.committed().index + 1, meta.newest_segment)
+    is_end_damaged = any(report.problem is not None and report.first_index >= next_index for report in reports)
+    is_newest_missing = meta.newest_segment not in (0, *(report.first_index for report in reports))
+    if end_index > next_index or is_end_damaged or is_newest_missing:
+        holes.append(Hole(next_index, end_index, position, None))
+    return holes, next_index
+
+
+def _position_after(report: SegmentReport) -> Position:
+    return Position(report.last_index, bytes.fromhex(report.last_hash), report.next_seq, report.last_term)
+
+
+class _Filler:
+    """Fills one hole."""
+
+    def __init__(self, meta: Meta, config: NodeConfig, hole: Hole, intact_end: int) -> None:
+        self._meta = meta
+        self._key = config.key
+        self._folder = config.journal
+        self._hole = hole
+        self._intact_end = intact_end
+        self.has_skipped = False
+        """True if no source had the hole's blocks, so that the journal now begins later, with a snapshot."""
+
+    def next_index(self) -> int:
+        return self._hole.first_index
+
+    def copy_from(self, source: Source) -> bool:
+        """Copy what this source has of the hole. Return True if it is gone."""
+        hole, inventory = self._hole, source.inventory()
+        if inventory.first_index > hole.first_index:
+            self._skip(*copy_snapshot(source, inventory, self._meta, hole.first_index))
+            self.has_skipped = True
+        else:
+            while values := self._fetch(source):
+                self._store(values)
+            if hole.first_index < hole.end_index:
+                return False
+            if hole.end_hash is None:
+                self._set_aside_unusable()
+                self._meta.set_newest_segment(max(scan(self._folder).segments, default=0))
+        store_skips(self._meta, inventory.skips, self._key, hole.before.next_seq if hole.before else 0)
+        return True
+
+    def _skip(self, first_index: int, values: list[bytes]) -> None:
+        """Let the journal begin as early as possible, given a snapshot that belongs to these blocks."""
+        hole = self._hole
+        if hole.end_hash is not None and first_index >= hole.end_index:
+            if first_index < self._intact_end:
+                begin_at(self._meta, hole.end_index)
+                return
+            hole.end_hash = None
+        hole.first_index, hole.before = first_index, None
+        self._store(self._within_hole(values))
+        begin_at(self._meta, first_index)
+
+    def _fetch(self, source: Source) -> list[bytes]:
+        """The next blocks of the hole, enough for one segment."""
+        hole, values, size_bytes = self._hole, [], 0
+        while size_bytes < SEGMENT_BYTES_MAX:
+            next_index = hole.first_index + len(values)
+            if (hole.end_hash is not None and next_index >= hole.end_index) or not (batch := source.blocks(next_index)):
+                break
+            values += batch
+            size_bytes += sum(map(len, batch))
+        return self._within_hole(values)
+
+    def _within_hole(self, values: list[bytes]) -> list[bytes]:
+        hole = self._hole
+        return values if hole.end_hash is None else values[: hole.end_index - hole.first_index]
+
+    def _store(self, values: list[bytes]) -> None:
+        hole = self._hole
+        position = check_values(values, hole.first_index, hole.before)
+        if position.index + 1 == hole.end_index and hole.end_hash not in (None, position.hash):
+            raise CopyFailed(f"its block {position.index} is not the one that this member's next block follows")
+        self._set_aside_unusable()
+        write_segment(self._folder, hole.first_index, values)
+        hole.first_index, hole.before = position.index + 1, position
+
+    def _set_aside_unusable(self) -> None:
+        hole = self._hole
+        for first in scan(self._folder).segments:
+            if first >= hole.first_index and (hole.end_hash is None or first < hole.end_index):
+                set_aside(segment_path(self._folder, first))

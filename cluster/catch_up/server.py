@@ -1,0 +1,165 @@
+"""The child process of `CopyService`. It serves each connection on a thread, and exits when its parent does."""
+
+import contextlib
+import json
+import os
+import select
+import socket
+import ssl
+import sys
+import threading
+import time
+from pathlib import Path
+from typing import Any
+
+import lmdb
+
+from seriatim._common.log import Log
+from seriatim._common.throttled_log import ThrottledLog
+from seriatim.cluster.catch_up.peer_claims import PeerClaims
+from seriatim.cluster.catch_up.protocol import (
+    BATCH_BYTES,
+    REQUEST_BYTES_MAX,
+    CopyFailed,
+    Fields,
+    join_values,
+    receive_message,
+    send_message,
+)
+from seriatim.cluster.catch_up.service import MESSAGE_BYTES_MAX, ServerSettings
+from seriatim.cluster.certificates import tls_context
+from seriatim.journal import JournalError, Meta
+from seriatim.journal.format.layout import scan, snapshot_path
+from seriatim.journal.member import read_stored
+
+HANDSHAKES_MAX = 32
+"""Unauthenticated connections. Beyond this the oldest is closed, so idle strangers cannot shut members out."""
+HANDSHAKE_TIMEOUT_S = 5.0
+IDLE_TIMEOUT_S = 60.0
+ACCEPT_PAUSE_S = 0.1
+
+
+class CopyServer:
+    """Serves one member's journal and status."""
+
+    def __init__(self, settings: ServerSettings) -> None:
+        self._settings = settings
+        self._journal = Path(settings.journal)
+        self._tls = tls_context(Path(settings.certificate), Path(settings.key), Path(settings.ca), is_server=True)
+        self._claims = PeerClaims(self._journal)
+        self._log = ThrottledLog("seriatim.cluster")
+        self._latest: Fields = {"status": {"state": "starting"}, "at": time.monotonic()}
+        self._handshakes: list[socket.socket] = []
+        self._lock = threading.Lock()
+
+    def run(self, listener: socket.socket, parent: socket.socket) -> None:
+        """Accept connections and follow the member's status, until the parent closes its socket."""
+        for peer in self._settings.peers:
+            with self._claim_errors():
+                self._claims.create(peer)
+        listener.setblocking(False)
+        poller = select.poll()
+        poller.register(listener, select.POLLIN)
+        poller.register(parent, select.POLLIN)
+        while not (events := dict(poller.poll())).get(parent.fileno(), 0) & select.POLLHUP:
+            if parent.fileno() in events:
+                self._set_status(json.loads(parent.recv(MESSAGE_BYTES_MAX)))
+            else:
+                self._accept(listener)
+
+    def _set_status(self, latest: Fields) -> None:
+        self._latest = latest
+        for peer in latest["status"].get("peers", ()):
+            with self._claim_errors():
+                self._claims.update(peer["id"], is_connected=peer["connected"], checkpointed=peer["checkpointed"])
+
+    @contextlib.contextmanager
+    def _claim_errors(self) -> Any:
+        try:
+            yield
+        except OSError as error:
+            self._log.warning("cannot record what another member needs, so truncation may remove it", error=str(error))
+
+    def _accept(self, listener: socket.socket) -> None:
+        try:
+            plain, address = listener.accept()
+            with plain:
+                connection = self._tls.wrap_socket(plain, server_side=True, do_handshake_on_connect=False)
+        except (BlockingIOError, ConnectionError, ssl.SSLError):
+            return
+        except OSError as error:
+            self._log.warning("the copy service cannot accept a connection", error=str(error))
+            time.sleep(ACCEPT_PAUSE_S)
+            return
+        with self._lock:
+            self._handshakes.append(connection)
+            if len(self._handshakes) > HANDSHAKES_MAX:
+                with contextlib.suppress(OSError):  # bypasses the TLS state, which its thread is using
+                    socket.socket.shutdown(self._handshakes.pop(0), socket.SHUT_RDWR)
+        threading.Thread(target=self._serve, args=(connection, f"{address[0]}:{address[1]}"), daemon=True).start()
+
+    def _serve(self, connection: ssl.SSLSocket, address: str) -> None:
+        with connection:
+            try:
+                self._authenticate(connection)
+                connection.settimeout(IDLE_TIMEOUT_S)
+                connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                while True:
+                    request, _ = receive_message(connection.recv_into, REQUEST_BYTES_MAX)
+                    send_message(connection, *self._respond(request))
+            except (ConnectionError, TimeoutError, ssl.SSLEOFError):
+                pass
+            except (OSError, CopyFailed) as error:
+                self._log.warning("the copy service has refused a connection", address=address, error=str(error))
+
+    def _authenticate(self, connection: ssl.SSLSocket) -> None:
+        try:
+            connection.settimeout(HANDSHAKE_TIMEOUT_S)
+            connection.do_handshake()
+        finally:
+            with self._lock, contextlib.suppress(ValueError):
+                self._handshakes.remove(connection)
+        names: Any = (connection.getpeercert() or {}).get("subjectAltName", ())
+        if not any(kind == "DNS" and name in self._settings.names for kind, name in names):
+            raise CopyFailed("its certificate is not that of a member of this cluster")
+
+    def _respond(self, request: Fields) -> tuple[Fields, bytes]:
+        try:
+            match request:
+                case {"get": "status"}:
+                    latest = self._latest
+                    return {"status": latest["status"], "age_ms": round(1e3 * (time.monotonic() - latest["at"]))}, b""
+                case {"get": "inventory"}:
+                    return self._inventory(), b""
+                case {"get": "blocks", "first": int(first)} if 0 < first < 1 << 63:
+                    return {}, join_values(read_stored(self._journal, first, BATCH_BYTES))
+                case {"get": "snapshot", "index": int(index), "offset": int(offset)} if 0 <= offset < 1 << 63:
+                    with snapshot_path(self._journal, index).open("rb") as file:
+                        return {}, os.pread(file.fileno(), BATCH_BYTES, offset)
+                case _:
+                    return {"error": "unknown request"}, b""
+        except (JournalError, OSError, lmdb.Error) as error:
+            self._log.warning("the copy service cannot serve a request", error=str(error))
+            return {"error": str(error)}, b""
+
+    def _inventory(self) -> Fields:
+        with Meta(self._journal) as meta:
+            skips = {str(seq): value.hex() for seq, value in meta.skips().items()}
+            return {"first": meta.first_segment, "snapshots": scan(self._journal).snapshots, "skips": skips}
+
+
+def main(settings: ServerSettings) -> None:
+    """Run the server, and send its log to the parent."""
+    parent = socket.socket(fileno=settings.parent_fd)
+
+    def forward(name: str, level: str, event: str, details: dict[str, Any]) -> None:  # noqa: ARG001
+        parent.send(json.dumps({"event": event, **details}).encode(), socket.MSG_DONTWAIT)
+
+    Log.handler = staticmethod(forward)
+    with contextlib.suppress(ConnectionError):
+        CopyServer(settings).run(socket.socket(fileno=settings.listener_fd), parent)
+    os._exit(0)  # a thread may be reading a segment, which the interpreter's cleanup would unmap
+
+
+if __name__ == "__main__":
+    main(ServerSettings(**json.loads(sys.argv[1])))

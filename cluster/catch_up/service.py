@@ -1,0 +1,126 @@
+"""Runs a member's copy service in a child process, so that serving a peer never competes for the member's
+interpreter, and a corrupt page cannot crash it.
+"""
+
+import contextlib
+import errno
+import json
+import os
+import socket
+import subprocess
+import sys
+import time
+from dataclasses import asdict, dataclass
+from typing import Any, Self
+
+from seriatim._common.log import Log
+from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.config import ClusterConfig, MemberConfig, certificate_name
+from seriatim.errors import ConfigError
+
+NICENESS = 10
+MESSAGE_BYTES_MAX = 1 << 16
+"""Limit of a message between member and child."""
+BIND_TIMEOUT_S = 2.0
+"""Time for which the child of a member that was killed may still hold the address."""
+RESTART_INTERVAL_S = 1.0
+
+
+@dataclass(frozen=True, slots=True)
+class ServerSettings:
+    """The child's settings."""
+
+    journal: str
+    ca: str
+    certificate: str
+    key: str
+    names: list[str]
+    """The certificate names of all members."""
+    peers: list[int]
+    listener_fd: int
+    parent_fd: int
+
+
+class CopyService:
+    """Serves this member's segments, snapshots and status to the other members, and keeps their claims on its journal.
+
+    A context manager. The child exits when this process does. Raises ConfigError if the member's address or
+    certificate cannot be used.
+    """
+
+    def __init__(self, cluster: ClusterConfig, member_id: int) -> None:
+        self._cluster = cluster
+        self._member = cluster.member(member_id)
+        self._log = Log("seriatim.cluster")
+        tls_context(self._member.certificate, self._member.key, cluster.ca, is_server=True)
+        self._listener = _listen(self._member)
+        try:
+            self._start()
+        except BaseException:
+            self._listener.close()
+            raise
+
+    def _start(self) -> None:
+        cluster, member = self._cluster, self._member
+        self._channel, child_end = socket.socketpair(type=socket.SOCK_SEQPACKET)
+        self._channel.setblocking(False)
+        self._started_at = time.monotonic()
+        with child_end:
+            fds = self._listener.fileno(), child_end.fileno()
+            paths = map(str, (member.journal, cluster.ca, member.certificate, member.key))
+            names = [certificate_name(cluster.cluster_id, other.id) for other in cluster.members]
+            peers = [other.id for other in cluster.members if other.id != member.id]
+            settings = json.dumps(asdict(ServerSettings(*paths, names, peers, *fds)))  # pyright: ignore[reportCallIssue]
+            command = [sys.executable, "-m", "seriatim.cluster.catch_up.server", settings]
+            # Its own process group spares it a Ctrl-C. Its own session would undo the niceness, through autogrouping.
+            self._child = subprocess.Popen(
+                command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, pass_fds=fds, process_group=0
+            )
+        with contextlib.suppress(OSError):
+            os.setpriority(os.PRIO_PROCESS, self._child.pid, os.getpriority(os.PRIO_PROCESS, 0) + NICENESS)
+
+    def set_status(self, status: dict[str, Any]) -> None:
+        """Publish the member's status, whose `peers` move the claims. Never blocks; call it several times a second.
+
+        It also forwards the child's log, and restarts a child that has died.
+        """
+        with contextlib.suppress(OSError):
+            while line := self._channel.recv(MESSAGE_BYTES_MAX):
+                details = json.loads(line)
+                self._log.warning(details.pop("event"), **details)
+        if self._child.poll() is not None and time.monotonic() - self._started_at > RESTART_INTERVAL_S:
+            self._log.warning("the copy service has ended, and is restarted", exit_code=self._child.returncode)
+            self._channel.close()
+            with contextlib.suppress(OSError):  # tried again after the interval
+                self._start()
+        with contextlib.suppress(OSError):  # the next status replaces one that is dropped
+            self._channel.send(json.dumps({"status": status, "at": time.monotonic()}).encode())
+
+    def close(self) -> None:
+        """Stop the child. It writes nothing that a kill could tear."""
+        self._child.kill()
+        self._child.wait()
+        self._channel.close()
+        self._listener.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _listen(member: MemberConfig) -> socket.socket:
+    deadline = time.monotonic() + BIND_TIMEOUT_S
+    while True:
+        try:
+            family = socket.AF_INET6 if member.peer.startswith("[") else socket.AF_UNSPEC
+            family, *_, address = socket.getaddrinfo(*member.address, family, socket.SOCK_STREAM)[0]
+            return socket.create_server(address, family=family)
+        except OSError as error:
+            if error.errno != errno.EADDRINUSE or time.monotonic() > deadline:
+                raise ConfigError(
+                    f"member {member.id} cannot listen on {member.peer}: {error.strerror}. Check that it is an address "
+                    "of this machine, and that the member is not running already"
+                ) from None
+        time.sleep(0.02)

@@ -1,0 +1,112 @@
+"""The client of another member's copy service."""
+
+import socket
+import ssl
+import threading
+import time
+from dataclasses import dataclass
+from typing import Any, Self
+
+from seriatim.cluster.catch_up.protocol import (
+    RESPONSE_BYTES_MAX,
+    CopyFailed,
+    Fields,
+    receive_message,
+    send_message,
+    split_values,
+)
+from seriatim.cluster.config import ClusterConfig, certificate_name
+
+POLL_S = 0.05
+"""Interval at which a wait for a response checks for a stop."""
+
+
+class Stopped(Exception):
+    """The caller has asked to stop."""
+
+
+@dataclass(frozen=True, slots=True)
+class Inventory:
+    """The contents of a source's journal."""
+
+    first_index: int
+    snapshots: list[int]
+    skips: dict[int, bytes]
+
+
+class Source:
+    """A connection to one member's copy service. Any call raises CopyFailed, also after `timeout_s` without progress,
+    and Stopped once `stop` is set.
+    """
+
+    def __init__(
+        self, cluster: ClusterConfig, member_id: int, tls: ssl.SSLContext, timeout_s: float, stop: threading.Event
+    ) -> None:
+        self.member_id = member_id
+        self._timeout_s = timeout_s
+        self._stop = stop
+        name = certificate_name(cluster.cluster_id, member_id)
+        try:
+            with socket.create_connection(cluster.member(member_id).address, timeout_s) as plain:
+                plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self._connection = tls.wrap_socket(plain, server_hostname=name)
+        except OSError as error:
+            raise CopyFailed(_describe(error)) from None
+        self._connection.settimeout(POLL_S)
+
+    def status(self) -> Fields:
+        """The member's last status, with its age as `age_ms`."""
+        fields, _ = self._request(get="status")
+        return fields["status"] | {"age_ms": fields["age_ms"]}
+
+    def inventory(self) -> Inventory:
+        """The start of the member's journal, its snapshots and its overrides."""
+        fields, _ = self._request(get="inventory")
+        skips = {int(seq): bytes.fromhex(value) for seq, value in fields["skips"].items()}
+        return Inventory(fields["first"], fields["snapshots"], skips)
+
+    def blocks(self, first_index: int) -> list[bytes]:
+        """The next blocks as they are stored, unchecked; none if the member's segments end before `first_index`."""
+        return split_values(self._request(get="blocks", first=first_index)[1])
+
+    def snapshot(self, index: int) -> bytes:
+        """The unchecked snapshot taken after this block."""
+        data = bytearray()
+        while part := self._request(get="snapshot", index=index, offset=len(data))[1]:
+            data += part
+        return bytes(data)
+
+    def _request(self, **request: Any) -> tuple[Fields, memoryview]:
+        try:
+            send_message(self._connection, request)
+            fields, payload = receive_message(self._read_into, RESPONSE_BYTES_MAX)
+        except OSError as error:
+            raise CopyFailed(_describe(error)) from None
+        if "error" in fields:
+            raise CopyFailed(fields["error"])
+        return fields, payload
+
+    def _read_into(self, buffer: memoryview) -> int:
+        deadline = time.monotonic() + self._timeout_s
+        while not self._stop.is_set():
+            try:
+                return self._connection.recv_into(buffer)
+            except TimeoutError:
+                if time.monotonic() > deadline:
+                    raise
+        raise Stopped
+
+    def close(self) -> None:
+        self._connection.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _describe(error: OSError) -> str:
+    if isinstance(error, ssl.SSLCertVerificationError):
+        return f"its certificate is not that member's: {error.verify_message}"
+    return "no response in time" if isinstance(error, TimeoutError) else error.strerror or str(error)

@@ -1,0 +1,67 @@
+"""Chooses the member to copy from, and moves on when it fails."""
+
+import threading
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+
+from seriatim._common.throttled_log import ThrottledLog
+from seriatim.cluster.catch_up.protocol import CopyFailed
+from seriatim.cluster.catch_up.source import Source, Stopped
+from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.config import ClusterConfig
+
+STALL_S = 3.0
+"""Time without progress after which a source is given up."""
+RETRY_S = 0.2
+"""Pause after all sources were tried."""
+
+
+class Sources:
+    """The other members of a cluster, as sources of a copy."""
+
+    def __init__(self, cluster: ClusterConfig, member_id: int, stop: threading.Event) -> None:
+        member = cluster.member(member_id)
+        self._cluster = cluster
+        self._peers = [other.id for other in cluster.members if other.id != member_id]
+        self._tls = tls_context(member.certificate, member.key, cluster.ca, is_server=False)
+        self._stop = stop
+        self._log = ThrottledLog("seriatim.cluster")
+
+    def copy(self, needs: Callable[[], int], step: Callable[[Source], bool]) -> None:
+        """Call `step` with one source after another, until it returns True. Raises Stopped.
+
+        `needs()` is the index of the next block wanted. Members that still have it come first, because a snapshot
+        leaves a gap in the history; among them the leader comes last, to spare it.
+        """
+        while True:
+            for member_id in self._ranked(needs()):
+                try:
+                    with self._connect(member_id) as source:
+                        if step(source):
+                            return
+                except CopyFailed as error:
+                    self._report(member_id, error)
+            if self._stop.wait(RETRY_S):
+                raise Stopped
+
+    def _ranked(self, first_index: int) -> list[int]:
+        def rank(member_id: int) -> tuple[bool, bool, int] | None:
+            try:
+                with self._connect(member_id) as source:
+                    is_leader = source.status().get("role") == "leader"
+                    return source.inventory().first_index > first_index, is_leader, member_id
+            except CopyFailed as error:
+                self._report(member_id, error)
+                return None
+
+        with ThreadPoolExecutor(len(self._peers)) as pool:
+            ranks = sorted(filter(None, pool.map(rank, self._peers)))
+        return [member_id for _, _, member_id in ranks]
+
+    def _connect(self, member_id: int) -> Source:
+        if self._stop.is_set():
+            raise Stopped
+        return Source(self._cluster, member_id, self._tls, STALL_S, self._stop)
+
+    def _report(self, member_id: int, error: CopyFailed) -> None:
+        self._log.warning(f"cannot copy from member {member_id}", error=str(error))

@@ -1,0 +1,55 @@
+"""Queries the status of a cluster's members, through their copy services."""
+
+import os
+import ssl
+import threading
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from seriatim.cluster.catch_up.protocol import CopyFailed
+from seriatim.cluster.catch_up.source import Source
+from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.config import ClusterConfig
+
+TIMEOUT_S = 2.0
+STALE_MS = 2_000
+"""Age from which a running member's status shows that it is paused or hung, although its copy service responds."""
+LEADER = "leader"
+
+Status = dict[str, Any]
+
+
+def query_members(cluster: ClusterConfig, ids: Sequence[int], tls: ssl.SSLContext, timeout_s: float) -> list[Status]:
+    """Query these members at the same time. One that does not respond has `responds` false, and an `error`."""
+
+    def query(member_id: int) -> Status:
+        identity = {"id": member_id, "peer": cluster.member(member_id).peer}
+        try:
+            with Source(cluster, member_id, tls, timeout_s, threading.Event()) as source:
+                status = source.status()
+        except CopyFailed as error:
+            return identity | {"responds": False, "error": str(error)}
+        if status.get("state") == "running" and status["age_ms"] > STALE_MS:
+            status["state"] = "stalled"
+        return identity | {"responds": True} | status
+
+    with ThreadPoolExecutor(len(ids)) as pool:
+        return list(pool.map(query, ids))
+
+
+def cluster_status(cluster: ClusterConfig, timeout_s: float = TIMEOUT_S) -> Status:
+    """The leader, the highest term, and each member's status with its lag behind the most advanced one.
+
+    Authenticates with the first member's key that this user can read. Raises ConfigError if there is none.
+    """
+    own = next((member for member in cluster.members if os.access(member.key, os.R_OK)), cluster.members[0])
+    tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
+    members = query_members(cluster, [member.id for member in cluster.members], tls, timeout_s)
+    reports = [member for member in members if "term" in member]
+    term, commit, seq = (max((report[key] for report in reports), default=0) for key in ("term", "commit", "seq"))
+    for report in reports:
+        report |= {"lag_blocks": commit - report["commit"], "lag_commands": seq - report["seq"]}
+    leaders = (report for report in reports if (report["role"], report["state"]) == (LEADER, "running"))
+    leader = next((report["id"] for report in leaders if report["term"] == term), None)
+    return {"cluster_id": cluster.cluster_id.hex(), "leader": leader, "term": term, "members": members}
