@@ -10,14 +10,14 @@ import lmdb
 
 from seriatim.journal.errors import HistoryTruncated, JournalClosed, JournalDamaged, JournalError, OutOfOrder
 from seriatim.journal.format.block import Block
-from seriatim.journal.format.layout import TAIL_NAME, scan
+from seriatim.journal.format.layout import scan
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.format.run import Run
 from seriatim.journal.maintenance.damage import find_damage
 from seriatim.journal.maintenance.inventory import Gap, raise_first_gap, take_inventory
 from seriatim.journal.storage.meta import Meta
+from seriatim.journal.storage.recent import NO_LIMIT, first_block, read_recent, recent_block, recent_path
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.tail import block_in_tail, first_block, read_tail
 
 RUN_BYTES = 64 << 10
 """Maximum bytes copied out of the journal at once, but always at least one block."""
@@ -30,8 +30,8 @@ class JournalReader:
     once.
 
     A block and all views of it are valid until the next step, `seek` or `close`; a later use raises ValueError. Each
-    block's checksum and hash chain are checked. `beyond_commit` also returns uncommitted blocks, for tools. Between
-    calls a reader holds no lock that could block a writer or another reader.
+    block's checksum and hash chain are checked. Below format 4, `beyond_commit` also returns uncommitted blocks.
+    Between calls a reader holds no lock that could block a writer or another reader.
 
     If the journal has lost blocks, the reader returns those before the gap and then raises `JournalDamaged`, even if
     the gap is at the end; `check_complete` raises at once. With `salvage` it first checks every block, and then skips
@@ -60,14 +60,15 @@ class JournalReader:
         self._block: Block | None = None
         self._position: Position | None = None
         """The position before the next blocks to be read; None if unknown."""
-        self._is_single_node = False
+        self._is_all_committed = False
+        self._published_index = 0
         self._committed_index = 0
         self._is_writer_gone = False
         """True if the writer is gone and a second attempt found nothing. Until a new writer starts, one attempt
         suffices.
         """
         self.has_read_all = False
-        """True if the last read reached the end of the log, in the tail."""
+        """True if the last read reached the end of the log, in the write-ahead log."""
         self._closed = False
         self._folder_time_ns = -1
         self._idle_polls = 0
@@ -229,15 +230,16 @@ class JournalReader:
     def _buffer_recoverable(self) -> bool:
         """Buffer the next block if it is one that a crashed writer left outside the segments."""
         blocks = self._inventory.recoverable
-        if not blocks or not blocks[0].index <= self._next_index <= blocks[-1].index:
+        offset = self._next_index - self._inventory.first_recoverable
+        if not 0 <= offset < len(blocks):
             return False
-        run = self._check_tail(bytes(blocks[self._next_index - blocks[0].index].data))
+        run = self._check_recent(bytes(blocks[offset].data))
         return run is not None and self._buffer_run(run)
 
     def _read_stored(self) -> bool:
-        """Buffer the next blocks from a segment or the tail. Return False if there are none."""
+        """Buffer the next blocks from a segment or the write-ahead log. Return False if there are none."""
         # Skip this fast path if the segments changed: a deleted one occupies disk space while it is open.
-        if self.has_read_all and not self._needs_rescan() and (data := self._read_tail()) and self._buffer_tail(data):
+        if self.has_read_all and not self._needs_rescan() and self._buffer_recent(self._read_recent()):
             return True
         self.has_read_all = False
         previous_data = None if self._is_writer_gone else b""
@@ -250,30 +252,32 @@ class JournalReader:
             if data:
                 position = self._position or Position.before(self._next_block())
                 return self._buffer_run(Run.check(data, position) or self._raise_damaged(position))
-            data = self._read_tail()
+            data = self._read_recent()
             if data == b"" or (data is None and previous_data is None):
                 self._is_writer_gone = data is None
                 return False
-            if data is not None and self._buffer_tail(data):
+            if self._buffer_recent(data):
                 return True
-            # Either the page was reused, perhaps during the read, and the block is in a segment by now, or it is
+            # Either its space was reused, perhaps during the read, and the block is in a segment by now, or it is
             # corrupt.
             if data is not None and data == previous_data:
-                raise JournalDamaged("a block is corrupt", self.folder / TAIL_NAME, self._next_index)
+                raise JournalDamaged("a block is corrupt", recent_path(self.folder), self._next_index)
             previous_data = data
             self._close_segment()  # forces a directory scan, whatever the mtime
 
-    def _read_tail(self) -> bytes | None:
-        return read_tail(self.folder, self._next_index, None if self._reads_to_end else self._committed_index)
+    def _read_recent(self) -> bytes | None:
+        last_index = NO_LIMIT if self._reads_to_end else self._committed_index
+        data, self._published_index = read_recent(self.folder, self._next_index, last_index, RUN_BYTES)
+        return data
 
-    def _buffer_tail(self, data: bytes) -> bool:
-        run = self._check_tail(data)
+    def _buffer_recent(self, data: bytes | None) -> bool:
+        run = self._check_recent(data) if data else None
         if run is None:
             return False
-        self.has_read_all = len(run.data) == len(data)
+        self.has_read_all = run.end.index == self._published_index
         return self._buffer_run(run)
 
-    def _check_tail(self, data: bytes) -> Run | None:
+    def _check_recent(self, data: bytes) -> Run | None:
         """`data` as a run, if it begins with the next block."""
         if self._position is not None:
             return Run.check(data, self._position)
@@ -310,12 +314,12 @@ class JournalReader:
         if self._reads_to_end or self._next_index <= self._committed_index:
             return True
         committed = self.meta.committed()
-        self._committed_index, self._is_single_node = committed.index, committed.alone
-        return committed.alone or self._next_index <= committed.index
+        self._committed_index, self._is_all_committed = committed.index, committed.is_lower_bound
+        return committed.is_lower_bound or self._next_index <= committed.index
 
     @property
     def _reads_to_end(self) -> bool:
-        return self._beyond_commit or self._is_single_node
+        return self._beyond_commit or self._is_all_committed
 
     def _find(self) -> bytes:
         """The next blocks, from the open segment or the following one; empty if there are none."""
@@ -385,8 +389,9 @@ class JournalReader:
         slot = bisect.bisect_right(self._first_indices, index - 1) - 1
         if slot < 0 or any(gap.covers(index - 1) for gap in self._damage):
             return None
+        recent = recent_block(self.folder, index - 1)  # read first: a checkpoint may move it into the segment
         with Segment(self.folder, self._first_indices[slot]) as segment:
-            previous_block = segment.get(index - 1) or block_in_tail(self.folder, index - 1) or segment.get(index - 1)
+            previous_block = segment.get(index - 1) or recent
         return Position.after(previous_block) if previous_block is not None else None
 
     def _release_block(self) -> None:

@@ -3,7 +3,7 @@
 import contextlib
 import errno
 import os
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Self
@@ -28,12 +28,13 @@ from seriatim.journal.format.layout import (
     META_NAME,
     NEWEST_FORMAT,
     TAIL_NAME,
+    WAL_NAME,
     check_name,
     scan,
     segment_path,
     sync_parent,
 )
-from seriatim.journal.format.packing import stored_value
+from seriatim.journal.format.packing import restored, stored_value
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.recovery import RecoveryResult, recover
 from seriatim.journal.storage.environment import is_in_place
@@ -50,6 +51,7 @@ from seriatim.journal.storage.tail import (
     recoverable_tail,
     remove_tail,
 )
+from seriatim.journal.storage.wal import Wal
 from seriatim.journal.system.disk_space import NO_SPACE, check_space, remedy, reserve
 from seriatim.journal.system.page_cache import CacheHandover
 from seriatim.journal.system.permissions import make_folder
@@ -59,6 +61,8 @@ SEGMENT_BYTES = 256 << 20
 SEGMENT_BYTES_MIN = 256 << 10
 SEGMENT_ALIGN_BYTES = 64 << 10
 SPARES = 2
+BATCHES_PER_SEGMENT = 8
+"""A commit of several blocks takes at most this part of the smallest segment."""
 _FIRST_SPARE_TIMEOUT_S = 10.0
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)
 
@@ -102,11 +106,7 @@ class JournalWriter:
         segment_bytes: int = SEGMENT_BYTES,
         spares: int = SPARES,
     ) -> None:
-        if segment_bytes < SEGMENT_BYTES_MIN or segment_bytes % SEGMENT_ALIGN_BYTES:
-            raise ValueError(
-                f"segment_bytes must be a multiple of {SEGMENT_ALIGN_BYTES} and at least {SEGMENT_BYTES_MIN}, "
-                f"not {segment_bytes}"
-            )
+        check_segment_bytes(segment_bytes)
         self.folder = Path(folder)
         check_name(self.folder)
         self.counters = WriterCounters()
@@ -121,6 +121,9 @@ class JournalWriter:
         """First index of a segment in which a commit failed, until that segment is written back."""
         self._position = START
         self._tail: Tail | None = None
+        self._wal: Wal | None = None
+        self._synced_index = 0
+        self._batch_bytes = grown_bytes(0, segment_bytes) // BATCHES_PER_SEGMENT
         self._created_folders: list[Path] = []
         self.is_new = False
         """True if this writer created the journal."""
@@ -133,7 +136,7 @@ class JournalWriter:
             if isinstance(error, lmdb.Error):
                 error = OSError(error.code, str(error))
             if isinstance(error, OSError):
-                raise _journal_error(error, self.folder) from error
+                raise journal_error(error, self.folder) from error
             raise
 
     def _open(self, randomness: Callable[[int], bytes], schema_version: int, schema_ir: bytes, spares: int) -> None:
@@ -163,7 +166,12 @@ class JournalWriter:
             self.meta.set_segment_bytes(self._segment_bytes)
         self.recovery: RecoveryResult = recover(self.folder, self.meta)
         self._position = self.recovery.position
-        self._open_tail()
+        self._synced_index = self._position.index
+        if self.meta.is_member:
+            self._wal = Wal(self.folder, self._position.index)
+            self._closers.append(self._wal.close)
+        else:
+            self._open_tail()
         mark_running(self.folder)
         self._preallocator = Preallocator(
             self.folder,
@@ -225,6 +233,8 @@ class JournalWriter:
         Raises `JournalFailed` on a disk error, after which the writer is unusable.
         """
         self._check_usable()
+        if self._wal is not None:
+            raise JournalError(f"{self.folder} is a cluster member's journal, to which only the member can append")
         entry = Block(block)
         entry.header = memoryview(bytes(entry.header))  # hashed after `on_durable`, when the buffer may change
         if entry.index != index:
@@ -245,6 +255,43 @@ class JournalWriter:
         self._count_appended(1, len(entry))
         if self._tail is not None and self._segment is not None:
             self._tail.lend(self._position)
+
+    def append_stored(self, values: Sequence[bytes | memoryview]) -> None:
+        """Durably append committed blocks, as another journal's segments store them. Raises as `append`; after
+        `JournalFull`, `position` tells how many were appended.
+        """
+        self.checkpoint()
+        _check_chain(values, self._position)
+        for batch in _batches(values, self._batch_bytes):
+            self._commit_stored(batch)
+        self._sync_commits()
+
+    def checkpoint(self) -> int:
+        """Move all published blocks durably to segments, and return the index of the segments' last block. Raises
+        `JournalFull`, `JournalMoved` and `JournalFailed`.
+        """
+        self._check_usable()
+        self._take_back_tail()
+        self._checkpoint()
+        try:
+            for batch in self._wal.batches(self._position, self._batch_bytes) if self._wal is not None else ():
+                self._commit_stored(batch)
+        except OSError as error:
+            raise self._write_error(error.errno or 0, str(error)) from error
+        self._sync_commits()
+        return self._position.index
+
+    def _commit_stored(self, values: Sequence[bytes | memoryview]) -> None:
+        self._commit(self._position.index + 1, values)
+        self._position = Position.after_stored(values[-1])
+        self._count_appended(len(values), sum(map(block_bytes, values)))
+
+    def _sync_commits(self) -> None:
+        if self._synced_index < self._position.index:
+            if self._segment is not None:
+                self._sync_segment()
+            self._write_back()
+            self._synced_index = self._position.index
 
     @property
     def lent_tail(self) -> Any:
@@ -277,7 +324,8 @@ class JournalWriter:
     def check_place(self) -> None:
         """Raise `JournalMoved` if the current segment or the tail was moved, deleted or replaced."""
         self._check_segment_path()
-        for path, key in self._tail.keys.items() if self._tail is not None else ():
+        files = self._tail or self._wal
+        for path, key in files.keys.items() if files is not None else ():
             if not is_in_place(path, key):
                 raise JournalMoved(
                     f"{path} was moved, deleted or replaced while being written, so readers miss the newest blocks: "
@@ -285,9 +333,10 @@ class JournalWriter:
                 )
 
     def _check_segment_path(self) -> None:
-        if self._segment is None or is_in_place(self._segment.path, self._segment.environment.key):
-            return
-        raise _moved_error(self.folder, self._segment.path, self._lock.current_folder)
+        segment = self._segment
+        # Compare again at the end: a checkpoint in another thread may have replaced the segment meanwhile.
+        if segment is not None and not is_in_place(segment.path, segment.environment.key) and segment is self._segment:
+            raise _moved_error(self.folder, segment.path, self._lock.current_folder)
 
     def _check_usable(self) -> None:
         if self._pid != os.getpid():
@@ -426,7 +475,7 @@ class JournalWriter:
         """Advance the commit position. In a single-node cluster every durable block is committed. Readers rely on that,
         so the stored position may lag.
         """
-        if self.meta.committed().alone:
+        if self.meta.committed().is_lower_bound:
             self.meta.set_commit(self._checkpointed_index)
 
     @property
@@ -470,6 +519,8 @@ class JournalWriter:
                 with contextlib.suppress(JournalFull):  # the tail keeps its blocks for the next start
                     self._take_back_tail()
                     self._checkpoint()
+                    if self._wal is not None:
+                        self.checkpoint()
                     self._write_back()
             self._drop_segment()
             if self._failure is None and not self._tail_blocks and self._unflushed_segment is None:
@@ -506,6 +557,36 @@ class JournalWriter:
         self.close()
 
 
+def check_segment_bytes(segment_bytes: int) -> None:
+    """Raise ValueError if segments cannot have this maximum size."""
+    if segment_bytes < SEGMENT_BYTES_MIN or segment_bytes % SEGMENT_ALIGN_BYTES:
+        raise ValueError(
+            f"segment_bytes must be a multiple of {SEGMENT_ALIGN_BYTES} and at least {SEGMENT_BYTES_MIN}, "
+            f"not {segment_bytes}"
+        )
+
+
+def _check_chain(values: Sequence[bytes | memoryview], end: Position) -> None:
+    """Raise `JournalDamaged` or `OutOfOrder` unless these stored blocks are valid and follow `end`."""
+    for value in values:
+        block = Block(restored(value))
+        block.check_crc()
+        end.check_next(block)
+        end = Position.after(block)
+
+
+def _batches(values: Sequence[bytes | memoryview], bytes_max: int) -> Iterator[Sequence[bytes | memoryview]]:
+    """Split values into batches of at most `bytes_max`, or of one value."""
+    start = size_bytes = 0
+    for offset, value in enumerate(values):
+        size_bytes += len(value)
+        if size_bytes > bytes_max and offset > start:
+            yield values[start:offset]
+            start, size_bytes = offset, len(value)
+    if values:
+        yield values[start:]
+
+
 def _make_folder(folder: Path) -> list[Path]:
     """Create the journal's directory. Return the directories that were created, innermost first."""
     missing = [path for path in (folder, *folder.parents) if not path.exists()]
@@ -519,6 +600,8 @@ def _make_folder(folder: Path) -> list[Path]:
     if not contents.has_meta and (contents.foreign or contents.segments):
         file_name = contents.foreign[0].name if contents.foreign else segment_path(folder, contents.segments[0]).name
         raise _not_a_journal_error(folder, file_name)
+    if not contents.has_meta and (folder / WAL_NAME).exists():
+        raise _not_a_journal_error(folder, WAL_NAME)
     if not contents.has_meta and recoverable_tail(folder, START):
         raise _not_a_journal_error(folder, TAIL_NAME)
     return missing
@@ -543,7 +626,8 @@ def _moved_error(folder: Path, segment: Path, current_folder: Path | None) -> Jo
     )
 
 
-def _journal_error(error: OSError, folder: Path) -> JournalError:
+def journal_error(error: OSError, folder: Path) -> JournalError:
+    """The error for a failure to open or create a journal."""
     if error.errno in NO_SPACE:
         advice = f"{remedy(error.errno or 0)}, and start again. Nothing is lost, and it can still be read"
         return JournalFull(f"no space to open the journal in {folder}: {error.strerror}; {advice}")

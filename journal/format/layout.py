@@ -8,13 +8,14 @@
     *.lmdb-lock                  LMDB's reader tables; they hold nothing durable
     spare-0000.lmdb              a preallocated segment file, zeroed and synced, not yet part of the log
     *.new                        a file being created; garbage after a crash
-    tail, tail-end               the newest blocks, not yet in a segment (see storage/tail.py)
+    wal, wal-index               the newest blocks, not yet in a segment (see storage/wal.py)
+    tail, tail-end               the same, as older releases write them (see storage/tail.py)
     writer.lock                  locked while a writer is open
     running                      exists while a writer is open, and remains after a crash
     unfiled                      the last block, while recovery restores it (see maintenance/orphan_block.py)
 
-A segment ends where the next one begins: a block at or beyond the next segment's first index is not part of the log. An
-uncommitted suffix is therefore replaced by starting a new segment at its first index.
+A segment ends where the next one begins: a block at or beyond the next segment's first index is not part of the log.
+The outcome of a failed commit is therefore replaced by starting a new segment at its first index.
 """
 
 import contextlib
@@ -30,7 +31,11 @@ FORMAT_VERSION = 1
 """Format of a new journal."""
 PACKED_FORMAT = 2
 """First format in which large blocks are packed."""
-NEWEST_FORMAT = 3
+TIGHT_FORMAT = 3
+"""First format in which they are packed as a node packs them."""
+WAL_FORMAT = 4
+"""First format with a write-ahead log."""
+NEWEST_FORMAT = 4
 KEY = struct.Struct(">Q")
 
 META_NAME = "meta.lmdb"
@@ -40,7 +45,8 @@ WRITER_LOCK_NAME = "writer.lock"
 RUNNING_NAME = "running"
 ORPHAN_NAME = "unfiled"
 TAIL_NAME, TAIL_END_NAME = "tail", "tail-end"
-_AUXILIARY_NAMES = WRITER_LOCK_NAME, RUNNING_NAME, ORPHAN_NAME, TAIL_NAME, TAIL_END_NAME
+WAL_NAME, WAL_INDEX_NAME = "wal", "wal-index"
+_AUXILIARY_NAMES = WRITER_LOCK_NAME, RUNNING_NAME, ORPHAN_NAME, TAIL_NAME, TAIL_END_NAME, WAL_NAME, WAL_INDEX_NAME
 
 _SUFFIX = ".lmdb"
 _SNAPSHOT_SUFFIX = ".snapshot"

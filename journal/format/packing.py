@@ -4,11 +4,12 @@ The header is unchanged, so a packed block is recognised by being shorter than i
 cover the unpacked block, and readers only ever see that.
 """
 
+from collections.abc import Sequence
 from typing import Any
 
 from seriatim._native import ffi, lib
 from seriatim.journal.format.block import ENTRY_BLOCK, HEADER_BYTES, Block, block_bytes
-from seriatim.journal.format.layout import NEWEST_FORMAT, PACKED_FORMAT
+from seriatim.journal.format.layout import PACKED_FORMAT, TIGHT_FORMAT
 
 PLAIN_BYTES_MAX = 4096
 """Blocks up to this size are stored unpacked, because packing would not shorten the write."""
@@ -18,13 +19,26 @@ GROWTH_MAX = 64
 _allocate = ffi.new_allocator(should_clear_after_alloc=False)
 
 
+class StoredBlocks:
+    """Consecutive blocks in their stored form. Indexing unpacks one."""
+
+    def __init__(self, values: Sequence[memoryview] = ()) -> None:
+        self.values = values
+
+    def __len__(self) -> int:
+        return len(self.values)
+
+    def __getitem__(self, offset: int) -> Block:
+        return Block(restored(self.values[offset]))
+
+
 def stored_value(block: Block, format_version: int, packed: Any = None) -> memoryview:
     """The value that a segment of this format stores for a block. `packed` is the block in the newest format, if the
     caller already has it.
     """
     if format_version < PACKED_FORMAT or len(block) <= PLAIN_BYTES_MAX or block.entry_type != ENTRY_BLOCK:
         return block.data
-    if packed is not None and format_version == NEWEST_FORMAT:
+    if packed is not None and format_version >= TIGHT_FORMAT:
         return memoryview(packed)
     value, length = _convert(lib.seriatim_frames_pack, block.data, len(block) - 1, format_version)
     return value[: HEADER_BYTES + length] if length else block.data

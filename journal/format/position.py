@@ -1,9 +1,12 @@
 """The position of a log after a block, which the next block must continue."""
 
+import hashlib
 from dataclasses import dataclass
+from typing import Any
 
+from seriatim._native import ffi
 from seriatim.journal.errors import OutOfOrder
-from seriatim.journal.format.block import NO_HASH, Block
+from seriatim.journal.format.block import HEADER, HEADER_BYTES, NO_HASH, Block
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +27,20 @@ class Position:
     def before(cls, block: Block) -> "Position":
         """The position before a block, according to its header."""
         return cls(block.index - 1, block.previous_hash, block.first_seq, block.term)
+
+    @classmethod
+    def from_native(cls, end: Any) -> "Position":
+        return cls(end.index, bytes(ffi.buffer(end.hash)), end.next_seq, end.term, end.time_ns)
+
+    def to_native(self) -> Any:
+        """This position as a new `seriatim_log_end_t`."""
+        return ffi.new("seriatim_log_end_t *", (self.index, self.next_seq, self.term, self.time_ns, self.hash))
+
+    @classmethod
+    def after_stored(cls, value: Any) -> "Position":
+        """The position after a block in its stored form, according to its header."""
+        *_, index, term, first_seq, time_ns, _hash, count, _body_bytes, _type, _crc = HEADER.unpack_from(value)
+        return cls(index, hashlib.sha256(value[:HEADER_BYTES]).digest(), first_seq + count, term, time_ns)
 
     def check_next(self, block: Block) -> None:
         """Raise `OutOfOrder` unless the block directly follows this position."""

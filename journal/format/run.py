@@ -26,12 +26,11 @@ class Run:
     @classmethod
     def check(cls, data: bytes, after: Position) -> Self | None:
         """The longest prefix of `data` that consists of valid blocks following `after`; None if it is empty."""
-        native = ffi.new("seriatim_log_end_t *", (after.index, after.next_seq, after.term, after.time_ns, after.hash))
+        native = after.to_native()
         valid_bytes = lib.seriatim_blocks_pass(ffi.from_buffer(data), len(data), native)
         if not valid_bytes:
             return None
-        end = Position(native.index, bytes(ffi.buffer(native.hash)), native.next_seq, native.term, native.time_ns)
-        return cls(memoryview(data)[:valid_bytes], after.index + 1, after.next_seq, end)
+        return cls(memoryview(data)[:valid_bytes], after.index + 1, after.next_seq, Position.from_native(native))
 
     def __iter__(self) -> Iterator[Block]:
         start = 0

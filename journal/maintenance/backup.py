@@ -37,8 +37,8 @@ from seriatim.journal.storage.claims import WarningLogger
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.journal.storage.meta import Meta, copy_meta
 from seriatim.journal.storage.preallocation import adopt, discard
+from seriatim.journal.storage.recent import recoverable_blocks
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.tail import recoverable_tail
 from seriatim.journal.system.disk_space import NO_SPACE
 from seriatim.journal.system.permissions import PRIVATE, file_mode, make_folder, open_new
 
@@ -166,6 +166,8 @@ def _prepare_target(reader: JournalReader, target: Path, first_index: int) -> No
     with Meta(target) as meta:
         if meta.cluster_id != reader.meta.cluster_id:
             raise NotAJournal(f"{target} holds a different journal from {reader.folder}; specify a new directory")
+        if meta.is_member:
+            raise NotAJournal(f"{target} is the journal of cluster member {meta.node_id}; specify a new directory")
     check_complete(target)
 
 
@@ -230,7 +232,8 @@ class _Backup:
             with Segment(self._target, first_index) as segment:
                 last = segment.last()
             if last is not None:
-                last = next(reversed(recoverable_tail(self._target, Position.after(last))), last)
+                if recent := recoverable_blocks(self._target, Position.after(last)):
+                    last = recent[-1]
                 self._check_follows(last)
                 return last.index
         return 0
@@ -246,7 +249,7 @@ class _Backup:
         if not hashes_match:
             raise NotAJournal(
                 f"block {last.index} in {self._target} differs from that in {self._reader.folder}: a node was started "
-                "on the copy, or the journal has lost its tail. Specify a new directory for the copy"
+                "on the copy, or the journal has lost its last blocks. Specify a new directory for the copy"
             )
 
     def _copy_segment(self, segment: int, blocks: range, copied_index: int) -> bool:

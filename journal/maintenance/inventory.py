@@ -1,7 +1,7 @@
 """Checks that a journal still has every block that was written to it and not truncated.
 
 Walking the remaining files cannot detect a removed one, so the files are compared with the records in `meta` and
-`tail-end`. Every reader calls `take_inventory`. Recovery and `verify` walk the newest blocks themselves and use the
+`wal-index`. Every reader calls `take_inventory`. Recovery and `verify` walk the newest blocks themselves and use the
 individual checks.
 """
 
@@ -11,16 +11,18 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from seriatim.journal.errors import JournalDamaged
-from seriatim.journal.format.block import Block
-from seriatim.journal.format.layout import TAIL_NAME, scan, segment_path
+from seriatim.journal.format.layout import TAIL_NAME, WAL_NAME, scan, segment_path
+from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.orphan_block import find_orphan
 from seriatim.journal.storage.claims import WarningLogger
 from seriatim.journal.storage.environment import entry_count
 from seriatim.journal.storage.lock import is_end_known, is_locked, is_marked_running
 from seriatim.journal.storage.meta import Meta
+from seriatim.journal.storage.recent import published_index, recent_block, recent_path, recoverable_blocks
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.tail import PAGE_BYTES, PAGES_MIN, block_in_tail, published_index, recoverable_tail
+from seriatim.journal.storage.tail import PAGE_BYTES, PAGES_MIN
+from seriatim.journal.storage.wal import WalDamaged
 from seriatim.journal.system.write_back import cache_only_pages
 
 SCANS_MAX = 5
@@ -60,8 +62,10 @@ class Inventory:
     """The gaps of a journal, and the blocks of a crashed writer that LMDB's root does not reach."""
 
     gaps: list[Gap] = field(default_factory=list)
-    recoverable: list[Block] = field(default_factory=list)
-    """Blocks on disk after the end of the segments, which the next recovery will write to a segment."""
+    recoverable: StoredBlocks = field(default_factory=StoredBlocks)
+    """Committed blocks on disk after the end of the segments, which the next recovery will write to a segment."""
+    first_recoverable: int = 0
+    """Index of the first of them."""
 
 
 def take_inventory(folder: Path, meta: Meta) -> Inventory:
@@ -92,32 +96,34 @@ def raise_first_gap(gaps: list[Gap]) -> None:
 def _scan_once(folder: Path, meta: Meta) -> Inventory:
     # Read these first: both only increase, and only after the blocks that they refer to exist.
     committed_index, published = meta.committed().index, published_index(folder)
-    is_published_in_tail = block_in_tail(folder, published) is not None
+    is_published_readable = recent_block(folder, published) is not None
     gaps, segments, last_index = missing_files(folder, meta)
-    recoverable, problem = [], None
+    recoverable, first_recoverable, problem = StoredBlocks(), last_index + 1, None
     if not is_locked(folder):
         try:
             recoverable = _recoverable(folder, segments, last_index)
             last_index += len(recoverable)
         except JournalDamaged as error:
+            if isinstance(error, WalDamaged) and error.index == first_recoverable + len(error.intact):
+                recoverable = error.intact
             problem, last_index = error.detail, (error.index or last_index + 1) - 1
         if is_locked(folder):  # a writer has started since, whose newest block may not be on disk
-            recoverable, problem = [], None
-    elif published > last_index and not is_published_in_tail and is_end_known(folder):
+            recoverable, problem = StoredBlocks(), None
+    elif published > last_index and not is_published_readable and is_end_known(folder):
         problem = f"blocks {last_index + 1} to {published} are missing from {folder}, or corrupt"
     gaps = [Gap(last_index + 1, None, gap.problem, gap.path) if gap.end_index is None else gap for gap in gaps]
-    if (
-        end_problem := missing_end(folder, max(last_index, published * is_published_in_tail), committed_index)
-    ) is not None:
+    if end_problem := missing_end(folder, max(last_index, published * is_published_readable), committed_index):
         gaps.append(Gap(last_index + 1, None, end_problem))
     if problem is not None:
-        gaps.append(Gap(last_index + 1, None, problem, folder / TAIL_NAME))
-    return Inventory(gaps, recoverable if _is_on_disk(folder, segments, recoverable, published) else [])
+        gaps.append(Gap(last_index + 1, None, problem, recent_path(folder)))
+    is_on_disk = _is_on_disk(folder, segments, recoverable, published)
+    return Inventory(gaps, recoverable if is_on_disk else StoredBlocks(), first_recoverable)
 
 
 def missing_files(folder: Path, meta: Meta) -> tuple[list[Gap], list[int], int]:
     """The gaps left by missing or short files, the readable segments, and the index of their last block."""
     newest, expects_tail, tail_bytes = meta.newest_segment, meta.expects_tail, meta.tail_bytes
+    wal_problem = missing_wal(folder, meta.wal_bytes)
     contents = scan(folder)
     first_segment = meta.first_segment  # after the scan: a truncation raises it before it removes a segment
     gaps, readable, last_index = [], [], first_segment - 1
@@ -137,25 +143,26 @@ def missing_files(folder: Path, meta: Meta) -> tuple[list[Gap], list[int], int]:
         if end is not None and next_index < end:
             subject = f"block {next_index} is" if end == next_index + 1 else f"blocks {next_index} to {end - 1} are"
             gaps.append(Gap(next_index, end, f"{subject} missing from {folder}", path))
-    problems = missing_newest(folder, contents.segments, newest), missing_tail(folder, expects_tail, tail_bytes)
+    recent_problem = wal_problem or missing_tail(folder, expects_tail, tail_bytes)
+    problems = missing_newest(folder, contents.segments, newest), recent_problem
     return gaps + [Gap(last_index + 1, None, problem) for problem in problems if problem], readable, last_index
 
 
-def _recoverable(folder: Path, segments: list[int], last_index: int) -> list[Block]:
-    """The blocks after `last_index` that recovery would restore. Raises `JournalDamaged` if the tail has lost one."""
+def _recoverable(folder: Path, segments: list[int], last_index: int) -> StoredBlocks:
+    """The blocks after `last_index` that recovery would restore. Raises `JournalDamaged` if one is lost."""
     is_unclean = is_marked_running(folder)
-    if not (is_unclean or published_index(folder) or (folder / TAIL_NAME).exists()):
-        return []
+    if not (is_unclean or published_index(folder) or recent_path(folder).exists()):
+        return StoredBlocks()
     end = _position_at(folder, segments, last_index)
     if end is None:
-        return []
+        return StoredBlocks()
     with suppress(JournalDamaged):
-        if blocks := recoverable_tail(folder, end):
+        if (blocks := recoverable_blocks(folder, end)) or not is_unclean:
             return blocks  # avoids searching a whole segment
     orphan = find_orphan(folder, segments, end) if is_unclean else None
-    return (
-        recoverable_tail(folder, end) if orphan is None else [orphan, *recoverable_tail(folder, Position.after(orphan))]
-    )
+    if orphan is None:
+        return recoverable_blocks(folder, end)
+    return StoredBlocks([orphan.data, *recoverable_blocks(folder, Position.after(orphan)).values])
 
 
 def _position_at(folder: Path, segments: list[int], index: int) -> Position | None:
@@ -169,11 +176,11 @@ def _position_at(folder: Path, segments: list[int], index: int) -> Position | No
     return None
 
 
-def _is_on_disk(folder: Path, segments: list[int], recoverable: list[Block], published: int) -> bool:
+def _is_on_disk(folder: Path, segments: list[int], recoverable: StoredBlocks, published: int) -> bool:
     """False if the last block may not be durable, because the writer died before or during its flush."""
     if not recoverable or recoverable[-1].index <= published:
         return True
-    paths = [folder / TAIL_NAME, *(segment_path(folder, first) for first in segments[-1:])]
+    paths = [recent_path(folder), *(segment_path(folder, first) for first in segments[-1:])]
     for path in filter(Path.exists, paths):
         with suppress(OSError), path.open("rb") as file:  # a failure shows in the comparison
             os.fdatasync(file.fileno())
@@ -203,6 +210,18 @@ def missing_newest(folder: Path, segments: list[int], newest_segment: int) -> st
         f"{segment_path(folder, newest_segment).name}, the newest segment, is missing from {folder}; "
         "restore it: blocks in it may have been acknowledged"
     )
+
+
+def missing_wal(folder: Path, expected_bytes: int) -> str | None:
+    """The problem if an expected write-ahead log is missing or too short, else None."""
+    advice = "restore it: blocks in it may have been acknowledged"
+    try:
+        size_bytes = (folder / WAL_NAME).stat().st_size
+    except FileNotFoundError:
+        return f"the file {WAL_NAME} is missing from {folder}; {advice}" if expected_bytes else None
+    if size_bytes < expected_bytes:
+        return f"the file {WAL_NAME} in {folder} is cut short, to {size_bytes} bytes; {advice}"
+    return None
 
 
 def missing_tail(folder: Path, is_expected: bool, expected_bytes: int) -> str | None:

@@ -1,14 +1,15 @@
 """Recovery, run when a journal is opened for writing: clean up, check after a crash, find the end of the log."""
 
 import os
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 import lmdb
 
 from seriatim.journal.errors import JournalDamaged, JournalError, TooManyReaders
-from seriatim.journal.format.block import Block
-from seriatim.journal.format.layout import TAIL_NAME, Contents, lock_path, scan, segment_path, sync_folder
+from seriatim.journal.format.layout import WAL_NAME, Contents, lock_path, scan, segment_path, sync_folder
+from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.inventory import missing_end, missing_files, raise_first_gap
 from seriatim.journal.maintenance.orphan_block import restore_orphan
@@ -17,11 +18,14 @@ from seriatim.journal.storage.environment import TREE_BYTES, open_environment, u
 from seriatim.journal.storage.lock import is_marked_running
 from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.preallocation import discard, make_segment_file
+from seriatim.journal.storage.recent import recent_path, recoverable_blocks
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.segment_size import segments_bytes
-from seriatim.journal.storage.tail import RESERVED_BYTES_PER_BLOCK, recoverable_tail
 from seriatim.journal.system.disk_space import make_lock_file, reserve
 from seriatim.journal.system.write_back import write_back
+
+PAGE_OVERHEAD_FACTOR = 3
+"""Upper bound of the ratio of a segment's pages to the values in them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,12 +42,12 @@ class RecoveryResult:
 
 
 def recover(folder: Path, meta: Meta) -> RecoveryResult:
-    """Find the last block, which must not precede the commit position. No segment or tail may be missing. The caller
+    """Find the last block, which must not precede the commit position. No file may be missing. The caller
     holds the writer lock. Never deletes any part of the log.
 
     After an unclean stop it first verifies the newest segments in a child process, writes back pages that a failed
-    flush left in the page cache, restores the orphan block and checkpoints the tail. Raises `JournalDamaged` if a block
-    is corrupt: each was acknowledged as durable, so only an operator may decide to drop one.
+    flush left in the page cache, restores the orphan block and checkpoints the recent blocks. Raises `JournalDamaged`
+    if a block is corrupt: each was acknowledged as durable, so only an operator may decide to drop one.
     """
     raise_first_gap(missing_files(folder, meta)[0])
     contents = scan(folder)
@@ -58,11 +62,13 @@ def recover(folder: Path, meta: Meta) -> RecoveryResult:
         raise JournalDamaged(f"the journal in {folder} is damaged: {'; '.join(report.problems)}")
     if unclean:
         _write_back_newest(folder, contents.segments)
+    elif meta.is_member:
+        write_back(folder / WAL_NAME)  # its writer does not learn of the member's failed flushes
     meta.write_back()  # a truncation or a failed start also writes it, without setting `running`
     position = _find_end(folder, contents.segments)
     if unclean:
         position = restore_orphan(folder, contents.segments, position, meta.format_version)
-    position = _checkpoint_tail(folder, contents.segments, position, meta)
+    position = _checkpoint_recent(folder, contents.segments, position, meta)
     # Segments after the last block's are empty: the writer stopped before their first block.
     nonempty_segments = [first_index for first_index in scan(folder).segments if first_index <= position.index]
     if nonempty_segments:
@@ -91,13 +97,13 @@ def _check_newest(folder: Path, contents: Contents, first_segment: int) -> Repor
 
 
 def _write_back_newest(folder: Path, segments: list[int]) -> None:
-    """Make everything that recovery reads durable before the tail's pages are reused. The last writer may have stopped
-    on a failed flush.
+    """Make everything that recovery reads durable before the write-ahead log is reused. The last writer may have
+    stopped on a failed flush.
     """
     for first_index in segments[-2:]:
         write_back(segment_path(folder, first_index))
-    if (folder / TAIL_NAME).exists():
-        write_back(folder / TAIL_NAME)
+    if (recent := recent_path(folder)).exists():
+        write_back(recent)
     sync_folder(folder)
 
 
@@ -114,31 +120,28 @@ def _find_end(folder: Path, segments: list[int]) -> Position:
     return START
 
 
-def _checkpoint_tail(folder: Path, segments: list[int], position: Position, meta: Meta) -> Position:
-    """Checkpoint the blocks that a crashed writer left in the tail after `position`, so that the next segment holds
-    only the new epoch. Return the new end of the log. Raises OSError and `lmdb.Error`.
+def _checkpoint_recent(folder: Path, segments: list[int], position: Position, meta: Meta) -> Position:
+    """Checkpoint the committed blocks that the last writer left after `position`. Return the new end of the log. Raises
+    OSError and `lmdb.Error`.
     """
-    blocks = recoverable_tail(folder, position)
+    blocks, first_index = recoverable_blocks(folder, position), position.index + 1
     if not blocks:
         return position
-    newest = max(first_index for first_index in segments if first_index <= blocks[0].index)
-    try:
-        _put(folder, newest, blocks)
-    except (lmdb.MapFullError, OSError):  # the file size limit may fall within that segment
+    if newest := max((first for first in segments if first <= first_index), default=0):
+        with suppress(lmdb.MapFullError, OSError):  # the file size limit may fall within that segment
+            return _put(folder, newest, first_index, blocks)
         write_back(segment_path(folder, newest))  # or its flush ran out of space
-        first_index = blocks[0].index
-        make_segment_file(
-            segment_path(folder, first_index), TREE_BYTES + len(blocks) * RESERVED_BYTES_PER_BLOCK, reserve
-        )
-        meta.set_newest_segment(first_index)
-        _put(folder, first_index, blocks)
-    return Position.after(blocks[-1])
+    size_bytes = TREE_BYTES * (2 + PAGE_OVERHEAD_FACTOR * sum(map(len, blocks.values)) // TREE_BYTES)
+    make_segment_file(segment_path(folder, first_index), size_bytes, reserve)
+    meta.set_newest_segment(first_index)
+    return _put(folder, first_index, first_index, blocks)
 
 
-def _put(folder: Path, first_index: int, blocks: list[Block]) -> None:
-    with Segment(folder, first_index) as segment:
-        segment.put(blocks)
+def _put(folder: Path, segment_index: int, first_index: int, blocks: StoredBlocks) -> Position:
+    with Segment(folder, segment_index) as segment:
+        segment.put_values(first_index, blocks.values)
         segment.sync()
+    return Position.after_stored(blocks.values[-1])
 
 
 def trim_and_sync(path: Path) -> None:

@@ -10,13 +10,14 @@ from pathlib import Path
 from threading import Timer
 
 from seriatim.journal.errors import JournalDamaged, NotAJournal, UnknownFormat
-from seriatim.journal.format.layout import META_NAME, TAIL_NAME, Contents, check_name, scan, segment_path
+from seriatim.journal.format.layout import META_NAME, Contents, check_name, scan, segment_path
 from seriatim.journal.format.position import START, Position
-from seriatim.journal.maintenance.inventory import missing_end, missing_newest, missing_start, missing_tail
+from seriatim.journal.maintenance.inventory import missing_end, missing_newest, missing_start, missing_tail, missing_wal
 from seriatim.journal.maintenance.orphan_block import find_orphan
 from seriatim.journal.storage.environment import used_bytes
 from seriatim.journal.storage.lock import is_locked, is_marked_running, preventing_truncation
-from seriatim.journal.storage.tail import PAGE_BYTES, PAGES_RECOVERED_MAX, recoverable_tail
+from seriatim.journal.storage.recent import recent_path, recoverable_blocks
+from seriatim.journal.storage.wal import WAL_BYTES_MAX
 from seriatim.journal.system.write_back import HEAD_BYTES, cache_only_pages
 
 # A corrupt tree can make LMDB loop forever. A valid segment takes well under a second.
@@ -53,8 +54,13 @@ class MetaReport:
     committed_index: int = 0
     expects_tail: bool = False
     tail_bytes: int = 0
+    wal_bytes: int = 0
     problem: str | None = None
     unknown_format: str | None = None
+
+    def missing_recent(self, folder: Path) -> str | None:
+        """The problem if the file with the recent blocks is missing or too short, else None."""
+        return missing_wal(folder, self.wal_bytes) or missing_tail(folder, self.expects_tail, self.tail_bytes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +74,7 @@ class Report:
     strangers: list[str] = field(default_factory=list)
     last_good_index: int = 0
     unfiled_blocks: int = 0
-    """Blocks that a crashed writer left in the tail or unreachable in a segment."""
+    """Blocks that a crashed writer left in the write-ahead log or unreachable in a segment."""
 
     @property
     def blocks(self) -> int:
@@ -111,11 +117,10 @@ def _verify(folder: Path, on_segment: Callable[[SegmentReport], None]) -> Report
         return report
     is_live = is_live or is_locked(folder)
     if not is_live:
-        report = _with_tail_blocks(folder, contents.segments, report)
-    if missing_tail(folder, meta.expects_tail, meta.tail_bytes):
-        meta = _check_meta(folder)  # reread: a writer may have closed during the walk
-        if (tail_problem := missing_tail(folder, meta.expects_tail, meta.tail_bytes)) is not None:
-            report.problems.append(tail_problem)
+        report = _with_recent_blocks(folder, contents.segments, report)
+    # Read `meta` again: a writer may have closed during the walk.
+    if meta.missing_recent(folder) and (problem := _check_meta(folder).missing_recent(folder)):
+        report.problems.append(problem)
     return _with_disk_problems(folder, report, is_live=is_live)
 
 
@@ -130,8 +135,8 @@ def _with_disk_problems(folder: Path, report: Report, *, is_live: bool) -> Repor
         problems.append(disk_mismatch(segment_path(folder, segment.first_index), end_bytes))
         if problems[-1] is not None:
             last_good = min(last_good, segment.first_index - 1)
-    if not is_live and (tail := folder / TAIL_NAME).exists():
-        problems.append(disk_mismatch(tail, PAGES_RECOVERED_MAX * PAGE_BYTES))
+    if not is_live and (recent := recent_path(folder)).exists():
+        problems.append(disk_mismatch(recent, WAL_BYTES_MAX))
         if problems[-1] is not None:
             last_good = min(last_good, report.last_good_index - report.unfiled_blocks)
     return replace(report, problems=[*report.problems, *filter(None, problems)], last_good_index=last_good)
@@ -155,8 +160,8 @@ def disk_mismatch(path: Path, end_bytes: int | None = None) -> str | None:
     )
 
 
-def _with_tail_blocks(folder: Path, segments: list[int], report: Report) -> Report:
-    """Add the orphan block and the blocks in the tail that a crashed writer left."""
+def _with_recent_blocks(folder: Path, segments: list[int], report: Report) -> Report:
+    """Add the orphan block and the recent blocks that a crashed writer left."""
     last = next((segment for segment in reversed(report.segments) if segment.blocks), None)
     end = START if last is None else Position(
         last.last_index, bytes.fromhex(last.last_hash), last.next_seq, last.last_term, last.last_time_ns
@@ -164,9 +169,10 @@ def _with_tail_blocks(folder: Path, segments: list[int], report: Report) -> Repo
     if is_marked_running(folder) and (block := find_orphan(folder, segments, end)) is not None:
         end = Position.after(block)
     try:
-        problems, last_index = [], end.index + len(recoverable_tail(folder, end))
+        problems, last_index = [], end.index + len(recoverable_blocks(folder, end))
     except JournalDamaged as error:
-        problems, last_index = [f"{TAIL_NAME}: {error.detail}"], end.index if error.index is None else error.index - 1
+        problems = [f"{recent_path(folder).name}: {error.detail}"]
+        last_index = end.index if error.index is None else error.index - 1
     unfiled_blocks = last_index - report.last_good_index
     return replace(report, problems=problems, last_good_index=last_index, unfiled_blocks=unfiled_blocks)
 

@@ -35,6 +35,7 @@ def check_meta(folder: Path) -> dict[str, Any]:
                 "committed_index": meta.committed().index,
                 "expects_tail": meta.expects_tail,
                 "tail_bytes": meta.tail_bytes,
+                "wal_bytes": meta.wal_bytes,
             }
     except UnknownFormat as error:
         return {"unknown_format": str(error)}

@@ -5,7 +5,7 @@
 
 use crate::record::{HardState, PAGE_BYTES, RecordHeader, read_file_header};
 use crate::ring::{LiveRecord, Location, Ring, SIZE_BYTES_MIN};
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::ops::Range;
 
@@ -99,7 +99,7 @@ pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
         live.push_front(LiveRecord { position, needed_through: if first_index <= needed { needed } else { 0 } });
         for index in (first_index.max(checkpointed + 1)..=needed).rev() {
             let block = &record.blocks[(index - first_index) as usize];
-            blocks.push(Location { index, offset: block.start as u32, length: block.len() as u32 });
+            blocks.push(Location::of(index, block.start, &file[block.clone()]));
         }
         needed = needed.min(first_index - 1);
         if needed <= checkpointed {
@@ -114,4 +114,17 @@ pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
     let (sequence, last_index) = (newest.sequence, newest.last_index());
     let ring = Ring { salt, capacity, live, end, sequence, last_index, checkpointed };
     Ok(Recovered { ring, state: newest.state, blocks })
+}
+
+/// Returns the blocks after `checkpointed` of a damaged `file`, up to the first that no valid record holds as
+/// committed.
+pub fn salvage(file: &[u8], checkpointed: u64) -> Vec<Location> {
+    let Some((_, salt)) = read_file_header(file) else { return Vec::new() };
+    let mut committed = BTreeMap::new();
+    for (header, offset) in Headers::scan(&file[..file.len() / PAGE_BYTES * PAGE_BYTES], salt).0 {
+        let blocks = (header.first_index..=header.state.commit).zip(header.blocks(file, offset).unwrap_or_default());
+        committed.extend(blocks.filter(|(index, _)| *index > checkpointed));
+    }
+    let consecutive = (checkpointed + 1..).map_while(|index| Some((index, committed.remove(&index)?)));
+    consecutive.map(|(index, block)| Location::of(index, block.start, &file[block])).collect()
 }

@@ -18,6 +18,19 @@ pub struct Location {
     pub offset: u32,
     /// Its length as stored.
     pub length: u32,
+    /// CRC-32C of those bytes.
+    pub crc: u32,
+}
+
+impl Location {
+    pub(crate) fn of(index: u64, offset: usize, stored: &[u8]) -> Self {
+        Self { index, offset: offset as u32, length: stored.len() as u32, crc: crc32c::crc32c(stored) }
+    }
+
+    /// Returns true if the bytes read from this location are still the block's.
+    pub fn holds(&self, stored: &[u8]) -> bool {
+        crc32c::crc32c(stored) == self.crc
+    }
 }
 
 /// An encoded record. It must be durable before the next is encoded; a failed write may be repeated.
@@ -160,9 +173,8 @@ impl Ring {
         bytes.resize(HEADER_BYTES, 0);
         locations.clear();
         for (index, block) in (first_index..).zip(blocks) {
-            let length = block.len() as u32;
-            bytes.extend(length.to_le_bytes());
-            locations.push(Location { index, offset: bytes.len() as u32, length });
+            bytes.extend((block.len() as u32).to_le_bytes());
+            locations.push(Location::of(index, bytes.len(), block));
             bytes.extend_from_slice(block);
         }
         let (count, body) = (locations.len() as u32, &bytes[HEADER_BYTES..]);

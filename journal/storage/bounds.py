@@ -1,47 +1,46 @@
 """The first and last seq of a journal."""
 
+import bisect
 from pathlib import Path
 
 from seriatim.journal.errors import NotAJournal
 from seriatim.journal.format.block import Block
 from seriatim.journal.format.layout import META_NAME, Contents, scan
+from seriatim.journal.storage.recent import last_recent_block, recent_block
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.tail import block_in_tail, last_in_tail
 
 
 def journal_end(folder: Path) -> int:
     """The last seq that a journal holds; 0 if it is empty. Raises `NotAJournal`."""
-    in_tail = last_in_tail(folder)  # read first: a checkpoint may move the block from the tail into a segment
-    last_seq = 0 if in_tail is None else in_tail.next_seq - 1
-    for first, end in reversed(_scan_journal(folder).ranges()):
-        try:
-            with Segment(folder, first) as segment:
-                last = segment.last(end)
-        except FileNotFoundError:
-            continue  # truncated since the scan
-        if last is not None:
-            return max(last_seq, last.next_seq - 1)
-    return last_seq
+    last = _last_block(folder)
+    return 0 if last is None else last.next_seq - 1
 
 
 def journal_start(folder: Path) -> int:
     """The first seq that a journal still holds; 1 if it is empty. Raises `NotAJournal`."""
     for first in _scan_journal(folder).segments:
-        block = _first_block(folder, first)
+        block = _block_at(folder, first)
         if block is not None:
             return block.first_seq
     return 1
 
 
 def first_after_epoch(folder: Path, epoch: int) -> int | None:
-    """The first seq of the first epoch after `epoch`; None if there is none yet. Each start of a node begins both an
-    epoch and a segment, so only the segments' first blocks are read.
-    """
-    for first in scan(folder).segments:
-        block = _first_block(folder, first)
-        if block is not None and block.count and block.frame_table().epoch[0] > epoch:
-            return block.first_seq
-    return None
+    """The first seq of the first epoch after `epoch`; None if there is none yet. Each epoch begins a block."""
+    last, segments = _last_block(folder), scan(folder).segments
+    if last is None or not segments:
+        return None
+
+    def is_later(index: int) -> bool:
+        """True if the last frame up to this block is of a later epoch."""
+        while (block := _block_at(folder, index)) is not None and not block.count:
+            index -= 1
+        return block is not None and next(block.frames()).epoch > epoch
+
+    if not is_later(last.index):
+        return None
+    first = _block_at(folder, bisect.bisect_left(range(last.index), True, segments[0], key=is_later))
+    return journal_start(folder) if first is None else first.first_seq
 
 
 def _scan_journal(folder: Path) -> Contents:
@@ -54,10 +53,29 @@ def _scan_journal(folder: Path) -> Contents:
     return contents
 
 
-def _first_block(folder: Path, first: int) -> Block | None:
+def _last_block(folder: Path) -> Block | None:
+    _scan_journal(folder)
+    recent = last_recent_block(folder)  # read first: a checkpoint may move the block into a segment
+    for first, end in reversed(scan(folder).ranges()):
+        try:
+            with Segment(folder, first) as segment:
+                last = segment.last(end)
+        except FileNotFoundError:
+            continue  # truncated since the scan
+        if last is not None:
+            return recent if recent is not None and recent.index > last.index else last
+    return recent
+
+
+def _block_at(folder: Path, index: int) -> Block | None:
+    """The block with this index; None if it was truncated or does not exist yet."""
+    if (block := recent_block(folder, index)) is not None:  # read first, as above
+        return block
+    first = max((first for first in scan(folder).segments if first <= index), default=None)
+    if first is None:
+        return None
     try:
         with Segment(folder, first) as segment:
-            # Read the segment again at the end: a checkpoint may have moved the block out of the tail meanwhile.
-            return segment.first() or block_in_tail(folder, first) or segment.first()
+            return segment.get(index)
     except FileNotFoundError:
         return None  # truncated since the scan

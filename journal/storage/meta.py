@@ -3,14 +3,16 @@
     key                 value (little-endian)
     format              u32: version of the on-disk format
     cluster             16 bytes, random, the same on every node of a cluster
-    node                u64, random, never 0
+    node                u64, never 0: random, or a cluster member's id
+    member              u64 1, only in a cluster member's journal
     segment_bytes       u64: maximum segment size
     vote                u64 term, u64 node voted for (0 for none)
     membership          u64 each: the voting nodes, ascending
     commit              u64: the last log index known to be committed
     first               u64: first index of the oldest segment after truncation; that segment must exist
     newest              u64: first index of the most recently started segment; that segment must exist
-    tail                u64: equal to `newest` while that segment's writer has a tail, which must exist; else 0
+    wal_bytes           u64: the size of the write-ahead log, which must exist; 0 or absent if none is expected
+    tail                u64: equal to `newest` while an older release's writer has a tail, which must exist; else 0
     tail_bytes          u64: the size of that tail; 0 or absent if unknown
     schema/NNNNN        the IR of that schema version, as written by sbe-tool
     skip/N              an operator's override for that seq (20 digits): u32 CRC-32C of its command frame, 32 bytes HMAC
@@ -21,7 +23,7 @@ Every write is a separate transaction and is durable on return, so a vote may be
 import os
 import shutil
 import struct
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -37,7 +39,7 @@ from seriatim.journal.errors import (
     SchemaMismatch,
     UnknownFormat,
 )
-from seriatim.journal.format.layout import FORMAT_VERSION, META_NAME, NEWEST_FORMAT, unfinished_path
+from seriatim.journal.format.layout import FORMAT_VERSION, META_NAME, NEWEST_FORMAT, WAL_FORMAT, unfinished_path
 from seriatim.journal.storage.environment import Environment, open_environment, used_bytes
 from seriatim.journal.storage.preallocation import adopt, discard, write_zeros
 from seriatim.journal.system.disk_space import remedy
@@ -59,10 +61,11 @@ class Vote:
 
 @dataclass(frozen=True, slots=True)
 class Committed:
-    """The readers' limit: block `index`, or the end of the log if this node is `alone` in its cluster."""
+    """The readers' limit: block `index`, or the end of the log if `is_lower_bound`."""
 
     index: int
-    alone: bool
+    is_lower_bound: bool
+    """True if segments hold only committed blocks: on a single node, and from format 4 on."""
 
 
 class Meta:
@@ -126,13 +129,18 @@ class Meta:
     def set_membership(self, nodes: tuple[int, ...]) -> None:
         self._put(b"membership", b"".join(map(_U64.pack, sorted(nodes))))
 
+    @property
+    def is_member(self) -> bool:
+        """True for the journal of a cluster member."""
+        return bool(self._optional(b"member", 0))
+
     def committed(self) -> Committed:
-        """The commit position and whether the cluster has a single node, read in one transaction."""
+        """The commit position and whether it limits readers, read in one transaction."""
         with self._reading() as transaction:
             commit, members = transaction.get(b"commit"), transaction.get(b"membership")
         if commit is None or members is None:
             raise JournalDamaged("the commit position is missing", self.path)
-        return Committed(_U64.unpack(commit)[0], len(members) <= _U64.size)
+        return Committed(_U64.unpack(commit)[0], len(members) <= _U64.size or self.format_version >= WAL_FORMAT)
 
     def set_commit(self, index: int) -> None:
         self._put(b"commit", _U64.pack(index))
@@ -171,6 +179,16 @@ class Meta:
         """Record that the segments hold all of the tail's blocks. Call before removing or shrinking the tail."""
         if self._optional(b"tail", 0):
             self._put(b"tail", _U64.pack(0))
+
+    @property
+    def wal_bytes(self) -> int:
+        """Size of the write-ahead log; 0 if none is expected."""
+        return self._optional(b"wal_bytes", 0)
+
+    def set_wal_bytes(self, size_bytes: int) -> None:
+        """Call after creating a write-ahead log and before its first block; with 0, before removing it."""
+        if size_bytes != self.wal_bytes:
+            self._put(b"wal_bytes", _U64.pack(size_bytes))
 
     def schemas(self) -> dict[int, bytes]:
         """The IR of every schema version that frames of this journal may have."""
@@ -264,28 +282,60 @@ def create_meta(
     folder: Path, *, randomness: Callable[[int], bytes], schema_version: int, schema_ir: bytes, segment_bytes: int
 ) -> None:
     """Create `meta.lmdb` for a new journal. `randomness(n)` returns n random bytes."""
-    node_id = (_U64.unpack(randomness(8))[0]) or 1
-    entries = {
-        b"format": _U32.pack(FORMAT_VERSION),
-        b"cluster": randomness(16),
-        b"node": _U64.pack(node_id),
-        b"segment_bytes": _U64.pack(segment_bytes),
-        b"vote": _VOTE.pack(0, 0),
-        b"membership": _U64.pack(node_id),
-        b"commit": _U64.pack(0),
-        _schema_key(schema_version): schema_ir,
-    }
-    _write_meta(folder, entries)
+    node_id = _random_node_id(randomness)
+    entries = _new_entries(FORMAT_VERSION, randomness(16), segment_bytes, {schema_version: schema_ir})
+    _write_meta(folder, entries | _identity(node_id, [node_id]))
+
+
+def create_member_meta(
+    folder: Path,
+    *,
+    cluster_id: bytes,
+    member_id: int,
+    members: Collection[int],
+    schemas: Mapping[int, bytes],
+    segment_bytes: int,
+    wal_bytes: int,
+) -> None:
+    """Create `meta.lmdb` for the new journal of a cluster member, whose write-ahead log exists."""
+    entries = _new_entries(WAL_FORMAT, cluster_id, segment_bytes, schemas) | _identity(member_id, members)
+    _write_meta(folder, entries | {b"member": _U64.pack(1), b"wal_bytes": _U64.pack(wal_bytes)})
 
 
 def copy_meta(meta: Meta, target: Path, *, first_segment: int, newest_segment: int, committed_index: int) -> None:
-    """Create `meta.lmdb` for a copy of a journal with these segments and this commit position."""
+    """Create `meta.lmdb` for a copy of a journal with these segments and this commit position. The copy is a single
+    node with an id of its own, so that it can never vote in the original's place.
+    """
     overrides = {b"first": first_segment, b"newest": newest_segment, b"commit": committed_index, b"tail": 0}
-    entries = meta.entries() | {key: _U64.pack(value) for key, value in overrides.items()}
+    entries = {key: value for key, value in meta.entries().items() if key not in (b"member", b"wal_bytes")}
+    entries |= {key: _U64.pack(value) for key, value in overrides.items()}
+    node_id = _random_node_id(os.urandom)
     if (target / META_NAME).exists():
         with Meta(target) as target_meta:  # the copy may hold packed blocks where this journal has none
             entries[b"format"] = _U32.pack(max(target_meta.format_version, meta.format_version))
-    _write_meta(target, entries)
+            node_id = target_meta.node_id if target_meta.node_id != meta.node_id else node_id
+    _write_meta(target, entries | _identity(node_id, [node_id]))
+
+
+def _new_entries(
+    version: int, cluster_id: bytes, segment_bytes: int, schemas: Mapping[int, bytes]
+) -> dict[bytes, bytes]:
+    return {
+        b"format": _U32.pack(version),
+        b"cluster": cluster_id,
+        b"segment_bytes": _U64.pack(segment_bytes),
+        b"commit": _U64.pack(0),
+        **{_schema_key(schema_version): ir for schema_version, ir in schemas.items()},
+    }
+
+
+def _identity(node_id: int, members: Collection[int]) -> dict[bytes, bytes]:
+    membership = b"".join(map(_U64.pack, sorted(members)))
+    return {b"node": _U64.pack(node_id), b"vote": _VOTE.pack(0, 0), b"membership": membership}
+
+
+def _random_node_id(randomness: Callable[[int], bytes]) -> int:
+    return _U64.unpack(randomness(8))[0] or 1
 
 
 def _write_meta(folder: Path, entries: dict[bytes, bytes]) -> None:

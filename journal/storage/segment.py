@@ -83,6 +83,18 @@ class Segment:
                 index += 1
             return b"".join(blocks)
 
+    def read_stored(self, index: int, end_index: int | None, bytes_max: int) -> list[bytes]:
+        """Like `read`, but the blocks are separate and in their stored form. Raises `JournalDamaged`."""
+        values: list[bytes] = []
+        with self._cursor() as cursor:
+            for key, value in cursor if cursor.set_key(KEY.pack(index)) else ():
+                bytes_max -= len(value)
+                if key != KEY.pack(index) or index == end_index or (values and bytes_max < 0):
+                    break
+                values.append(value)
+                index += 1
+        return values
+
     def _copy(self, seek: Any) -> Block | None:
         with self._cursor() as cursor:
             return self.decode(cursor.key(), cursor.value()) if seek(cursor) else None

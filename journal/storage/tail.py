@@ -161,7 +161,7 @@ def recoverable_tail(folder: Path, end: Position) -> list[Block]:
     pages = _read(folder, TAIL_NAME, PAGES_RECOVERED_MAX * PAGE_BYTES)
     blocks: list[Block] = []
     for start in range(0, len(pages), PAGE_BYTES):
-        block = first_block(pages[start : start + PAGE_BYTES])
+        block = _block_in_page(pages[start : start + PAGE_BYTES])
         if block is None or block.index <= end.index:
             continue  # never written, torn, or already in a segment
         try:
@@ -202,39 +202,21 @@ def _published(folder: Path) -> tuple[int, int] | None:
     return END.unpack(content) if len(content) == END.size else None
 
 
-def published_index(folder: Path) -> int:
+def last_published_in_tail(folder: Path) -> int:
     """The last block that `tail-end` reports as on disk; 0 without that file."""
     return (_published(folder) or (0, 0))[1]
 
 
-def read_tail(folder: Path, index: int, last_index: int | None = None) -> bytes | None:
-    """Concatenate the tail's durable blocks from `index` on. Empty if that block has not been written yet; None if it
-    is not in the tail but may be in a segment by now.
-
-    The blocks are unchecked: the writer may be reusing their pages, in which case a segment has them.
-    """
+def read_tail(folder: Path, index: int, last_index: int) -> tuple[bytes | None, int]:
+    """`recent.read_recent` for a tail."""
     published = _published(folder)
     if published is None:
-        return None
-    first, last = published[0], published[1] if last_index is None else min(published[1], last_index)
-    if index > last:
-        return b""
-    if index < first:
-        return None
+        return None, 0
+    first, last = published[0], min(published[1], last_index)
+    if not first <= index <= last:
+        return b"" if index > last else None, published[1]
     pages = _read(folder, TAIL_NAME, (last + 1 - index) * PAGE_BYTES, (index - first) * PAGE_BYTES)
-    return b"".join(_blocks_in(pages)) or None
-
-
-def block_in_tail(folder: Path, index: int) -> Block | None:
-    """The block with this index, if it is in the tail."""
-    block = first_block(read_tail(folder, index, index) or b"")
-    return block if block is not None and block.index == index else None
-
-
-def last_in_tail(folder: Path) -> Block | None:
-    """The last block of the log, if it is in the tail."""
-    published = _published(folder)
-    return None if published is None else block_in_tail(folder, published[1])
+    return b"".join(_blocks_in(pages)) or None, published[1]
 
 
 def _blocks_in(pages: bytes) -> list[bytes]:
@@ -245,7 +227,7 @@ def _unchecked_block(pages: bytes, start: int) -> bytes:
     return pages[start : start + min(block_bytes(pages, start), PAGE_BYTES)]
 
 
-def first_block(data: bytes) -> Block | None:
+def _block_in_page(data: bytes) -> Block | None:
     """The block at the start of `data`; None if it is incomplete or corrupt."""
     if len(data) < HEADER_BYTES:
         return None

@@ -11,6 +11,7 @@ mod engine;
 mod error;
 mod gateways;
 mod huge_pages;
+mod journal;
 mod marketdata;
 mod sequencer;
 mod simulator;

@@ -24,7 +24,8 @@ from seriatim._native import ffi, lib
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import NodeFailed, SeriatimError, UsedAfterFork, check
 from seriatim.journal import JournalFull, JournalReader, JournalWriter
-from seriatim.journal.format.layout import NEWEST_FORMAT
+from seriatim.journal.format.layout import NEWEST_FORMAT, TIGHT_FORMAT
+from seriatim.journal.member import check_not_member
 from seriatim.journal.storage.lock import check_unlocked
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
@@ -89,13 +90,14 @@ class Node:
             self._writer = open_writer(self.config)
             self._stack.callback(self._writer.undo)  # removes a journal created by a start that fails
             self._stack.enter_context(self._writer)
+            check_not_member(self._writer.meta)
             if self._writer.recovery.unclean:
                 log.warning("the last node did not stop in order: if it was relaxed, what it answered last may be gone")
             replica, self.replayed = recover_replica(self.config, self._on_replay)
             previous_version = replica.state.logic_version
             self._native = self._build(replica)
             self._upgrade_format()
-            if self._writer.meta.format_version == NEWEST_FORMAT:
+            if self._writer.meta.format_version >= TIGHT_FORMAT:
                 lib.seriatim_node_pack_blocks(self._native)
             self._start_threads()
             log_logic_upgrade(previous_version, self.config.logic_version or int(lib.seriatim_logic_version()))
@@ -194,7 +196,8 @@ class Node:
         self._resources = NodeResources(self._stack, self.config, self._writer.meta.cluster_id)
         self._watchdog = self._resources.watchdog(self._writer, self._set_intake_stopped, retention)
         node = ffi.new("seriatim_node_t **")
-        check(lib.seriatim_node_new(self._resources.native_config, replica.release(), node))
+        term = max(self._writer.position.term, 1)  # a cluster's backup has later terms
+        check(lib.seriatim_node_new(self._resources.native_config, term, replica.release(), node))
         return ffi.gc(node[0], lib.seriatim_node_free)
 
     def _run_agent(self) -> None:

@@ -112,10 +112,10 @@ def test_startup_upgrades_the_format_and_logs_it_once_unless_the_logic_version_i
     pinned = ("--logic-version", str(LOGIC_VERSION))
     assert raised_formats(journal, aeron_dir, *pinned) == []
     assert (journal_info(journal).format_version, packed_blocks(journal)) == (1, 0)
-    assert raised_formats(journal, aeron_dir) == [(1, 3)]
+    assert raised_formats(journal, aeron_dir) == [(1, 4)]
     assert packed_blocks(journal) > 0
     assert raised_formats(journal, aeron_dir) == raised_formats(journal, aeron_dir, *pinned) == []
-    assert journal_info(journal).format_version == 3
+    assert journal_info(journal).format_version == 4
 
 
 def compression_formats(journal: Path) -> set[int]:
@@ -134,13 +134,13 @@ def test_a_node_pinned_to_format_2_compresses_in_that_format_and_the_next_node_u
     with Meta(journal) as meta:
         meta.raise_format(2)
     assert (raised_formats(journal, aeron_dir, *pinned), compression_formats(journal)) == ([], {2})
-    assert (raised_formats(journal, aeron_dir), compression_formats(journal)) == ([(2, 3)], {2, 3})
+    assert (raised_formats(journal, aeron_dir), compression_formats(journal)) == ([(2, 4)], {2, 3})
     assert verify(journal).whole
 
 
 def test_a_new_journal_has_the_newest_format_and_logs_no_upgrade(journal: Path, aeron_dir: str):
     assert raised_formats(journal, aeron_dir) == []
-    assert journal_info(journal).format_version == 3
+    assert journal_info(journal).format_version == 4
 
 
 def test_a_refused_start_leaves_the_format_unchanged(journal: Path, aeron_dir: str):

@@ -9,15 +9,15 @@ from rich.console import Group, RenderableType
 from rich.text import Text
 
 from seriatim._common.log import Log
-from seriatim.journal.format.block import Block
 from seriatim.journal.format.layout import Contents, scan, segment_path
+from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.maintenance.inventory import Inventory, take_inventory
 from seriatim.journal.reader import JournalReader
 from seriatim.journal.storage.environment import used_bytes
 from seriatim.journal.storage.lock import is_marked_running
 from seriatim.journal.storage.meta import Meta
+from seriatim.journal.storage.recent import last_recent_block, recent_block
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.tail import block_in_tail, last_in_tail
 from seriatim.tools.output.labels import size, utc
 from seriatim.tools.output.tables import plain_table
 
@@ -106,7 +106,7 @@ def journal_info(folder: Path) -> JournalInfo:
             membership=meta.membership,
             term=max(meta.vote.term, filled[-1].last_term if filled else 0),
             voted_for=meta.vote.voted_for,
-            commit_index=max(last_index, committed.index) if committed.alone else committed.index,
+            commit_index=max(last_index, committed.index) if committed.is_lower_bound else committed.index,
             format_version=meta.format_version,
             schema_versions=tuple(meta.schemas()),
             skipped=tuple(meta.skips()),
@@ -127,16 +127,16 @@ def journal_info(folder: Path) -> JournalInfo:
 def _readable_segments(folder: Path, contents: Contents, inventory: Inventory) -> Iterator[SegmentInfo]:
     for first, end in contents.ranges():
         if not any(gap.covers_segment(folder, first) for gap in inventory.gaps):
-            yield _segment_info(folder, first, end, inventory.recoverable if end is None else [])
+            yield _segment_info(folder, first, end, inventory.recoverable if end is None else StoredBlocks())
 
 
-def _segment_info(folder: Path, first_index: int, end_index: int | None, recoverable: list[Block]) -> SegmentInfo:
+def _segment_info(folder: Path, first_index: int, end_index: int | None, recoverable: StoredBlocks) -> SegmentInfo:
     path = segment_path(folder, first_index)
-    in_tail = last_in_tail(folder) if end_index is None else None  # tail blocks belong to the newest segment
+    recent = last_recent_block(folder) if end_index is None else None  # recent blocks belong to the newest segment
     with Segment(folder, first_index) as segment:
         first, last = segment.first(), segment.last(end_index)
-    if in_tail is not None and (last is None or last.index < in_tail.index):
-        first, last = first or block_in_tail(folder, first_index), in_tail
+    if recent is not None and (last is None or last.index < recent.index):
+        first, last = first or recent_block(folder, first_index), recent
     if recoverable and (last is None or last.index < recoverable[-1].index):
         first, last = first or recoverable[0], recoverable[-1]
     return SegmentInfo(

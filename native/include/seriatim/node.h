@@ -75,8 +75,9 @@ typedef struct {
 
 /* The label of counter `index`, or NULL after the last. */
 const char *seriatim_node_counter_label(size_t index);
-/* Takes ownership of `replica`, even on failure. */
-int seriatim_node_new(const seriatim_node_config_t *config, seriatim_replica_t *replica, seriatim_node_t **node);
+/* Takes ownership of `replica`, even on failure. The node's blocks get `term`. */
+int seriatim_node_new(
+    const seriatim_node_config_t *config, uint64_t term, seriatim_replica_t *replica, seriatim_node_t **node);
 void seriatim_node_free(seriatim_node_t *node);
 /* Runs in the calling thread until the node is stopped. */
 int seriatim_node_run(const seriatim_node_t *node);

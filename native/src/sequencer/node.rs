@@ -40,12 +40,13 @@ pub struct Node {
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_node_new(
     config: *const NodeConfig,
+    term: u64,
     replica: *mut Replica,
     node: *mut *mut Node,
 ) -> c_int {
     let (config, replica) = unsafe { (&*config, Box::from_raw(replica)) };
     guard(|| {
-        let built = unsafe { build(config, *replica)? };
+        let built = unsafe { build(config, term, *replica)? };
         unsafe { *node = Box::into_raw(Box::new(built)) };
         Ok(0)
     })
@@ -144,7 +145,7 @@ pub unsafe extern "C" fn seriatim_node_state(node: *const Node, state: *mut Stat
 
 /// # Safety
 /// `config` and all it points to are valid; the Aeron client, its subscriptions and counters outlive the node.
-unsafe fn build(config: &NodeConfig, mut replica: Replica) -> Result<Node, Error> {
+unsafe fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, Error> {
     let durability = Durability::from(config.durability);
     if !matches!(durability, Durability::Relaxed | Durability::Fsync) {
         return Err(Error::new(Code::InvalidArgument, "durability is relaxed or fsync on one node"));
@@ -161,7 +162,7 @@ unsafe fn build(config: &NodeConfig, mut replica: Replica) -> Result<Node, Error
         park_max,
     } = unsafe { config.parts(&mut replica)? };
     let clock = Clock::start(replica.position().time_ns);
-    let mut sequencer = Sequencer::new(sequencer_config, replica, clock.now_ns());
+    let mut sequencer = Sequencer::in_term(sequencer_config, replica, clock.now_ns(), term);
     assigned.iter().for_each(|assigned| sequencer.assign(assigned));
     sequencer.list_users(users, config.listed_users_only);
     let handoff = JournalHandoff::new(config.hot, unparker);

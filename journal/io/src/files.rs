@@ -1,0 +1,80 @@
+//! The open files of a write-ahead log.
+
+use crate::index::IndexFile;
+use journal::record::{HardState, PAGE_BYTES};
+use journal::ring::{Location, Record, Ring};
+use sequencer::log::end::LogEnd;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+pub(crate) const NAME: &str = "wal";
+const UNFINISHED_NAME: &str = "wal.new";
+
+/// A journal's `wal` and `wal-index`. Python allocates both, with the journal's permissions.
+pub struct WalFiles {
+    log: File,
+    pub(crate) index: IndexFile,
+}
+
+impl WalFiles {
+    /// Opens the files for writing. The caller holds the journal's writer lock.
+    pub fn open(folder: &Path) -> io::Result<Self> {
+        Self::open_as(folder, true)
+    }
+
+    pub(crate) fn open_as(folder: &Path, is_writable: bool) -> io::Result<Self> {
+        let log = File::options().read(true).write(is_writable).open(folder.join(NAME))?;
+        Ok(Self { log, index: IndexFile::open(folder, is_writable)? })
+    }
+
+    /// Turns `wal.new`, which is filled with zeros, durably into an empty log that continues after `end`.
+    pub(crate) fn create(folder: &Path, salt: u64, end: &LogEnd) -> io::Result<(Self, Ring)> {
+        let file = File::options().write(true).open(folder.join(UNFINISHED_NAME))?;
+        let state = HardState { term: end.term, vote: 0, commit: end.index };
+        let (ring, start) = Ring::create(file.metadata()?.len() as usize, salt, state, end.index);
+        file.write_all_at(&start, 0)?;
+        file.sync_all()?;
+        fs::rename(folder.join(UNFINISHED_NAME), folder.join(NAME))?;
+        File::open(folder)?.sync_all()?;
+        Ok((Self::open(folder)?, ring))
+    }
+
+    /// Returns the whole log, for [`journal::recovery::recover`].
+    pub fn read_all(&self) -> io::Result<Vec<u8>> {
+        let mut bytes = vec![0; self.log.metadata()?.len() as usize];
+        self.log.read_exact_at(&mut bytes, 0)?;
+        Ok(bytes)
+    }
+
+    /// Writes a record and flushes it.
+    pub fn write(&self, record: &Record) -> io::Result<()> {
+        self.log.write_all_at(&record.bytes, record.offset as u64)?;
+        self.log.sync_data()
+    }
+
+    /// Shows consecutive committed blocks to readers and checkpoints. They must be durable at their locations.
+    pub fn publish(&self, locations: &[Location]) -> io::Result<()> {
+        self.index.publish(locations)
+    }
+
+    /// Starts the index anew, after the segments' last block.
+    pub fn reset_index(&self, checkpointed: u64) -> io::Result<()> {
+        self.index.set_last(checkpointed)
+    }
+
+    /// Reads a published block into `stored`. Returns false if it has been overwritten, or is corrupt.
+    pub(crate) fn read_block(&self, location: &Location, stored: &mut Vec<u8>) -> io::Result<bool> {
+        let (offset, length) = (u64::from(location.offset), location.length as usize);
+        // A corrupt slot must not cause an allocation of gigabytes.
+        if length > stored.capacity().max(PAGE_BYTES) && length as u64 > self.log.metadata()?.len() {
+            return Ok(false);
+        }
+        stored.resize(length, 0);
+        match self.log.read_exact_at(stored, offset) {
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Ok(false),
+            result => result.map(|()| location.holds(stored)),
+        }
+    }
+}

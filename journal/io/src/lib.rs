@@ -1,0 +1,11 @@
+//! The files of the write-ahead log: `wal` holds the records, and `wal-index` shows readers which of their blocks are
+//! committed. docs/internals/journal-format.md has the byte formats.
+#![forbid(unsafe_code)]
+
+mod appender;
+mod files;
+mod index;
+pub mod read;
+
+pub use appender::Appender;
+pub use files::WalFiles;

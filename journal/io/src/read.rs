@@ -1,0 +1,141 @@
+//! Reads committed blocks from a write-ahead log: for readers, for checkpoints and for recovery.
+
+use crate::files::{self, WalFiles};
+use crate::index::IndexFile;
+use journal::recovery::{Damage, Recovered, recover, salvage};
+use journal::ring::Location;
+use sequencer::log::end::LogEnd;
+use sequencer::log::stored::BlockCodec;
+use std::io;
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+/// The result of [`published_blocks`].
+#[derive(Debug, Default)]
+pub struct Published {
+    /// Index of the last published block; `None` without a valid index file.
+    pub last_index: Option<u64>,
+    /// The blocks, unpacked and concatenated.
+    pub blocks: Vec<u8>,
+    /// True if the block after them has been overwritten, and so is in a segment, or else is corrupt.
+    pub is_overwritten: bool,
+}
+
+/// Reads the published blocks from the start of `indexes`: as many as fit into `bytes_max`, but at least one.
+pub fn published_blocks(folder: &Path, indexes: RangeInclusive<u64>, bytes_max: usize) -> io::Result<Published> {
+    let mut published = Published { last_index: last_published(folder)?, ..Published::default() };
+    let indexes = *indexes.start()..=published.last_index.unwrap_or(0).min(*indexes.end());
+    if indexes.is_empty() {
+        return Ok(published);
+    }
+    let Some(files) = if_exists(WalFiles::open_as(folder, false))? else { return Ok(published) };
+    let (mut stored, mut codec) = (Vec::new(), BlockCodec::default());
+    for location in files.index.locations(indexes)? {
+        let block = files.read_block(&location, &mut stored)?.then(|| codec.unpack(&stored).ok()).flatten();
+        published.is_overwritten = block.is_none();
+        let is_wanted =
+            |block: &&[u8]| published.blocks.is_empty() || published.blocks.len() + block.len() <= bytes_max;
+        let Some(block) = block.filter(is_wanted) else { break };
+        published.blocks.extend_from_slice(block);
+    }
+    Ok(published)
+}
+
+/// Passes the published blocks after `end` to `take` in their stored form: as many as fit into `bytes_max`, but at
+/// least one. Returns the index of the last published block. Only the checkpoint calls this, so none is overwritten.
+pub fn checkpoint_batch(
+    files: &WalFiles,
+    mut end: LogEnd,
+    bytes_max: usize,
+    mut take: impl FnMut(&[u8]),
+) -> io::Result<u64> {
+    let changed = |name| io::Error::other(format!("the file {name} has changed since it was written"));
+    let last_index = files.index.last()?.ok_or_else(|| changed("wal-index"))?;
+    let (mut stored, mut total_bytes) = (Vec::new(), 0);
+    while end.index < last_index {
+        let locations = files.index.locations(end.index + 1..=last_index)?;
+        if locations.is_empty() {
+            return Err(changed("wal-index"));
+        }
+        for location in locations {
+            if total_bytes > 0 && total_bytes + location.length as usize > bytes_max {
+                return Ok(last_index);
+            }
+            let is_intact = files.read_block(&location, &mut stored)?;
+            end = end.after(&stored).filter(|_| is_intact).ok_or_else(|| changed("wal"))?;
+            total_bytes += stored.len();
+            take(&stored);
+        }
+    }
+    Ok(last_index)
+}
+
+/// Passes to `take` the stored form of the blocks after `end` that a log without a writer shows to be committed. If the
+/// log is damaged, these are the blocks before the damage, which is returned.
+pub fn committed_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u8])) -> io::Result<Option<Damage>> {
+    let published = published_after(folder, end.index)?;
+    let Some(file) = if_exists(std::fs::read(folder.join(files::NAME)))? else {
+        return Ok(published.lost_after(end.index));
+    };
+    let (locations, damage) = match recover(&file, end.index) {
+        Ok(recovered) => published.committed(recovered, end.index),
+        Err(damage) => (salvage(&file, end.index), Some(damage)),
+    };
+    for location in locations {
+        let stored = &file[location.offset as usize..][..location.length as usize];
+        let Some(next) = end.after(stored) else { return Ok(Some(Damage::Block(location.index))) };
+        end = next;
+        take(stored);
+    }
+    // Recovery walks backwards, so it names the last of several lost blocks.
+    Ok(damage.map(|damage| if matches!(damage, Damage::Block(_)) { Damage::Block(end.index + 1) } else { damage }))
+}
+
+/// The part of an index file that has survived.
+#[derive(Default)]
+struct Publications {
+    last_index: u64,
+    /// Consecutive from the block after the checkpoint.
+    locations: Vec<Location>,
+}
+
+impl Publications {
+    /// Returns the damage if a block after `index` was published.
+    fn lost_after(&self, index: u64) -> Option<Damage> {
+        (self.last_index > index).then_some(Damage::Block(index + 1))
+    }
+
+    /// Returns the blocks through the commit index or the last published one. If the newest record was corrupted after
+    /// its blocks were published, the log lacks them or has the ones that they superseded.
+    fn committed(&self, recovered: Recovered, checkpointed: u64) -> (Vec<Location>, Option<Damage>) {
+        let Recovered { mut blocks, state, .. } = recovered;
+        let matching = blocks.iter().zip(&self.locations).take_while(|(block, slot)| block.crc == slot.crc).count();
+        let committed = matching.max(state.commit.saturating_sub(checkpointed) as usize);
+        let intact = if committed < self.locations.len() { committed } else { blocks.len() };
+        blocks.truncate(committed);
+        (blocks, self.lost_after(checkpointed + intact as u64))
+    }
+}
+
+fn published_after(folder: &Path, checkpointed: u64) -> io::Result<Publications> {
+    let Some(index) = if_exists(IndexFile::open(folder, false))? else { return Ok(Publications::default()) };
+    let (last_index, mut locations) = (index.last()?.unwrap_or(0), Vec::new());
+    loop {
+        let batch = index.locations(checkpointed + locations.len() as u64 + 1..=last_index)?;
+        if batch.is_empty() {
+            return Ok(Publications { last_index, locations });
+        }
+        locations.extend(batch);
+    }
+}
+
+fn last_published(folder: &Path) -> io::Result<Option<u64>> {
+    if_exists(IndexFile::open(folder, false))?.map_or(Ok(None), |index| index.last())
+}
+
+fn if_exists<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        result => result.map(Some),
+    }
+}
