@@ -10,8 +10,8 @@ from seriatim.auth.users import read_users
 from seriatim.config import DURABILITIES, IPC, NodeConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.sequencer.node import Node
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
+from seriatim.tools.options.placement import place_node
 from seriatim.tools.options.shared import driver_option, segment_option, user_options
 from seriatim.tools.output import emit, progress
 from seriatim.tools.output.logs import set_up_logs
@@ -24,7 +24,22 @@ POLL_S = 0.25
 
 
 @click.command("node")
-@click.argument("journal", type=NonEmptyPath(file_okay=False))
+@click.argument("journal", type=NonEmptyPath(file_okay=False), required=False)
+@click.option(
+    "--cluster",
+    "cluster_file",
+    type=NonEmptyPath(dir_okay=False),
+    metavar="FILE",
+    help="Run a member of the cluster in this file (`seriatim cluster init`), which names its journal and channels.",
+)
+@click.option(
+    "--member",
+    "member_id",
+    type=Integer(1),
+    show_default="the one whose journal is on this machine",
+    metavar="ID",
+    help="With --cluster: the member to run.",
+)
 @click.option(
     "--durability",
     type=click.Choice(list(DURABILITIES)),
@@ -107,8 +122,10 @@ POLL_S = 0.25
 @parent_options
 @click.option("--json", "as_json", is_flag=True, help="Print logs and the final state as JSON lines.")
 def command(
-    journal: Path,
+    journal: Path | None,
     *,
+    cluster_file: Path | None,
+    member_id: int | None,
     durability: str,
     ingress: tuple[str, ...],
     aeron_dir: str,
@@ -129,7 +146,7 @@ def command(
     parent_pid: int | None,
     as_json: bool,
 ) -> None:
-    """Run a node on the journal in directory JOURNAL, which is created if missing.
+    """Run a node on the journal in directory JOURNAL, which is created if missing, or a member of a cluster.
 
     The node replays the journal and then accepts commands until SIGINT or SIGTERM. It finishes the commands that it has
     accepted and prints its final state.
@@ -137,6 +154,7 @@ def command(
     \b
     Examples:
       seriatim node my-journal
+      seriatim node --cluster venue/cluster.toml --member 2 --key-file venue.key
       seriatim node my-journal --durability relaxed --low-latency
       seriatim node my-journal --outside-driver --aeron-dir /dev/shm/venue
       seriatim node my-journal --key-file venue.key --ingress aeron:ipc \\
@@ -144,11 +162,12 @@ def command(
     """
     parent_exited = parent_watch(with_parent, parent_pid)
     set_up_logs(as_json)
+    placement = place_node(journal, ingress, aeron_dir, cluster_file, member_id)
     config = NodeConfig(
-        journal=journal,
+        journal=placement.journal,
         durability=durability,
-        ingress=ingress,
-        aeron_dir=aeron_dir,
+        ingress=placement.ingress,
+        aeron_dir=placement.aeron_dir,
         own_driver=not external_driver,
         key=read_key(key_file),
         users=read_users(users_file),
@@ -164,8 +183,8 @@ def command(
         archive=archive,
     )
     with stop_signals() as stopped:
-        with progress("recovering", last_seq(journal)) as advance_to:
-            node = Node(config, on_replay=lambda _, seq: advance_to(seq))
+        with progress("recovering", last_seq(config.journal)) as advance_to:
+            node = placement.create(config, on_replay=lambda _, seq: advance_to(seq))
             node.start()
         notify_ready()
         while not stopped.is_set() and not node.wait(POLL_S) and not parent_exited():

@@ -6,6 +6,7 @@
 mod aeron;
 mod certificates;
 mod client;
+mod cluster;
 mod crc;
 mod engine;
 mod error;

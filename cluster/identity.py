@@ -1,0 +1,35 @@
+"""Checks that a journal is the one that a cluster file expects for a member."""
+
+from pathlib import Path
+
+from seriatim.cluster.config import ClusterConfig
+from seriatim.errors import ConfigError, MemberUnfit
+from seriatim.journal import NotAJournal
+from seriatim.journal.storage.meta import Meta
+
+
+def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> None:
+    """Raise unless `journal` was created for this member. A member must remember its votes and the blocks that it has
+    acknowledged, so it never starts from an empty directory or from a backup.
+    """
+    try:
+        with Meta(journal) as meta:
+            cluster_id, node_id, membership = meta.cluster_id, meta.node_id, meta.membership
+    except NotAJournal:
+        raise MemberUnfit(
+            f"member {member_id} has no journal in {journal}. For its first start, copy the directory that `seriatim "
+            "cluster init` created. If it has run before and lost its journal, keep it stopped: it has forgotten its "
+            "votes. The cluster continues while a majority runs"
+        ) from None
+    member_ids = tuple(member.id for member in cluster.members)
+    if cluster_id != cluster.cluster_id:
+        problem = f"belongs to cluster {cluster_id.hex()}, not {cluster.cluster_id.hex()}"
+    elif len(membership) == 1:
+        problem = f"is a backup or a single node's journal, and cannot take the place of member {member_id}"
+    elif node_id != member_id:
+        problem = f"belongs to member {node_id}, not {member_id}"
+    elif membership != member_ids:
+        problem = f"has the members {list(membership)}, but the cluster file has {list(member_ids)}; they cannot change"
+    else:
+        return
+    raise ConfigError(f"the journal in {journal} {problem}")

@@ -1,0 +1,154 @@
+//! A member's main thread: runs the core's duty cycle over Aeron and the disk thread, and does the housekeeping.
+
+use crate::Member;
+use crate::control::Control;
+use crate::disk::{self, Disk};
+use crate::error::{member_error, wal_error};
+use crate::peers::AeronPeers;
+use crate::reporter::Reporter;
+use aeron_io::idle::IdleStrategy;
+use cluster::error::MemberError;
+use cluster::member::Io;
+use cluster::ports::Now;
+use journal_io::WalFiles;
+use sequencer_io::clock::{steady_ns, wall_ns};
+use sequencer_io::error::{Code, Error, panic_text};
+use sequencer_io::node::counters::Counters;
+use sequencer_io::node::ingress::Ingress;
+use sequencer_io::node::notices::Warnings;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+/// Interval of the housekeeping: counters, log events and new connections.
+const HOUSEKEEPING_INTERVAL_NS: i64 = 1_000_000;
+/// Time that a stopped member keeps running, so that its driver sends its last responses and its vote for its
+/// successor.
+const LINGER_NS: i64 = 50_000_000;
+
+/// The reason for which a member's agent has ended without an error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ended {
+    /// It was asked to stop.
+    Stopped,
+    /// It must copy the blocks through this index from another member's segments.
+    Behind(u64),
+}
+
+/// The state of a member's main thread.
+pub struct Agent {
+    /// The member core.
+    pub member: Member,
+    ingress: Ingress,
+    peers: AeronPeers,
+    reporter: Reporter,
+    warnings: Warnings,
+    idle: IdleStrategy,
+}
+
+/// Reads both clocks.
+#[inline]
+pub fn now() -> Now {
+    Now { steady_ns: steady_ns(), wall_ns: wall_ns() }
+}
+
+/// Pins the calling thread. Threads that it has started earlier keep their cores.
+fn pin_to(core: usize) -> Result<(), Error> {
+    // SAFETY: all-zero bytes are an empty set, `CPU_SET` checks its index, and the size passed is that of the set.
+    let result = unsafe {
+        let mut cores: libc::cpu_set_t = std::mem::zeroed();
+        libc::CPU_SET(core, &mut cores);
+        libc::sched_setaffinity(0, size_of_val(&cores), &raw const cores)
+    };
+    let failed =
+        || Error::new(Code::InvalidArgument, format!("cannot run on core {core}: {}", std::io::Error::last_os_error()));
+    if result == 0 { Ok(()) } else { Err(failed()) }
+}
+
+impl Agent {
+    /// Creates an agent, ready to run.
+    pub fn new(member: Member, ingress: Ingress, peers: AeronPeers, counters: Counters, idle: IdleStrategy) -> Self {
+        Self { member, ingress, peers, reporter: Reporter::new(counters), warnings: Warnings::default(), idle }
+    }
+
+    /// Runs the member in this thread, and its disk in another, until it has stopped, fallen behind or failed. Only
+    /// this thread is pinned to `core`.
+    pub fn run(&mut self, files: &WalFiles, control: &Control, core: Option<usize>) -> Result<Ended, Error> {
+        let (mut disk, disk_thread) = disk::connect(&control.disk);
+        let agent = control.agent;
+        std::thread::scope(|scope| {
+            let builder = std::thread::Builder::new().name("seriatim-wal".into());
+            let thread = builder.spawn_scoped(scope, move || disk_thread.run(files, agent)).map_err(wal_error)?;
+            let pinned = core.map_or(Ok(()), pin_to);
+            let ended = catch_unwind(AssertUnwindSafe(|| {
+                pinned.and_then(|()| self.run_cycles(&mut disk, control, || thread.is_finished()))
+            }));
+            drop(disk);
+            let written = thread.join().map_err(|panic| Error::new(Code::Panic, panic_text(&*panic)))?;
+            let ended = ended.map_err(|panic| self.panic_error(&*panic))??;
+            written.map(|()| ended).map_err(wal_error)
+        })
+    }
+
+    /// Attributes a panic to the command that was being executed, unless it occurred in Raft.
+    fn panic_error(&self, panic: &(dyn std::any::Any + Send)) -> Error {
+        match self.member.replica().filter(|_| !self.member.is_in_consensus()) {
+            Some(replica) => Error::poison(replica.position().seq + 1, panic),
+            None => {
+                let cause = panic_text(panic);
+                Error::new(
+                    Code::Panic,
+                    format!("the replication has failed: {cause}. Report it, and restart this member"),
+                )
+            }
+        }
+    }
+
+    fn run_cycles(
+        &mut self,
+        disk: &mut Disk,
+        control: &Control,
+        has_disk_failed: impl Fn() -> bool,
+    ) -> Result<Ended, Error> {
+        let (mut housekeeping_ns, mut end_ns) = (0, i64::MAX);
+        loop {
+            let now = now();
+            self.reporter.statistics.end_cycle(self.member.consensus.time_ns(now));
+            let mut io = Io { ingress: &mut self.ingress, peers: &mut self.peers, storage: &mut *disk };
+            let mut work = match self.member.duty_cycle(now, &mut io, &mut self.reporter) {
+                Ok(work) => work,
+                Err(MemberError::Behind { index, .. }) => return Ok(Ended::Behind(index)),
+                Err(error) => return Err(member_error(error, self.member.replica())),
+            };
+            if let Some(node) = self.member.node_mut().filter(|node| node.denied.is_some()) {
+                self.warnings
+                    .denied(node, &mut self.ingress, now.steady_ns)
+                    .inspect(|notice| control.notices.push(*notice));
+            }
+            if now.steady_ns >= housekeeping_ns {
+                housekeeping_ns = now.steady_ns + HOUSEKEEPING_INTERVAL_NS;
+                work += self.housekeeping(now, control)?;
+                if self.member.has_stopped(now) {
+                    end_ns = end_ns.min(now.steady_ns + LINGER_NS);
+                }
+                if now.steady_ns >= end_ns || has_disk_failed() {
+                    return Ok(Ended::Stopped);
+                }
+            }
+            self.idle.after(work);
+        }
+    }
+
+    fn housekeeping(&mut self, now: Now, control: &Control) -> Result<usize, Error> {
+        if control.is_stopping() {
+            self.member.stop(now);
+        }
+        let mut work = self.peers.maintain(now.steady_ns);
+        if let Some(connections) = self.member.connections() {
+            work += connections.maintain(&mut self.ingress, now.steady_ns)?;
+        }
+        if let Some(notice) = self.member.node().and_then(|node| self.warnings.sessions_low(node)) {
+            control.notices.push(notice);
+        }
+        self.reporter.report(&mut self.member, &mut self.peers, control, now.steady_ns);
+        Ok(work)
+    }
+}

@@ -1,0 +1,104 @@
+//! The state that a member's agent shares with the threads that supervise it.
+
+use crate::disk::DiskState;
+use aeron_io::parking::Unparker;
+use cluster::config::MemberId;
+use cluster::consensus::ConsensusCounts;
+use cluster::wire::Status;
+use sequencer_io::node::notices::Notices;
+use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// Events kept for a supervisor that does not read them. Further ones are dropped.
+const EVENTS_MAX: usize = 1024;
+
+/// A line for the member's log.
+pub struct LogEvent {
+    /// True for a warning.
+    pub is_warning: bool,
+    /// The constant text that names the event.
+    pub text: &'static str,
+    /// Further text, or nothing.
+    pub detail: String,
+    /// The member's term at the time.
+    pub term: u64,
+    /// The leader that it knew, or 0.
+    pub leader: MemberId,
+}
+
+/// A peer, as this member sees it.
+#[derive(Clone, Copy, Default)]
+pub struct PeerProgress {
+    /// Its id.
+    pub id: MemberId,
+    /// True if it has reported recently.
+    pub is_connected: bool,
+    /// Its last report; zeros before the first.
+    pub status: Status,
+}
+
+/// A member's progress.
+#[derive(Default)]
+pub struct Progress {
+    /// Its own status.
+    pub status: Status,
+    /// True while it serves clients.
+    pub is_serving: bool,
+    /// Percentage of the write-ahead log that is in use.
+    pub wal_used_percent: u64,
+    /// Totals of its Raft.
+    pub counts: ConsensusCounts,
+    /// The other members.
+    pub peers: Vec<PeerProgress>,
+}
+
+/// Requests to the agent, and its reports. The agent locks only in its housekeeping.
+pub struct Control {
+    /// The disk's state.
+    pub disk: DiskState,
+    /// Warnings about clients.
+    pub notices: Notices,
+    pub(crate) agent: Unparker,
+    pub(crate) progress: Mutex<Progress>,
+    events: Mutex<VecDeque<LogEvent>>,
+    is_stopping: AtomicBool,
+}
+
+impl Control {
+    /// `agent` wakes the agent's thread, and the segments end with block `checkpointed`.
+    pub fn new(agent: Unparker, checkpointed: u64) -> Self {
+        let (disk, notices, progress, events, is_stopping): (DiskState, _, _, _, _) = Default::default();
+        disk.checkpointed.store(checkpointed, Ordering::Relaxed);
+        Self { disk, notices, agent, progress, events, is_stopping }
+    }
+
+    /// Asks the agent to hand over and end.
+    pub fn stop(&self) {
+        self.is_stopping.store(true, Ordering::Relaxed);
+        self.agent.unpark_local();
+    }
+
+    /// Returns true after [`Control::stop`].
+    pub fn is_stopping(&self) -> bool {
+        self.is_stopping.load(Ordering::Relaxed)
+    }
+
+    /// Returns the progress as of the agent's last report.
+    pub fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Takes the oldest event.
+    pub fn take_event(&self) -> Option<LogEvent> {
+        self.events.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
+    }
+
+    #[cold]
+    pub(crate) fn log(&self, event: LogEvent) {
+        let mut events = self.events.lock().unwrap_or_else(PoisonError::into_inner);
+        if events.len() < EVENTS_MAX {
+            events.push_back(event);
+        }
+    }
+}

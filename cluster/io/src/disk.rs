@@ -1,0 +1,129 @@
+//! A member's disk thread, which writes the records of the write-ahead log and publishes committed blocks.
+
+use aeron_io::parking::Unparker;
+use cluster::ports::Storage;
+use journal::ring::{Location, PUBLISHED_BLOCKS_MAX, Record};
+use journal_io::WalFiles;
+use std::io;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::time::Duration;
+
+/// Interval between attempts to write to a full disk.
+const FULL_RETRY: Duration = Duration::from_millis(100);
+
+enum Request {
+    Write(Record),
+    Publish(Location),
+}
+
+/// The state of a member's disk, shared by the agent, the disk thread and the thread that checkpoints.
+#[derive(Default)]
+pub struct DiskState {
+    /// Index of the last block that is durable in a segment.
+    pub checkpointed: AtomicU64,
+    /// True while checkpoints fail for lack of space, or the journal is away from its path.
+    pub is_checkpoint_blocked: AtomicBool,
+    /// True while the write-ahead log fails for lack of space, as it can on a copy-on-write file system.
+    is_wal_full: AtomicBool,
+    /// True once the agent has ended.
+    is_abandoned: AtomicBool,
+}
+
+/// The agent's side of the disk thread. Dropping it ends the thread.
+pub struct Disk<'a> {
+    state: &'a DiskState,
+    requests: SyncSender<Request>,
+    written: Receiver<Record>,
+}
+
+/// The disk thread's side.
+pub struct DiskThread<'a> {
+    state: &'a DiskState,
+    requests: Receiver<Request>,
+    written: SyncSender<Record>,
+}
+
+/// Creates both sides. The queues are preallocated, and large enough for all that a member may have outstanding.
+pub fn connect(state: &DiskState) -> (Disk<'_>, DiskThread<'_>) {
+    let (request_sender, request_receiver) = sync_channel(PUBLISHED_BLOCKS_MAX as usize + 1);
+    let (record_sender, record_receiver) = sync_channel(1);
+    (
+        Disk { state, requests: request_sender, written: record_receiver },
+        DiskThread { state, requests: request_receiver, written: record_sender },
+    )
+}
+
+// A send fails only if the disk thread has failed, which the agent learns from its result.
+impl Storage for Disk<'_> {
+    fn write(&mut self, record: Record) {
+        let _ = self.requests.send(Request::Write(record));
+    }
+
+    #[inline]
+    fn poll_written(&mut self) -> Option<Record> {
+        self.written.try_recv().ok()
+    }
+
+    fn publish(&mut self, location: Location) {
+        let _ = self.requests.send(Request::Publish(location));
+    }
+
+    #[inline]
+    fn checkpointed(&mut self) -> u64 {
+        self.state.checkpointed.load(Ordering::Acquire)
+    }
+
+    #[inline]
+    fn is_full(&self) -> bool {
+        self.state.is_checkpoint_blocked.load(Ordering::Relaxed) || self.state.is_wal_full.load(Ordering::Relaxed)
+    }
+}
+
+impl Drop for Disk<'_> {
+    fn drop(&mut self) {
+        self.state.is_abandoned.store(true, Ordering::Relaxed);
+    }
+}
+
+impl DiskThread<'_> {
+    /// Serves requests until the agent has ended. Any error other than a full disk is final: after a failed flush the
+    /// page cache no longer shows what is on the disk.
+    pub fn run(self, files: &WalFiles, agent: Unparker) -> io::Result<()> {
+        let mut locations = Vec::with_capacity(PUBLISHED_BLOCKS_MAX as usize);
+        while let Ok(first) = self.requests.recv() {
+            let mut record = None;
+            for request in [first].into_iter().chain(self.requests.try_iter()) {
+                match request {
+                    Request::Write(next) => record = Some(next),
+                    Request::Publish(location) => locations.push(location),
+                }
+            }
+            if !locations.is_empty() {
+                self.retry_while_full(|| files.publish(&locations))?;
+                locations.clear();
+            }
+            if let Some(record) = record {
+                self.retry_while_full(|| files.write(&record))?;
+                let _ = self.written.send(record); // fails only if the agent has ended
+                agent.unpark_local();
+            }
+        }
+        Ok(())
+    }
+
+    fn retry_while_full(&self, operation: impl Fn() -> io::Result<()>) -> io::Result<()> {
+        loop {
+            let result = operation();
+            let is_full = matches!(
+                result.as_ref().map_err(io::Error::kind),
+                Err(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+            );
+            self.state.is_wal_full.store(is_full, Ordering::Relaxed);
+            if !is_full || self.state.is_abandoned.load(Ordering::Relaxed) {
+                return result;
+            }
+            std::thread::sleep(FULL_RETRY);
+        }
+    }
+}

@@ -1,0 +1,140 @@
+//! Reports a member's state: counters, progress, and a log event for each change that an operator should know of.
+
+use crate::control::{Control, LogEvent, PeerProgress};
+use crate::{Member, peers::AeronPeers};
+use cluster::config::MemberId;
+use cluster::member::MemberObserver;
+use engine::event::Event;
+use sequencer::log::frame::SequencedFrame;
+use sequencer::node::NodeObserver;
+use sequencer::replica::{Applied, Replica};
+use sequencer_io::node::counters::Counters;
+use sequencer_io::node::handoff::Commits;
+use sequencer_io::node::statistics::CommandStatistics;
+
+/// Interval at which the per-reason and latency counters are published.
+const DETAILS_INTERVAL_NS: i64 = 100_000_000;
+/// Minimum interval between warnings about invalid messages.
+const REJECTION_INTERVAL_NS: i64 = 10_000_000_000;
+
+/// The statistics of a member, and the state of it that was last logged.
+pub struct Reporter {
+    counters: Counters,
+    pub statistics: CommandStatistics,
+    commits: Commits,
+    details_ns: i64,
+    rejection_ns: i64,
+    leader: MemberId,
+    is_serving: bool,
+    is_disk_healthy: bool,
+    /// The peers whose settings differ.
+    differing: Vec<MemberId>,
+}
+
+impl Reporter {
+    pub fn new(counters: Counters) -> Self {
+        let (statistics, commits, differing) = Default::default();
+        let (details_ns, rejection_ns) = (0, 0);
+        Self {
+            counters,
+            statistics,
+            commits,
+            details_ns,
+            rejection_ns,
+            leader: 0,
+            is_serving: false,
+            is_disk_healthy: true,
+            differing,
+        }
+    }
+
+    /// Publishes counters and progress, and logs changes.
+    pub fn report(&mut self, member: &mut Member, peers: &mut AeronPeers, control: &Control, steady_ns: i64) {
+        self.log_changes(member, peers, control, steady_ns);
+        self.publish_counters(member, steady_ns);
+        let Ok(mut progress) = control.progress.try_lock() else { return };
+        let consensus = &member.consensus;
+        (progress.status, progress.is_serving, progress.counts) = (member.status(), self.is_serving, consensus.counts);
+        progress.wal_used_percent = consensus.wal_used_percent();
+        progress.peers.clear();
+        progress.peers.extend(consensus.reports().iter().map(|report| PeerProgress {
+            id: report.id,
+            is_connected: consensus.recent(report).is_some(),
+            status: report.status.map(|(status, _)| status).unwrap_or_default(),
+        }));
+    }
+
+    fn publish_counters(&mut self, member: &mut Member, steady_ns: i64) {
+        let Some(node) = member.node() else {
+            let connection_count = member.connections().map_or(0, |connections| connections.count());
+            member.replica().inspect(|replica| self.counters.publish_follower(replica, connection_count));
+            return;
+        };
+        let (wall_ahead_ns, is_intake_stopped) = (member.consensus.wall_ahead_ns(), !self.is_disk_healthy);
+        self.counters.publish(node, &self.commits, &self.statistics, wall_ahead_ns, is_intake_stopped);
+        if steady_ns >= self.details_ns {
+            self.details_ns = steady_ns + DETAILS_INTERVAL_NS;
+            self.counters.publish_details(node, &self.commits, &self.statistics);
+        }
+    }
+
+    fn log_changes(&mut self, member: &mut Member, peers: &mut AeronPeers, control: &Control, steady_ns: i64) {
+        let rejection = member.consensus.rejection.take_if(|_| steady_ns >= self.rejection_ns);
+        let consensus = &member.consensus;
+        let (term, leader) = (consensus.term(), consensus.leader());
+        let log = |is_warning, text, detail| control.log(LogEvent { is_warning, text, detail, term, leader });
+        if has_changed(&mut self.leader, leader) {
+            log(false, if leader == 0 { "leader lost" } else { "leader elected" }, String::new());
+        }
+        if has_changed(&mut self.is_serving, member.node().is_some()) {
+            log(false, if self.is_serving { "serving clients as the leader" } else { "stepped down" }, String::new());
+        }
+        if has_changed(&mut self.is_disk_healthy, consensus.is_disk_healthy()) {
+            let text = if self.is_disk_healthy {
+                "disk has recovered"
+            } else {
+                "disk is full or stalled: not eligible to lead"
+            };
+            log(!self.is_disk_healthy, text, String::new());
+        }
+        while let Some(notice) = peers.take_notice() {
+            log(true, "peer connection failed", notice);
+        }
+        if let Some((sender, reason)) = rejection {
+            self.rejection_ns = steady_ns + REJECTION_INTERVAL_NS;
+            log(true, "invalid peer message dropped", format!("from member {sender}: {reason:?}"));
+        }
+        for report in consensus.reports() {
+            let differs =
+                report.status.is_some_and(|(status, _)| status.settings_digest != consensus.config().settings_digest);
+            if !differs {
+                self.differing.retain(|id| *id != report.id);
+            } else if !self.differing.contains(&report.id) {
+                self.differing.push(report.id);
+                let detail = format!(
+                    "member {} has other keys, users or session settings, which apply while it leads",
+                    report.id
+                );
+                log(true, "members' settings differ", detail);
+            }
+        }
+    }
+}
+
+/// Stores `value`, and returns true if it differs from the previous one.
+fn has_changed<T: Copy + PartialEq>(previous: &mut T, value: T) -> bool {
+    std::mem::replace(previous, value) != value
+}
+
+impl NodeObserver for Reporter {
+    #[inline(always)]
+    fn executed(&mut self, frame: &SequencedFrame, applied: Applied, events: &[Event]) {
+        self.statistics.executed(frame, applied, events);
+    }
+
+    fn block_executed(&mut self, _replica: &Replica) {
+        self.commits.blocks += 1;
+    }
+}
+
+impl MemberObserver for Reporter {}

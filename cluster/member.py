@@ -1,0 +1,160 @@
+"""A member of a cluster: recovers its journal, takes part in Raft, and copies what it has missed when it falls behind.
+
+main thread          starts and stops everything, and otherwise sleeps
+supervisor thread    checkpoints, logs and reports five times a second; between two runs it catches up
+agent thread         native: Raft, and as the leader also the node's duty cycle
+disk thread          native: writes the write-ahead log
+"""
+
+import atexit
+import os
+import threading
+from collections.abc import Callable
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from typing import Self
+
+from seriatim._common.log import Log
+from seriatim.cluster.catch_up import CopyService, catch_up, repair
+from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.identity import check_identity
+from seriatim.cluster.member_run import MemberRun
+from seriatim.config import NodeConfig, check_settings
+from seriatim.errors import ConfigError, NodeFailed, SeriatimError, UsedAfterFork
+from seriatim.journal import JournalDamaged
+from seriatim.journal.storage.lock import check_unlocked
+from seriatim.sequencer.node.affinity import avoiding_core
+from seriatim.sequencer.node.conductor import state_summary
+from seriatim.sequencer.node.ingress import check_channels
+from seriatim.sequencer.node.resources import check_driver, start_own_driver
+from seriatim.sequencer.replica import Replica, State
+
+log = Log("seriatim.node")
+
+
+class ClusterMember:
+    """A member of a cluster, used like `Node`. A context manager: entering starts it; leaving stops it, and raises its
+    failure if it had one.
+
+    `config` has the member's journal and channels, and the settings that apply while it leads. The durability is always
+    `quorum`.
+    """
+
+    def __init__(
+        self,
+        config: NodeConfig,
+        cluster: ClusterConfig,
+        member_id: int,
+        *,
+        on_replay: Callable[[int, int], None] | None = None,
+    ) -> None:
+        check_settings(config, NodeConfig)
+        if config.durability != "fsync":
+            raise ConfigError(f"durability is {config.durability!r}, but a cluster's is always quorum; leave it unset")
+        self.config, self.cluster, self.member_id = config, cluster, cluster.member(member_id).id
+        self._on_replay = on_replay
+        self._stack = ExitStack()
+        self._run: MemberRun | None = None
+        self._state: State | None = None
+        self._failure: BaseException | None = None
+        self._supervisor: threading.Thread | None = None
+        self._stopping, self._ended = threading.Event(), threading.Event()
+        self._pid = os.getpid()
+
+    def start(self) -> None:
+        """Recover the journal and join the cluster as a follower; it does not wait for a leader. Raises if the journal
+        is not this member's, the journal or a channel is in use, or there is no media driver.
+        """
+        self._pid = os.getpid()
+        self._stopping.clear()
+        self._ended.clear()
+        with avoiding_core(self.config.core), ExitStack() as stack:
+            check_channels(self.config.ingress)
+            check_unlocked(Path(self.config.journal))
+            check_identity(Path(self.config.journal), self.cluster, self.member_id)
+            check_driver(stack, self.config)
+            start_own_driver(stack, self.config)
+            self._service = stack.enter_context(CopyService(self.cluster, self.member_id))
+            with suppress(JournalDamaged):  # the supervisor repairs it, which may have to wait for other members
+                self._run = MemberRun(self.config, self.cluster, self.member_id, on_replay=self._on_replay)
+            self._supervisor = threading.Thread(target=self._supervise, name="seriatim-supervisor", daemon=True)
+            self._supervisor.start()
+            self._stack = stack.pop_all()
+        atexit.register(self._stop_at_exit)
+        log.info("node started", journal=str(self.config.journal), durability="quorum", member=self.member_id,
+                 ingress=list(self.config.ingress), aeron_dir=self.config.aeron_dir)  # fmt: skip
+
+    def wait(self, timeout_s: float | None = None) -> bool:
+        """Block until the member ends by itself. Return False on timeout."""
+        self._check_not_forked()
+        return self._ended.wait(timeout_s)
+
+    def stop(self) -> State:
+        """Hand over if it leads, stop, and return the final state. Raises the member's failure, if it had one."""
+        self._check_not_forked()
+        if self._supervisor is None:
+            raise NodeFailed("this member is not running; start it first")
+        self._stopping.set()
+        self._supervisor.join()
+        self._supervisor = None
+        atexit.unregister(self._stop_at_exit)
+        self._stack.close()
+        if self._failure is not None:
+            failure, self._failure = self._failure, None
+            raise failure
+        if self._state is None:
+            raise NodeFailed("this member was stopped before its damaged journal was repaired; start it again")
+        log.info("node stopped", **state_summary(self._state))
+        return self._state
+
+    def __enter__(self) -> Self:
+        self.start()
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if self._pid != os.getpid():
+            return  # in a forked child: the member belongs to the parent and keeps running
+        try:
+            self.stop()
+        except SeriatimError:
+            if kind is None:
+                raise
+
+    def _check_not_forked(self) -> None:
+        if self._pid != os.getpid():
+            raise UsedAfterFork(f"this member runs in process {self._pid}; a forked child cannot use it")
+
+    def _stop_at_exit(self) -> None:
+        with suppress(Exception):  # a failure is already logged, and a forked child must not stop it
+            self.stop()
+
+    def _supervise(self) -> None:
+        try:
+            replica = None
+            while run := self._run or self._reopen(replica):
+                self._run = None
+                with run:
+                    behind = run.run(self._stopping, self._service.set_status)
+                    self._state = run.state()
+                    replica = run.release_replica()
+                if not behind:
+                    return
+                self._service.set_status(run.status | {"state": "catching up"})
+                log.info("catching up from another member", index=self._state.index, through_index=behind)
+                catch_up(self.cluster, self.member_id, self.config, behind, self._stopping)
+        except Exception as error:
+            self._failure = error
+            log.error("node failed", error=str(error), kind=type(error).__name__)
+        finally:
+            self._ended.set()
+
+    def _reopen(self, replica: Replica | None) -> MemberRun | None:
+        """Start another run, continuing from `replica` if possible. Return None if the member is stopping."""
+        if self._stopping.is_set():
+            return None
+        try:
+            return MemberRun(self.config, self.cluster, self.member_id, replica=replica)
+        except JournalDamaged as damage:
+            log.warning("journal damaged, fetching segments from another member", error=str(damage))
+            repair(self.cluster, self.member_id, self.config, self._stopping)
+        return None if self._stopping.is_set() else MemberRun(self.config, self.cluster, self.member_id)

@@ -1,0 +1,219 @@
+"""One run of a native member, from the recovery of its journal until it stops or falls behind."""
+
+import hashlib
+import os
+import threading
+from collections.abc import Callable
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+from typing import Any, Self
+
+from seriatim._common.log import Log
+from seriatim._native import ffi, lib
+from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.reports import MemberReports
+from seriatim.config import NodeConfig
+from seriatim.errors import ConfigError, check
+from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
+from seriatim.schemas import AssignedKind
+from seriatim.sequencer.node.conductor import open_writer, recover_replica
+from seriatim.sequencer.node.notices import log_notices
+from seriatim.sequencer.node.resources import NodeResources
+from seriatim.sequencer.node.retention import start_retention
+from seriatim.sequencer.recovery.replay import remaining_blocks, replay
+from seriatim.sequencer.replica import Replica, State, read_state
+
+log = Log("seriatim.node")
+
+CHECKPOINT_INTERVAL_S = 0.2
+"""The write-ahead log and its index hold several times what a disk can flush in this time."""
+RETAINED_BYTES = 64 << 20
+"""Memory for recent blocks, about nine million orders. A follower that is further behind copies segments."""
+
+
+class MemberRun:
+    """A native member with its journal writer and Aeron client. A context manager; use it from one thread at a time.
+
+    `replica` is that of an earlier run, which saves replaying the journal from its start.
+    """
+
+    def __init__(
+        self,
+        config: NodeConfig,
+        cluster: ClusterConfig,
+        member_id: int,
+        *,
+        replica: Replica | None = None,
+        on_replay: Callable[[int, int], None] | None = None,
+    ) -> None:
+        self._native: Any = ffi.NULL
+        self._is_full = self._is_moved = False
+        self.status: dict[str, Any] = {}
+        """The last status that was reported."""
+        with ExitStack() as stack:
+            self._writer = stack.enter_context(open_writer(config))
+            if replica is None or not _continue_replay(replica, config):
+                replica, _ = recover_replica(config, on_replay)
+            _check_logic_version(config, replica)
+            self._resources = NodeResources(stack, config, cluster.cluster_id)
+            retention = start_retention(stack, config, log)
+            self._watchdog = self._resources.watchdog(self._writer, self._set_moved, retention)
+            self._reports = MemberReports(self._resources.aeron, cluster, member_id)
+            self._native = _create(self._resources, config, cluster, member_id, writer=self._writer, replica=replica)
+            stack.callback(self.release_replica)
+            self._stack = stack.pop_all()
+
+    def run(self, stopping: threading.Event, set_status: Callable[[dict[str, Any]], None]) -> int:
+        """Run until `stopping` is set, and return 0; or until the member has fallen behind, and return the index
+        through which it must copy blocks. Raises the member's failure.
+        """
+        behind = ffi.new("uint64_t *")
+        agent = _AgentThread(partial(lib.seriatim_member_run, self._native, behind))
+        try:
+            while agent.is_alive():
+                if stopping.wait(CHECKPOINT_INTERVAL_S):
+                    lib.seriatim_member_stop(self._native)
+                    agent.join(CHECKPOINT_INTERVAL_S)
+                self._checkpoint()
+                log_notices(partial(lib.seriatim_member_notice, self._native))
+                self.status = self._reports.publish(self._native)
+                set_status(self.status)
+                self._watchdog.do_work()
+        except BaseException:
+            self._set_full(True)  # nothing checkpoints any more, so a leader must not wait for its commands
+            lib.seriatim_member_stop(self._native)
+            agent.join()
+            if agent.error is None:
+                raise
+        if agent.error is not None:
+            raise agent.error
+        self._checkpoint()
+        return behind[0]
+
+    def state(self) -> State:
+        """The state after the run."""
+        native = ffi.new("seriatim_state_t *")
+        lib.seriatim_member_state(self._native, native)
+        return read_state(native)
+
+    def release_replica(self) -> Replica | None:
+        """Free the native member. Return its replica if it was a follower."""
+        native, self._native = self._native, ffi.NULL
+        replica = lib.seriatim_member_free(native) if native else ffi.NULL
+        return Replica.adopt(replica) if replica else None
+
+    def _checkpoint(self) -> None:
+        try:
+            lib.seriatim_member_checkpointed(self._native, self._writer.checkpoint())
+        except JournalFull as full:
+            if not self._is_full:
+                log.error("journal full, intake stopped", error=f"{full}, and the member resumes by itself")
+            self._set_full(True)
+            return
+        if self._is_full:
+            log.info("journal has room again, intake open")
+            self._set_full(False)
+
+    def _set_full(self, is_full: bool) -> None:
+        self._is_full = is_full
+        lib.seriatim_member_set_blocked(self._native, self._is_full or self._is_moved)
+
+    def _set_moved(self, is_moved: bool) -> None:
+        self._is_moved = is_moved
+        lib.seriatim_member_set_blocked(self._native, self._is_full or self._is_moved)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stack.close()
+
+
+class _AgentThread(threading.Thread):
+    """A started thread that makes one native call, and keeps its error."""
+
+    def __init__(self, call: Callable[[], int]) -> None:
+        super().__init__(name="seriatim-agent", daemon=True)
+        self._call = call
+        self.error: Exception | None = None
+        self.start()
+
+    def run(self) -> None:
+        try:
+            check(self._call())
+        except Exception as error:
+            self.error = error
+
+
+def _continue_replay(replica: Replica, config: NodeConfig) -> bool:
+    """Apply the blocks that a catch-up has added. Return False if the journal must be recovered from a snapshot or its
+    start: the blocks in between were truncated, or there are skips, which the replica may not know.
+    """
+    with JournalReader(config.journal) as reader:
+        if reader.meta.skips():
+            return False
+        try:
+            reader.seek(replica.state.index + 1)
+        except HistoryTruncated:
+            return False
+        replay(remaining_blocks(reader), replica)
+    return True
+
+
+def _check_logic_version(config: NodeConfig, replica: Replica) -> None:
+    current = replica.state.logic_version
+    if config.logic_version is not None and current not in (0, config.logic_version):
+        raise ConfigError(
+            f"logic_version is {config.logic_version}, but a cluster keeps that of its log, {current}; leave it unset"
+        )
+
+
+def _settings_digest(config: NodeConfig) -> int:
+    """A digest of the settings that should not change when another member becomes the leader."""
+    users = sorted(
+        (user.name, user.key, int(user.roles), [list(user.owned(kind)) for kind in AssignedKind])
+        for user in config.users
+    )
+    settings = (config.key, users, config.listed_users_only, config.session_expiry_ns)
+    return int.from_bytes(hashlib.sha256(repr(settings).encode()).digest()[:8])
+
+
+def _read_pem(path: Path) -> bytes:
+    try:
+        return path.read_bytes()
+    except OSError as error:
+        raise ConfigError(f"cannot read {path}: {error.strerror}; `seriatim cluster init` created it") from error
+
+
+def _create(
+    resources: NodeResources,
+    config: NodeConfig,
+    cluster: ClusterConfig,
+    member_id: int,
+    *,
+    writer: JournalWriter,
+    replica: Replica,
+) -> Any:
+    """Create the native member, which takes over `replica`."""
+    own, end = cluster.member(member_id), writer.position
+    pem_files = {"ca": cluster.ca, "certificate": own.certificate, "key": own.key}
+    texts = {name: _read_pem(path) for name, path in pem_files.items()} | {"journal": os.fsencode(config.journal)}
+    strings = {name: ffi.new("char[]", text) for name, text in texts.items()}
+    peers = [(member.id, ffi.new("char[]", member.peer.encode())) for member in cluster.members]
+    members = ffi.new("seriatim_peer_t[]", peers)
+    fields = strings | {
+        "cluster": list(cluster.cluster_id),
+        "id": member_id,
+        "members": members,
+        "member_count": len(members),
+        "checkpointed": (end.index, end.next_seq, end.term, end.time_ns, end.hash),
+        "election_timeout_ns": cluster.election_timeout_ns,
+        "stall_timeout_ns": cluster.stall_timeout_ns,
+        "retained_bytes": RETAINED_BYTES,
+        "core": -1 if config.core is None else config.core,
+        "settings_digest": _settings_digest(config),
+    }
+    native_config, member = ffi.new("seriatim_member_config_t *", fields), ffi.new("seriatim_member_t **")
+    check(lib.seriatim_member_new(resources.native_config, native_config, replica.release(), member))
+    return member[0]

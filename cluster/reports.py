@@ -1,0 +1,81 @@
+"""Turns a native member's progress into log lines, Aeron counters and the status that `cluster status` shows."""
+
+from typing import Any
+
+from seriatim._common.log import Log
+from seriatim._native import ffi, lib
+from seriatim.aeron import Aeron
+from seriatim.cluster.config import ClusterConfig
+from seriatim.metrics.counters import NODE, NODE_PARTS
+from seriatim.schemas import MemberRole
+
+log = Log("seriatim.node")
+
+OWN_COUNTERS = (
+    "member id",
+    "cluster members",
+    "term",
+    "leader id",
+    "is leader",
+    "last index",
+    "commit index",
+    "checkpointed index",
+    "wal used percent",
+    "member healthy",
+    "peer messages rejected",
+    "peer messages unsent",
+    "leadership transfers",
+)
+PEER_COUNTERS = ("peer connected", "peer commit index")
+"""Each exists once per peer, with the label `peer`."""
+
+
+class MemberReports:
+    """The counters of one run of a member."""
+
+    def __init__(self, aeron: Aeron, cluster: ClusterConfig, member_id: int) -> None:
+        self._member_id, self._member_count = member_id, len(cluster.members)
+        peer_ids = [member.id for member in cluster.members if member.id != member_id]
+        peer_labels = [f"{name}{{peer={peer_id}}}" for peer_id in peer_ids for name in PEER_COUNTERS]
+        self._own_counters = aeron.add_counters(NODE, list(OWN_COUNTERS), cluster.cluster_id)
+        self._peer_counters = aeron.add_counters(NODE_PARTS, peer_labels, cluster.cluster_id)
+
+    def publish(self, native: Any) -> dict[str, Any]:
+        """Log the member's events, update the counters, and return its status."""
+        _log_events(native)
+        progress = ffi.new("seriatim_member_progress_t *")
+        lib.seriatim_member_progress(native, progress)
+        own, peers = progress.own, progress.peers[0 : progress.peer_count]
+        own_values = (
+            *(self._member_id, self._member_count, own.term, own.leader, progress.serving),
+            *(own.last_index, own.commit, own.checkpointed, progress.wal_used_percent, own.healthy),
+            *(progress.rejected, progress.unsent, progress.transfers),
+        )
+        peer_values = [value for peer in peers for value in (peer.connected, peer.commit)]
+        # There are no peers before the agent's first report.
+        for counter, value in zip(self._own_counters + self._peer_counters, (*own_values, *peer_values), strict=False):
+            counter.value = int(value)
+        numbers = ("term", "leader", "last_index", "commit", "checkpointed", "seq", "healthy")
+        return {name: getattr(own, name) for name in numbers} | {
+            "id": self._member_id,
+            "role": MemberRole(own.role).name.lower() if peers else "follower",
+            "state_hash": f"{own.state_hash:016x}",
+            "state": "running",
+            "peers": [
+                {"id": peer.id, "connected": peer.connected, "checkpointed": peer.checkpointed} for peer in peers
+            ],
+        }
+
+
+def _log_events(native: Any) -> None:
+    event = ffi.new("seriatim_member_event_t *")
+    while lib.seriatim_member_event(native, event):
+        text, detail = (_decode(field) for field in (event.text, event.detail))
+        emit = log.warning if event.warning else log.info
+        emit(text, term=event.term, leader=event.leader, **({"detail": detail} if detail else {}))
+
+
+def _decode(field: Any) -> str:
+    text = ffi.string(field)
+    assert isinstance(text, bytes)
+    return text.decode(errors="replace")

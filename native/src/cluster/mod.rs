@@ -1,0 +1,4 @@
+//! C ABI of a cluster member.
+
+mod member;
+mod reports;

@@ -1,0 +1,61 @@
+"""The options of `seriatim node` that choose between a single node and a member of a cluster."""
+
+from collections.abc import Callable
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+import click
+from click.core import ParameterSource
+
+from seriatim.sequencer.node import Node
+
+if TYPE_CHECKING:
+    from seriatim.cluster.config import ClusterConfig
+    from seriatim.cluster.member import ClusterMember
+
+
+class Placement(NamedTuple):
+    """The journal, channels and driver of a node, and the function that creates it from its `NodeConfig`."""
+
+    journal: Path
+    ingress: tuple[str, ...]
+    aeron_dir: str
+    create: "Callable[..., Node | ClusterMember]"
+
+
+def place_node(
+    journal: Path | None, ingress: tuple[str, ...], aeron_dir: str, cluster_file: Path | None, member_id: int | None
+) -> Placement:
+    """Resolve the options. Raises `click.UsageError` for a combination that cannot be honoured."""
+    if cluster_file is None:
+        if journal is None:
+            raise click.UsageError("Missing argument 'JOURNAL'.")
+        if member_id is not None:
+            raise click.UsageError("--member needs --cluster.")
+        return Placement(journal, ingress, aeron_dir, Node)
+    # Imported here so that a single node starts without the TLS and copy modules.
+    from seriatim.cluster.config import load_cluster  # noqa: PLC0415
+    from seriatim.cluster.member import ClusterMember  # noqa: PLC0415
+
+    if journal is not None or _is_given("ingress"):
+        raise click.UsageError("The cluster file names each member's journal and channels; omit JOURNAL and --ingress.")
+    if _is_given("durability"):
+        raise click.UsageError("A cluster's durability is always quorum; omit --durability.")
+    cluster = load_cluster(cluster_file)
+    member = cluster.member(_local_member(cluster) if member_id is None else member_id)
+    if member.aeron_dir is not None and not _is_given("aeron_dir"):
+        aeron_dir = member.aeron_dir
+    create = partial(ClusterMember, cluster=cluster, member_id=member.id)
+    return Placement(member.journal, member.ingress, aeron_dir, create)
+
+
+def _is_given(parameter: str) -> bool:
+    return click.get_current_context().get_parameter_source(parameter) is ParameterSource.COMMANDLINE
+
+
+def _local_member(cluster: "ClusterConfig") -> int:
+    local_ids = [member.id for member in cluster.members if member.journal.is_dir()]
+    if len(local_ids) != 1:
+        raise click.UsageError(f"This machine has the journals of {len(local_ids)} members; choose one with --member.")
+    return local_ids[0]
