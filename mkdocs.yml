@@ -38,6 +38,7 @@ nav:
       - start/tutorial.md
   - Concepts:
       - concepts/architecture.md
+      - concepts/cluster.md
       - concepts/guarantees.md
       - concepts/matching.md
       - concepts/glossary.md

@@ -5,9 +5,9 @@ import re
 import pytest
 from repository import text, written
 
-CORES = ("engine", "sequencer", "marketdata", "gateways", "gateways/fix", "gateways/http")
-PURE = {"messages", "engine", "gateways", "marketdata", "crc", "prefetch"}
-PURE |= {"crc32c", "httparse", "itoa", "serde_core", "serde_json", "sha2", "time"}
+CORES = ("engine", "journal", "sequencer", "cluster", "marketdata", "gateways", "gateways/fix", "gateways/http")
+PURE = {"messages", "engine", "gateways", "journal", "marketdata", "sequencer", "crc", "prefetch"}
+PURE |= {"crc32c", "httparse", "itoa", "raft", "serde_core", "serde_json", "sha2", "slog", "time"}
 SOURCES = [name for name in written(".rs") if name.startswith(tuple(f"{core}/src/" for core in CORES))]
 FORBIDDEN = {
     "a clock": r"\bstd::time\b|\bInstant\b|\bSystemTime\b",
