@@ -1,0 +1,44 @@
+"""Helpers for tests of clusters of real processes."""
+
+from pathlib import Path
+from typing import Any
+
+from seriatim.client import Client
+from seriatim.cluster.init import init_cluster
+from seriatim.config import ClientConfig
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
+
+WAL_BYTES = 20 << 20
+"""The smallest size whose records hold two full blocks."""
+BOUND_S = 60.0
+
+
+def new_cluster(folder: Path, nodes: int = 3, options: tuple[str, ...] = (), **settings: Any) -> SupervisedCluster:
+    """A cluster with small files that is not started yet. Its timeouts are long, so that a loaded machine seldom causes
+    an election.
+    """
+    timeouts = {"election_timeout_ms": 1_000, "stall_timeout_ms": 5_000}
+    file = init_cluster(folder / "cluster", nodes, segment_bytes=2 << 20, wal_bytes=WAL_BYTES, **timeouts | settings)
+    return SupervisedCluster(file, (*SMALL_SEGMENTS, *options))
+
+
+def client_of(cluster: SupervisedCluster, member: SupervisedMember, **settings: Any) -> Client:
+    """A client of one member, over that member's media driver."""
+    return Client(ClientConfig(aeron_dir=member.aeron_dir, key=cluster.key, **{"timeout_s": BOUND_S} | settings))
+
+
+def followers(cluster: SupervisedCluster) -> list[SupervisedMember]:
+    """The running members other than the leader."""
+    leader = cluster.leader()
+    return [member for member in cluster.members if member is not leader and member.is_running]
+
+
+def wait_executed(member: SupervisedMember, seq: int) -> None:
+    """Wait until a member has executed `seq`."""
+    wait_for(lambda: member.counters().get("executed seq", 0) >= seq, BOUND_S)
+
+
+def wait_logged(member: SupervisedMember, text: str) -> str:
+    """Wait for a log line that contains `text`, and return it."""
+    return wait_for(lambda: next((line for line in list(member.log) if text in line), None), BOUND_S)

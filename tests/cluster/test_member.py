@@ -1,0 +1,180 @@
+"""Members as real processes: replication, failover, handing over, and journals that must not join."""
+
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from seriatim.errors import NodeFailed
+from seriatim.journal import JournalReader
+from seriatim.tools.journal.state import journal_state
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from tests.bus.bus_help import flow, instrument, order, wait_for
+from tests.cluster.cluster_help import BOUND_S, client_of, followers, new_cluster, wait_executed, wait_logged
+
+
+def trade(cluster: SupervisedCluster, first_id: int, count: int = 2_000) -> int:
+    """Send orders to the leader, and return the seq of the last."""
+    with client_of(cluster, cluster.leader()) as client:
+        if first_id == 1:
+            client.call(instrument())
+        client.send(flow(first_id, count, first_id))
+        client.wait_all()
+        return int(client.call(order(first_id + count))["seq"][0])
+
+
+def header_hashes(journal: Path) -> list[bytes]:
+    with JournalReader(journal) as reader:
+        return [block.hash() for block in reader]
+
+
+def check_journals_agree(cluster: SupervisedCluster, seq: int) -> None:
+    """Stop the cluster once all members have executed `seq`. Their journals must be prefixes of one log that has it."""
+    for member in cluster.members:
+        wait_executed(member, seq)
+    final_states = cluster.stop()
+    logs = [header_hashes(member.journal) for member in cluster.members]
+    longest = max(logs, key=len)
+    for member, log in zip(cluster.members, logs, strict=True):
+        assert log == longest[: len(log)]
+        replayed = journal_state(member.journal, key=cluster.key)
+        assert replayed["seq"] >= seq
+        assert (replayed["seq"], replayed["state_hash"]) == tuple(
+            final_states[member.id][name] for name in ("seq", "state_hash")
+        )
+
+
+def test_acknowledged_orders_survive_a_killed_leader_and_a_crash_of_all_members(cluster: SupervisedCluster):
+    before_kill = trade(cluster, 1)
+    first_leader = cluster.leader()
+    first_leader.kill()
+    after_kill = trade(cluster, 10_000)
+    assert after_kill > before_kill + 2_000
+    cluster.start()
+    wait_executed(first_leader, after_kill)
+
+    before_crash = trade(cluster, 20_000)
+    for member in cluster.members:
+        member.kill()
+    cluster.start()
+    after_crash = trade(cluster, 30_000)
+    assert after_crash > before_crash + 2_000
+    check_journals_agree(cluster, after_crash)
+
+
+def test_five_members_continue_without_two_but_acknowledge_nothing_without_three(tmp_path: Path):
+    with new_cluster(tmp_path, 5) as cluster:
+        trade(cluster, 1)
+        for member in (cluster.leader(), followers(cluster)[0]):
+            member.kill()
+        seq = trade(cluster, 10_000)
+        leader = cluster.leader()
+        with client_of(cluster, leader) as client:
+            wait_executed(leader, seq)
+            live_orders = leader.counters()["live orders"]
+            followers(cluster)[0].kill()
+            client.submit(order(20_000, price=1))
+            wait_for(lambda: not leader.counters()["is leader"], BOUND_S)
+            assert leader.counters()["last index"] > leader.counters()["commit index"]
+            assert leader.counters()["live orders"] == live_orders
+        cluster.start()
+        check_journals_agree(cluster, seq)
+
+
+def test_a_leader_that_gets_sigterm_hands_over_without_an_election_timeout(tmp_path: Path):
+    with new_cluster(tmp_path, election_timeout_ms=3_000) as cluster:
+        seq = trade(cluster, 1)
+        leader, others = cluster.leader(), followers(cluster)
+        term = leader.counters()["term"]
+        assert leader.stop()["seq"] >= seq
+        assert any("stepped down" in line for line in leader.log)
+        assert cluster.leader(2.0) in others
+        assert cluster.leader().counters()["term"] == term + 1
+
+
+def test_a_leader_whose_journal_is_moved_hands_over(cluster: SupervisedCluster):
+    leader = cluster.leader()
+    term, moved = leader.counters()["term"], leader.journal.with_name("moved")
+    leader.journal.rename(moved)
+    assert cluster.leader(after_term=term) is not leader
+    moved.rename(leader.journal)
+    check_journals_agree(cluster, trade(cluster, 1))
+
+
+def test_a_member_that_missed_what_the_others_no_longer_have_in_memory_copies_it(cluster: SupervisedCluster):
+    absent = followers(cluster)[0]
+    absent.stop()
+    trade(cluster, 1, 50_000)
+    cluster.stop()
+    cluster.start()
+    wait_logged(absent, "catching up from another member")
+    check_journals_agree(cluster, trade(cluster, 100_000))
+
+
+def test_a_member_that_was_rolled_back_stops_and_harms_nothing(cluster: SupervisedCluster, tmp_path: Path):
+    member = followers(cluster)[0]
+    member.stop()
+    shutil.copytree(member.journal, tmp_path / "old")
+    member.start()
+    wait_executed(member, trade(cluster, 1))
+    member.stop()
+    shutil.rmtree(member.journal)
+    (tmp_path / "old").rename(member.journal)
+    member.spawn()
+    assert member.process is not None
+    assert member.process.wait(BOUND_S) == 1
+    assert "it was wiped or restored from a copy" in member.exit_reason()
+    assert trade(cluster, 10_000) > 0
+
+
+def seriatim(*arguments: object) -> subprocess.CompletedProcess[str]:
+    command = [sys.executable, "-m", "seriatim", *map(str, arguments)]
+    return subprocess.run(command, capture_output=True, text=True, timeout=BOUND_S, check=False)
+
+
+def replace_journal(member: SupervisedMember, source: Path) -> None:
+    shutil.rmtree(member.journal, ignore_errors=True)
+    shutil.copytree(source, member.journal)
+
+
+def test_a_member_starts_only_on_its_own_intact_journal(tmp_path: Path):
+    cluster, other = new_cluster(tmp_path / "ours"), new_cluster(tmp_path / "theirs")
+    first, second, third = cluster.members
+    assert seriatim("journal", "backup", first.journal, tmp_path / "backup").returncode == 0
+    refusals = {
+        second.journal: "belongs to member 2, not 1",
+        other.members[0].journal: "belongs to cluster",
+        tmp_path / "backup": "is a backup or a single node's journal",
+    }
+    try:
+        for source, problem in refusals.items():
+            replace_journal(first, source)
+            with pytest.raises(NodeFailed, match=problem):
+                first.start()
+        shutil.rmtree(second.journal)
+        with pytest.raises(NodeFailed, match="has no journal"):
+            second.start()
+        assert not second.journal.exists()
+        with (third.journal / "wal").open("r+b") as wal:
+            wal.write(b"garbage")
+        third.spawn()
+        assert "header is corrupt" in third.exit_reason()
+    finally:
+        cluster.close()
+
+
+@pytest.mark.parametrize(
+    ("options", "problem"),
+    [
+        ((), "journals of 3 members; choose one with --member"),
+        (("--member", 4), "has no member 4"),
+        (("--member", 1, "--durability", "fsync"), "always quorum"),
+        (("--member", 1, "--ingress", "aeron:ipc"), "omit JOURNAL and --ingress"),
+    ],
+)
+def test_options_that_a_member_cannot_honour_are_refused(tmp_path: Path, options: tuple[object, ...], problem: str):
+    result = seriatim("node", "--cluster", new_cluster(tmp_path).file, *options)
+    assert result.returncode != 0
+    assert problem in " ".join(result.stderr.split())
