@@ -14,8 +14,9 @@ from seriatim._native import ffi, lib
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.reports import MemberReports
 from seriatim.config import NodeConfig
-from seriatim.errors import ConfigError, check
+from seriatim.errors import ConfigError, MemberUnfit, check
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
+from seriatim.journal.storage.wal import WalDamaged
 from seriatim.schemas import AssignedKind
 from seriatim.sequencer.node.conductor import open_writer, recover_replica
 from seriatim.sequencer.node.notices import log_notices
@@ -52,7 +53,7 @@ class MemberRun:
         self.status: dict[str, Any] = {}
         """The last status that was reported."""
         with ExitStack() as stack:
-            self._writer = stack.enter_context(open_writer(config))
+            self._writer = stack.enter_context(_open_writer(config))
             if replica is None or not _continue_replay(replica, config):
                 replica, _ = recover_replica(config, on_replay)
             _check_logic_version(config, replica)
@@ -144,6 +145,17 @@ class _AgentThread(threading.Thread):
             check(self._call())
         except Exception as error:
             self.error = error
+
+
+def _open_writer(config: NodeConfig) -> JournalWriter:
+    """Open the journal. Segments can be fetched again, but a damaged write-ahead log may have lost a vote."""
+    try:
+        return open_writer(config)
+    except WalDamaged as damage:
+        raise MemberUnfit(
+            f"the write-ahead log {damage.path} is damaged: {damage.detail}. This member may have forgotten votes and "
+            "blocks, so it must be replaced: keep it stopped. The cluster continues while a majority runs"
+        ) from damage
 
 
 def _continue_replay(replica: Replica, config: NodeConfig) -> bool:

@@ -159,8 +159,8 @@ def test_a_member_starts_only_on_its_own_intact_journal(tmp_path: Path):
         assert not second.journal.exists()
         with (third.journal / "wal").open("r+b") as wal:
             wal.write(b"garbage")
-        third.spawn()
-        assert "header is corrupt" in third.exit_reason()
+        with pytest.raises(NodeFailed, match=r"header is corrupt.*must be replaced"):
+            third.start()
     finally:
         cluster.close()
 

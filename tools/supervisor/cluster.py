@@ -2,8 +2,10 @@
 
 import shutil
 import signal
+import subprocess
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Self
 
@@ -12,7 +14,7 @@ from seriatim.cluster.config import MemberConfig, load_cluster
 from seriatim.cluster.init import OPERATOR_KEY_FILE
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.metrics.counters import counts
-from seriatim.tools.supervisor.process import READY_TIMEOUT_S, SERIATIM, SupervisedProcess
+from seriatim.tools.supervisor.process import READY_TIMEOUT_S, SERIATIM, STOP_TIMEOUT_S, SupervisedProcess
 
 POLL_S = 0.02
 
@@ -102,6 +104,10 @@ class SupervisedCluster:
         for member in running:
             assert member.process is not None
             member.process.terminate()
+        for member in running:  # a second signal would kill a member that is already exiting
+            assert member.process is not None
+            with suppress(subprocess.TimeoutExpired):
+                member.process.wait(STOP_TIMEOUT_S)
         return {member.id: member.stop() for member in running}
 
     def close(self) -> None:
