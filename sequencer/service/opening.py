@@ -1,4 +1,4 @@
-"""Reports a driver's refusal to open a channel as a configuration error, but only on the first attempt."""
+"""Reports a driver's refusal to open a channel as a configuration error, until one attempt has succeeded."""
 
 from collections.abc import Iterator
 from contextlib import contextmanager

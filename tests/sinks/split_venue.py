@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Protocol
 
 from seriatim.config import IPC
-from seriatim.tools.supervisor.driver import external_driver
+from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from seriatim.tools.testing import NodeProcess
 from seriatim.tools.testing.node_process import LIVENESS_S, OPTIONS
@@ -88,7 +88,7 @@ def split_venue(folder: Path, other: tuple[str, ...]) -> Iterator[tuple[Deployme
             """,
         )
         with inside(other):
-            driver = stack.enter_context(external_driver(liveness_s=LIVENESS_S))
+            driver = stack.enter_context(supervised_driver(liveness_s=LIVENESS_S))
             gateway = GatewayProcess(driver, "--config", str(config), protocol="http", host=DESK)
             stack.enter_context(gateway)
         deployment = Deployment(node, gateway, recorder)

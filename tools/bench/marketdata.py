@@ -31,7 +31,7 @@ from seriatim.tools.flow.run import run
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.output import emit
 from seriatim.tools.runtime.scratch import scratch_folder
-from seriatim.tools.supervisor.driver import external_driver
+from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import PublisherProcess
 
@@ -121,7 +121,7 @@ def measure_latency(commands: np.ndarray, idle_mode: str, folder: Path) -> list[
     samples = []
     folder.mkdir()
     with (
-        external_driver(liveness_s=LIVENESS_S) as aeron_dir,
+        supervised_driver(liveness_s=LIVENESS_S) as aeron_dir,
         SupervisedNode(folder / "journal", aeron_dir=aeron_dir) as venue,
     ):
         flags = ("--low-latency",) if idle_mode == "hot" else ()

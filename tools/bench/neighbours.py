@@ -38,7 +38,7 @@ from seriatim.tools.output import progress
 from seriatim.tools.output.labels import LEAF_LABELS, human
 from seriatim.tools.output.tables import console, plain_table, print_line
 from seriatim.tools.runtime.scratch import scratch_folder
-from seriatim.tools.supervisor.driver import external_driver
+from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.node import SupervisedNode
 
 DISCONNECT_TIMEOUT_S = 60.0
@@ -73,7 +73,7 @@ def measure(durability: str, seconds: float, idle_mode: str, folder: Path) -> di
     liveness_s = CLIENT_LIVENESS_NS / 1e9
     with (
         progress("measuring", len(NEIGHBOURS)) as advance_to,
-        external_driver(liveness_s=liveness_s) as aeron_dir,
+        supervised_driver(liveness_s=liveness_s) as aeron_dir,
         SupervisedNode(
             folder / "journal", durability=durability, low_latency=idle_mode == "hot", aeron_dir=aeron_dir
         ) as venue,

@@ -22,7 +22,7 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.tools.drill.fix_checker import SessionMessage, SessionRecord, as_dict, check_sessions, fields_of
 from seriatim.tools.drill.fix_trader import SYMBOL, FixTrader
-from seriatim.tools.supervisor.driver import external_driver
+from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 
@@ -87,7 +87,7 @@ def trade(
     """Trade through the kills. Returns each client's session record, and the kill and logon counts."""
     journal, log = folder / "journal", folder / "log"
     with ExitStack() as stack:
-        aeron_dir = stack.enter_context(external_driver(liveness_s=LIVENESS_S))
+        aeron_dir = stack.enter_context(supervised_driver(liveness_s=LIVENESS_S))
         node = stack.enter_context(SupervisedNode(journal, aeron_dir=aeron_dir, options=("--segment-mib", "16")))
         _define_instrument(node)
         recorder = stack.enter_context(RecorderProcess(journal, log, aeron_dir=aeron_dir))

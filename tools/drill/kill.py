@@ -32,7 +32,7 @@ from seriatim.tools.drill.event_record import RECEIVED_EVENT, REPEATED_FLAG, rea
 from seriatim.tools.drill.journal_checker import JournalHistory, check_events, read_history
 from seriatim.tools.drill.settings import DrillTraderSettings
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.driver import external_driver
+from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 from seriatim.tools.supervisor.services import RecorderProcess, await_truncated
 
@@ -78,7 +78,7 @@ def kill_drill(
     """Run the drill in the empty directory `folder` and check the result. Raises NodeFailed if it cannot continue."""
     ipc_and_udp = (IPC, UDP_INGRESS.format(port=_free_port()))
     with ExitStack() as stack:
-        driver = external_driver(liveness_s=options.liveness_s, loss=options.loss, seed=options.seed)
+        driver = supervised_driver(liveness_s=options.liveness_s, loss=options.loss, seed=options.seed)
         aeron_dir = stack.enter_context(driver)
         flags = ("--ingress", ipc_and_udp[1], "--segment-mib", str(SEGMENT_MIB))
         archive = folder / "archive"

@@ -24,7 +24,7 @@ from seriatim.marketdata.feed import MARKET_COUNTER_TYPE_ID
 from seriatim.marketdata.settings import SNAPSHOT_STREAM
 from seriatim.schemas import DefineInstrument, MarketPacket, SnapshotPacket
 from seriatim.tools.drill.book_checker import BookChecker, BookCheckResult, BookSample, digest_of_books
-from seriatim.tools.supervisor.driver import external_driver
+from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import PublisherProcess
 
@@ -188,7 +188,7 @@ def marketdata_drill(
     loss = None if on_network else PacketDropper(options.loss, options.seed)
     with ExitStack() as stack:
         network_loss = options.loss if on_network else 0.0
-        aeron_dir = stack.enter_context(external_driver(liveness_s=5.0, loss=network_loss, seed=options.seed))
+        aeron_dir = stack.enter_context(supervised_driver(liveness_s=5.0, loss=network_loss, seed=options.seed))
         venue = stack.enter_context(SupervisedNode(folder / "journal", aeron_dir=aeron_dir))
         flags = ("--channel", channels.publish, "--requests", channels.requests, *channels.flags)
         flags += ("--snapshot-interval", str(SNAPSHOT_INTERVAL_S))

@@ -15,7 +15,7 @@ LOSSY_FRAME_TYPES = 0xE
 
 
 @contextmanager
-def external_driver(*, liveness_s: float, loss: float = 0.0, seed: int = 1) -> Iterator[str]:
+def supervised_driver(*, liveness_s: float, loss: float = 0.0, seed: int = 1) -> Iterator[str]:
     """Run `seriatim driver` and yield its directory. It drops the fraction `loss` of incoming UDP packets."""
     aeron_dir = fresh_aeron_dir()
     arguments = ("driver", "--aeron-dir", aeron_dir, "--liveness-s", str(liveness_s))

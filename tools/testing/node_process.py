@@ -10,7 +10,7 @@ from typing import Any, Self
 
 from seriatim.client import Client
 from seriatim.errors import ConfigError, NodeFailed
-from seriatim.tools.supervisor.driver import external_driver
+from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.node import SupervisedNode
 
 LIVENESS_S = 2.0
@@ -41,7 +41,7 @@ class NodeProcess:
         if self.venue is not None:
             raise ConfigError("this node was already entered; `kill` or `stop` it, then `start` it again")
         try:
-            aeron_dir = self._stack.enter_context(external_driver(liveness_s=LIVENESS_S))
+            aeron_dir = self._stack.enter_context(supervised_driver(liveness_s=LIVENESS_S))
             self.venue = SupervisedNode(
                 self.journal, durability=self._durability, aeron_dir=aeron_dir, options=self._options
             )

@@ -13,7 +13,7 @@ from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.snapshot import (
     FORMAT_VERSIONS,
     MAGIC,
-    VENUE,
+    VENUE_LAYOUT,
     instruments,
     read_venue,
     risks,
@@ -51,8 +51,8 @@ def parts(state: EngineState) -> Parts:
 
 def save(state: EngineState, outcome_hash: int) -> bytes:
     """Serialise the header and all sections."""
-    position = state.now_ns, outcome_hash, state.last_order_id, state.trade_count
-    sections = _section(b"VENU", pack(VENUE, state.logic_version, state.orders_max, *position))
+    remaining_fields = state.now_ns, outcome_hash, state.last_order_id, state.trade_count
+    sections = _section(b"VENU", pack(VENUE_LAYOUT, state.logic_version, state.orders_max, *remaining_fields))
     for name, (write, _) in parts(state).items():
         sections += _section(name, write(state))
     return pack(HEADER, MAGIC, format_of(state.logic_version), 0, size_of(HEADER) + len(sections)) + sections

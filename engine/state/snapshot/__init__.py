@@ -11,12 +11,12 @@ MAGIC = b"SRTMENGN"
 """First bytes of an engine snapshot."""
 FORMAT_VERSIONS = 1, 2, 3
 LOGIC_VERSIONS = 1, 2, 3, 4, 5, 6, 7
-VENUE = "IIqQQQ"
+VENUE_LAYOUT = "IIqQQQ"
 
 
 def read_venue(reader: SectionReader) -> tuple[EngineState, int]:
     """Read the `VENU` section: a state without instruments, and its outcome hash."""
-    logic_version, orders_max, now_ns, outcome_hash, last_order_id, trade_count = reader.take(VENUE)
+    logic_version, orders_max, now_ns, outcome_hash, last_order_id, trade_count = reader.take(VENUE_LAYOUT)
     reader.check(logic_version in LOGIC_VERSIONS, "an unsupported logic version")
     reader.check(orders_max <= ORDERS_MAX, "a limit of live orders out of range")
     reader.check(now_ns >= 0, "a negative time")

@@ -126,11 +126,13 @@ class FixModel:
         is_unused = cl_ord_id not in self._orders_by_id and fingerprint(cl_ord_id, terms) not in self._sent
         return cl_ord_id in self._received or is_unused
 
-    def named(self, cl_ord_id: str, order_id: int = 0) -> list[Order | None]:
+    def candidate_orders(self, cl_ord_id: str, order_id: int = 0) -> list[Order | None]:
         """The orders that a response to a request with these ids may describe, the most likely last."""
         if order_id:
             order = next((order for order in reversed(self.orders) if order.order_id == order_id), None)
-            others = [other for other in self.named(cl_ord_id) if other and other.is_live and other is not order]
+            others = [
+                other for other in self.candidate_orders(cl_ord_id) if other and other.is_live and other is not order
+            ]
             return [*others, *([None] if order in self._before_reset else []), order]
         referents = self._orders_by_id.get(cl_ord_id, [None])
         latest = self.holder(cl_ord_id) or referents[-1]
@@ -144,7 +146,9 @@ class FixModel:
         if request.kind == NEW:
             self._new(request)
         elif request.kind == STATUS:
-            self._status("status", self.named("" if request.order_id else request.orig_cl_ord_id, request.order_id))
+            self._status(
+                "status", self.candidate_orders("" if request.order_id else request.orig_cl_ord_id, request.order_id)
+            )
         else:
             self._change(request)
 
@@ -177,7 +181,7 @@ class FixModel:
                 self._report("cancelled", order)
 
     def _change(self, request: Request) -> None:
-        candidates = self.named(request.orig_cl_ord_id, request.order_id)
+        candidates = self.candidate_orders(request.orig_cl_ord_id, request.order_id)
         order, referents = candidates[-1], self._orders_by_id.setdefault(request.cl_ord_id, [])
         if order is None or not self._is_valid(request, order):  # B.1.c, B.1.f, C.1.c, D.2.c
             response_to = "1" if request.kind == CANCEL else "2"

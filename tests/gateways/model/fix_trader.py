@@ -120,7 +120,7 @@ class FixTrader:
             order_id, last_id = order.order_id, "" if is_optional and choices.random() < 0.7 else last_id
             if kind != STATUS and choices.random() < 0.1:  # perhaps another trader's
                 order_id = choices.choice([*self._book.queue("OAK", order.terms.side), order]).order_id or order_id
-        terms = (self._model.named(last_id, order_id)[-1] or order).terms
+        terms = (self._model.candidate_orders(last_id, order_id)[-1] or order).terms
         if kind == STATUS:
             return Request(kind, terms, "", last_id, order_id)
         terms = choices.amended(terms)
@@ -201,7 +201,9 @@ class FixTrader:
         self._seen.add(body)
         if len(expected) > 1 and expected[0].outcome == expected[1].outcome == "fill" and expected[1].matches(message):
             expected[0], expected[1] = expected[1], expected[0]  # either side of a self-trade may come first
-        orders = self._model.named("", message.whole(37)) + ([expected[0], *expected[0].orders] if expected else [])
+        orders = self._model.candidate_orders("", message.whole(37)) + (
+            [expected[0], *expected[0].orders] if expected else []
+        )
         self._history.add(f"{self._version} < {format_message(message)}", orders)
         if not expected or not expected[0].matches(message):
             expectation = expected[0] if expected else "no message"

@@ -13,7 +13,7 @@ from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim.engine import Instrument
 from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
-from seriatim.tools.supervisor.driver import external_driver
+from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import wait_for
@@ -80,7 +80,7 @@ def define_instrument(node: SupervisedNode, instrument: int, symbol: str) -> Non
 def running_venue(folder: Path, has_duplicate: bool) -> Iterator[Processes]:
     """Start a venue. With `has_duplicate` its journal has two instruments for ELM, from the old logic version."""
     with ExitStack() as stack:
-        aeron_dir = stack.enter_context(external_driver(liveness_s=CLIENT_LIVENESS_NS / 1e9))
+        aeron_dir = stack.enter_context(supervised_driver(liveness_s=CLIENT_LIVENESS_NS / 1e9))
         journal, options = folder / "journal", ("--segment-mib", "4")
         node = stack.enter_context(SupervisedNode(journal, aeron_dir=aeron_dir, options=(*options, *OLD_LOGIC)))
         if has_duplicate:
