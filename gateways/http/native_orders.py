@@ -79,6 +79,7 @@ class OrderCodec:
     def __init__(self) -> None:
         self.native = ffi.gc(lib.seriatim_desk_new(), lib.seriatim_desk_free)
         self.results, self.text = ffi.new("seriatim_became_t **"), ffi.new("uint8_t **")
+        """Output pointers of the native calls. `text` points to JSON, to an encoded command or to records."""
         self.length, self.number = ffi.new("size_t *"), ffi.new("uint64_t *")
         self._posted = ffi.new("seriatim_posted_t *")
 
@@ -97,8 +98,8 @@ class OrderCodec:
         return OrderHeaders(authorization, key)
 
     def output(self, result: int) -> bytes | None:
-        """Return the output of the native call that gave `result`: empty if not found, None for an unknown
-        instrument.
+        """Return the bytes of the native call that returned `result`. They are empty if the call found nothing; None
+        means that an instrument is not known yet.
         """
         if result == 1:
             return ffi.buffer(self.text[0], self.length[0])[:]

@@ -32,7 +32,7 @@ def examine_segment(folder: Path, first_seq: int, row_size: int) -> SegmentEnd:
                 has_entry = cursor.next()
             has_entry = cursor.set_range(COMMANDS)
             while has_entry and bytes(cursor.key()[:1]) == COMMANDS:
-                unseal(cursor.value())
+                unseal(cursor.value())  # raises on a checksum mismatch
                 has_entry = cursor.next()
         environment.close()
     except (JournalError, OSError, lmdb.Error) as error:

@@ -100,11 +100,11 @@ class NodeConfig:
             such a client it parks for up to 10 ms.
         room_orders: Number of live orders (64 bytes each) to allocate at start. Beyond it memory grows by 2 MiB at a
             time, which delays one command by a quarter of a millisecond.
-        backlog_bytes: Unread events that the node buffers per client; beyond that, all clients share 16 times as much.
-            A client that needs more is disconnected, and logs on again.
+        backlog_bytes: Unread events that the node buffers per client. Any excess goes to a shared pool of 16 times this
+            size. A client that needs more is disconnected, and logs on again.
         segment_bytes: Size up to which journal segments grow; at least 2 MiB.
-        logic_version: Logic version to run, not older than the log's; by default the newest. Setting it also keeps the
-            journal's format.
+        logic_version: Logic version to run, not older than the log's; by default the newest. Setting it also stops the
+            node from upgrading the journal's format.
         keep_bytes: Remove the oldest segments that no reader needs, as long as this much remains. None keeps all.
         archive: Directory of a backup that receives segments before they are removed.
         core: Pin the agent thread to this core, and keep the node's other threads off it.

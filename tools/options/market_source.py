@@ -102,13 +102,13 @@ def _receiver(channel: str, aeron_dir: str) -> Iterator[Receiver]:
 
 def resolve_instruments(books: Books, names: tuple[int, ...]) -> tuple[int, ...]:
     """Resolve instrument names to IDs. Raises ConfigError for an instrument that is not listed."""
-    listed = [(number, symbol_of(books, number)) for number in books.instruments]
-    numbers = tuple(resolve_instrument(name, listed) for name in names)
-    if missing := sorted(set(numbers) - set(books.instruments)):
+    listed = [(instrument, symbol_of(books, instrument)) for instrument in books.instruments]
+    ids = tuple(resolve_instrument(name, listed) for name in names)
+    if missing := sorted(set(ids) - set(books.instruments)):
         raise ConfigError(
             f"instrument {missing[0]} is not listed; listed instruments: {books.instruments or 'none yet'}"
         )
-    return numbers
+    return ids
 
 
 def is_named(books: Books, instrument: int, names: tuple[int, ...]) -> bool:

@@ -213,7 +213,7 @@ fn an_auction_is_published_and_icebergs_keep_their_priority() {
     );
     assert_eq!(feed.shown(Side::Buy), [(1, 101, 6), (2, 101, 5)]);
     assert_eq!(feed.builder.book().listing(1).expect("listed").indication, None);
-    // The fills alone carry the flag.
+    // Only the messages of the fills have the AUCTION flag, so the last message does not.
     let position = feed.builder.position();
     assert_eq!(position.flags & AUCTION, 0);
 }
