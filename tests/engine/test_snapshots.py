@@ -35,7 +35,7 @@ def test_random_sessions_fill_every_section():
     chooser, checker, filled = SeededChooser(random.Random(39)), DifferentialChecker(save_every=1), set()
     for _ in range(700):
         assert checker.step(step_with_users(chooser, 3)) is None
-        filled |= {cl_ord_id for cl_ord_id, payload in sections_of(checker.reference.snapshot()).items() if payload}
+        filled |= {name for name, payload in sections_of(checker.reference.snapshot()).items() if payload}
     assert filled == {"VENU", "USER", "TENA", "STAT", "INST", "QUEU", "STOP", "RISK", "TASK", "FILL"}
 
 

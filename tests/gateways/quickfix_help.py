@@ -31,7 +31,7 @@ def free_port() -> int:
         return probe.getsockname()[1]
 
 
-def on_loopback(folder: Path) -> Path:
+def compile_loopback_library(folder: Path) -> Path:
     """Compile the preload library that binds the acceptor to the loopback interface."""
     library = folder / "on_loopback.so"
     command = ["cc", "-O1", "-Wall", "-Werror", "-fPIC", "-shared", "-o", str(library)]

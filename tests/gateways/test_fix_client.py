@@ -18,7 +18,7 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.tools.main import cli
 from tests.bus.bus_help import wait_for
-from tests.gateways.quickfix_help import acceptor, on_loopback
+from tests.gateways.quickfix_help import acceptor, compile_loopback_library
 
 pytest.importorskip("quickfix")
 VENUE = {"sender": "DESK", "target": "VENUE"}
@@ -26,7 +26,7 @@ VENUE = {"sender": "DESK", "target": "VENUE"}
 
 @pytest.fixture(scope="module")
 def library(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return on_loopback(tmp_path_factory.mktemp("library"))
+    return compile_loopback_library(tmp_path_factory.mktemp("library"))
 
 
 @pytest.fixture

@@ -1,4 +1,4 @@
-//! Events in canonical form: without time, seq or encoding, which the publisher adds.
+//! Events in canonical form: without time, seq or encoding, which are added when they are sent or recorded.
 //!
 //! Each variant starts with its session, and `repr(C)` keeps it there, so that the session can be read without a
 //! branch.
