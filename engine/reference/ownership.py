@@ -17,7 +17,10 @@ def open_session(state: EngineState, session: int, user: str) -> None:
 
 
 def set_tenant(state: EngineState, session: int, tenant: str, *, inherits: bool) -> bool:
-    """Assign a session to a tenant. Return False if it belongs to another tenant, or the tenant to another user."""
+    """Assign a session to a tenant. Return False if it belongs to another tenant, or the tenant to another user.
+
+    With `inherits`, a new tenant's accounts start at its user's positions.
+    """
     user = state.user(session)
     if state.logic_version < 7 or user in state.tenants:
         return user == tenant
@@ -72,7 +75,7 @@ def check_capacity(state: EngineState, user: str) -> None:
     """
     available = state.orders_max - len(state.live)
     if user != OPERATOR:
-        available -= state.orders_max // ORDERS_RESERVED
+        available -= state.orders_max // ORDERS_RESERVED  # the fraction reserved for the operator
     check(available > 0, RejectReason.BOOK_FULL)
     used = state.quota_used(user, [order.session for order in state.live.values()])
     check(user == OPERATOR or used < available, RejectReason.SHARE_USED)

@@ -39,7 +39,10 @@ def documented(
     problems: tuple[int, ...] = (),
     key: bool = False,
 ) -> dict[str, Any]:
-    """Return FastAPI's route options for OpenAPI. It cannot infer them, because the handler parses the request."""
+    """Return FastAPI's route options for OpenAPI. It cannot infer them, because the handler parses the request.
+
+    With `key`, the route accepts an Idempotency-Key.
+    """
     extra: dict[str, Any] = {"security": [{"key": []}]}
     if body is not None:
         body_schema = TypeAdapter(body).json_schema(ref_template=MODEL)

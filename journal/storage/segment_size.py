@@ -24,7 +24,7 @@ def segments_bytes(folder: Path, segments: Iterable[int]) -> int:
 
 
 def grown_bytes(log_bytes: int, segment_bytes: int) -> int:
-    """Size of the next segment for a log of `log_bytes`: about the same, and at most `segment_bytes`."""
+    """Size of the next segment: `log_bytes` rounded down to a power of two, from `FIRST_BYTES` to `segment_bytes`."""
     return min(1 << max(log_bytes, FIRST_BYTES).bit_length() - 1, segment_bytes)
 
 

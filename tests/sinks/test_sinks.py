@@ -65,8 +65,9 @@ def test_the_whole_log_is_written_and_a_second_run_adds_nothing(tmp_path: Path, 
     with NodeProcess(tmp_path) as node, RecorderProcess(node.journal, log):
         with node.client() as client, node.client() as other:
             client.call(instrument())
-            filled = send_all(client, flow(seed=3, count=3_000))
-            trade = int(filled["orig_cl_ord_id"][filled["kind"] == EventKind.FILLED][0])
+            responses = send_all(client, flow(seed=3, count=3_000))
+            # A fill's row has the trade id in this column.
+            trade = int(responses["orig_cl_ord_id"][responses["kind"] == EventKind.FILLED][0])
             send_all(other, flow(seed=4, count=3_000))
             administer(other, BustTrade(trade))
             administer(other, order(10_001, price=5, quantity=9))

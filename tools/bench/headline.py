@@ -14,7 +14,7 @@ from seriatim.tools.bench.machine import machine
 from seriatim.tools.output.labels import human
 from seriatim.tools.output.tables import console, plain_table
 
-PIPELINE, FIX_WINDOW = 8_192, 4_096
+BUS_WINDOW, FIX_WINDOW = 8_192, 4_096
 
 
 class Row(NamedTuple):
@@ -51,7 +51,7 @@ def _bus(seconds: float, folder: Path, core: int | None, with_peer: bool) -> Ite
         ("fsync", "write_us", "write and flush"),
         ("relaxed", "aeron_ipc_rtt_us", "Aeron"),
     ):
-        settings = path.PathSettings(durability, "hot", seconds, PIPELINE, 0, core, with_peer)
+        settings = path.PathSettings(durability, "hot", seconds, BUS_WINDOW, 0, core, with_peer)
         result = path.measure(settings, folder / durability)
         throughput_baselines = [f"journal alone {_millions(result['journal_messages_per_second'])}"]
         throughput_baselines += _peer("Aeron Cluster", result.get("cluster"), "messages_per_second", _millions)

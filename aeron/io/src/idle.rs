@@ -8,8 +8,8 @@ const SPINS: u32 = 50;
 /// Idle cycles that yield. Kept low because each is a system call and competes with the threads we wait for.
 const YIELDS: u32 = 5;
 const PARK_MIN: Duration = Duration::from_micros(2);
-/// The first park of a loop that every sender wakes. A park that times out costs more than it lasts, especially on a
-/// virtual machine.
+/// The shortest park if every sender wakes this loop. Shorter ones gain nothing then, and the timer of such a park
+/// costs more time than the park lasts, especially on a virtual machine.
 const WOKEN_PARK_MIN: Duration = Duration::from_micros(50);
 /// Work count in one duty cycle that indicates a backlog rather than a single awaited message.
 pub const BACKLOG_WORK: usize = 256;

@@ -38,7 +38,7 @@ impl SubscriberRegistry {
         if let Some(group) = self.groups.get_mut(&subscription.settings)
             && !group.leave(&subscription.selection)
         {
-            self.groups.remove(&subscription.settings);
+            self.groups.remove(&subscription.settings); // it was the group's last subscriber
         }
     }
 

@@ -116,7 +116,7 @@ impl Connections {
         self.slots.iter().flatten().count()
     }
 
-    /// Returns true if every client wakes the node when it sends.
+    /// Returns true if every client wakes the node when it sends. Waking is mutual, so the outboxes show it.
     pub fn all_clients_wake(&self) -> bool {
         let wakes = |connection: &Connection| matches!(&connection.state, State::Open { outbox, .. } if outbox.wakes_receiver());
         self.slots.iter().flatten().all(wakes)
@@ -256,6 +256,7 @@ impl ResponseStreams for Connections {
 
     #[inline]
     fn flush(&mut self, lost: &mut Vec<ConnectionId>) -> FlushState {
+        // The excess includes a connection's own, which limits it to half of what the others leave.
         let shared_bytes =
             (SHARED_BACKLOGS * self.backlog_bytes).saturating_sub(std::mem::take(&mut self.excess_bytes));
         let mut flush_state = FlushState::Sent;
