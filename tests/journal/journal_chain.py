@@ -60,7 +60,7 @@ def read_all(folder: Path) -> list[bytes]:
         return [bytes(block.data) for block in reader]
 
 
-def killed(folder: Path) -> Path:
+def crash_copy(folder: Path) -> Path:
     """A copy of the directory as a crash at this moment would leave it."""
     crashed = folder.with_name(f"{folder.name}-left")
     shutil.rmtree(crashed, ignore_errors=True)

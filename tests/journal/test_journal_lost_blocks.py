@@ -6,7 +6,7 @@ from pathlib import Path
 
 import lmdb
 import pytest
-from journal_chain import fill, indices, killed, open_writer, write_blocks
+from journal_chain import crash_copy, fill, indices, open_writer, write_blocks
 
 from seriatim._common.log import Log
 from seriatim.journal import JournalDamaged, JournalReader, JournalWriter, NotAJournal, verify
@@ -52,7 +52,7 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
     with open_writer(folder, spares=0) as writer:
         fill(writer, 2, message_bytes=3_000)
         fill(writer, 3)
-        return killed(folder)
+        return crash_copy(folder)
 
 
 @pytest.fixture
@@ -249,7 +249,7 @@ def test_the_size_of_the_tail_is_checked(crashed: Path, is_recorded: bool, size_
 
 
 def test_a_crash_while_the_tail_shrinks_leaves_a_valid_journal(crashed: Path, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(JournalWriter, "_roll", lambda _: killed(crashed))
+    monkeypatch.setattr(JournalWriter, "_roll", lambda _: crash_copy(crashed))
     open_writer(crashed, spares=0, segment_bytes=256 << 10).close()
     assert indices(crashed.with_name(f"{crashed.name}-left")) == list(range(1, 12))
 

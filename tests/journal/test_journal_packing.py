@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from journal_chain import fill, indices, killed, open_writer, read_all, write_blocks
+from journal_chain import crash_copy, fill, indices, open_writer, read_all, write_blocks
 
 from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter, Meta, verify
 from seriatim.journal.errors import JournalError
@@ -227,7 +227,7 @@ def after_a_power_cut(folder: Path, count: int, commands: list[bytes]) -> tuple[
         blocks = [append(writer, commands) for _ in range(count - 1)]
         meta_pages = segment_path(folder, 1).read_bytes()[:META_BYTES]
         blocks.append(append(writer, commands))
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     with segment_path(crashed, 1).open("r+b") as file:
         file.write(meta_pages)
     with Segment(crashed, 1) as segment:
@@ -270,7 +270,7 @@ def test_a_command_that_imitates_a_huge_block_header_costs_recovery_no_memory(fo
     struct.pack_into("<I", header, 76, 200 << 20)
     with packing_writer(folder, segment_bytes=8 << 20) as writer:
         append(writer, [bytes(header) + random.Random(1).randbytes(9_000)])
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     tracemalloc.start()
     try:
         open_writer(crashed, spares=0).close()

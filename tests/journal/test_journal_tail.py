@@ -5,7 +5,7 @@ import os
 from pathlib import Path
 
 import pytest
-from journal_chain import SEGMENT_BYTES, fill, indices, killed, open_writer, write_blocks
+from journal_chain import SEGMENT_BYTES, crash_copy, fill, indices, open_writer, write_blocks
 
 from seriatim.journal import Block, JournalDamaged, JournalFailed, JournalReader, verify
 from seriatim.journal.format.layout import TAIL_END_NAME, TAIL_NAME, scan, segment_path
@@ -73,14 +73,14 @@ def test_a_restart_continues_after_the_tail_of_a_killed_writer(folder: Path, cou
     write_blocks(folder, 3)
     with open_writer(folder, spares=0) as writer:
         fill(writer, count)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     assert indices(crashed) == list(range(1, count + 4))
     assert verify(crashed).blocks == count + 3
     assert backup(crashed, crashed.with_name("copy")).last_index == count + 3
     (crashed / TAIL_END_NAME).unlink()  # a power cut may lose it
     with open_writer(crashed, spares=0) as writer:
         assert writer.position.index == count + 3
-        crashed_again = killed(crashed)
+        crashed_again = crash_copy(crashed)
         fill(writer, 2)
     with open_writer(crashed_again) as writer:
         fill(writer, PAGES)
@@ -96,7 +96,7 @@ def test_a_large_block_checkpoints_the_tail_first(folder: Path):
         fill(writer, 1, message_bytes=3_000)
         assert last_checkpointed(folder) == 6
         fill(writer, 2)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     assert last_checkpointed(crashed) == 6
     assert indices(crashed) == indices(folder) == list(range(1, 9))
 
@@ -104,7 +104,7 @@ def test_a_large_block_checkpoints_the_tail_first(folder: Path):
 def test_a_torn_block_is_discarded_and_a_lost_one_is_damage(folder: Path):
     with open_writer(folder, spares=0) as writer:
         fill(writer, 5)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     pages = bytearray((crashed / TAIL_NAME).read_bytes())
     pages[4 * PAGE_BYTES + 100] ^= 1
     (crashed / TAIL_NAME).write_bytes(pages)

@@ -9,7 +9,7 @@ from typing import Any
 
 import lmdb
 import pytest
-from journal_chain import SEGMENT_BYTES, chain, fill, indices, killed, open_writer
+from journal_chain import SEGMENT_BYTES, chain, crash_copy, fill, indices, open_writer
 
 from seriatim.journal import Block, JournalDamaged, JournalFull, JournalMoved, JournalReader, NotAJournal, verify
 from seriatim.journal import writer as writer_module
@@ -40,7 +40,7 @@ def no_space() -> OSError:
 def test_the_first_segment_after_a_restart_begins_with_the_new_epoch(folder: Path):
     with open_writer(folder, spares=0) as writer:
         fill(writer, 3)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     with open_writer(crashed, spares=0) as writer, JournalReader(crashed) as reader:
         end = writer.position
         epoch_block = Block.build(4, end.next_seq, [b"opened"], epoch=2, time_ns=end.time_ns, previous_hash=end.hash)
@@ -53,7 +53,7 @@ def test_a_smaller_tail_is_checkpointed_before_it_grows(folder: Path, monkeypatc
     monkeypatch.setattr(writer_module, "PAGES_MAX", 24)
     with open_writer(folder, spares=0) as writer:
         fill(writer, 30)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     monkeypatch.undo()
     with open_writer(crashed, spares=0) as writer:
         fill(writer, 30)
@@ -66,7 +66,7 @@ def test_a_larger_tail_is_checkpointed_into_smaller_segments(folder: Path, monke
     monkeypatch.setattr("seriatim.journal.storage.tail.BYTES_MAX", PAGES_RECOVERED_MAX * PAGE_BYTES)
     with open_writer(folder, spares=0, segment_bytes=4 << 20) as writer:
         fill(writer, 300, **FULL_PAGE)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     monkeypatch.undo()
     with open_writer(crashed, spares=0, segment_bytes=256 << 10) as writer:
         fill(writer, 20, **FULL_PAGE)
@@ -77,7 +77,7 @@ def test_a_larger_tail_is_checkpointed_into_smaller_segments(folder: Path, monke
 def test_recovery_on_a_full_disk_after_a_power_cut_reads_the_tail(folder: Path, monkeypatch: pytest.MonkeyPatch):
     with open_writer(folder, spares=0) as writer:
         fill(writer, 3)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     (crashed / TAIL_END_NAME).unlink()
     with monkeypatch.context() as patch:
         patch.setattr(tail_module, "_make_end", raising(no_space()))
@@ -93,10 +93,10 @@ def test_an_unflushed_block_may_vanish_in_a_second_power_cut(folder: Path, monke
             patch.setattr(os, "fdatasync", raising(KeyboardInterrupt()))
             with pytest.raises(KeyboardInterrupt):
                 fill(writer, 1)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     with open_writer(crashed, spares=0) as writer:
         assert writer.position.index == 4
-        crashed_again = killed(crashed)
+        crashed_again = crash_copy(crashed)
     with (crashed_again / TAIL_NAME).open("r+b") as pages:
         pages.seek(3 * PAGE_BYTES)
         pages.write(bytes(PAGE_BYTES))
@@ -210,7 +210,7 @@ def test_a_block_that_ctrl_c_kept_out_of_the_tail_takes_no_page(folder: Path):
         writer._tail.blocks = blocks
         (last,) = fill(writer, 1, messages=1)
         assert indices(folder) == [1, 2, 3, 4]
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     with open_writer(crashed, spares=0) as writer:
         assert writer.position.hash == last.hash()
 
@@ -235,7 +235,7 @@ def test_a_missing_tail_is_detected(folder: Path):
     with open_writer(folder, spares=0) as writer:
         fill(writer, 3)
         writer.check_place()
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
         for name in (TAIL_NAME, TAIL_END_NAME):
             (folder / name).rename(folder / "away")
             with pytest.raises(JournalMoved, match=f"{name} was .* restore it"):
@@ -254,7 +254,7 @@ def test_after_a_power_cut_verify_finds_the_block_between_segment_and_tail(folde
         meta_pages = segment_path(folder, 1).read_bytes()[:META_BYTES]
         fill(writer, 1, message_bytes=3_000)
         fill(writer, 2)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     with segment_path(crashed, 1).open("r+b") as file:
         file.write(meta_pages)
     report = verify(crashed)
@@ -270,7 +270,7 @@ def test_a_backup_refuses_a_copy_on_which_a_node_was_killed(folder: Path, tmp_pa
         backup(folder, copy)
         with open_writer(copy, spares=0) as other:
             fill(other, 2, messages=1)
-            crashed = killed(copy)
+            crashed = crash_copy(copy)
         fill(writer, 1)
         with pytest.raises(NotAJournal, match="a node was started on the copy"):
             backup(folder, crashed)
@@ -279,7 +279,7 @@ def test_a_backup_refuses_a_copy_on_which_a_node_was_killed(folder: Path, tmp_pa
 def test_a_new_journal_does_not_begin_with_the_tail_of_another(folder: Path):
     with open_writer(folder, spares=0) as writer:
         fill(writer, 3)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     for path in crashed.glob("*.lmdb*"):
         path.unlink()
     with pytest.raises(NotAJournal, match="tail"):
@@ -293,7 +293,7 @@ def test_closing_a_moved_writer_does_not_touch_the_tail_at_the_old_path(folder: 
         with open_writer(folder, spares=0) as writer:
             fill(writer, 2)
             moved.close()
-            crashed = killed(folder)
+            crashed = crash_copy(folder)
     assert indices(new_path) == [1]
     assert indices(crashed) == [1, 2]
 
@@ -303,7 +303,7 @@ def test_an_older_backup_is_not_joined_with_a_newer_tail(folder: Path, tmp_path:
         fill(writer, 3)
         backup(folder, tmp_path / "copy")
         fill(writer, PAGES)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     shutil.copytree(tmp_path / "copy", crashed, dirs_exist_ok=True)
     with pytest.raises(JournalDamaged, match="delete tail and tail-end"):
         open_writer(crashed)

@@ -1,6 +1,6 @@
 // The user's orders, executions and positions, from the gateway's private stream.
 
-import { cells, changed, find, make, Rows, write } from "./dom.js";
+import { cells, requestRedraw, find, make, Rows, write } from "./dom.js";
 import { grouped, timeOf } from "./format.js";
 import { Stream } from "./gateway.js";
 import { conditions, IN_FORCE } from "./terms.js";
@@ -31,7 +31,7 @@ export class Account {
       refused: onRefused,
       closed: () => {
         this.isStale = true;
-        this.views.forEach(changed);
+        this.views.forEach(requestRedraw);
       },
     });
   }
@@ -48,7 +48,7 @@ export class Account {
     this.hasSnapshot = true;
     this.isStale = false;
     this.last = number;
-    this.views.forEach(changed);
+    this.views.forEach(requestRedraw);
   }
 
   #loadPositions() {
@@ -57,7 +57,7 @@ export class Account {
         this.timer = 0;
         try {
           this.positions = await this.gateway.get("positions");
-          this.views.forEach(changed);
+          this.views.forEach(requestRedraw);
         } catch {
           this.#loadPositions();
         }

@@ -52,7 +52,7 @@ export class Canvas {
   }
 
   /** Draws a horizontal grid line with its label in the gutter. */
-  level(y, text) {
+  gridLine(y, text) {
     const { context, width } = this;
     context.fillStyle = this.colour("line");
     context.fillRect(0, Math.round(y), width - GUTTER, 1);

@@ -2,7 +2,7 @@
 
 import { Bars } from "./bars.js";
 import { Canvas, GUTTER, TIME_AXIS_HEIGHT, axisTicks } from "./canvas.js";
-import { changed, find, write } from "./dom.js";
+import { requestRedraw, find, write } from "./dom.js";
 import { abbreviated, decimalPlaces, grouped, timeOf } from "./format.js";
 
 const BAR_WIDTH = 7;
@@ -28,7 +28,7 @@ export class Chart {
   constructor(market) {
     this.market = market;
     this.pointer = null;
-    const redraw = () => changed(this);
+    const redraw = () => requestRedraw(this);
     this.canvas = new Canvas(find("#chart canvas"), redraw);
     this.interval = find("#interval");
     this.interval.onchange = () => {
@@ -41,7 +41,7 @@ export class Chart {
 
   #point(x) {
     this.pointer = x;
-    changed(this);
+    requestRedraw(this);
   }
 
   /** Switches to the instrument that the market now follows. */
@@ -54,7 +54,7 @@ export class Chart {
   /** Starts a new series. The old drawing stays until its history has loaded. */
   #begin() {
     const { gateway, instrument } = this.market;
-    this.bars = new Bars(gateway, instrument.symbol, Number(this.interval.value), () => changed(this));
+    this.bars = new Bars(gateway, instrument.symbol, Number(this.interval.value), () => requestRedraw(this));
   }
 
   /** Adds trades, oldest first. The stream omitted `skipped` others; in a snapshot their number is unknown. */
@@ -83,7 +83,7 @@ export class Chart {
     const lastAt = yOf(bars.at(-1).close);
     for (const price of axisTicks(low - margin, high + margin, Math.max(priceHeight / 44, 5))) {
       const y = yOf(price);
-      canvas.level(y, Math.abs(y - lastAt) < 16 ? "" : grouped(price.toFixed(digits)));
+      canvas.gridLine(y, Math.abs(y - lastAt) < 16 ? "" : grouped(price.toFixed(digits)));
     }
     this.#times(bars, xOf);
     this.#bars(bars, xOf, yOf);

@@ -32,7 +32,7 @@ export function ignoreRepeats() {
 const due = new Set();
 
 /** Schedules one call of `view.draw()` for the next animation frame. */
-export function changed(view) {
+export function requestRedraw(view) {
   if (due.size === 0) requestAnimationFrame(drawAll);
   due.add(view);
 }

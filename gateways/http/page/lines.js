@@ -1,7 +1,7 @@
 // Line charts of metrics over the last minutes.
 
 import { Canvas, GUTTER, TIME_AXIS_HEIGHT, axisTicks } from "./canvas.js";
-import { changed, make, write } from "./dom.js";
+import { requestRedraw, make, write } from "./dom.js";
 import { timeOf } from "./format.js";
 
 const WINDOW_S = [60, 300];
@@ -28,13 +28,13 @@ export class LineChart {
     });
     section.append(heading, legend, canvas);
     parent.append(section);
-    this.canvas = new Canvas(canvas, () => changed(this));
+    this.canvas = new Canvas(canvas, () => requestRedraw(this));
   }
 
   /** Replaces the samples, which are ordered oldest first. */
   show(samples) {
     this.samples = samples;
-    changed(this);
+    requestRedraw(this);
   }
 
   draw() {
@@ -53,7 +53,7 @@ export class LineChart {
     const top = Math.max(highest, scale.at(-1)) * 1.05;
     const xOf = (time) => right - ((last.time - time) / window) * right;
     const yOf = (value) => plotHeight - (value / top) * (plotHeight - 6);
-    for (const value of scale) canvas.level(yOf(value), this.format(value));
+    for (const value of scale) canvas.gridLine(yOf(value), this.format(value));
     const every = window > 120 ? 60 : 20;
     for (let time = Math.ceil((last.time - window * 0.95) / every) * every; time < last.time; time += every) {
       canvas.timeLabel(xOf(time), timeOf(time * 1000));

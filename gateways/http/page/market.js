@@ -1,6 +1,6 @@
 // The book, trades and statistics of one instrument, from the conflated market data stream.
 
-import { changed } from "./dom.js";
+import { requestRedraw } from "./dom.js";
 import { pause, Stream } from "./gateway.js";
 
 const DEPTH = 25;
@@ -104,6 +104,6 @@ export class Market {
   }
 
   #redraw() {
-    this.views.forEach(changed);
+    this.views.forEach(requestRedraw);
   }
 }

@@ -17,7 +17,8 @@ const COPY_OF: Tag = 20_002;
 /// An annotation. Its value is a session event number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Annotation {
-    /// No report up to this event has to be carried over a reset. Replaces the previous receipt.
+    /// The reports up to this event are settled: they need not be sent again after a sequence reset. Replaces the
+    /// previous receipt.
     Receipt(u64),
     /// The message is a copy of this event's report, which predates a reset.
     CopyOf(u64),
