@@ -113,8 +113,8 @@ class JournalWriter:
         self._pid = os.getpid()
         self._segment_bytes = segment_bytes
         self._segment: Segment | None = None
-        self._segment_grown_bytes = 0
-        self._handover: CacheHandover | None = None
+        self._segment_used_bytes = 0
+        self._cache_handover: CacheHandover | None = None
         self._failure: str | None = None
         self._in_doubt = False
         self._unflushed_segment: int | None = None
@@ -271,8 +271,8 @@ class JournalWriter:
     def _count_appended(self, blocks: int, size_bytes: int) -> None:
         self.counters.blocks += blocks
         self.counters.bytes += size_bytes
-        if self._handover is not None:
-            self._handover.follow(self._segment_grown_bytes)
+        if self._cache_handover is not None:
+            self._cache_handover.follow(self._segment_used_bytes)
 
     def check_place(self) -> None:
         """Raise `JournalMoved` if the current segment or the tail was moved, deleted or replaced."""
@@ -356,7 +356,7 @@ class JournalWriter:
             code = error.code if isinstance(error, lmdb.Error) else error.errno or 0
             raise self._write_error(code, str(error)) from error
         self.counters.stored_bytes += size_bytes
-        self._segment_grown_bytes += size_bytes
+        self._segment_used_bytes += size_bytes
 
     def _write_back(self) -> None:
         """Write back a segment after a commit in it ran out of space. The failed flush may also have covered the
@@ -412,13 +412,13 @@ class JournalWriter:
                 size_bytes = min_bytes or next_bytes(self.folder, self._log_bytes(), self._segment_bytes)
                 make_segment_file(path, size_bytes, reserve)
                 self.counters.unprepared += 1
-                self._handover = CacheHandover(closed_path) if closed_path is not None else None
+                self._cache_handover = CacheHandover(closed_path) if closed_path is not None else None
         except OSError as error:
             raise self._write_error(error.errno or 0, str(error)) from error
         # Record it before any of its blocks is acknowledged, so that recovery notices if it goes missing.
         self.meta.set_newest_segment(first_index, tail_bytes=0 if self._tail is None else self._tail.size_bytes)
         self._segment = Segment(self.folder, first_index)
-        self._segment_grown_bytes = 0
+        self._segment_used_bytes = 0
         self.counters.segments += 1
         self._advance_commit()
 
@@ -443,9 +443,9 @@ class JournalWriter:
         """Close the current segment. Its meta page is flushed first, because recovery looks for an orphan block only in
         the newest segment. Raises `JournalFailed` if the flush fails.
         """
-        if self._handover is not None:
-            self._handover.close()
-            self._handover = None
+        if self._cache_handover is not None:
+            self._cache_handover.close()
+            self._cache_handover = None
         if self._segment is None:
             return
         try:

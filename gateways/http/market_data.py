@@ -80,18 +80,18 @@ class MarketDataServer:
             partial(lib.seriatim_web_books_changed, self._gateway),
         )
         self._query_threads = ThreadPoolExecutor(QUERY_THREADS, "seriatim-prices")
-        self._loop = threading.Thread(target=self._run, name="seriatim-web", daemon=True)
+        self._loop_thread = threading.Thread(target=self._run, name="seriatim-web", daemon=True)
         if sockets:
             self._feed.start()
-            self._loop.start()
+            self._loop_thread.start()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._feed.close()
         self._is_stopping = True
         lib.seriatim_web_stop(self._gateway)
-        if self._loop.ident is not None:
-            self._loop.join()
+        if self._loop_thread.ident is not None:
+            self._loop_thread.join()
         self._query_threads.shutdown()
         ffi.release(self._gateway)
 
@@ -136,7 +136,7 @@ class MarketDataServer:
             status, text = await loop.run_in_executor(
                 self._query_threads, self._query_once, query, symbol, number, interval_s
             )
-            if status == 1:
+            if status == 1:  # 0 means that there is no market data yet
                 self._has_had_books = True
                 return text
             if status == 2:

@@ -62,8 +62,8 @@ pub const KEYS: Quota = Quota { max: 1 << 20, reserved: 1 << 14 };
 /// Maximum keys evicted before one frame, which takes tens of microseconds.
 pub const KEY_EVICTIONS_MAX: usize = 64;
 
-/// Number of events from which a frame's events are encoded lazily: four times the steps of one slice of incremental
-/// work, and under 0.1 ms to encode.
+/// Number of events from which a frame's events are encoded lazily: four times the steps of background work that the
+/// engine does in one frame. Fewer take under 0.1 ms to encode.
 pub const LONG_FRAME_EVENTS: usize = 4 * FRAME_STEPS_MAX as usize;
 
 /// Maximum retained events of long frames, at 104 bytes each: enough for two orders that each trade with every resting

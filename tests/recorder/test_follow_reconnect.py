@@ -101,8 +101,8 @@ def test_a_recorder_logs_why_it_cannot_serve_a_follower(copied: Path, aeron_dir:
         ):
             take_until(follow, 10**9)
         assert refused.value.reason == FollowEnd.FAILED
-        log_lines = recorder.wait_for("a follower was ended because log or journal cannot be read")
-        assert "checksum" in log_lines["error"]
+        log_line = recorder.wait_for("a follower was ended because log or journal cannot be read")
+        assert "checksum" in log_line["error"]
         assert recorder.process.poll() is None
     assert EVENT.itemsize == len(needle)
 

@@ -230,7 +230,7 @@ def test_a_halt_stops_one_instrument_or_all_until_it_is_resumed(admin: Admin, oa
     assert halted == f"instrument {oak} is in phase halt"
     assert f"enter phase opening-auction after `seriatim admin halt {oak} --resume`" in deferred
     resumed = admin("halt --all --resume")
-    # Beyond eight instruments only counts are printed, and their number depends on the tests that ran before.
+    # Check only the phases: with more than eight instruments, which earlier tests may have defined, no ids are printed.
     assert "in phase opening-auction" in resumed
     assert "in phase closed" in resumed
     immediate = limit(5, oak, Side.BUY, 10, time_in_force=TimeInForce.IMMEDIATE_OR_CANCEL)
@@ -321,10 +321,8 @@ def test_a_trade_is_busted_once_and_both_parties_are_notified(
         trade_id = int(fill["orig_cl_ord_id"])
         assert admin(f"trade bust {trade_id}").startswith(f"trade {trade_id} is busted")
         for party, side in ((desk, Side.BUY), (other, Side.SELL)):
-            output = [
-                event for batch in party.events(until=has_bust, timeout_s=20) for event in batch if is_bust(event)
-            ]
-            assert [(event["orig_cl_ord_id"], event["side"], event["quantity"]) for event in output] == [
+            busts = [event for batch in party.events(until=has_bust, timeout_s=20) for event in batch if is_bust(event)]
+            assert [(event["orig_cl_ord_id"], event["side"], event["quantity"]) for event in busts] == [
                 (trade_id, side, 10)
             ]
     assert "already busted" in " ".join(admin(f"trade bust {trade_id}", code=1).split())

@@ -9,7 +9,7 @@ use web::market::cache::{MarketCache, MarketView};
 struct Source {
     books: Arc<ReceiverHandle>,
     cache: MarketCache,
-    /// Incremented each time another venue's books replace these.
+    /// Incremented each time books that were in use are replaced.
     generation: u64,
 }
 
