@@ -46,13 +46,13 @@ def measure(operations: int, orders: int, idle_mode: str, folder: Path) -> dict[
     commands = engine_flow.generate(operations, lambda _: None)
     return {
         "idle_mode": idle_mode,
-        **measure_cores(commands, folder / "cores"),
+        **measure_throughput(commands, folder / "cores"),
         "added_latency_us": percentiles_us(measure_latency(commands[:orders], idle_mode, folder / "latency")),
         "machine": machine(),
     }
 
 
-def measure_cores(commands: np.ndarray, journal: Path) -> dict[str, Any]:
+def measure_throughput(commands: np.ndarray, journal: Path) -> dict[str, Any]:
     """Throughput of the native builder and receiver, as the best of several passes."""
     with SupervisedNode(journal, durability="relaxed") as venue:
         with Client(venue.client_config()) as client:

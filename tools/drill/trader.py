@@ -38,7 +38,7 @@ class RecordingTrader:
 
     def __init__(self, settings: DrillTraderSettings, client: Client, record: BinaryIO) -> None:
         self._rate = settings.rate
-        self._fills_segments = settings.ingress == IPC
+        self._sends_noise = settings.ingress == IPC
         self._client = client
         self._record = record
         self._rng = np.random.default_rng(settings.seed)
@@ -51,7 +51,7 @@ class RecordingTrader:
         if client.next_number - client.answered > IN_FLIGHT_MAX:
             return
         # No noise while commands are in flight: it would pile up while the node is down and lengthen the recovery.
-        if self._fills_segments and not self.has_in_flight and self._rng.random() < NOISE_FRACTION:
+        if self._sends_noise and not self.has_in_flight and self._rng.random() < NOISE_FRACTION:
             client.submit(noise(self._rng))
         if not len(self._unsent):
             count = max(self._rate // BATCHES_PER_S, 1)

@@ -18,7 +18,7 @@ export class Bars {
   }
 
   /** Adds trades, oldest first. Each volume is scaled by `weight` to make up for trades that the stream skipped. */
-  trade(trades, weight) {
+  addTrades(trades, weight) {
     for (const { number, price, quantity, time } of trades) {
       if (number <= this.number) continue;
       const barStart = Math.floor(Date.parse(time) / 1000 / this.interval) * this.interval;

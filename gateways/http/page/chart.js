@@ -59,7 +59,7 @@ export class Chart {
 
   /** Adds trades, oldest first. The stream omitted `skipped` others; in a snapshot their number is unknown. */
   trade(trades, skipped, isSnapshot) {
-    this.bars.trade(trades, 1 + skipped / trades.length);
+    this.bars.addTrades(trades, 1 + skipped / trades.length);
     if (skipped || isSnapshot) this.bars.load();
   }
 
