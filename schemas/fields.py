@@ -41,16 +41,16 @@ class Member(property, Generic[T]):
     def __set_name__(self, owner: type, name: str) -> None:
         self.name = name
 
-    def bind(self, order: str) -> None:
+    def bind(self, byte_order: str) -> None:
         """Install the getter for this byte order. Called once, when the class is created."""
-        read, since = self.reader(order), self.since
+        read, since = self.reader(byte_order), self.since
 
         def read_if_present(block: "Block") -> Any:
             return None if block._version < since else read(block)
 
         super().__init__(read_if_present if since else read)
 
-    def reader(self, order: str) -> Getter:
+    def reader(self, byte_order: str) -> Getter:
         """Return the function that reads the value from a block."""
         raise NotImplementedError
 
@@ -84,13 +84,13 @@ class Field(Member[T]):
         """Offset of the field's end, in bytes from the start of the block."""
         return self.offset + self.type.size
 
-    def bind(self, order: str) -> None:
-        self.wire = self.type.wire(order)
-        super().bind(order)
+    def bind(self, byte_order: str) -> None:
+        self.wire = self.type.wire(byte_order)
+        super().bind(byte_order)
 
-    def reader(self, order: str) -> Getter:
+    def reader(self, byte_order: str) -> Getter:
         offset, from_item, composite = self.offset, self.wire.from_item, self.type.composite
-        unpack_from = Struct(order + self.wire.code).unpack_from
+        unpack_from = Struct(byte_order + self.wire.code).unpack_from
 
         def read_composite(block: "Block") -> Any:
             assert composite is not None
@@ -132,6 +132,6 @@ class Constant(Member[T]):
         super().__init__(id=id, since=since)
         self.value = value
 
-    def reader(self, order: str) -> Getter:  # noqa: ARG002
+    def reader(self, byte_order: str) -> Getter:  # noqa: ARG002
         value = self.value
         return lambda _block: value

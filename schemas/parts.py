@@ -25,7 +25,7 @@ class Part(Member[T]):
         """Return the end of the part at `start`. Raises `TruncatedError` or `BlockTooShortError` if it is malformed."""
         raise NotImplementedError
 
-    def pack(self, block: "type[Block]", value: Any, order: str) -> bytes:
+    def pack(self, block: "type[Block]", value: Any, byte_order: str) -> bytes:
         """Encode a value. Raises `EncodeError` if that is impossible."""
         raise NotImplementedError
 
@@ -76,13 +76,13 @@ class GroupField(Part[Group[E]], Generic[E]):
         self.entry = entry
         self.dimensions = dimensions
 
-    def reader(self, order: str) -> Getter:  # noqa: ARG002
+    def reader(self, byte_order: str) -> Getter:  # noqa: ARG002
         return lambda block: self._read(block, block._tail[self.index])
 
-    def bind(self, order: str) -> None:
-        super().bind(order)
+    def bind(self, byte_order: str) -> None:
+        super().bind(byte_order)
         if self.since:  # a version without the group reads as a group without entries
-            read, since = self.reader(order), self.since
+            read, since = self.reader(byte_order), self.since
             empty = lambda block: Group(self.entry, block, self.name, (), 0)  # noqa: E731
             property.__init__(self, lambda block: empty(block) if block._version < since else read(block))
 
@@ -132,7 +132,7 @@ class GroupField(Part[Group[E]], Generic[E]):
     def skip(self, block: "Block", start: int) -> int:
         return self._starts(block, start)[1]
 
-    def pack(self, block: "type[Block]", value: Iterable[E], order: str) -> bytes:  # noqa: ARG002
+    def pack(self, block: "type[Block]", value: Iterable[E], byte_order: str) -> bytes:  # noqa: ARG002
         entries = []
         for entry in value:
             if not isinstance(entry, self.entry):
@@ -157,9 +157,9 @@ class VarData(Part[T], Generic[T]):
         self.length = length
         self.size_max = 2 ** (8 * length.size) - 2  # the highest value stands for null
 
-    def bind(self, order: str) -> None:
-        self.struct = Struct(order + self.length.code)
-        super().bind(order)
+    def bind(self, byte_order: str) -> None:
+        self.struct = Struct(byte_order + self.length.code)
+        super().bind(byte_order)
 
     def _bytes(self, block: "Block") -> bytes:
         start, end = block._tail[self.index], block._tail[self.index + 1]
@@ -174,7 +174,7 @@ class VarData(Part[T], Generic[T]):
             raise TruncatedError(reason, message=message, field=field, offset=start)
         return data_start + length
 
-    def pack(self, block: "type[Block]", value: Any, order: str) -> bytes:  # noqa: ARG002
+    def pack(self, block: "type[Block]", value: Any, byte_order: str) -> bytes:  # noqa: ARG002
         try:
             data = bytes(memoryview(value)) if self.encoding is None else value.encode(self.encoding)
         except (TypeError, AttributeError, UnicodeEncodeError):
@@ -197,7 +197,7 @@ class VarBytes(VarData[T]):
         def __init__(self: "VarBytes[bytes | None]", length: Primitive[int], *, id: int, since: int) -> None: ...
         def __init__(self, length: Primitive[int], *, id: int, since: int = 0) -> None: ...  # noqa: A002
 
-    def reader(self, order: str) -> Getter:  # noqa: ARG002
+    def reader(self, byte_order: str) -> Getter:  # noqa: ARG002
         return self._bytes
 
 
@@ -217,7 +217,7 @@ class VarText(VarData[T]):
         super().__init__(length, id=id, since=since)
         self.encoding = encoding
 
-    def reader(self, order: str) -> Getter:  # noqa: ARG002
+    def reader(self, byte_order: str) -> Getter:  # noqa: ARG002
         encoding = self.encoding
         assert encoding is not None
 

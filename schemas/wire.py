@@ -35,7 +35,7 @@ class WireType(Generic[T]):
     null: Any = None
     composite: "type[Composite] | None" = None  # set for composites, which are read in place
 
-    def wire(self, order: str) -> Wire:
+    def wire(self, byte_order: str) -> Wire:
         """Return the representation in byte order `<` or `>`. Its converters raise ValueError, KeyError or
         TypeError.
         """
@@ -51,14 +51,14 @@ class Primitive(WireType[T]):
         self.size = size
         self.what = f"a value of type {name}"
 
-    def wire(self, order: str) -> Wire:
-        return Wire(self.code, lambda: np.dtype(order + self.code))
+    def wire(self, byte_order: str) -> Wire:
+        return Wire(self.code, lambda: np.dtype(byte_order + self.code))
 
 
 class Char(Primitive[str]):
     """An ASCII character."""
 
-    def wire(self, order: str) -> Wire:  # noqa: ARG002
+    def wire(self, byte_order: str) -> Wire:  # noqa: ARG002
         return Wire("c", lambda: np.dtype("S1"), lambda text: text.encode("ascii"), lambda item: item.decode("ascii"))
 
 
@@ -89,8 +89,8 @@ class Optional(WireType[T | None]):
         self.size = inner.size
         self.what = f"{inner.what} or None"
 
-    def wire(self, order: str) -> Wire:
-        inner = self.inner.wire(order)
+    def wire(self, byte_order: str) -> Wire:
+        inner = self.inner.wire(byte_order)
         null, to_inner, from_inner = self.null, inner.to_item, inner.from_item
         null_is_nan = null != null  # noqa: PLR0124
 
@@ -118,7 +118,7 @@ class Text(WireType[str]):
         self.encoding = encoding
         self.what = f"{encoding} text of at most {size} bytes without a zero"
 
-    def wire(self, order: str) -> Wire:  # noqa: ARG002
+    def wire(self, byte_order: str) -> Wire:  # noqa: ARG002
         size, encoding = self.size, self.encoding
 
         def to_item(text: str) -> bytes:
@@ -140,7 +140,7 @@ class Bytes(WireType[bytes]):
         self.size = size
         self.what = f"{size} bytes"
 
-    def wire(self, order: str) -> Wire:  # noqa: ARG002
+    def wire(self, byte_order: str) -> Wire:  # noqa: ARG002
         def to_item(value: bytes) -> bytes:
             item = bytes(memoryview(value))
             if len(item) != self.size:
@@ -159,14 +159,14 @@ class Array(WireType[tuple[T, ...]]):
         self.size = element.size * length
         self.what = f"{length} numbers of type {element.name}"
 
-    def wire(self, order: str) -> Wire:
-        numbers = Struct(f"{order}{self.length}{self.element.code}")
+    def wire(self, byte_order: str) -> Wire:
+        numbers = Struct(f"{byte_order}{self.length}{self.element.code}")
 
         def to_item(values: Sequence[T]) -> bytes:
             return numbers.pack(*values)
 
         def dtype() -> "np.dtype[Any]":
-            return np.dtype((order + self.element.code, (self.length,)))
+            return np.dtype((byte_order + self.element.code, (self.length,)))
 
         return Wire(f"{self.size}s", dtype, to_item, numbers.unpack)
 
@@ -180,10 +180,10 @@ class Enumeration(WireType[E]):
         self.size = encoding.size
         self.what = f"a {enum.__name__}"
 
-    def wire(self, order: str) -> Wire:
+    def wire(self, byte_order: str) -> Wire:
         members = {int(member): member for member in self.enum}
         code = self.encoding.code
-        return Wire(code, lambda: np.dtype(order + code), members.__getitem__, members.__getitem__)
+        return Wire(code, lambda: np.dtype(byte_order + code), members.__getitem__, members.__getitem__)
 
 
 class Flags(WireType[F]):
@@ -195,8 +195,8 @@ class Flags(WireType[F]):
         self.size = encoding.size
         self.what = f"a set of {flags.__name__}"
 
-    def wire(self, order: str) -> Wire:
-        return Wire(self.encoding.code, lambda: np.dtype(order + self.encoding.code), None, self.flags)
+    def wire(self, byte_order: str) -> Wire:
+        return Wire(self.encoding.code, lambda: np.dtype(byte_order + self.encoding.code), None, self.flags)
 
 
 DECIMAL_FIELDS = ["mantissa", "exponent"]
@@ -214,7 +214,7 @@ class Nested(WireType[C]):
             f"a {composite.__name__}" + " of this schema, or a finite decimal.Decimal that fits one" * self._is_decimal
         )
 
-    def wire(self, order: str) -> Wire:  # noqa: ARG002
+    def wire(self, byte_order: str) -> Wire:  # noqa: ARG002
         composite, is_decimal = self._class, self._is_decimal
 
         def to_item(value: "Composite | Decimal") -> bytes:

@@ -32,9 +32,9 @@ def test_a_node_starts_from_the_newest_valid_snapshot_and_warns_of_damaged_ones(
     journal = venue_folder / "journal"
     *_, second, newest = scan(journal).snapshots
     initial_state = journal_state(journal)
-    seqs = [json.loads(run_journal("snapshot", journal, venue_folder / "any", "--json"))["seq"]]
+    snapshot_seqs = [json.loads(run_journal("snapshot", journal, venue_folder / "any", "--json"))["seq"]]
     state, log_lines = started(journal)
-    assert replay_from(log_lines) == seqs[0]
+    assert replay_from(log_lines) == snapshot_seqs[0]
     assert not [line for line in log_lines if line["level"] == "warning"]
     data = bytearray(snapshot_path(journal, newest).read_bytes())
     data[len(data) // 2] ^= 1
@@ -42,7 +42,7 @@ def test_a_node_starts_from_the_newest_valid_snapshot_and_warns_of_damaged_ones(
     state, log_lines = started(journal)
     (warning,) = [line for line in log_lines if line["event"] == "snapshot skipped"]
     assert str(snapshot_path(journal, newest)) in warning["error"]
-    assert 0 < replay_from(log_lines) < seqs[0]
+    assert 0 < replay_from(log_lines) < snapshot_seqs[0]
     for index in scan(journal).snapshots:
         snapshot_path(journal, index).write_bytes(b"")
     end, log_lines = started(journal)

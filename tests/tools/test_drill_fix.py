@@ -43,7 +43,7 @@ def test_kills_leave_one_outcome_per_order_and_stable_sequence_numbers(records: 
 
 
 def test_the_result_has_labels(records: list[SessionRecord]):
-    rows = {content: value for content, value, _ in field_rows({"logons": 9, **as_dict(check_sessions(records))})}
+    rows = {label: value for label, value, _ in field_rows({"logons": 9, **as_dict(check_sessions(records))})}
     assert (rows["logons"], rows["requests without an outcome"]) == ("9", "0")
 
 
@@ -69,8 +69,8 @@ def gap_fill(messages: list[SessionMessage]) -> None:
 
 
 def repeat(messages: list[SessionMessage]) -> None:
-    last = max(message.next for message in messages)
-    messages.append(replace(messages[fill_index(messages)], number=last, next=last + 1))
+    next_number = max(message.next for message in messages)
+    messages.append(replace(messages[fill_index(messages)], number=next_number, next=next_number + 1))
 
 
 def change(messages: list[SessionMessage]) -> None:
@@ -79,9 +79,9 @@ def change(messages: list[SessionMessage]) -> None:
 
 
 def duplicate_outcome(messages: list[SessionMessage]) -> None:
-    last, first = max(message.next for message in messages), messages[outcome_index(messages)]
+    next_number, first = max(message.next for message in messages), messages[outcome_index(messages)]
     content = first.content.replace(f"{SOH}17=", f"{SOH}17=9")
-    messages.append(SessionMessage(last, last + 1, content))
+    messages.append(SessionMessage(next_number, next_number + 1, content))
 
 
 @pytest.mark.parametrize(

@@ -92,7 +92,7 @@ impl ReportGenerator {
         };
         let instrument = instruments.get(order.instrument).ok_or(Missing::Instrument(order.instrument))?;
         let (cause, id, time_ns) = (ExecKind::Status, order.id.text(), event.time_ns);
-        // A request by a former ClOrdID finds its own id in OrigClOrdID (41).
+        // If the request used an earlier ClOrdID of the order, the report echoes it in OrigClOrdID (41).
         let original_id =
             requested_id.filter(|request| !predates_schema_6 && *request != id && orders.had_cl_ord_id(order, request));
         let execution = ExecutionReport { cause, exec_id, id, original_id, time_ns, text: "", extra_fields };
@@ -100,8 +100,8 @@ impl ReportGenerator {
         Ok(())
     }
 
-    /// Copies `fields`, and inserts the `generated_tags` tags, which depend on the position in the log: ids and
-    /// `TransactTime` (60).
+    /// Copies `fields`, and inserts the fields of `generated_tags`, whose values depend on the position in the log: ids
+    /// and `TransactTime` (60).
     fn complete(&mut self, event: &EventRow, mut fields: &[u8], generated_tags: &[Tag]) {
         let time = write_time(event.time_ns);
         let value = |tag| if tag == TRANSACT_TIME { &time[..] } else { &self.exec_id[..] };
