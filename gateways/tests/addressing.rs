@@ -44,8 +44,8 @@ impl TrackedEngine {
                 accepted_extended_codec::SBE_TEMPLATE_ID => self.orders.push(Order::accepted_extended(&row, ())),
                 _ => {
                     let maker = row.is_two_sided().then(|| row.for_recipient(Recipient::Maker));
-                    for side in [Some(row), maker].iter().flatten().filter(|side| side.order_id > 0) {
-                        self.orders[side.order_id as usize - 1].apply(side);
+                    for party in [Some(row), maker].iter().flatten().filter(|party| party.order_id > 0) {
+                        self.orders[party.order_id as usize - 1].apply(party);
                     }
                 }
             }

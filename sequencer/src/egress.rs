@@ -103,10 +103,10 @@ impl<O: Outboxes> Egress<O> {
     #[cold]
     fn take_move(&mut self, executed: &Replica) -> Option<PendingLogon> {
         let Position { seq, time_ns, epoch } = executed.position();
-        while self.moves.front().is_some_and(|(last, _)| *last <= seq) {
+        while self.moves.front().is_some_and(|(move_seq, _)| *move_seq <= seq) {
             let (_, logon) = self.moves.pop_front()?;
-            if let Some(opened @ Applied::SessionOpened { epoch: last, .. }) = executed.logon(logon.session)
-                && last == logon.epoch
+            if let Some(opened @ Applied::SessionOpened { epoch: latest_epoch, .. }) = executed.logon(logon.session)
+                && latest_epoch == logon.epoch
             {
                 self.expect(logon);
                 let envelope = Envelope { seq, time_ns, epoch, ..Envelope::default() };

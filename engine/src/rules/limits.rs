@@ -22,7 +22,7 @@ impl Engine {
             return Err(RejectReason::InvalidLimits);
         }
         self.risk_entry(scope, limits.id)?;
-        let set = Limits {
+        let new_limits = Limits {
             order_quantity_max: limits.order_quantity_max,
             order_value_max: limits.order_value_max,
             position_max: limits.position_max,
@@ -33,24 +33,29 @@ impl Engine {
         };
         for index in self.risk.entries.all_for(scope, limits.id, self.users.count()) {
             let entry = &mut self.risk.entries[index];
-            (entry.limits, entry.rate) = (set, RateWindow::default());
+            (entry.limits, entry.rate) = (new_limits, RateWindow::default());
         }
         self.administered(session, set_limits_codec::SBE_TEMPLATE_ID, limits.id, events);
         Ok(())
     }
 
-    pub(crate) fn set_position(&mut self, session: u32, set: &SetPosition, events: &mut Vec<Event>) -> CommandResult {
-        let book = self.books.find(set.instrument).ok_or(RejectReason::UnknownInstrument)?;
-        let scope = risk_scope(set.scope, set.id)?;
-        if !(-POSITION_MAX_LOTS..=POSITION_MAX_LOTS).contains(&set.position) {
+    pub(crate) fn set_position(
+        &mut self,
+        session: u32,
+        command: &SetPosition,
+        events: &mut Vec<Event>,
+    ) -> CommandResult {
+        let book = self.books.find(command.instrument).ok_or(RejectReason::UnknownInstrument)?;
+        let scope = risk_scope(command.scope, command.id)?;
+        if !(-POSITION_MAX_LOTS..=POSITION_MAX_LOTS).contains(&command.position) {
             return Err(RejectReason::InvalidLimits);
         }
-        let entry = self.risk_entry(scope, set.id)?;
-        for index in self.risk.entries.all_for(scope, set.id, self.users.count()) {
+        let entry = self.risk_entry(scope, command.id)?;
+        for index in self.risk.entries.all_for(scope, command.id, self.users.count()) {
             self.risk.positions.get_or_insert(index, book).traded = 0;
         }
-        self.risk.positions.get_or_insert(entry, book).set = set.position.into();
-        self.administered(session, set_position_codec::SBE_TEMPLATE_ID, set.id, events);
+        self.risk.positions.get_or_insert(entry, book).set = command.position.into();
+        self.administered(session, set_position_codec::SBE_TEMPLATE_ID, command.id, events);
         Ok(())
     }
 

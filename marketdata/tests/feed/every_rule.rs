@@ -1,7 +1,7 @@
 //! With all commands and any packet loss, the public state matches the engine's.
 
 use crate::channel::{Channel, retransmission};
-use crate::sessions::{event_labels, sessions};
+use crate::sessions::{event_labels, scenario};
 use crate::venue::{INSTRUMENTS, PublishingEngine, check_listings};
 use marketdata::message::TradingPhase;
 use marketdata::packet::Packet;
@@ -71,7 +71,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn after_every_frame_books_phases_statistics_and_indications_match_the_engine(steps in sessions(300)) {
+    fn after_every_frame_books_phases_statistics_and_indications_match_the_engine(steps in scenario(300)) {
         let (mut venue, mut receiver) = (PublishingEngine::new(), Receiver::default());
         receiver.receive(0, &venue.heartbeat());
         for step in &steps {
@@ -90,7 +90,7 @@ proptest! {
 
     #[test]
     fn under_loss_an_exact_book_matches_the_engine_at_its_message_number(
-        steps in sessions(300), seed in 1u64..u64::MAX, loss_percent in 0u64..40, joins_at in 0usize..200, per_block in 1usize..6
+        steps in scenario(300), seed in 1u64..u64::MAX, loss_percent in 0u64..40, joins_at in 0usize..200, per_block in 1usize..6
     ) {
         let mut venue = PublishingEngine::new();
         let mut subscribers = [false, true].map(|requests_resends| {
@@ -137,7 +137,7 @@ fn the_random_sessions_cover_every_kind_of_event() {
     let mut runner = TestRunner::deterministic();
     let mut seen = BTreeSet::new();
     for _ in 0..40 {
-        let steps = sessions(300).new_tree(&mut runner).expect("nothing is filtered").current();
+        let steps = scenario(300).new_tree(&mut runner).expect("nothing is filtered").current();
         let mut venue = PublishingEngine::new();
         for step in &steps {
             step.perform(&mut venue, |venue| seen.extend(event_labels(venue.events())));

@@ -225,7 +225,7 @@ fn indications_are_throttled_by_book_size_and_eventually_published() {
     for id in 1..=40 {
         feed.publish(&[order(id, Side::Buy, 1, 100, None)]);
     }
-    let mut published_at = |after_ns: i64, volume: i64| {
+    let mut indications_published = |after_ns: i64, volume: i64| {
         let resting = order(100 + volume as u64, Side::Sell, 1, 100, None);
         let start_ns = 1_000_000_000_000;
         feed.builder
@@ -234,7 +234,12 @@ fn indications_are_throttled_by_book_size_and_eventually_published() {
         feed.builder.on_block_end(|_| Some(Indication { price: 100, volume, surplus: 0 })).len()
     };
     assert_eq!(
-        (published_at(0, 1), published_at(30_000, 2), published_at(40_999, 3), published_at(41_000, 4)),
+        (
+            indications_published(0, 1),
+            indications_published(30_000, 2),
+            indications_published(40_999, 3),
+            indications_published(41_000, 4)
+        ),
         (1, 0, 0, 1)
     );
 }

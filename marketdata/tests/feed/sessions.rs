@@ -83,7 +83,7 @@ fn passive_order(session: u32, id: u64) -> Command {
 }
 
 /// Defines all instruments, then takes `count` random steps.
-pub fn sessions(count: usize) -> impl Strategy<Value = Vec<Step>> {
+pub fn scenario(count: usize) -> impl Strategy<Value = Vec<Step>> {
     let listed = (0..INSTRUMENTS).map(|id| {
         let action = Action::Command(Command::DefineInstrument(terms(id)));
         Step { after_ns: 0, session: 0, action }
@@ -225,7 +225,7 @@ fn phase() -> impl Strategy<Value = TradingPhase> {
 fn controls() -> impl Strategy<Value = Command> {
     let delays_ns = prop::sample::select(vec![1, 60_000, 300_000_000]);
     let all_or_one = prop::option::weighted(0.7, 0..INSTRUMENTS);
-    let accounts = || {
+    let risk_owners = || {
         (any::<bool>(), 0..SESSIONS).prop_map(|(is_session, session)| {
             if is_session { (RiskScope::Session, session) } else { (RiskScope::Account, 5) }
         })
@@ -240,11 +240,11 @@ fn controls() -> impl Strategy<Value = Command> {
         }),
         1 => (0..INSTRUMENTS).prop_map(|instrument| Command::ClearSchedule(ClearSchedule { instrument })),
         4 => rules().prop_map(Command::SetInstrumentRules),
-        3 => accounts().prop_flat_map(limits).prop_map(Command::SetLimits),
-        1 => (accounts(), -3i64..4).prop_map(|((scope, id), position)| {
+        3 => risk_owners().prop_flat_map(limits).prop_map(Command::SetLimits),
+        1 => (risk_owners(), -3i64..4).prop_map(|((scope, id), position)| {
             Command::SetPosition(SetPosition { scope, id, instrument: 0, position })
         }),
-        5 => (accounts(), prop::bool::weighted(0.3)).prop_map(|((scope, id), engaged)| {
+        5 => (risk_owners(), prop::bool::weighted(0.3)).prop_map(|((scope, id), engaged)| {
             Command::SetKillSwitch(SetKillSwitch { scope, id, engaged: Some(engaged) })
         }),
         2 => (0u8..4, prop::option::of(1i64..GRACE_NS)).prop_map(|(bits, grace_ns)| {

@@ -1,7 +1,7 @@
 //! A simulated node: the production duty cycle over a simulated network and disk, observed by the checker.
 
 use crate::actors::outbound::Outbound;
-use crate::actors::users::assigned;
+use crate::actors::users::assignments;
 use crate::checkers::checker::Checker;
 use crate::checkers::in_flight::IN_FLIGHT_BYTES_MAX;
 use crate::environment::disk::{Disk, DiskJournal};
@@ -68,7 +68,7 @@ impl SimulatedNode {
             logic_version: engine::LOGIC_VERSION,
         };
         let mut sequencer = Sequencer::new(config, replica, context.clock_ns);
-        assigned().iter().for_each(|assigned| sequencer.assign(assigned));
+        assignments().iter().for_each(|assignment| sequencer.assign(assignment));
         let outbound = Outbound::new(Random::new(context.random.next_u64()));
         let mut egress = Egress::new(outbound, durability);
         egress.long_frames.events_min = LONG_FRAME_EVENTS;

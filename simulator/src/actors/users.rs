@@ -31,7 +31,7 @@ pub fn find_user(name: UserName) -> Option<User> {
 }
 
 /// Returns one account and one self-trade group that belong to the first users, although all clients use them.
-pub fn assigned() -> [Assigned; 2] {
+pub fn assignments() -> [Assigned; 2] {
     let assignment =
         |index: usize, kind, number| Assigned { user: user(index).name, kind, first: number, last: number };
     [assignment(1, AssignedKind::Account, 3), assignment(2, AssignedKind::SelfTradeGroup, 2)]

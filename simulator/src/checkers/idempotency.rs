@@ -60,7 +60,7 @@ impl IdempotencyChecker {
             };
         };
         let (key, seq) = ((frame.command.session, origin.key()), frame.seq);
-        let (is_executed, expected) =
+        let (is_first_use, is_valid) =
             match self.originals.get(&key).filter(|original| original.until_ns > frame.time_ns) {
                 Some(original) if original.body == body => {
                     let (number, outcome) =
@@ -70,13 +70,13 @@ impl IdempotencyChecker {
                 Some(_) => (false, is_reused),
                 None => (true, applied == Applied::Command && !is_reused),
             };
-        if is_executed {
+        if is_first_use {
             let outcome = Outcome::of(seq, frame.time_ns, 0, events);
             let until_ns = frame.time_ns + origin.key_life();
             self.originals.insert(key, OriginalCommand { until_ns, body: body.to_vec(), outcome });
         }
         let original_seq = || self.originals.get(&key).map(|original| original.outcome.seq);
-        if expected {
+        if is_valid {
             Ok(())
         } else {
             Err(format!("seq {seq} has the key of seq {:?}, and gave {applied:?}", original_seq()))

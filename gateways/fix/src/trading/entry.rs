@@ -52,7 +52,7 @@ impl CommandEncoder {
             || match message.kind() {
                 MASS_STATUS_REQUEST => true,
                 MASS_CANCEL_REQUEST => message.get(ON_BEHALF_OF_COMP_ID).is_some(),
-                CANCEL_REQUEST => is_checked_by_gateway || !changes::has_stated_account(message, orders),
+                CANCEL_REQUEST => is_checked_by_gateway || !changes::account_matches(message, orders),
                 REPLACE_REQUEST => is_checked_by_gateway || changes::needs_order(message, orders),
                 _ => false,
             }
@@ -131,8 +131,8 @@ impl CommandEncoder {
         }
         let order = NewOrder {
             cl_ord_id: numeric_id(id),
-            price: count_of(message, PRICE, instrument.tick_size)?,
-            quantity: required_count(message, ORDER_QTY, instrument.lot_size)?,
+            price: increments_of(message, PRICE, instrument.tick_size)?,
+            quantity: required_increments(message, ORDER_QTY, instrument.lot_size)?,
             instrument: instrument.id,
             account: account_of(message)?,
             side: side_of(message)?,

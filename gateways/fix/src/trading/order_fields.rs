@@ -46,15 +46,15 @@ pub fn required_id<'a>(message: &Message<'a>, tag: Tag) -> Result<&'a [u8], Requ
 }
 
 /// Returns an optional price in ticks, or quantity in lots.
-pub fn count_of(message: &Message, tag: Tag, size: Size) -> Result<Option<i64>, RequestError> {
+pub fn increments_of(message: &Message, tag: Tag, size: Size) -> Result<Option<i64>, RequestError> {
     // A command encodes an absent value as the lowest number.
     let count = |text| Decimal::read(text)?.count(size).filter(|count| *count != Optional::NONE.raw());
     message.get(tag).map(|text| count(text).ok_or(RequestError::NotMultiple(tag, size))).transpose()
 }
 
 /// Returns a required price in ticks, or quantity in lots.
-pub fn required_count(message: &Message, tag: Tag, size: Size) -> Result<i64, RequestError> {
-    count_of(message, tag, size)?.ok_or(RequestError::Missing(tag))
+pub fn required_increments(message: &Message, tag: Tag, size: Size) -> Result<i64, RequestError> {
+    increments_of(message, tag, size)?.ok_or(RequestError::Missing(tag))
 }
 
 /// Returns `Account` (1), which must be numeric; 0 if it is absent.
@@ -119,9 +119,9 @@ pub fn attributes_of(message: &Message, instrument: &Instrument) -> Result<Attri
         _ => return Err(rejected("SelfMatchPreventionInstruction (2964) must be 0, 1, 2, 3 or 4")),
     };
     Ok(Attributes {
-        stop_price: count_of(message, STOP_PX, instrument.tick_size)?.into(),
+        stop_price: increments_of(message, STOP_PX, instrument.tick_size)?.into(),
         display_quantity: display_quantity_of(message, instrument)?.into(),
-        minimum_quantity: count_of(message, MIN_QTY, instrument.lot_size)?.filter(|lots| *lots != 0).into(),
+        minimum_quantity: increments_of(message, MIN_QTY, instrument.lot_size)?.filter(|lots| *lots != 0).into(),
         expire_time_ns: expire_time_of(message)?.into(),
         self_trade_group,
         instructions: instructions_of(message)?,
@@ -161,7 +161,7 @@ fn expire_time_of(message: &Message) -> Result<Option<i64>, RequestError> {
 
 /// Returns an iceberg's display quantity: `DisplayQty` (1138) of FIX 5.0, or the older `MaxFloor` (111).
 fn display_quantity_of(message: &Message, instrument: &Instrument) -> Result<Option<i64>, RequestError> {
-    let lots = |tag| count_of(message, tag, instrument.lot_size);
+    let lots = |tag| increments_of(message, tag, instrument.lot_size);
     match (lots(DISPLAY_QTY)?, lots(MAX_FLOOR)?) {
         (Some(display), Some(floor)) if display != floor => {
             let text = "MaxFloor (111) and DisplayQty (1138) differ; send one of them";

@@ -181,7 +181,7 @@ impl ReportGenerator {
     ) -> Result<(), Missing> {
         let kind = u16::from(event.kind);
         let is_replaced = kind == replaced_codec::SBE_TEMPLATE_ID;
-        let (former, order, route) = apply(event, fix_fields, orders)?;
+        let (previous_id, order, route) = apply(event, fix_fields, orders)?;
         let reason = CancelReason::from(event.reason);
         let (cause, text) = match kind {
             filled_codec::SBE_TEMPLATE_ID => {
@@ -197,7 +197,7 @@ impl ReportGenerator {
             _ => (ExecKind::New, ""),
         };
         let is_requested = kind == cancelled_codec::SBE_TEMPLATE_ID && CANCELS.contains(&template);
-        if former.is_some() && !is_replaced && !is_requested {
+        if previous_id.is_some() && !is_replaced && !is_requested {
             self.route.clear();
             self.route.extend_from_slice(route);
         }
@@ -205,7 +205,7 @@ impl ReportGenerator {
             || Some((field(fix_fields, CL_ORD_ID)?, field(fix_fields, ORIG_CL_ORD_ID).unwrap_or(order.id.text())));
         let (id, original_id) = match is_requested.then(request).flatten() {
             Some((id, original)) => (id, Some(original)),
-            _ => (order.id.text(), former.as_ref().filter(|_| is_replaced).map(ClientOrderId::text)),
+            _ => (order.id.text(), previous_id.as_ref().filter(|_| is_replaced).map(ClientOrderId::text)),
         };
         let time_ns = event.time_ns;
         ExecutionReport { cause, exec_id: &self.exec_id, id, original_id, time_ns, text, extra_fields: &[] }.write(
@@ -265,14 +265,14 @@ fn apply<'a>(
 ) -> Result<(Option<ClientOrderId>, &'a Order, &'a [u8]), Missing> {
     let (kind, missing) = (u16::from(event.kind), Missing::Order(event.order_id));
     let is_new = [accepted_codec::SBE_TEMPLATE_ID, accepted_extended_codec::SBE_TEMPLATE_ID].contains(&kind);
-    let former = orders.get(event.order_id).map(|order| order.id);
-    if !is_new && former.is_none() {
+    let previous_id = orders.get(event.order_id).map(|order| order.id);
+    if !is_new && previous_id.is_none() {
         return Err(missing);
     }
     let assigns_id = is_new || kind == replaced_codec::SBE_TEMPLATE_ID;
     let id = if assigns_id { field(fix_fields, CL_ORD_ID).and_then(ClientOrderId::new) } else { None };
     let (order, route) = orders.apply(event, id, route_of(fix_fields)).ok_or(missing)?;
-    Ok((former, order, route))
+    Ok((previous_id, order, route))
 }
 
 /// Returns true if neither the client nor the order's terms caused the cancel.

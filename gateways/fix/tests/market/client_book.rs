@@ -27,9 +27,9 @@ impl ClientBook {
             self.snapshots += 1;
         }
         // An entry starts with MDEntryType (269) in a snapshot, and with MDUpdateAction (279) in an update.
-        let first = if is_snapshot { 269 } else { 279 };
+        let delimiter_tag = if is_snapshot { 269 } else { 279 };
         let fields: Vec<_> = message.fields().collect();
-        let starts: Vec<_> = (0..fields.len()).filter(|index| fields[*index].0 == first).collect();
+        let starts: Vec<_> = (0..fields.len()).filter(|index| fields[*index].0 == delimiter_tag).collect();
         assert_eq!(message.number(268), Some(starts.len() as u64));
         let ends = starts.iter().copied().skip(1).chain([fields.len()]);
         for (start, end) in starts.iter().copied().zip(ends) {

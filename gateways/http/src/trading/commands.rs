@@ -16,9 +16,9 @@ use std::ops::Range;
 
 /// The schema version in a message header. Up to logic version 6 the checksum of a keyed command covers it, so orders
 /// always name [`SCHEMA_VERSION_OF_KEYS`]; their messages have not changed since.
-const VERSION_BYTES: Range<usize> = 6..8;
+const VERSION_RANGE: Range<usize> = 6..8;
 /// The first field of both order messages.
-const CL_ORD_ID_BYTES: Range<usize> = 8..16;
+const CL_ORD_ID_RANGE: Range<usize> = 8..16;
 
 /// A new order that is ready to be encoded.
 #[derive(Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ impl NewOrderCommand {
     /// while an older order is live.
     pub fn encode(&self, orders: &mut OrderTracker) -> Vec<u8> {
         let mut command = encode(&self.order.into());
-        command[VERSION_BYTES].copy_from_slice(&SCHEMA_VERSION_OF_KEYS.to_le_bytes());
+        command[VERSION_RANGE].copy_from_slice(&SCHEMA_VERSION_OF_KEYS.to_le_bytes());
         if let Some(id) = &self.client_order_id {
             append_client_order_id(&mut command, id);
         }
@@ -53,7 +53,7 @@ impl NewOrderCommand {
             Some(key_hash) => hashed_id(Sha256::new().chain_update(key_hash).chain_update(&command)),
             None => orders.next_cl_ord_id(),
         };
-        command[CL_ORD_ID_BYTES].copy_from_slice(&cl_ord_id.to_le_bytes());
+        command[CL_ORD_ID_RANGE].copy_from_slice(&cl_ord_id.to_le_bytes());
         command
     }
 }
@@ -62,7 +62,7 @@ impl NewOrderCommand {
 /// derived from the command's key alone. The log may still hold that encoding's checksum under the key.
 pub fn without_client_order_id(command: &[u8], command_key: &[u8]) -> Vec<u8> {
     let mut converted = command[..command.len() - engine::trailer(command).len()].to_vec();
-    if let Some(cl_ord_id) = converted.get_mut(CL_ORD_ID_BYTES) {
+    if let Some(cl_ord_id) = converted.get_mut(CL_ORD_ID_RANGE) {
         cl_ord_id.copy_from_slice(&hashed_id(Sha256::new_with_prefix(command_key)).to_le_bytes());
     }
     converted

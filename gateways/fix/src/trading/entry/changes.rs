@@ -26,7 +26,7 @@ pub(super) fn needs_order(message: &Message, orders: &Orders) -> bool {
 
 /// Returns true if a cancel states no Account (1), or that of the live order that it names. The engine does not check
 /// the account of a cancel.
-pub(super) fn has_stated_account(message: &Message, orders: &Orders) -> bool {
+pub(super) fn account_matches(message: &Message, orders: &Orders) -> bool {
     let order = || order_ref_of(message).ok().and_then(|named| live_order(&named, orders));
     message.get(ACCOUNT).is_none() || order().is_some_and(|order| account_of(message).ok() == Some(order.account))
 }
@@ -43,7 +43,7 @@ impl CommandEncoder {
         if symbol_of(message).is_some() {
             named.instrument = Some(expected_instrument(message, &named, orders, instruments)?.id);
         }
-        if !has_stated_account(message, orders) && live_order(&named, orders).is_some() {
+        if !account_matches(message, orders) && live_order(&named, orders).is_some() {
             return Err(RequestError::Invalid(RejectReason::TermsMismatch, "Account (1) does not match the order"));
         }
         self.write_change(Command::CancelExtended(named), &named, id, message, next_in, orders)
@@ -62,7 +62,7 @@ impl CommandEncoder {
         let ord_type = if message.get(ORD_TYPE).is_some() { ord_type_of(message)? } else { OrdType::Limit };
         let attributes = attributes_of(message, instrument)?;
         let price = price_of(message, ord_type, &attributes, instrument)?;
-        let mut lots = required_count(message, ORDER_QTY, instrument.lot_size)?;
+        let mut lots = required_increments(message, ORDER_QTY, instrument.lot_size)?;
         let mut replace = ExtendedReplace {
             cl_ord_id: numeric_id(id),
             price,
@@ -160,7 +160,7 @@ fn price_of(
             Err(RequestError::Invalid(RejectReason::InvalidPrice, "a stop order has no Price (44)"))
         }
         OrdType::Stop => Ok(Optional::NONE),
-        _ => Ok(Some(required_count(message, PRICE, instrument.tick_size)?).into()),
+        _ => Ok(Some(required_increments(message, PRICE, instrument.tick_size)?).into()),
     }
 }
 

@@ -5,7 +5,7 @@ use super::changes::{live_order, order_ref_of};
 use crate::session::SENDING_TIME_NS_MAX;
 use crate::trading::client_id::numeric_id;
 use crate::trading::instruments::{Instruments, symbol};
-use crate::trading::order_fields::{account_of, count_of, side_of};
+use crate::trading::order_fields::{account_of, increments_of, side_of};
 use crate::trading::order_tags::*;
 use crate::trading::orders::{IdUse, Order, Orders};
 use crate::wire::message::Message;
@@ -79,6 +79,6 @@ fn has_terms(message: &Message, earlier: &IdUse, instruments: &Instruments) -> b
     message.get(SYMBOL) == Some(symbol(instrument))
         && side_of(message).is_ok_and(|side| side as u8 == order.side)
         && (message.get(ACCOUNT).is_none() || account_of(message) == Ok(order.account))
-        && count_of(message, ORDER_QTY, instrument.lot_size) == Ok(Some(origin.quantity))
-        && (origin.price.is_none() || count_of(message, price, instrument.tick_size) == Ok(origin.price.get()))
+        && increments_of(message, ORDER_QTY, instrument.lot_size) == Ok(Some(origin.quantity))
+        && (origin.price.is_none() || increments_of(message, price, instrument.tick_size) == Ok(origin.price.get()))
 }

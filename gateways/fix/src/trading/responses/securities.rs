@@ -37,15 +37,15 @@ impl Responder {
         let is_snapshot_request = message.get(SUBSCRIPTION_REQUEST_TYPE).is_none_or(|kind| kind == b"0");
         self.text.clear();
         match message.get(SECURITY_LIST_REQUEST_TYPE) {
-            Some(b"0") if is_snapshot_request => self.list_all(message, next_in, requested.into_iter(), send),
+            Some(b"0") if is_snapshot_request => self.send_fragments(message, next_in, requested.into_iter(), send),
             Some(b"4") if is_snapshot_request && symbol_of(message).is_some() => {
-                self.list_all(message, next_in, requested.into_iter(), send);
+                self.send_fragments(message, next_in, requested.into_iter(), send);
             }
             Some(b"4") if is_snapshot_request && instruments.all().count() > LIST_MAX => {
                 let reason_text = "too many instruments to list; request one Symbol (55) at a time";
                 send(self.decline(message, reason_text, next_in));
             }
-            Some(b"4") if is_snapshot_request => self.list_all(message, next_in, instruments.all(), send),
+            Some(b"4") if is_snapshot_request => self.send_fragments(message, next_in, instruments.all(), send),
             _ => {
                 let empty_fragment = Fragment { result: UNSUPPORTED, total: 0, count: 0, end: 0, is_last: true };
                 send(self.fragment(message, next_in, &empty_fragment));
@@ -53,7 +53,7 @@ impl Responder {
         }
     }
 
-    fn list_all<'a>(
+    fn send_fragments<'a>(
         &mut self,
         message: &Message,
         next_in: u64,
