@@ -6,7 +6,7 @@ use engine::rows::{CommandRow, EventRow, NO_PRICE, encode_command};
 use engine::{Engine, LOGIC_VERSION, Recipient, decode, encode};
 use proptest::prelude::*;
 
-fn terms(id: u32) -> Instrument {
+fn definition(id: u32) -> Instrument {
     let mut symbol = [0; 16];
     symbol[..4].copy_from_slice(b"AAPL");
     let size = Decimal { mantissa: 1, exponent: -2 };
@@ -28,7 +28,7 @@ fn limit(cl_ord_id: u64, side: Side, quantity: i64, price: i64) -> Command {
 
 fn new_engine() -> Engine {
     let mut engine = Engine::new();
-    engine.apply(0, &Command::DefineInstrument(terms(1)), &mut Vec::new());
+    engine.apply(0, &Command::DefineInstrument(definition(1)), &mut Vec::new());
     engine
 }
 

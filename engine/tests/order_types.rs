@@ -349,8 +349,9 @@ proptest! {
                 }
             }
         }
-        let cancelled = events.iter().any(|event| matches!(event, Event::Cancelled(cancel) if cancel.quantity == 0));
-        prop_assert!(!cancelled, "no cancel has quantity 0");
+        let has_empty_cancel =
+            events.iter().any(|event| matches!(event, Event::Cancelled(cancel) if cancel.quantity == 0));
+        prop_assert!(!has_empty_cancel, "no cancel has quantity 0");
         let is_known = |event: &Event| !matches!(event, Event::Rejected(rejected) if rejected.reason == RejectReason::UnknownCommand);
         prop_assert!(events.iter().all(is_known));
         for session in 1..4 {

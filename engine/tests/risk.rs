@@ -233,7 +233,7 @@ fn an_accounts_kill_switch_scans_all_orders_by_session_then_age() {
 #[test]
 fn the_end_of_a_logon_cancels_as_configured_by_the_session_or_its_limits() {
     let ends = [SessionEnd::Logoff, SessionEnd::Disconnected, SessionEnd::Replaced, SessionEnd::Expired];
-    for (own, set, reasons) in [
+    for (by_session, by_limits, reasons) in [
         (CancelOn(0), CancelOn(0), [None; 4]),
         (LOGOFF, CancelOn(0), [Some(CancelReason::LoggedOff), None, None, None]),
         (
@@ -244,9 +244,9 @@ fn the_end_of_a_logon_cancels_as_configured_by_the_session_or_its_limits() {
     ] {
         for (end, reason) in ends.into_iter().zip(reasons) {
             let mut engine = new_engine();
-            let configured = apply(&mut engine, 7, Command::ConfigureSession(session_options(own)));
+            let configured = apply(&mut engine, 7, Command::ConfigureSession(session_options(by_session)));
             assert_eq!(configured, [Event::Administered(Administered { template: 16, id: 7, session: 7 })]);
-            set_limits(&mut engine, SetLimits { cancel_on: set, ..NO_LIMITS });
+            set_limits(&mut engine, SetLimits { cancel_on: by_limits, ..NO_LIMITS });
             buy(&mut engine, 7, 1, 1);
             buy(&mut engine, 8, 1, 1);
             let expected: Vec<_> = reason.into_iter().map(|reason| (7, 1, reason)).collect();

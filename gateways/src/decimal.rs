@@ -83,7 +83,7 @@ impl Decimal {
     }
 
     /// Converts to ticks or lots of this size. Returns None if the result is not an integer or overflows.
-    pub fn count(self, size: Size) -> Option<i64> {
+    pub fn to_increments(self, size: Size) -> Option<i64> {
         let exponent_difference = i32::from(size.exponent) - self.exponent;
         let power = 10_i128.checked_pow(exponent_difference.unsigned_abs())?;
         let (value, size) = match (self.mantissa, i128::from(size.mantissa)) {
@@ -141,7 +141,7 @@ mod tests {
             ("", cent, None),
             ("1e5", cent, None),
         ] {
-            let read = Decimal::read(price.as_bytes()).and_then(|price| price.count(size));
+            let read = Decimal::read(price.as_bytes()).and_then(|price| price.to_increments(size));
             assert_eq!(read, count, "{price} in {size:?}");
         }
     }
@@ -182,7 +182,7 @@ mod tests {
         ) {
             let size = Size { mantissa, exponent };
             let text = written(Decimal::of(count, size));
-            let read = Decimal::read(text.as_bytes()).and_then(|price| price.count(size));
+            let read = Decimal::read(text.as_bytes()).and_then(|price| price.to_increments(size));
             prop_assert_eq!(read, Some(count), "{}", text);
         }
     }

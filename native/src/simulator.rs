@@ -203,7 +203,7 @@ pub unsafe extern "C" fn seriatim_world_look(
     guard(|| {
         let (world, result) = unsafe { (&*world, &mut *result) };
         result.put(world.report(), world.violation());
-        unsafe { (*state, *now_ns) = (State::of(world.committed(), world.log()), world.now_ns()) };
+        unsafe { (*state, *now_ns) = (State::of(world.committed(), world.log_position()), world.now_ns()) };
         Ok(c_int::from(world.is_settled()))
     })
 }
@@ -315,7 +315,7 @@ pub unsafe extern "C" fn seriatim_world_orders(
 ) -> c_int {
     guard(|| {
         let (world, orders) = unsafe { (&mut *world, std::slice::from_raw_parts_mut(orders, capacity)) };
-        let Some((session, values)) = world.traded(client) else { return Ok(0) };
+        let Some((session, values)) = world.traded_values(client) else { return Ok(0) };
         let (found, told) = write_orders(world.committed(), session, orders);
         for order in orders.iter_mut().filter(|order| order.filled > 0) {
             order.average_price = values.get(&order.order_id).copied().unwrap_or(0) as f64 / order.filled as f64;

@@ -192,7 +192,7 @@ impl Replica {
     }
 
     /// Returns the last block applied with [`Replica::apply_block`].
-    pub fn log(&self) -> LogPosition {
+    pub fn log_position(&self) -> LogPosition {
         self.log
     }
 

@@ -126,7 +126,7 @@ impl Sequencer {
             config,
             intake: Intake::from_executed(replica.sessions(), (first_session, end)),
             access: Access::default(),
-            blocks: BlockRing::after(replica.log(), 1),
+            blocks: BlockRing::after(replica.log_position(), 1),
             positions: LogProgress { stamped: seq, released: seq, persisted: seq, executed: seq },
             epoch: position.epoch + 1,
             epoch_seq: seq + 1,
@@ -158,7 +158,7 @@ impl Sequencer {
     }
 
     /// Returns the last sealed block.
-    pub fn log(&self) -> LogPosition {
+    pub fn log_position(&self) -> LogPosition {
         self.blocks.sealed()
     }
 
@@ -174,7 +174,7 @@ impl Sequencer {
 
     /// Refuses new commands while `stopped`, which means that the journal cannot be written.
     #[inline]
-    pub fn stop_intake(&mut self, stopped: bool) {
+    pub fn set_intake_stopped(&mut self, stopped: bool) {
         self.intake.stop(stopped);
     }
 

@@ -1,12 +1,12 @@
 //! All order books, with their indexes by client order id, order id and owner. [`Books::trade`] implements price-time
 //! priority.
 
-use crate::book::ladder::{Ladders, book_of, ladder_of, mirror, opposite, side_of};
+use crate::book::ladder::{Ladders, book_of, convert_price_key, ladder_of, opposite, side_of};
 use crate::book::order_ids::OrderIds;
 use crate::book::orders::{Order, Orders};
 use crate::book::owners::Owners;
 use crate::book::reporter::Reporter;
-use crate::book::special::{Special, Specials};
+use crate::book::special::{SpecialOrderState, Specials};
 use crate::book::taker::Taker;
 use crate::collections::NONE;
 use crate::collections::index::{Index, Secret, hash_of};
@@ -157,21 +157,21 @@ impl Books {
     }
 
     /// Like [`Books::rest`], for a special order.
-    pub fn rest_special(&mut self, taker: &Taker, price: i64, filled: i64, special: Special) -> u32 {
+    pub fn rest_special(&mut self, taker: &Taker, price: i64, filled: i64, special: SpecialOrderState) -> u32 {
         let slot = self.add_special(taker, filled, special);
         self.join_queue(slot, taker.ladder, price);
         slot
     }
 
     /// Adds an accepted stop order that waits for its trigger.
-    pub fn add_stop(&mut self, taker: &Taker, special: Special) -> u32 {
+    pub fn add_stop(&mut self, taker: &Taker, special: SpecialOrderState) -> u32 {
         let slot = self.add_special(taker, 0, special);
         self.specials.add_stop(self.orders[slot].special(), taker.order_id);
         slot
     }
 
     /// Allocates the slot and the record of a special order, without queueing it.
-    fn add_special(&mut self, taker: &Taker, filled: i64, special: Special) -> u32 {
+    fn add_special(&mut self, taker: &Taker, filled: i64, special: SpecialOrderState) -> u32 {
         let slot = self.orders.allocate();
         self.put(slot, taker.order(filled), self.hash_of(taker.session, taker.cl_ord_id), taker.user);
         self.specials.add(&mut self.orders, slot, special);
@@ -377,7 +377,7 @@ impl Books {
             }
             let instrument = self.ladders.instrument(maker_ladder);
             let level = &mut self.ladders[best];
-            let price = mirror(maker_ladder, level.key()) as i64;
+            let price = convert_price_key(maker_ladder, level.key()) as i64;
             let slot = level.head;
             let maker = &mut self.orders[slot];
             if maker.is_special() || taker.prevents_self_trades() {

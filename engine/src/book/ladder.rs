@@ -96,7 +96,7 @@ pub fn side_of(ladder: u32) -> Side {
 
 /// Converts a price to its key in a ladder, or a key back to its price.
 #[inline]
-pub fn mirror(ladder: u32, key: u64) -> u64 {
+pub fn convert_price_key(ladder: u32, key: u64) -> u64 {
     let is_bid = u64::from(ladder & 1 == 0);
     key ^ (is_bid << PRICE_BITS).wrapping_sub(is_bid)
 }
@@ -140,13 +140,13 @@ impl Ladders {
 
     /// Returns the level at `price`, or `NONE`.
     pub fn find(&self, ladder: u32, price: i64) -> u32 {
-        self.nodes.find(self.ladders[ladder as usize].root, mirror(ladder, price as u64)).unwrap_or(NONE)
+        self.nodes.find(self.ladders[ladder as usize].root, convert_price_key(ladder, price as u64)).unwrap_or(NONE)
     }
 
     #[inline]
     pub fn price(&self, level: u32) -> i64 {
         let level = &self[level];
-        mirror(level.ladder(), level.key()) as i64
+        convert_price_key(level.ladder(), level.key()) as i64
     }
 
     /// Appends an order that displays `shown` to the queue at `price`, creating the level if needed.
@@ -160,7 +160,7 @@ impl Ladders {
     /// Like [`Ladders::join`], for an order that is not stored yet. Returns its level and its predecessor.
     #[inline(always)]
     pub fn append(&mut self, orders: &mut Orders, ladder: u32, price: i64, slot: u32, shown: i64) -> (u32, u32) {
-        let key = mirror(ladder, price as u64);
+        let key = convert_price_key(ladder, price as u64);
         let leaf = self.leaf(ladder, key);
         let Some(level_slot) = self.nodes.level(leaf, key) else {
             return (self.open_level(ladder, leaf, key, slot, shown), NONE);
@@ -235,7 +235,7 @@ impl Ladders {
             self.free = self[level_slot].tail;
             self[level_slot] = level;
         }
-        self.nodes.set_level(leaf, key, level_slot);
+        self.nodes.set_value(leaf, key, level_slot);
         let ladder = &mut self.ladders[ladder as usize];
         ladder.best = select_unpredictable(key < ladder.best_key, level_slot, ladder.best);
         ladder.best_key = ladder.best_key.min(key);
@@ -247,7 +247,7 @@ impl Ladders {
         let level = &mut self.levels[level_slot as usize];
         level.tail = std::mem::replace(&mut self.free, level_slot);
         let (key, leaf, ladder) = (level.key(), level.leaf, &mut self.ladders[level.ladder() as usize]);
-        let is_leaf_in_use = self.nodes.clear_level(&mut ladder.root, leaf, key);
+        let is_leaf_in_use = self.nodes.clear_value(&mut ladder.root, leaf, key);
         if !is_leaf_in_use && ladder.leaves[leaf_cache_index(key)] == leaf {
             ladder.leaves[leaf_cache_index(key)] = NONE;
         }

@@ -1,7 +1,7 @@
 //! The slow path of matching. It checks, in this order, for an expired maker, a self-trade and an iceberg.
 
 use crate::book::books::Books;
-use crate::book::ladder::{book_of, mirror, opposite};
+use crate::book::ladder::{book_of, convert_price_key, opposite};
 use crate::book::reporter::Reporter;
 use crate::book::taker::Taker;
 use crate::protocol::event::CancelReason;
@@ -37,7 +37,7 @@ impl Books {
     fn trade_shown(&mut self, taker: &mut Taker, slot: u32, reporter: &mut Reporter) {
         let (level, shown) = (self.orders[slot].level, self.shown(slot));
         let maker_ladder = opposite(taker.ladder);
-        let price = mirror(maker_ladder, self.ladders[level].key()) as i64;
+        let price = convert_price_key(maker_ladder, self.ladders[level].key()) as i64;
         let quantity = taker.leaves.min(shown);
         self.ladders[level].quantity -= quantity;
         let special = self.orders[slot].special();

@@ -233,7 +233,7 @@ impl Owners {
             slot
         };
         let leaf = self.nodes.leaf(&mut self.root, session.into());
-        self.nodes.set_level(leaf, session.into(), slot);
+        self.nodes.set_value(leaf, session.into(), slot);
         slot
     }
 
@@ -242,7 +242,7 @@ impl Owners {
         let session = entry.session.into();
         entry.newest = self.free;
         let leaf = self.nodes.leaf(&mut self.root, session);
-        self.nodes.clear_level(&mut self.root, leaf, session);
+        self.nodes.clear_value(&mut self.root, leaf, session);
         self.free = owner;
         self.recent = NONE;
     }

@@ -8,7 +8,7 @@
 //! All of this is speculative, because commands executed in between may change the books. It never affects the outcome.
 
 use crate::book::books::Books;
-use crate::book::ladder::{ladder_of, mirror, opposite};
+use crate::book::ladder::{convert_price_key, ladder_of, opposite};
 use crate::collections::NONE;
 use crate::protocol::command::PrefetchHint;
 
@@ -82,7 +82,7 @@ impl Prefetcher {
             && let Some(book) = books.find(instrument)
         {
             lookup.ladder = ladder_of(book, side);
-            lookup.key = mirror(lookup.ladder, price as u64);
+            lookup.key = convert_price_key(lookup.ladder, price as u64);
             books.ladders.prefetch_ladder(lookup.ladder);
         }
         lookup
@@ -127,7 +127,8 @@ impl Books {
     #[inline(always)]
     fn best_opposite_level(&self, lookup: &Lookup) -> u32 {
         let maker_ladder = opposite(lookup.ladder);
-        self.ladders.best_within(maker_ladder, mirror(maker_ladder, mirror(lookup.ladder, lookup.key)))
+        self.ladders
+            .best_within(maker_ladder, convert_price_key(maker_ladder, convert_price_key(lookup.ladder, lookup.key)))
     }
 
     /// Prefetches everything that removing an order touches.

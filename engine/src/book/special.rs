@@ -1,7 +1,7 @@
 //! Side records for special orders, which keep plain orders within one cache line. An order is special if it has
 //! attributes or is anything other than a `GoodTillCancel` `Limit` order.
 
-use crate::book::ladder::{book_of, mirror, opposite};
+use crate::book::ladder::{book_of, convert_price_key, opposite};
 use crate::book::orders::{Order, Orders};
 use crate::book::taker::Taker;
 use crate::collections::NONE;
@@ -14,7 +14,7 @@ const FULLY_DISPLAYED: i64 = i64::MAX;
 
 /// The extra state of a live special order.
 #[derive(Clone, Copy, Debug)]
-pub struct Special {
+pub struct SpecialOrderState {
     /// A triggered `StopLimit` becomes `Limit`.
     pub ord_type: OrdType,
     pub time_in_force: TimeInForce,
@@ -46,7 +46,7 @@ pub struct Special {
     day_prev: u32,
 }
 
-impl Special {
+impl SpecialOrderState {
     /// Returns true if an order needs a record while it is live.
     #[inline]
     pub fn is_needed(order: &NewOrder, attributes: &Attributes) -> bool {
@@ -141,7 +141,7 @@ struct SideSpecials {
 #[derive(Debug)]
 pub struct Specials {
     /// Record 0 is a placeholder, because index 0 denotes a plain order.
-    records: Vec<Special>,
+    records: Vec<SpecialOrderState>,
     free: u32,
     /// `GoodTillDate` orders, earliest expiry first.
     expiries: Heap,
@@ -153,7 +153,7 @@ pub struct Specials {
     stop_count: u32,
 }
 
-const EMPTY: Special = Special {
+const EMPTY: SpecialOrderState = SpecialOrderState {
     ord_type: OrdType::Limit,
     time_in_force: TimeInForce::GoodTillCancel,
     instructions: ExecInst(0),
@@ -191,7 +191,7 @@ impl Specials {
     }
 
     /// Stores the record of the order in `slot`, which must be the newest, and links the order to it.
-    pub fn add(&mut self, orders: &mut Orders, slot: u32, special: Special) {
+    pub fn add(&mut self, orders: &mut Orders, slot: u32, special: SpecialOrderState) {
         let mut index = self.free;
         if index == NONE {
             index = self.records.len() as u32;
@@ -249,10 +249,10 @@ impl Specials {
 
     /// Adds an order to the untriggered stops.
     pub fn add_stop(&mut self, index: u32, order_id: u64) {
-        let Special { stop_price, ladder, .. } = self[index];
+        let SpecialOrderState { stop_price, ladder, .. } = self[index];
         // Buy stops trigger on a rise and sell stops on a fall, so the opposite ladder's key sorts them in trigger
         // order.
-        let key = mirror(opposite(ladder), stop_price as u64);
+        let key = convert_price_key(opposite(ladder), stop_price as u64);
         let Self { sides, records, .. } = self;
         let on_move = |item: u32, position| records[item as usize].stop_position = position;
         sides[ladder as usize].stops.push(key, order_id, index, on_move);
@@ -261,7 +261,7 @@ impl Specials {
 
     /// Removes an order from the untriggered stops, if it is one.
     pub fn remove_stop(&mut self, index: u32) {
-        let Special { ladder, stop_position, .. } = self[index];
+        let SpecialOrderState { ladder, stop_position, .. } = self[index];
         if stop_position != NOT_IN_HEAP {
             let Self { sides, records, .. } = self;
             let on_move = |item: u32, position| records[item as usize].stop_position = position;
@@ -284,7 +284,7 @@ impl Specials {
     /// Returns the slot of a ladder's next stop if the price `last` triggers it.
     pub fn next_triggered(&self, ladder: u32, last: i64) -> Option<u32> {
         let (key, index) = self.sides[ladder as usize].stops.first()?;
-        (key <= mirror(opposite(ladder), last as u64)).then(|| self[index].slot)
+        (key <= convert_price_key(opposite(ladder), last as u64)).then(|| self[index].slot)
     }
 
     /// Returns the expire time and slot of the order that expires first.
@@ -348,23 +348,23 @@ impl Specials {
 
     /// Records that an order leaves its queue, and returns what it displayed.
     pub fn on_leave(&mut self, index: u32) -> i64 {
-        let Special { ladder, shown, .. } = self[index];
+        let SpecialOrderState { ladder, shown, .. } = self[index];
         self.sides[ladder as usize].resting -= 1;
         shown
     }
 }
 
 impl std::ops::Index<u32> for Specials {
-    type Output = Special;
+    type Output = SpecialOrderState;
     #[inline]
-    fn index(&self, index: u32) -> &Special {
+    fn index(&self, index: u32) -> &SpecialOrderState {
         &self.records[index as usize]
     }
 }
 
 impl std::ops::IndexMut<u32> for Specials {
     #[inline]
-    fn index_mut(&mut self, index: u32) -> &mut Special {
+    fn index_mut(&mut self, index: u32) -> &mut SpecialOrderState {
         &mut self.records[index as usize]
     }
 }

@@ -124,7 +124,7 @@ impl Nodes {
 
     /// Links a level into its leaf.
     #[inline(always)]
-    pub fn set_level(&mut self, leaf: u32, key: u64, level: u32) {
+    pub fn set_value(&mut self, leaf: u32, key: u64, level: u32) {
         self.nodes[leaf as usize].link_at(index_in_leaf(key), level);
     }
 
@@ -177,7 +177,7 @@ impl Nodes {
 
     /// Removes the level of `key` from its leaf. Returns false if that emptied and freed the leaf.
     #[inline(always)]
-    pub fn clear_level(&mut self, root: &mut u32, leaf: u32, key: u64) -> bool {
+    pub fn clear_value(&mut self, root: &mut u32, leaf: u32, key: u64) -> bool {
         let node = &mut self.nodes[leaf as usize];
         node.unlink_at(index_in_leaf(key));
         let has_children = node.children != 0;

@@ -3,7 +3,7 @@
 
 use super::CommandResult;
 use crate::book::ladder::side_of;
-use crate::book::special::Special;
+use crate::book::special::SpecialOrderState;
 use crate::collections::NONE;
 use crate::engine::Engine;
 use crate::protocol::command::{
@@ -74,9 +74,9 @@ impl Engine {
     }
 }
 
-/// Returns the fixed terms of a live order. An order without a `Special` record is a plain limit order.
-fn fixed_terms(account: u32, special: Option<&Special>) -> FixedTerms {
-    let attributes = special.map_or(Attributes::NONE, Special::attributes);
+/// Returns the fixed terms of a live order. An order without a `SpecialOrderState` record is a plain limit order.
+fn fixed_terms(account: u32, special: Option<&SpecialOrderState>) -> FixedTerms {
+    let attributes = special.map_or(Attributes::NONE, SpecialOrderState::attributes);
     FixedTerms {
         ord_type: special.map_or(OrdType::Limit, |special| special.ord_type),
         time_in_force: special.map_or(TimeInForce::GoodTillCancel, |special| special.time_in_force),

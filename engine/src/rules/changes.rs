@@ -2,7 +2,7 @@
 
 use super::CommandResult;
 use super::controls::OrderEntry;
-use crate::book::ladder::{book_of, mirror, opposite};
+use crate::book::ladder::{book_of, convert_price_key, opposite};
 use crate::book::taker::Taker;
 use crate::collections::NONE;
 use crate::engine::Engine;
@@ -126,7 +126,7 @@ impl Engine {
     #[inline]
     fn replacing_taker(&self, slot: u32, replace: &ReplaceOrder, leaves: i64) -> Taker {
         let ladder = self.books.ladder(slot);
-        let limit = mirror(opposite(ladder), replace.price as u64);
+        let limit = convert_price_key(opposite(ladder), replace.price as u64);
         Taker { cl_ord_id: replace.cl_ord_id, leaves, limit, ..self.books.taker_for(slot, ladder) }
     }
 

@@ -4,7 +4,7 @@
 use super::CommandResult;
 use crate::book::books::Books;
 use crate::book::ladder::{book_of, side_of};
-use crate::book::special::Special;
+use crate::book::special::SpecialOrderState;
 use crate::engine::Engine;
 use crate::logic::VENUE_CONTROLS;
 use crate::protocol::command::{Attributes, NewOrder, OrdType, ReplaceOrder, Side, TimeInForce};
@@ -70,7 +70,7 @@ impl OrderEntry {
         entry
     }
 
-    fn copy_attributes(&mut self, special: &Special) {
+    fn copy_attributes(&mut self, special: &SpecialOrderState) {
         self.ord_type = special.ord_type;
         self.time_in_force = special.time_in_force;
         self.attributes = special.attributes();

@@ -2,8 +2,8 @@
 
 use super::CommandResult;
 use super::controls::OrderEntry;
-use crate::book::ladder::{ladder_of, mirror, opposite};
-use crate::book::special::Special;
+use crate::book::ladder::{convert_price_key, ladder_of, opposite};
+use crate::book::special::SpecialOrderState;
 use crate::book::taker::Taker;
 use crate::engine::Engine;
 use crate::logic::CL_ORD_ID_ZERO_REFUSED;
@@ -163,7 +163,7 @@ impl Engine {
             leaves: order.quantity,
             decremented: 0,
             limit: match order.price {
-                Some(price) => mirror(opposite(ladder), price as u64),
+                Some(price) => convert_price_key(opposite(ladder), price as u64),
                 None => self.limit_of_market(book, order.side, ladder),
             },
             self_trade_group: attributes.self_trade_group,
@@ -173,15 +173,15 @@ impl Engine {
 
     /// Returns the limit of a market order as a key of the opposite ladder.
     pub(super) fn limit_of_market(&self, book: u32, side: Side, ladder: u32) -> u64 {
-        self.collar_limit(book, side).map_or(NO_LIMIT, |price| mirror(opposite(ladder), price as u64))
+        self.collar_limit(book, side).map_or(NO_LIMIT, |price| convert_price_key(opposite(ladder), price as u64))
     }
 
     /// Rests the remainder of a new order in its book.
     #[inline(always)]
     fn rest(&mut self, taker: &Taker, hash: u32, price: i64, order: &NewOrder, attributes: &Attributes) {
         let filled = order.quantity - taker.leaves - taker.decremented;
-        let slot = if Special::is_needed(order, attributes) {
-            self.books.rest_special(taker, price, filled, Special::of(order, attributes, taker.ladder))
+        let slot = if SpecialOrderState::is_needed(order, attributes) {
+            self.books.rest_special(taker, price, filled, SpecialOrderState::of(order, attributes, taker.ladder))
         } else {
             self.books.rest(taker, hash, price, filled)
         };

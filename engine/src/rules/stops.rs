@@ -1,8 +1,8 @@
 //! Stop orders. They are triggered one at a time when the last price reaches their stop price. Each may move the last
 //! price, so the search restarts after each.
 
-use crate::book::ladder::{book_of, ladder_of, mirror, opposite, side_of};
-use crate::book::special::Special;
+use crate::book::ladder::{book_of, convert_price_key, ladder_of, opposite, side_of};
+use crate::book::special::SpecialOrderState;
 use crate::book::taker::Taker;
 use crate::engine::Engine;
 use crate::protocol::command::{Attributes, NewOrder, OrdType, Side};
@@ -20,7 +20,7 @@ impl Engine {
         attributes: &Attributes,
         events: &mut Vec<Event>,
     ) {
-        let special = Special::of(order, attributes, taker.ladder);
+        let special = SpecialOrderState::of(order, attributes, taker.ladder);
         let slot = self.books.add_stop(taker, special);
         self.risk_on_added(slot);
         self.trigger_if_reached(slot, events);
@@ -110,7 +110,7 @@ impl Engine {
         let special = self.books.specials[order.special()];
         let price = (special.ord_type == OrdType::StopLimit).then_some(special.price);
         let limit = self.limit_of_market(book, side, ladder);
-        let own_limit = price.map(|price| mirror(opposite(ladder), price as u64));
+        let own_limit = price.map(|price| convert_price_key(opposite(ladder), price as u64));
         if own_limit.is_some_and(|own_limit| own_limit > limit) {
             self.cancel_live(slot, CancelReason::Collar, events);
             return false;

@@ -2,7 +2,7 @@
 
 use crate::book::auction::{self, Uncross};
 use crate::book::books::Books;
-use crate::book::ladder::{book_of, ladder_of, mirror, opposite};
+use crate::book::ladder::{book_of, convert_price_key, ladder_of, opposite};
 use crate::book::reporter::Reporter;
 use crate::collections::NONE;
 use crate::engine::Engine;
@@ -46,7 +46,7 @@ impl Books {
     /// Returns the levels of one side of a crossed book that cross the other side, best first.
     fn crossing_levels(&self, ladder: u32) -> impl Iterator<Item = u32> {
         let ladders = &self.ladders;
-        let limit = mirror(ladder, ladders.price(ladders.best(opposite(ladder))) as u64);
+        let limit = convert_price_key(ladder, ladders.price(ladders.best(opposite(ladder))) as u64);
         let levels = std::iter::successors(non_null(ladders.best(ladder)), |&level| non_null(ladders.next(level)));
         levels.take_while(move |&level| ladders[level].key() <= limit)
     }

@@ -5,9 +5,9 @@
 use super::walk::PARALLEL_QUEUES;
 use super::{Reader, SnapshotError, Writer};
 use crate::book::books::Books;
-use crate::book::ladder::{book_of, ladder_of, mirror, opposite};
+use crate::book::ladder::{book_of, convert_price_key, ladder_of, opposite};
 use crate::book::orders::Order;
-use crate::book::special::Special;
+use crate::book::special::SpecialOrderState;
 use crate::collections::NONE;
 use crate::engine::Engine;
 use crate::limits::{ORDERS_MAX, QUANTITY_MAX_LOTS};
@@ -30,7 +30,7 @@ const SIDES: [Side; 2] = [Side::Buy, Side::Sell];
 pub(super) struct LoadedOrders {
     /// Order id, slot, and index in `special` or `NONE`.
     orders: Vec<(u64, u32, u32)>,
-    special: Vec<Special>,
+    special: Vec<SpecialOrderState>,
 }
 
 impl Engine {
@@ -107,7 +107,7 @@ impl Engine {
             for _ in 0..levels {
                 let price = reader.i64()?;
                 reader.check(check::price(price).is_ok(), "invalid order price")?;
-                let key = mirror(ladder, price as u64);
+                let key = convert_price_key(ladder, price as u64);
                 reader.check(previous_key.is_none_or(|previous| key > previous), "prices out of order")?;
                 previous_key = Some(key);
                 let orders = reader.u32()?;
@@ -154,7 +154,7 @@ impl Engine {
             for _ in 0..orders {
                 let order = self.load_order(reader)?;
                 let special = load_stop(reader, &order, ladder)?;
-                let rank = (mirror(opposite(ladder), special.stop_price as u64), order.order_id);
+                let rank = (convert_price_key(opposite(ladder), special.stop_price as u64), order.order_id);
                 reader.check(previous_rank.is_none_or(|previous| rank > previous), "stop orders out of order")?;
                 previous_rank = Some(rank);
                 self.store_loaded(reader, order, Some(special), live)?;
@@ -206,7 +206,7 @@ impl Engine {
         &mut self,
         reader: &mut Reader,
         order: Order,
-        special: Option<Special>,
+        special: Option<SpecialOrderState>,
         live: &mut LoadedOrders,
     ) -> Result<u32, SnapshotError> {
         reader.check(self.books.orders.live() < self.orders_max, "too many live orders")?;
@@ -265,7 +265,7 @@ impl Books {
     }
 
     /// Restores the record of a special order. Must be called oldest first.
-    pub fn restore_special(&mut self, slot: u32, special: Special) {
+    pub fn restore_special(&mut self, slot: u32, special: SpecialOrderState) {
         self.specials.add(&mut self.orders, slot, special);
         let order = &self.orders[slot];
         if order.level == NONE {
@@ -288,7 +288,7 @@ fn save_order(order: &Order, out: &mut Writer) {
 }
 
 /// Writes the attributes of a resting order. A triggered stop-limit order without other attributes is written as plain.
-fn save_resting(special: &Special, out: &mut Writer) {
+fn save_resting(special: &SpecialOrderState, out: &mut Writer) {
     let is_special = !special.is_plain();
     out.flag(is_special);
     if is_special {
@@ -297,7 +297,7 @@ fn save_resting(special: &Special, out: &mut Writer) {
     }
 }
 
-fn save_attributes(special: &Special, out: &mut Writer) {
+fn save_attributes(special: &SpecialOrderState, out: &mut Writer) {
     let attributes = special.attributes();
     out.u8(special.time_in_force as u8);
     out.u8(special.instructions.0);
@@ -308,7 +308,12 @@ fn save_attributes(special: &Special, out: &mut Writer) {
 }
 
 /// Reads the record of a special order that rests at `price`.
-fn load_resting(reader: &mut Reader, order: &Order, ladder: u32, price: i64) -> Result<Special, SnapshotError> {
+fn load_resting(
+    reader: &mut Reader,
+    order: &Order,
+    ladder: u32,
+    price: i64,
+) -> Result<SpecialOrderState, SnapshotError> {
     let shown = reader.i64()?;
     reader.check((1..=order.leaves).contains(&shown), "invalid displayed quantity")?;
     let mut special = load_attributes(reader, order, ladder, OrdType::Limit, Some(price), Optional::NONE)?;
@@ -321,7 +326,7 @@ fn load_resting(reader: &mut Reader, order: &Order, ladder: u32, price: i64) -> 
 }
 
 /// Reads the record of an untriggered stop order.
-fn load_stop(reader: &mut Reader, order: &Order, ladder: u32) -> Result<Special, SnapshotError> {
+fn load_stop(reader: &mut Reader, order: &Order, ladder: u32) -> Result<SpecialOrderState, SnapshotError> {
     let ord_type = OrdType::from(reader.u8()?);
     reader.check(check::is_stop(ord_type), "not a stop order")?;
     let (stop_price, price) = (reader.optional()?, reader.i64()?);
@@ -336,7 +341,7 @@ fn load_attributes(
     ord_type: OrdType,
     price: Option<i64>,
     stop_price: Optional,
-) -> Result<Special, SnapshotError> {
+) -> Result<SpecialOrderState, SnapshotError> {
     let time_in_force = TimeInForce::from(reader.u8()?);
     let instructions = ExecInst(reader.u8()?);
     let self_trade_prevention = SelfTradePrevention::from(reader.u8()?);
@@ -364,5 +369,5 @@ fn load_attributes(
     };
     let is_valid = check::terms(&order, LOGIC_VERSION).is_ok() && check::attributes(&order, &attributes, 0).is_ok();
     reader.check(is_valid, "invalid order attributes")?;
-    Ok(Special::of(&order, &attributes, ladder))
+    Ok(SpecialOrderState::of(&order, &attributes, ladder))
 }

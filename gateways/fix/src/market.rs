@@ -164,6 +164,6 @@ fn starts_new_sequence(logon: &[u8]) -> bool {
 fn refuse(context: &mut impl SessionHandler) {
     let mut fields = Vec::new();
     Body::new(&mut fields).field(TEXT, MUST_RESET.as_bytes());
-    context.send(&OutboundMessage { kind: LOGOUT, route: &[], fields: &fields, restarts: false }, 1);
+    context.send(&OutboundMessage { kind: LOGOUT, route: &[], fields: &fields, resets_sequence: false }, 1);
     context.close(MUST_RESET);
 }

@@ -27,7 +27,7 @@ use crate::wire::write::{Body, CompIds};
 use std::rc::Rc;
 
 /// Maximum difference between `SendingTime` (52) and the gateway's clock.
-pub(crate) const SENDING_TIME_NS_MAX: i64 = 120_000_000_000;
+pub(crate) const CLOCK_SKEW_NS_MAX: i64 = 120_000_000_000;
 
 /// Maximum length of a field that a response echoes, so that the response fits in a command.
 const ECHO_BYTES_MAX: usize = 1_024;
@@ -51,7 +51,7 @@ pub struct OutboundMessage<'a> {
     /// Encoded body fields.
     pub fields: &'a [u8],
     /// True if this message resets the outbound sequence number to 1.
-    pub restarts: bool,
+    pub resets_sequence: bool,
 }
 
 /// Callbacks of a [`Session`]. `next_in` is the next expected inbound sequence number, after the current message.
@@ -253,7 +253,7 @@ impl Session {
         received_ns: i64,
         handler: &mut impl SessionHandler,
     ) {
-        let restarts = message.is_set(tags::RESET_SEQ_NUM) && number == 1;
+        let resets_sequence = message.is_set(tags::RESET_SEQ_NUM) && number == 1;
         match message.kind() {
             tags::LOGOUT => {
                 self.next_in += u64::from(number == self.next_in);
@@ -263,9 +263,9 @@ impl Session {
                 }
                 self.end("the client has logged out", handler);
             }
-            tags::LOGON if restarts => {
+            tags::LOGON if resets_sequence => {
                 if self.validated(message, number, received_ns, handler).is_some() {
-                    self.restart(message, number, handler);
+                    self.on_reset_logon(message, number, handler);
                 }
             }
             tags::SEQUENCE_RESET if !message.is_set(tags::GAP_FILL) => {
@@ -482,20 +482,20 @@ impl Session {
         &mut self,
         kind: &[u8],
         route: &[(Tag, &[u8])],
-        restarts: bool,
+        resets_sequence: bool,
         handler: &mut impl SessionHandler,
         fill: impl FnOnce(&mut Body),
     ) {
-        let restarts = std::mem::take(&mut self.resets_next_outbound) || restarts;
+        let resets_sequence = std::mem::take(&mut self.resets_next_outbound) || resets_sequence;
         self.body.clear();
         fill(&mut Body::new(&mut self.body));
-        handler.send(&OutboundMessage { kind, route, fields: &self.body, restarts }, self.next_in);
+        handler.send(&OutboundMessage { kind, route, fields: &self.body, resets_sequence }, self.next_in);
     }
 }
 
 /// Returns true if a `SendingTime` is acceptable for a message that arrived between these two times.
 fn is_sending_time_valid(sending: Option<&[u8]>, earliest_ns: i64, latest_ns: i64) -> bool {
-    let accepted = earliest_ns - SENDING_TIME_NS_MAX..=latest_ns + SENDING_TIME_NS_MAX;
+    let accepted = earliest_ns - CLOCK_SKEW_NS_MAX..=latest_ns + CLOCK_SKEW_NS_MAX;
     sending.and_then(read_time).is_some_and(|time_ns| accepted.contains(&time_ns))
 }
 

@@ -122,8 +122,8 @@ fn an_order_has_a_current_state_and_a_state_at_entry() {
     );
     venue.order(OTHER, Side::Sell, 1, 10_001);
     assert_eq!(venue.state(AccountQuery::Order(2)), "open 9 3 6 100.01 100.00333333 -");
-    let number = venue.orders.find(2).expect("it is live").now.cl_ord_id;
-    let change = ReplaceOrder { cl_ord_id: 77, orig_cl_ord_id: number, price: 9_999, quantity: 5 };
+    let orig_cl_ord_id = venue.orders.find(2).expect("it is live").now.cl_ord_id;
+    let change = ReplaceOrder { cl_ord_id: 77, orig_cl_ord_id, price: 9_999, quantity: 5 };
     venue.apply(OWNER, Command::Replace(change));
     assert_eq!(venue.state(AccountQuery::Order(2)), "open 5 3 2 99.99 100.00333333 -");
     venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id: 1 }));

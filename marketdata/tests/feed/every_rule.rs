@@ -76,7 +76,7 @@ proptest! {
         receiver.receive(0, &venue.heartbeat());
         for step in &steps {
             step.perform(&mut venue, |venue| {
-                for packet in venue.block() {
+                for packet in venue.end_block() {
                     receiver.receive(0, &packet);
                 }
                 check_builder(venue);
@@ -103,7 +103,7 @@ proptest! {
             if index % per_block != 0 {
                 continue;
             }
-            let packets = venue.block();
+            let packets = venue.end_block();
             check_builder(&venue);
             views.insert(venue.packets.next_number(), view(venue.builder.book()));
             all.extend(packets.iter().map(|packet| (Packet::read(packet).expect("a packet").next_number(), packet.clone())));
@@ -115,7 +115,7 @@ proptest! {
                 }
             }
         }
-        let last = venue.block();
+        let last = venue.end_block();
         check_builder(&venue);
         for Subscriber { receiver, .. } in &mut subscribers {
             for packet in last.iter().chain([&venue.heartbeat()]) {

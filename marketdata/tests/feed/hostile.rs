@@ -1,6 +1,6 @@
 //! Malformed and foreign packets are counted and do no harm.
 
-use crate::venue::{PublishingEngine, commands, terms};
+use crate::venue::{PublishingEngine, commands, definition};
 use engine::command::Command;
 use marketdata::{Receiver, decode};
 use proptest::prelude::*;
@@ -24,7 +24,7 @@ proptest! {
         let mut packets = Vec::new();
         for (session, command) in &flow {
             venue.execute(*session, command);
-            packets.extend(venue.block());
+            packets.extend(venue.end_block());
         }
         packets.extend((0..3).flat_map(|instrument| venue.snapshot(instrument)));
         prop_assume!(!packets.is_empty());
@@ -45,8 +45,8 @@ proptest! {
     #[test]
     fn another_feed_is_ignored_once_a_message_was_applied(flow in commands(20)) {
         let (mut venue, mut receiver) = (PublishingEngine::new(), Receiver::default());
-        venue.execute(1, &Command::DefineInstrument(terms(1)));
-        for packet in venue.block() {
+        venue.execute(1, &Command::DefineInstrument(definition(1)));
+        for packet in venue.end_block() {
             receiver.receive(0, &packet);
         }
         let next_number = receiver.next_number();
@@ -62,8 +62,8 @@ proptest! {
     #[test]
     fn a_stale_heartbeat_does_not_lock_out_the_next_feed(flow in commands(20)) {
         let (mut venue, mut receiver) = (PublishingEngine::new(), Receiver::default());
-        venue.execute(1, &Command::DefineInstrument(terms(1)));
-        venue.block();
+        venue.execute(1, &Command::DefineInstrument(definition(1)));
+        venue.end_block();
         receiver.receive(0, &venue.heartbeat());
         for packet in packets_of_another_feed(&flow) {
             receiver.receive(0, &packet);
@@ -79,7 +79,7 @@ fn packets_of_another_feed(flow: &[(u32, Command)]) -> Vec<Vec<u8>> {
     let mut packets = vec![other.heartbeat()];
     for (session, command) in flow {
         other.execute(*session, command);
-        packets.extend(other.block());
+        packets.extend(other.end_block());
     }
     packets
 }

@@ -1,6 +1,6 @@
 //! A snapshot that has lost a piece is replaced, and one that is making progress is not.
 
-use crate::venue::{PublishingEngine, check_listings, terms};
+use crate::venue::{PublishingEngine, check_listings, definition};
 use engine::command::{Command, NewOrder, OrdType, Side, TimeInForce};
 use marketdata::Receiver;
 
@@ -8,12 +8,12 @@ use marketdata::Receiver;
 fn awaiting_snapshots() -> (PublishingEngine, Receiver) {
     let (mut venue, mut receiver) = (PublishingEngine::new(), Receiver::default());
     for instrument in [1, 2] {
-        venue.execute(1, &Command::DefineInstrument(terms(instrument)));
+        venue.execute(1, &Command::DefineInstrument(definition(instrument)));
         for cl_ord_id in 1..=100 {
             venue.execute(instrument, &Command::New(order(cl_ord_id, instrument)));
         }
     }
-    venue.block();
+    venue.end_block();
     receiver.receive(0, &venue.heartbeat());
     (venue, receiver)
 }
@@ -86,7 +86,7 @@ fn a_snapshot_in_progress_is_not_interrupted() {
     let (mut venue, mut receiver) = awaiting_snapshots();
     let older = venue.snapshot(1);
     venue.execute(1, &Command::New(order(200, 1)));
-    let packets = venue.block();
+    let packets = venue.end_block();
     let newer = venue.snapshot(1);
     assert!(older.len() > 2);
     for (piece, other) in older.iter().zip(&newer) {
@@ -107,8 +107,8 @@ fn competing_starts_do_not_starve_a_snapshot() {
     deliver(2, &venue, 2, 0, &mut receiver);
     let pieces = venue.snapshot(1);
     receiver.receive(1, &pieces[0]);
-    for (round, piece) in (2..).zip(&pieces[1..]) {
-        receiver.receive(round, &pieces[0]);
+    for (other_source, piece) in (2..).zip(&pieces[1..]) {
+        receiver.receive(other_source, &pieces[0]);
         receiver.receive(1, piece);
     }
     assert_matches(&venue, &receiver);

@@ -1,7 +1,7 @@
 //! Under any packet loss, a receiver's books match the engine's whenever it reports them as current.
 
 use crate::channel::{Channel, retransmission};
-use crate::venue::{INSTRUMENTS, PublishingEngine, check_listings, commands, terms};
+use crate::venue::{INSTRUMENTS, PublishingEngine, check_listings, commands, definition};
 use engine::command::Command;
 use marketdata::Receiver;
 use proptest::prelude::*;
@@ -24,7 +24,7 @@ proptest! {
         receiver.receive(0, &venue.heartbeat());
         for (session, command) in &flow {
             venue.execute(*session, command);
-            for packet in venue.block() {
+            for packet in venue.end_block() {
                 receiver.receive(0, &packet);
             }
             venue.assert_matches(venue.builder.book());
@@ -46,7 +46,7 @@ proptest! {
             if index % 3 != 0 {
                 continue;
             }
-            let packets = venue.block();
+            let packets = venue.end_block();
             all.extend(packets.iter().map(|packet| {
                 let read = marketdata::packet::Packet::read(packet).expect("a packet");
                 (read.next_number(), packet.clone())
@@ -67,7 +67,7 @@ proptest! {
         }
         // The loss ends and the receiver catches up.
         channel.loss_percent = 0;
-        channel.send(0, venue.block(), &mut receiver);
+        channel.send(0, venue.end_block(), &mut receiver);
         for _ in 0..4 {
             channel.send(0, vec![venue.heartbeat()], &mut receiver);
             receiver.receive(0, &venue.heartbeat());
@@ -89,7 +89,7 @@ proptest! {
         let mut blocks = Vec::new();
         for (index, (session, command)) in flow.iter().enumerate() {
             venue.execute(*session, command);
-            blocks.push(venue.block());
+            blocks.push(venue.end_block());
             if index == snapshot_at {
                 snapshots = (0..INSTRUMENTS).flat_map(|instrument| venue.snapshot(instrument)).collect();
             }
@@ -115,8 +115,8 @@ proptest! {
 /// Returns a venue with one instrument, and a late receiver that has only seen a heartbeat.
 fn late_joiner() -> (PublishingEngine, Receiver) {
     let (mut venue, mut receiver) = (PublishingEngine::new(), Receiver::default());
-    venue.execute(1, &Command::DefineInstrument(terms(1)));
-    venue.block();
+    venue.execute(1, &Command::DefineInstrument(definition(1)));
+    venue.end_block();
     receiver.receive(0, &venue.heartbeat());
     (venue, receiver)
 }
@@ -124,8 +124,8 @@ fn late_joiner() -> (PublishingEngine, Receiver) {
 #[test]
 fn a_snapshot_before_its_listing_does_not_count_the_instrument_twice() {
     let (mut venue, mut receiver) = late_joiner();
-    venue.execute(1, &Command::DefineInstrument(terms(2)));
-    let listing = venue.block();
+    venue.execute(1, &Command::DefineInstrument(definition(2)));
+    let listing = venue.end_block();
     for piece in venue.snapshot(2) {
         receiver.receive(1, &piece);
     }
@@ -141,8 +141,8 @@ fn an_instrument_listed_in_a_skipped_gap_needs_a_snapshot() {
         receiver.receive(1, &piece);
     }
     assert!(receiver.is_all_current());
-    venue.execute(1, &Command::DefineInstrument(terms(2)));
-    venue.block();
+    venue.execute(1, &Command::DefineInstrument(definition(2)));
+    venue.end_block();
     receiver.receive(0, &venue.heartbeat());
     receiver.skip_gap();
     for piece in venue.snapshot(1) {

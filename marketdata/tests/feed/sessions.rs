@@ -1,6 +1,6 @@
 //! Random scenarios with every kind of command. Prices, instruments and ids are few, so that orders interact.
 
-use crate::venue::{INSTRUMENTS, PublishingEngine, SESSIONS, terms};
+use crate::venue::{INSTRUMENTS, PublishingEngine, SESSIONS, definition};
 use engine::command::{
     Attributes, BustTrade, CancelOn, CancelOrder, ClearSchedule, Command, ConfigureSession, ExecInst, ExtendedOrder,
     MassCancel, NewOrder, Optional, OptionalSide, OrdType, ReduceOrder, ReplaceOrder, RiskScope, SchedulePhase,
@@ -85,7 +85,7 @@ fn passive_order(session: u32, id: u64) -> Command {
 /// Defines all instruments, then takes `count` random steps.
 pub fn scenario(count: usize) -> impl Strategy<Value = Vec<Step>> {
     let listed = (0..INSTRUMENTS).map(|id| {
-        let action = Action::Command(Command::DefineInstrument(terms(id)));
+        let action = Action::Command(Command::DefineInstrument(definition(id)));
         Step { after_ns: 0, session: 0, action }
     });
     let listed: Vec<_> = listed.collect();

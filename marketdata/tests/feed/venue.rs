@@ -55,7 +55,7 @@ impl PublishingEngine {
     }
 
     /// Ends the block and returns its packets.
-    pub fn block(&mut self) -> Vec<Vec<u8>> {
+    pub fn end_block(&mut self) -> Vec<Vec<u8>> {
         for (position, message) in self.builder.on_block_end(|instrument| indication(&self.engine, instrument)) {
             self.packets.push(position, message);
         }
@@ -148,7 +148,7 @@ pub fn commands(count: usize) -> impl Strategy<Value = Vec<(u32, Command)>> {
 
 fn command() -> impl Strategy<Value = Command> {
     prop_oneof![
-        1 => (0..INSTRUMENTS).prop_map(|id| Command::DefineInstrument(terms(id))),
+        1 => (0..INSTRUMENTS).prop_map(|id| Command::DefineInstrument(definition(id))),
         20 => new_order().prop_map(Command::New),
         5 => (1u64..60).prop_map(|id| Command::Cancel(CancelOrder { orig_cl_ord_id: id })),
         3 => (1u64..60, 1i64..30)
@@ -182,7 +182,7 @@ fn new_order() -> impl Strategy<Value = NewOrder> {
     )
 }
 
-pub fn terms(id: u32) -> Instrument {
+pub fn definition(id: u32) -> Instrument {
     let size = Decimal { mantissa: 1, exponent: -2 };
     let mut symbol = [0; 16];
     write!(&mut symbol[..], "OAK{id}").expect("an id has ten digits at most");

@@ -171,7 +171,7 @@ pub unsafe extern "C" fn seriatim_node_notice(node: *const Node, notice: *mut No
 /// `node` is live.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_node_stop_intake(node: *const Node, stopped: bool) {
-    unsafe { (*node).handoff.stop_intake(stopped) };
+    unsafe { (*node).handoff.set_intake_stopped(stopped) };
 }
 
 /// # Safety
@@ -194,7 +194,7 @@ pub unsafe extern "C" fn seriatim_node_abort(node: *const Node) {
 pub unsafe extern "C" fn seriatim_node_state(node: *const Node, state: *mut State) {
     unsafe {
         let sequencer = &(*(*node).agent.get()).node.sequencer;
-        *state = State::of(sequencer.replica(), sequencer.log());
+        *state = State::of(sequencer.replica(), sequencer.log_position());
     }
 }
 

@@ -141,7 +141,7 @@ pub unsafe extern "C" fn seriatim_replica_last_event(replica: *const Replica, se
 /// `replica` is live; `state` is writable.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_replica_state(replica: *const Replica, state: *mut State) {
-    unsafe { *state = State::of(&*replica, (*replica).log()) };
+    unsafe { *state = State::of(&*replica, (*replica).log_position()) };
 }
 
 /// # Safety
@@ -181,7 +181,7 @@ pub unsafe extern "C" fn seriatim_replica_instruments(
 }
 
 fn bad_block(replica: &Replica, error: BlockError) -> Error {
-    let (index, seq) = (replica.log().index + 1, replica.position().seq + 1);
+    let (index, seq) = (replica.log_position().index + 1, replica.position().seq + 1);
     let (code, why) = match error {
         BlockError::NotABlock => (Code::BadBlock, "the bytes are not a block"),
         BlockError::Length => (Code::BadBlock, "it is not as long as its header says"),

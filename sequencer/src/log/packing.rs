@@ -88,7 +88,7 @@ pub fn unpack(packed: &[u8], frames: &mut [u8]) -> Option<usize> {
     let (words, []) = frames.as_chunks_mut() else { return None };
     let (mut history, mut reader, mut start) = (History::default(), Reader(unread), 0);
     while let (before, rest @ [_, ..]) = words.split_at_mut(start) {
-        let length = usize::try_from(reader.number()?).ok()?;
+        let length = usize::try_from(reader.varint()?).ok()?;
         match length {
             NEW_ORDER_WORDS => {
                 reader.frame(rest.get_mut(..NEW_ORDER_WORDS)?, history.predict(before, NEW_ORDER_WORDS)?)?
@@ -195,7 +195,7 @@ struct Writer<'a> {
 impl Writer<'_> {
     #[inline(always)]
     fn frame(&mut self, frame: &[Word], prediction: Prediction) -> Option<()> {
-        self.number(frame.len() as u64)?;
+        self.varint(frame.len() as u64)?;
         // Every frame has at least two pieces. Outside the loop, the compiler knows which words they hold.
         self.piece(differences(frame, &prediction, 0))?;
         self.piece(differences(frame, &prediction, 1))?;
@@ -212,7 +212,7 @@ impl Writer<'_> {
         for (bit, &difference) in differences.iter().enumerate() {
             if difference != 0 {
                 mask |= 1 << bit;
-                self.number(zigzag(difference))?;
+                self.varint(zigzag(difference))?;
             }
         }
         self.bytes[mask_offset] = mask;
@@ -220,7 +220,7 @@ impl Writer<'_> {
     }
 
     #[inline(always)]
-    fn number(&mut self, mut number: u64) -> Option<()> {
+    fn varint(&mut self, mut number: u64) -> Option<()> {
         while number >= 0x80 {
             self.byte(number as u8 | 0x80)?;
             number >>= 7;
@@ -249,7 +249,7 @@ impl Reader<'_> {
         body.copy_from_slice(&prediction.model[CRC + 1..]);
         for piece in frame.chunks_mut(PIECE_WORDS) {
             for index in format2::set_bits(self.byte()?.into()) {
-                let (word, number) = (piece.get_mut(index)?, self.number()?);
+                let (word, number) = (piece.get_mut(index)?, self.varint()?);
                 *word = u64::from_le_bytes(*word).wrapping_add(unzigzag(number)).to_le_bytes();
             }
         }
@@ -258,7 +258,7 @@ impl Reader<'_> {
     }
 
     #[inline(always)]
-    fn number(&mut self) -> Option<u64> {
+    fn varint(&mut self) -> Option<u64> {
         let mut number = 0;
         for shift in (0..u64::BITS).step_by(7) {
             let byte = self.byte()?;

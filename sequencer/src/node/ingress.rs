@@ -73,7 +73,7 @@ impl<A: ResponseStreams> Node<A> {
         observer: &mut impl NodeObserver,
     ) -> Result<usize, String> {
         let count = ingress.refresh();
-        self.sequencer.stop_intake(is_stopped);
+        self.sequencer.set_intake_stopped(is_stopped);
         let first = self.streams.begin(count);
         let mut received = 0;
         for index in (first..count).chain(0..first) {

@@ -230,7 +230,7 @@ fn load_session(reader: &mut Reader, logic_version: u32) -> Result<Session, Snap
         lower_bound = number;
         session.closed.insert(number, load_outcome(reader)?);
     }
-    reader.check(!expired || session.kept() == 0, "an expired session has outcomes")?;
+    reader.check(!expired || session.outcome_count() == 0, "an expired session has outcomes")?;
     Ok(session)
 }
 

@@ -79,7 +79,7 @@ impl Session {
 
     /// Returns the number of stored outcomes.
     #[inline]
-    pub fn kept(&self) -> u64 {
+    pub fn outcome_count(&self) -> u64 {
         self.outcomes.len() as u64 + self.closed.len() as u64
     }
 
@@ -87,7 +87,7 @@ impl Session {
     #[inline(always)]
     pub(crate) fn hash_input(&self) -> [u64; 3] {
         let state = u64::from(self.open) | u64::from(self.expired) << 1;
-        [u64::from(self.epoch) << 32 | state, self.next_number, self.kept()]
+        [u64::from(self.epoch) << 32 | state, self.next_number, self.outcome_count()]
     }
 
     /// Iterates over the numbers from the next one on that queries have closed.

@@ -139,10 +139,10 @@ fn a_stopped_intake_refuses_new_commands_and_still_responds_to_duplicates() {
     let logon = node.log_on();
     node.send(&command(logon, 1, &new_order(1)));
     while node.commit() || node.execute() > 0 {}
-    node.sequencer.stop_intake(true);
+    node.sequencer.set_intake_stopped(true);
     assert_eq!(node.send(&command(logon, 2, &new_order(2))), refused(RefusalReason::IntakeStopped, 2));
     assert!(matches!(node.send(&command(logon, 1, &new_order(1))), Verdict::Repeat(_)));
-    node.sequencer.stop_intake(false);
+    node.sequencer.set_intake_stopped(false);
     assert_eq!(node.send(&command(logon, 2, &new_order(2))), Verdict::Stamp);
 }
 

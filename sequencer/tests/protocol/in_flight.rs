@@ -54,7 +54,7 @@ fn persisted_bytes_do_not_count() {
     flood(&mut node, &mut in_flight);
     assert!(node.sequencer.next_block().is_some());
     assert!(!node.sequencer.is_below_in_flight_limit(&mut in_flight), "handed over is not committed");
-    let index = node.sequencer.log().index;
+    let index = node.sequencer.log_position().index;
     node.sequencer.persisted(index);
     assert!(node.sequencer.is_below_in_flight_limit(&mut in_flight));
     assert_eq!(in_flight.after(index), 0);

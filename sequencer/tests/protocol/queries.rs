@@ -143,7 +143,7 @@ fn an_invalid_query_is_refused_and_suppresses_no_later_refusal() {
     assert_eq!(node.send(&no_query), Verdict::Refuse { reason: RefusalReason::BadFrame, expected: 1 });
     let gap = Verdict::Refuse { reason: RefusalReason::Gap, expected: 1 };
     assert_eq!(node.send(&command(logon, 2, &new_order(2))), gap);
-    node.sequencer.stop_intake(true);
+    node.sequencer.set_intake_stopped(true);
     assert_eq!(
         node.send(&query(logon, 1)),
         Verdict::Refuse { reason: RefusalReason::IntakeStopped, expected: 1 },

@@ -110,7 +110,7 @@ fn assert_sessions_agree(left: &Replica, right: &Replica) {
     assert_eq!(left.sessions().count(), right.sessions().count());
     for ((id, a), (right_id, b)) in left.sessions().iter().zip(right.sessions().iter()) {
         assert_eq!((id, a.epoch, a.open, a.expired), (right_id, b.epoch, b.open, b.expired));
-        assert_eq!((a.next_number, a.kept()), (b.next_number, b.kept()));
+        assert_eq!((a.next_number, a.outcome_count()), (b.next_number, b.outcome_count()));
         assert!((1..a.next_number + 20).all(|number| a.outcome(number) == b.outcome(number)));
     }
 }

@@ -68,7 +68,7 @@ proptest! {
         for (scenario, commands) in messages {
             let connection = CONNECTION + u32::from(scenario == 0);
             for node in [&mut singly, &mut batched] {
-                node.sequencer.stop_intake(scenario == 1);
+                node.sequencer.set_intake_stopped(scenario == 1);
                 if scenario > 8 {
                     node.advance_and_settle();
                 }

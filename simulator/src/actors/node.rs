@@ -123,7 +123,7 @@ impl SimulatedNode {
             checker.report_violation(|| format!("the node failed: {error:?}"));
         }
         if disk.is_busy() && !was_busy {
-            checker.written();
+            checker.write_started();
         }
         self.check_commit_delay(context);
         let executed = self.core.sequencer.positions().executed;

@@ -218,8 +218,8 @@ impl Checker {
     }
 
     /// Records that the open block was handed to the disk.
-    pub fn written(&mut self) {
-        self.in_flight.written();
+    pub fn write_started(&mut self) {
+        self.in_flight.write_started();
     }
 
     /// Records that a connection is gone and its id may be reused.

@@ -39,7 +39,7 @@ impl InFlightChecker {
     }
 
     /// Records that the open block was handed to the disk.
-    pub fn written(&mut self) {
+    pub fn write_started(&mut self) {
         self.writing = std::mem::take(&mut self.filling);
     }
 

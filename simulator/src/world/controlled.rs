@@ -36,7 +36,7 @@ impl World {
 
     /// Returns a client's session id and the traded value of each of its orders, from the committed log. Returns `None`
     /// until that log holds every event that the client has.
-    pub fn traded(&mut self, index: usize) -> Option<(u32, BTreeMap<u64, i128>)> {
+    pub fn traded_values(&mut self, index: usize) -> Option<(u32, BTreeMap<u64, i128>)> {
         let client = &self.clients[index];
         let (session, event_stream) = (client.session()?, client.event_stream()?);
         let committed = self.checker.follower().sessions().get(session)?.event_count;
@@ -53,7 +53,7 @@ impl World {
     }
 
     /// Returns the end of the committed log.
-    pub fn log(&self) -> LogPosition {
+    pub fn log_position(&self) -> LogPosition {
         LogPosition { index: self.disk.log().len() as u64, hash: self.checker.last_header() }
     }
 }

@@ -45,7 +45,8 @@ impl CopyBatch {
         self.fields.clear();
         self.fields.extend_from_slice(POSS_RESEND);
         self.fields.extend_from_slice(sent.fields.strip_prefix(POSS_RESEND).unwrap_or(sent.fields));
-        let outbound = OutboundMessage { kind: sent.kind, route: sent.route, fields: &self.fields, restarts: false };
+        let outbound =
+            OutboundMessage { kind: sent.kind, route: sent.route, fields: &self.fields, resets_sequence: false };
         Annotation::CopyOf(event).write(&outbound, next_in, &mut self.command);
         commands.push(&self.command, &[]);
         self.last_copied = event;

@@ -3,7 +3,7 @@
 use crate::client::annotation::gateway_message;
 use crate::trading::instruments::Instruments;
 use crate::trading::orders::Orders;
-use crate::trading::report::{Missing, Report, ReportGenerator, apply_without_report};
+use crate::trading::report::{MissingData, Report, ReportGenerator, apply_without_report};
 use engine::index::Secret;
 use engine::rows::EventRow;
 
@@ -29,7 +29,7 @@ impl LogCursor {
         command: &'a [u8],
         reporter: &'a mut ReportGenerator,
         instruments: &Instruments,
-    ) -> Result<Report<'a>, Missing> {
+    ) -> Result<Report<'a>, MissingData> {
         // A message with an annotation is complete in the log, but the orders still have to see a sequence reset.
         let annotated =
             gateway_message(event, command).and_then(|(annotation, fields)| annotation.and(Report::parse(fields)));
@@ -42,7 +42,7 @@ impl LogCursor {
     }
 
     /// Applies the next event without formatting its message, which is the expensive part.
-    pub fn skip(&mut self, event: &EventRow, command: &[u8]) -> Result<(), Missing> {
+    pub fn skip(&mut self, event: &EventRow, command: &[u8]) -> Result<(), MissingData> {
         apply_without_report(event, command, &mut self.orders)?;
         self.next_event += 1;
         Ok(())

@@ -21,7 +21,7 @@ use crate::trading::entry::CommandEncoder;
 use crate::trading::instruments::Instruments;
 use crate::trading::order_tags::{CL_ORD_ID, SECURITY_LIST_REQUEST, SECURITY_STATUS_REQUEST, SYMBOL};
 use crate::trading::reasons;
-use crate::trading::report::{Missing, ReportGenerator};
+use crate::trading::report::{MissingData, ReportGenerator};
 use crate::wire::message::{Message, Parser};
 use crate::wire::outbox::Outbox;
 use crate::wire::route::Route;
@@ -177,7 +177,7 @@ impl SessionHandler for Context<'_> {
             None => encode_message(outbound, handler.next_in, &mut handler.command),
         }
         handler.push();
-        if outbound.restarts {
+        if outbound.resets_sequence {
             (handler.reset_command, handler.receipt_requested, handler.batch) =
                 (Some(handler.last_command()), None, None);
         }
@@ -194,8 +194,12 @@ impl SessionHandler for Context<'_> {
             let text = b"PossDup message predates the sequence reset; ignored";
             business_reject::write(message, message.get(CL_ORD_ID), Reason::Other, text, &mut Body::new(&mut fields));
             let route = Route::reply_to(message, ID_BYTES_MAX);
-            let outbound =
-                OutboundMessage { kind: BUSINESS_REJECT, route: route.fields(), fields: &fields, restarts: false };
+            let outbound = OutboundMessage {
+                kind: BUSINESS_REJECT,
+                route: route.fields(),
+                fields: &fields,
+                resets_sequence: false,
+            };
             return self.send(&outbound, next_in);
         }
         let received_ns = self.now_ns;
@@ -471,19 +475,19 @@ impl OrderEntryHandler {
         };
         match result {
             Ok(has_progress) => has_progress,
-            Err(Missing::Instrument(_)) => {
+            Err(MissingData::Instrument(_)) => {
                 self.waits_for_instruments = true;
                 self.needs_lookup = true;
                 false
             }
-            Err(Missing::Order(order_id)) => {
+            Err(MissingData::Order(order_id)) => {
                 self.close_reason = Some(format!("the log has no event that accepts order {order_id}").into());
                 false
             }
         }
     }
 
-    fn apply_live_event(&mut self, instruments: &Instruments) -> Result<bool, Missing> {
+    fn apply_live_event(&mut self, instruments: &Instruments) -> Result<bool, MissingData> {
         let event = self.events[0];
         if let Some(later) = self.events.get(PREFETCH_EVENTS) {
             self.state.orders().prefetch(later);
@@ -521,7 +525,7 @@ impl OrderEntryHandler {
         Ok(true)
     }
 
-    fn apply_recorded_event(&mut self, instruments: &Instruments) -> Result<bool, Missing> {
+    fn apply_recorded_event(&mut self, instruments: &Instruments) -> Result<bool, MissingData> {
         let Some((number, event, command)) = self.history.peek() else { return Ok(false) };
         if number == self.state.next_event() {
             let awaits_logon_response = self.awaits_logon_response && event.number < self.first_command;

@@ -3,7 +3,7 @@
 use crate::client::cursor::LogCursor;
 use crate::session::resend::Resender;
 use crate::trading::instruments::Instruments;
-use crate::trading::report::{Missing, Report, ReportGenerator};
+use crate::trading::report::{MissingData, Report, ReportGenerator};
 use engine::rows::EventRow;
 
 /// The reason for regenerating messages.
@@ -39,7 +39,7 @@ impl Replay {
         command: &'a [u8],
         reporter: &'a mut ReportGenerator,
         instruments: &Instruments,
-    ) -> Result<Option<Report<'a>>, Missing> {
+    ) -> Result<Option<Report<'a>>, MissingData> {
         if number != self.cursor.next_event {
             Ok(None)
         } else if number < self.first_event {

@@ -8,7 +8,7 @@ use crate::session::resend::SentMessage;
 use crate::trading::commands::{decode_cancel_on_disconnect, resets_sequence};
 use crate::trading::instruments::Instruments;
 use crate::trading::orders::Orders;
-use crate::trading::report::{Missing, ReportGenerator};
+use crate::trading::report::{MissingData, ReportGenerator};
 use engine::index::Secret;
 use engine::rows::EventRow;
 use messages::administered_codec;
@@ -78,7 +78,7 @@ impl SessionState {
         reporter: &mut ReportGenerator,
         instruments: &Instruments,
         on_message: impl FnOnce(&SentMessage),
-    ) -> Result<(), Missing> {
+    ) -> Result<(), MissingData> {
         let report = self.cursor.apply(event, command, reporter, instruments)?;
         let number = self.record_applied(event, command);
         self.resend_cache.push(self.cursor.next_event - 1, event.time_ns, &report);
@@ -87,7 +87,7 @@ impl SessionState {
     }
 
     /// Applies the next event without formatting or caching its message.
-    pub fn skip(&mut self, event: &EventRow, command: &[u8]) -> Result<(), Missing> {
+    pub fn skip(&mut self, event: &EventRow, command: &[u8]) -> Result<(), MissingData> {
         self.cursor.skip(event, command)?;
         self.record_applied(event, command);
         self.resend_cache.skip(self.cursor.next_event - 1);

@@ -80,7 +80,7 @@ impl Feed {
     }
 
     /// Returns the copy of a book, if it was requested and the feed is current.
-    pub fn copy(&self, instrument: u32) -> Option<&BookCopy> {
+    pub fn book_copy(&self, instrument: u32) -> Option<&BookCopy> {
         self.copies.get(instrument)
     }
 

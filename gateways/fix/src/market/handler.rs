@@ -68,8 +68,8 @@ pub(super) struct Context<'a> {
 
 impl SessionHandler for Context<'_> {
     fn send(&mut self, outbound: &OutboundMessage, _next_in: u64) {
-        if outbound.restarts {
-            self.handler.outgoing.restart();
+        if outbound.resets_sequence {
+            self.handler.outgoing.reset_sequence();
         }
         self.handler.outgoing.send(outbound.kind, outbound.route, self.now_ns, |body| body.fields(outbound.fields));
     }
@@ -132,7 +132,7 @@ impl MarketDataHandler {
         let Some(served) = self.update_time.on_reject(message) else { return };
         self.subscriptions.require_snapshots();
         for (instrument, request) in served {
-            let key = SubscriptionKey { instrument, number: self.subscriptions.number() };
+            let key = SubscriptionKey { instrument, number: self.subscriptions.allocate_number() };
             self.subscriptions.add(key, Subject::Book(Box::new(BookView::new(request))));
         }
     }
@@ -208,7 +208,7 @@ impl MarketDataHandler {
         let terms = feed.instruments.get(instrument)?;
         match self.subscriptions.get(key)? {
             Subject::Status { id, route, last_sent, is_new, is_snapshot_only } => {
-                let phase = feed.copy(instrument).map(|copy| copy.phase);
+                let phase = feed.book_copy(instrument).map(|copy| copy.phase);
                 if phase.is_none() && !feed.is_lost() {
                     return Some(now_ns);
                 }
@@ -315,7 +315,7 @@ impl MarketDataHandler {
         };
         let is_snapshot_only = action == Action::Snapshot;
         let number = if is_snapshot_only {
-            self.subscriptions.number()
+            self.subscriptions.allocate_number()
         } else {
             self.subscriptions.begin(SECURITY_STATUS_REQUEST, id)
         };
@@ -362,7 +362,7 @@ impl MarketDataHandler {
             return Err(Reason::InsufficientBandwidth.with_text(TOO_MANY));
         }
         let number = if request.is_snapshot_only {
-            self.subscriptions.number()
+            self.subscriptions.allocate_number()
         } else {
             self.subscriptions.begin(MARKET_DATA_REQUEST, id)
         };

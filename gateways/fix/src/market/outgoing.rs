@@ -26,7 +26,7 @@ impl Outgoing {
     }
 
     /// Resets the sequence number to 1.
-    pub fn restart(&mut self) {
+    pub fn reset_sequence(&mut self) {
         self.next = 1;
     }
 

@@ -69,14 +69,14 @@ impl Subscriptions {
     }
 
     /// Allocates a request number.
-    pub fn number(&mut self) -> u32 {
+    pub fn allocate_number(&mut self) -> u32 {
         self.number = self.number.wrapping_add(1);
         self.number
     }
 
     /// Allocates a number for a request that stays active until [`Subscriptions::end`].
     pub fn begin(&mut self, kind: &[u8], id: &[u8]) -> u32 {
-        let number = self.number();
+        let number = self.allocate_number();
         self.requests.insert(request_key(kind, id), number);
         number
     }

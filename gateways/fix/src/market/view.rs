@@ -104,7 +104,8 @@ impl BookView {
         if feed.is_lost() && !has_trades {
             return self.clear_on_loss();
         }
-        let copy = feed.copy(instrument).filter(|_| now_ns >= self.next_ns && !(self.needs_snapshot && has_trades));
+        let copy =
+            feed.book_copy(instrument).filter(|_| now_ns >= self.next_ns && !(self.needs_snapshot && has_trades));
         let Some(copy) = copy.filter(|_| self.is_dirty) else { return has_trades.then_some(INCREMENTAL_REFRESH) };
         let is_snapshot = self.needs_snapshot || self.request.is_full_refresh;
         let has_changed = self.diff(copy, !is_snapshot, entries);

@@ -23,7 +23,7 @@ impl Session {
         };
         self.state = State::LoggedOn;
         if message.is_set(tags::RESET_SEQ_NUM) {
-            return self.restart(message, number, handler);
+            return self.on_reset_logon(message, number, handler);
         }
         if self.day_began_ns > 0 {
             // Accepting yesterday's numbers would hide the messages that the client sends after its own reset.
@@ -71,7 +71,7 @@ impl Session {
     }
 
     /// Handles a `Logon` with `ResetSeqNumFlag` (141), as the first message or within a session.
-    pub(super) fn restart(&mut self, logon: &Message, number: u64, handler: &mut impl SessionHandler) {
+    pub(super) fn on_reset_logon(&mut self, logon: &Message, number: u64, handler: &mut impl SessionHandler) {
         let negotiation = if number == 1 {
             self.negotiate(logon)
         } else {
@@ -98,13 +98,13 @@ impl Session {
         Ok(())
     }
 
-    fn send_logon(&mut self, logon: &Message, restarts: bool, handler: &mut impl SessionHandler) {
+    fn send_logon(&mut self, logon: &Message, resets_sequence: bool, handler: &mut impl SessionHandler) {
         let next_in = self.next_in;
         self.is_accepted = true;
-        self.send_routed(tags::LOGON, &[], restarts, handler, |body| {
+        self.send_routed(tags::LOGON, &[], resets_sequence, handler, |body| {
             body.field(tags::ENCRYPT_METHOD, b"0");
             body.number(tags::HEART_BT_INT, logon.number(tags::HEART_BT_INT).unwrap_or_default());
-            if restarts {
+            if resets_sequence {
                 body.field(tags::RESET_SEQ_NUM, b"Y");
             }
             if logon.get(tags::NEXT_EXPECTED_SEQ_NUM).is_some() {

@@ -27,7 +27,7 @@ pub fn add_next_in(command: &mut Vec<u8>, next_in: u64) {
 /// sequence number.
 pub fn encode_message(outbound: &OutboundMessage, next_in: u64, command: &mut Vec<u8>) {
     let mut buffer = ENCODE_BUFFER;
-    let restarts = if outbound.restarts { Boolean::True } else { Boolean::False };
+    let restarts = if outbound.resets_sequence { Boolean::True } else { Boolean::False };
     let length = message!(set_numbers_codec::SetNumbersEncoder, buffer, |set| set.next_in(next_in).restarts(restarts));
     command.clear();
     command.extend_from_slice(&buffer[..length]);

@@ -48,7 +48,7 @@ pub fn required_id<'a>(message: &Message<'a>, tag: Tag) -> Result<&'a [u8], Requ
 /// Returns an optional price in ticks, or quantity in lots.
 pub fn increments_of(message: &Message, tag: Tag, size: Size) -> Result<Option<i64>, RequestError> {
     // A command encodes an absent value as the lowest number.
-    let count = |text| Decimal::read(text)?.count(size).filter(|count| *count != Optional::NONE.raw());
+    let count = |text| Decimal::read(text)?.to_increments(size).filter(|count| *count != Optional::NONE.raw());
     message.get(tag).map(|text| count(text).ok_or(RequestError::NotMultiple(tag, size))).transpose()
 }
 

@@ -61,7 +61,7 @@ pub struct Report<'a> {
 
 /// Data that a report needs is missing. No state has changed: load the data and retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Missing {
+pub enum MissingData {
     /// The definition of this instrument.
     Instrument(u32),
     /// The event that accepted the order with this id.
@@ -121,7 +121,7 @@ impl ReportGenerator {
         command: &'a [u8],
         orders: &mut Orders,
         instruments: &Instruments,
-    ) -> Result<Report<'a>, Missing> {
+    ) -> Result<Report<'a>, MissingData> {
         self.body.clear();
         self.set_exec_id(event);
         let fix_fields = commands::fix_fields(command);
@@ -141,7 +141,7 @@ impl ReportGenerator {
                 MASS_CANCEL_REPORT
             }
             kind if ORDER_EVENTS.contains(&kind) => {
-                let instrument = instruments.get(event.instrument).ok_or(Missing::Instrument(event.instrument))?;
+                let instrument = instruments.get(event.instrument).ok_or(MissingData::Instrument(event.instrument))?;
                 self.order_report(event, commands::template(command), fix_fields, orders, instrument)?;
                 EXECUTION_REPORT
             }
@@ -178,7 +178,7 @@ impl ReportGenerator {
         fix_fields: &[u8],
         orders: &mut Orders,
         instrument: &Instrument,
-    ) -> Result<(), Missing> {
+    ) -> Result<(), MissingData> {
         let kind = u16::from(event.kind);
         let is_replaced = kind == replaced_codec::SBE_TEMPLATE_ID;
         let (previous_id, order, route) = apply(event, fix_fields, orders)?;
@@ -262,8 +262,8 @@ fn apply<'a>(
     event: &EventRow,
     fix_fields: &[u8],
     orders: &'a mut Orders,
-) -> Result<(Option<ClientOrderId>, &'a Order, &'a [u8]), Missing> {
-    let (kind, missing) = (u16::from(event.kind), Missing::Order(event.order_id));
+) -> Result<(Option<ClientOrderId>, &'a Order, &'a [u8]), MissingData> {
+    let (kind, missing) = (u16::from(event.kind), MissingData::Order(event.order_id));
     let is_new = [accepted_codec::SBE_TEMPLATE_ID, accepted_extended_codec::SBE_TEMPLATE_ID].contains(&kind);
     let previous_id = orders.get(event.order_id).map(|order| order.id);
     if !is_new && previous_id.is_none() {

@@ -174,7 +174,7 @@ impl Responder {
     fn encode_message(&mut self, kind: &[u8], next_in: u64) -> &[u8] {
         let (route, _) = Route::parse(&self.route);
         encode_message(
-            &OutboundMessage { kind, route: route.fields(), fields: &self.fields, restarts: false },
+            &OutboundMessage { kind, route: route.fields(), fields: &self.fields, resets_sequence: false },
             next_in,
             &mut self.command,
         );

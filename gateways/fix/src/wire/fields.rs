@@ -5,10 +5,10 @@ use crate::wire::tags::Tag;
 
 /// Returns the tag and value of the first field, and the remaining bytes.
 pub fn first_field(fix_fields: &[u8]) -> Option<(Tag, &[u8], &[u8])> {
-    let value = fix_fields.iter().position(|byte| *byte == b'=')? + 1;
-    let end = value + find_soh(&fix_fields[value..])?;
-    let tag = number(&fix_fields[..value - 1])? as Tag;
-    Some((tag, &fix_fields[value..end], &fix_fields[end + 1..]))
+    let value_start = fix_fields.iter().position(|byte| *byte == b'=')? + 1;
+    let end = value_start + find_soh(&fix_fields[value_start..])?;
+    let tag = number(&fix_fields[..value_start - 1])? as Tag;
+    Some((tag, &fix_fields[value_start..end], &fix_fields[end + 1..]))
 }
 
 /// Returns the value of the first field with this tag.

@@ -32,7 +32,7 @@ fn filled_while_away() -> Firm {
 /// Logs a message as a gateway that writes no receipts does.
 fn log_without_receipt(firm: &mut Firm, kind: &str, fields: &str) {
     let (kind, fields, mut command) = (kind.as_bytes(), fields.as_bytes(), Vec::new());
-    encode_message(&OutboundMessage { kind, route: &[], fields, restarts: false }, firm.next_out, &mut command);
+    encode_message(&OutboundMessage { kind, route: &[], fields, resets_sequence: false }, firm.next_out, &mut command);
     firm.node.execute(&command);
 }
 

@@ -57,7 +57,7 @@ pub struct Conversation {
     pub transcript: Transcript,
     cycles: usize,
     /// Number of times that the client yielded with work remaining.
-    pub pauses: usize,
+    pub yields: usize,
 }
 
 /// Returns the profile for the stream's `BeginString`, by default FIX 4.4.
@@ -91,7 +91,7 @@ impl Conversation {
 
     fn with_node(mut node: Node, profile: Profile, state: SessionState) -> Self {
         let client = Client::new(&profile, node.open(), state, node.now_ns);
-        Self { profile, node, client, transcript: Transcript::default(), cycles: 0, pauses: 0 }
+        Self { profile, node, client, transcript: Transcript::default(), cycles: 0, yields: 0 }
     }
 
     /// Reconnects the client, to the same gateway or to a restarted one.
@@ -132,7 +132,7 @@ impl Conversation {
     }
 
     /// Advances the clock past all heartbeats, test requests and timeouts.
-    pub fn wait_long(&mut self) {
+    pub fn wait_past_timeouts(&mut self) {
         [1, 2, 35, 30, 20, 40].into_iter().for_each(|seconds| self.wait(seconds * SECOND_NS));
     }
 
@@ -147,7 +147,7 @@ impl Conversation {
         let before = self.cycles;
         loop {
             let has_more = self.client.poll(&self.node.instruments, self.node.now_ns);
-            self.pauses += usize::from(has_more);
+            self.yields += usize::from(has_more);
             let out = self.client.output();
             let length = out.len().min(READ_BYTES);
             self.transcript.sent.extend(&out[..length]);

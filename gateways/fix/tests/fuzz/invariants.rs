@@ -35,7 +35,7 @@ pub fn check(stream: &[u8]) -> [Transcript; 2] {
         let logged_on_stream = [&logon, stream].concat();
         let transcript = check_splits(&logged_on_stream, &profile);
         assert_eq!(exchange(&[logon, valid_stream].concat(), &[], &profile), transcript, "garbled bytes are ignored");
-        check_log(&logged_on_stream, &profile);
+        check_resends(&logged_on_stream, &profile);
         check_market_data(&logged_on_stream, &profile);
         check_market_data(stream, &profile);
         [transcript, check_splits(stream, &profile)]
@@ -47,7 +47,7 @@ pub fn check(stream: &[u8]) -> [Transcript; 2] {
 fn exchange(stream: &[u8], ends: &[usize], profile: &Profile) -> Transcript {
     let mut conversation = Conversation::new(profile.clone());
     conversation.send_stream(stream, ends, ResponseTiming::Late);
-    conversation.wait_long();
+    conversation.wait_past_timeouts();
     conversation.transcript
 }
 
@@ -104,10 +104,10 @@ pub fn messages(mut sent: &[u8], is_resend: bool) -> Messages {
         if message.is_set(POSS_DUP) != is_resend || SESSION_KINDS.contains(&message.kind()) {
             continue;
         }
-        let time = if is_resend { ORIG_SENDING_TIME } else { SENDING_TIME };
+        let time_tag = if is_resend { ORIG_SENDING_TIME } else { SENDING_TIME };
         let is_stable = |tag| ![BODY_LENGTH, CHECK_SUM, POSS_DUP, SENDING_TIME, ORIG_SENDING_TIME].contains(&tag);
-        let compared = message.fields().filter(|(tag, _)| *tag == time || is_stable(*tag));
-        let compared = compared.map(|(tag, value)| (if tag == time { SENDING_TIME } else { tag }, value.to_vec()));
+        let compared = message.fields().filter(|(tag, _)| *tag == time_tag || is_stable(*tag));
+        let compared = compared.map(|(tag, value)| (if tag == time_tag { SENDING_TIME } else { tag }, value.to_vec()));
         messages.insert(number, compared.collect());
     }
     messages.values_mut().for_each(|fields| fields.sort());
@@ -115,7 +115,7 @@ pub fn messages(mut sent: &[u8], is_resend: bool) -> Messages {
 }
 
 /// A resend after a reconnect equals the originals, both from a restarted gateway and from the same one.
-fn check_log(stream: &[u8], profile: &Profile) {
+fn check_resends(stream: &[u8], profile: &Profile) {
     let mut conversation = Conversation::new(profile.clone());
     conversation.send_stream(stream, &split_points(stream), ResponseTiming::Immediate);
     let originals = messages(&conversation.transcript.sent, false);
@@ -195,12 +195,12 @@ fn check_recovery(partial: &[u8]) {
 /// Returns the body's offset and declared length, if the first two fields are valid.
 fn head(stream: &[u8]) -> Option<(usize, usize)> {
     let mut ends = stream.iter().take(HEAD_BYTES_MAX).enumerate().filter(|(_, byte)| **byte == SOH);
-    let (version, length) = (ends.next()?.0, ends.next()?.0);
-    let digits = stream[version + 1..length].strip_prefix(b"9=")?;
+    let (version_end, length_end) = (ends.next()?.0, ends.next()?.0);
+    let digits = stream[version_end + 1..length_end].strip_prefix(b"9=")?;
     let digits =
         std::str::from_utf8(digits).ok().filter(|digits| digits.bytes().all(|digit| digit.is_ascii_digit()))?;
-    let body = digits.parse().ok().filter(|body| *body <= MESSAGE_BYTES_MAX && digits.len() <= 9)?;
-    stream.starts_with(b"8=FIX").then_some((length + 1, body))
+    let length = digits.parse().ok().filter(|length| *length <= MESSAGE_BYTES_MAX && digits.len() <= 9)?;
+    stream.starts_with(b"8=FIX").then_some((length_end + 1, length))
 }
 
 /// An independent framing oracle: the length of the message at the start of `stream`, if its length and checksum are

@@ -131,7 +131,7 @@ fn resent_messages_equal_the_originals_from_any_replay_position() {
         let mut number = conversation.next_in();
         conversation = conversation.reconnect(is_same_gateway);
         conversation.send_stream(&logon(&profile, number), &[], ResponseTiming::Late);
-        assert!(is_same_gateway || conversation.pauses > 20, "a long catch-up must yield to other clients");
+        assert!(is_same_gateway || conversation.yields > 20, "a long catch-up must yield to other clients");
         for first in [2, last / 3, last / 2, last - 5_000, last - 50] {
             number += 1;
             conversation.transcript.sent.clear();

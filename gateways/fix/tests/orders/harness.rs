@@ -139,7 +139,7 @@ impl OrderFixture {
     pub fn reset(&mut self) {
         let mut command = Vec::new();
         encode_message(
-            &OutboundMessage { kind: b"A", route: &[], fields: b"141=Y\x01", restarts: true },
+            &OutboundMessage { kind: b"A", route: &[], fields: b"141=Y\x01", resets_sequence: true },
             2,
             &mut command,
         );

@@ -129,7 +129,7 @@ fn the_log_has_every_outbound_message_and_the_next_inbound_sequence_number() {
     assert_eq!(client.session, node.report_log.session);
     let (mut command, mut number) = (Vec::new(), 0);
     let route: &[(i32, &[u8])] = &[(128, b"DESK")];
-    let logon = OutboundMessage { kind: b"A", route, fields: b"98=0\x01108=30\x01", restarts: true };
+    let logon = OutboundMessage { kind: b"A", route, fields: b"98=0\x01108=30\x01", resets_sequence: true };
     encode_message(&logon, 2, &mut command);
     let (mut entry, mut parser) = (CommandEncoder::new(Fix44), Parser::default());
     let mut commands = vec![command];

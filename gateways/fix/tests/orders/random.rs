@@ -117,7 +117,7 @@ struct Ledger {
 /// Returns a field in units of 10^-10, so that an average price keeps its digits.
 fn number(report: &str, tag: u32) -> i128 {
     let value = Value::read(field(report, tag).as_bytes()).unwrap_or_else(|| panic!("field {tag} of {report}"));
-    value.count(Size { mantissa: 1, exponent: -10 }).expect("it fits").into()
+    value.to_increments(Size { mantissa: 1, exponent: -10 }).expect("it fits").into()
 }
 
 /// Returns true if `OrdStatus` may change from `before` to `after`. A bust reverses the effect of a trade.

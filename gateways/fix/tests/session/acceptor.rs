@@ -64,7 +64,7 @@ impl StoredMessage {
 impl SessionHandler for Log {
     fn send(&mut self, outbound: &OutboundMessage, next_in: u64) {
         self.next_in = next_in;
-        if outbound.restarts {
+        if outbound.resets_sequence {
             self.sent.clear();
             self.resends.clear();
             self.transmitted = 0;

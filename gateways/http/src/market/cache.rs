@@ -13,11 +13,11 @@ pub struct MarketCache {
     by_symbol: BTreeMap<[u8; 16], u32>,
     /// Number of listings already added to `by_symbol`.
     listing_count: usize,
-    /// By instrument: the value of `change` at its last change.
+    /// By instrument: the value of `change_counter` at its last change.
     change_by_instrument: Vec<u64>,
     /// The inverse of `change_by_instrument`.
     instrument_by_change: BTreeMap<u64, u32>,
-    change: u64,
+    change_counter: u64,
     trades: BTreeMap<u32, Trades>,
     bars: BTreeMap<u32, Bars>,
     no_trades: Trades,
@@ -45,10 +45,10 @@ impl MarketCache {
     fn apply(&mut self, update: &Update) {
         let index = update.instrument as usize;
         self.change_by_instrument.resize(self.change_by_instrument.len().max(index + 1), 0);
-        self.change += 1;
-        let previous = std::mem::replace(&mut self.change_by_instrument[index], self.change);
+        self.change_counter += 1;
+        let previous = std::mem::replace(&mut self.change_by_instrument[index], self.change_counter);
         self.instrument_by_change.remove(&previous);
-        self.instrument_by_change.insert(self.change, update.instrument);
+        self.instrument_by_change.insert(self.change_counter, update.instrument);
         if let Some(trade) = Trade::of(update) {
             let quota = |total: usize, max| (total / self.listing_count.max(1)).clamp(1, max);
             let (trade_capacity, bar_capacity) = (quota(ALL_TRADES_KEPT, TRADES_KEPT), quota(ALL_BARS_KEPT, BARS_KEPT));
@@ -78,8 +78,8 @@ impl MarketCache {
     }
 
     /// Returns the change counter, which rises with every update.
-    pub fn change(&self) -> u64 {
-        self.change
+    pub fn change_counter(&self) -> u64 {
+        self.change_counter
     }
 
     /// Returns the instruments that have changed since the change counter had this value.

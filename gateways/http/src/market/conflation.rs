@@ -107,7 +107,7 @@ impl ConflationGroup {
             dirty.extend(
                 changed.filter(|instrument| self.all_subscribers > 0 || self.subscribers.contains_key(instrument)),
             );
-            self.change = cache.change();
+            self.change = cache.change_counter();
         }
         let (round, mut has_updates) = (self.round + 1, false);
         for instrument in dirty {
@@ -155,8 +155,8 @@ impl ConflationGroup {
             }
             let trades = view.cache.trades(instrument);
             let window = match subscription.after.get(&instrument) {
-                _ if seen_round > 0 => TradeWindow::capped(trades.count(number, topic.number)),
-                Some(after) => TradeWindow::all(trades.count(*after, topic.number)),
+                _ if seen_round > 0 => TradeWindow::capped(trades.count_between(number, topic.number)),
+                Some(after) => TradeWindow::all(trades.count_between(*after, topic.number)),
                 None => TradeWindow::all(INITIAL_TRADES),
             };
             send(topic.snapshot(window, trades, writer));

@@ -34,7 +34,7 @@ pub fn run_query(query: MarketQuery, symbol: &[u8], view: MarketView) -> Option<
         MarketQuery::Trades(after) => {
             let trades = cache.trades(instrument);
             // All retained trades after `after`; `u64::MAX` means no upper bound.
-            write_trades(&mut text, trades.last(trades.count(after, u64::MAX), u64::MAX), &listing.terms);
+            write_trades(&mut text, trades.last_until(trades.count_between(after, u64::MAX), u64::MAX), &listing.terms);
         }
         MarketQuery::Book(depth) => {
             let mut message = open_response(&mut text, listing, cache.number());

@@ -81,7 +81,7 @@ impl Topic {
         let window = if is_first {
             TradeWindow::all(INITIAL_TRADES)
         } else {
-            TradeWindow::capped(trades.count(previous_number, self.number))
+            TradeWindow::capped(trades.count_between(previous_number, self.number))
         };
         let summary = if cache.is_lost() { InstrumentSummary::default() } else { InstrumentSummary::of(listing) };
         let mut current =
@@ -127,7 +127,7 @@ impl Topic {
 
     /// Returns a snapshot with the given recent trades. It is encoded once for all subscribers that need the same.
     pub fn snapshot(&mut self, window: TradeWindow, trades: &Trades, writer: &mut MessageWriter) -> SharedFrame {
-        let window = TradeWindow { included: window.included.min(trades.count(0, self.number)), ..window };
+        let window = TradeWindow { included: window.included.min(trades.count_between(0, self.number)), ..window };
         if let Some(frame) = self.snapshots.get(&window) {
             return Rc::clone(frame);
         }
@@ -151,7 +151,7 @@ impl Topic {
 
 fn write_recent_trades(message: &mut Object, window: TradeWindow, trades: &Trades, topic: &Topic) {
     if window.included > 0 {
-        write_trades(message.name("trades"), trades.last(window.included, topic.number), &topic.terms);
+        write_trades(message.name("trades"), trades.last_until(window.included, topic.number), &topic.terms);
     }
     if window.skipped > 0 {
         message.number("trades_skipped", window.skipped as u64);

@@ -72,12 +72,12 @@ impl Trades {
     }
 
     /// Counts the trades with a number above `after` and up to `until`.
-    pub fn count(&self, after: u64, until: u64) -> usize {
+    pub fn count_between(&self, after: u64, until: u64) -> usize {
         self.count_up_to(until).saturating_sub(self.count_up_to(after))
     }
 
     /// Returns the last `count` trades with a number up to `until`.
-    pub fn last(&self, count: usize, until: u64) -> impl Iterator<Item = &Trade> {
+    pub fn last_until(&self, count: usize, until: u64) -> impl Iterator<Item = &Trade> {
         let end = self.count_up_to(until);
         self.0.range(end.saturating_sub(count)..end)
     }

@@ -41,11 +41,11 @@ impl<'a> Amount<'a> {
 
     /// Returns the number of ticks or lots, or `None` if that is not an integer that fits in a command.
     pub fn exact_count(&self, size: Size) -> Option<i64> {
-        self.value?.count(size).filter(|count| *count != i64::MIN)
+        self.value?.to_increments(size).filter(|count| *count != i64::MIN)
     }
 
     /// Returns the number of ticks or lots, or an error about the field `name`.
-    pub fn count(&self, name: &str, size: Size) -> Result<i64, Problem> {
+    pub fn to_increments(&self, name: &str, size: Size) -> Result<i64, Problem> {
         self.exact_count(size).or_else(|| self.as_double()?.exact_count(size)).ok_or_else(|| {
             let mut step = Vec::new();
             append_amount(1, size, &mut step);

@@ -150,8 +150,8 @@ impl<'a> OrderBody<'a> {
         })?;
         let order = NewOrder {
             cl_ord_id: 0,
-            quantity: self.quantity.count("quantity", terms.lot_size)?,
-            price: count(&self.price, "price", terms.tick_size)?,
+            quantity: self.quantity.to_increments("quantity", terms.lot_size)?,
+            price: optional_increments(&self.price, "price", terms.tick_size)?,
             instrument,
             account: self.account,
             side: self.side,
@@ -164,9 +164,9 @@ impl<'a> OrderBody<'a> {
             time_in_force: self.time_in_force,
         };
         let mut attributes = Attributes {
-            stop_price: count(&self.stop_price, "stop_price", terms.tick_size)?.into(),
-            display_quantity: count(&self.display_quantity, "display_quantity", terms.lot_size)?.into(),
-            minimum_quantity: count(&self.minimum_quantity, "minimum_quantity", terms.lot_size)?.into(),
+            stop_price: optional_increments(&self.stop_price, "stop_price", terms.tick_size)?.into(),
+            display_quantity: optional_increments(&self.display_quantity, "display_quantity", terms.lot_size)?.into(),
+            minimum_quantity: optional_increments(&self.minimum_quantity, "minimum_quantity", terms.lot_size)?.into(),
             expire_time_ns: self.expire_time_us.map(expire_time_ns).transpose()?.into(),
             self_trade_group: self.self_trade_group,
             self_trade_prevention: self.self_trade_prevention,
@@ -221,9 +221,9 @@ impl<'a> ChangeBody<'a> {
     /// Builds the replace for an order of which `busted` lots were traded and then busted. The engine still counts
     /// those in the order's total; the client does not.
     pub fn resolve(&self, order_id: u64, busted: i64, terms: &Terms) -> Result<ExtendedReplace, Problem> {
-        let price = count(&self.price, "price", terms.tick_size)?;
-        let stop_price = count(&self.stop_price, "stop_price", terms.tick_size)?;
-        let quantity = count(&self.quantity, "quantity", terms.lot_size)?;
+        let price = optional_increments(&self.price, "price", terms.tick_size)?;
+        let stop_price = optional_increments(&self.stop_price, "stop_price", terms.tick_size)?;
+        let quantity = optional_increments(&self.quantity, "quantity", terms.lot_size)?;
         Ok(ExtendedReplace {
             price: price.into(),
             stop_price: stop_price.into(),
@@ -239,8 +239,8 @@ fn text_of(body: &[u8]) -> Result<&str, Problem> {
     Ok(text.strip_prefix('\u{feff}').unwrap_or(text))
 }
 
-fn count(amount: &Option<Amount>, name: &str, size: Size) -> Result<Option<i64>, Problem> {
-    amount.as_ref().map(|amount| amount.count(name, size)).transpose()
+fn optional_increments(amount: &Option<Amount>, name: &str, size: Size) -> Result<Option<i64>, Problem> {
+    amount.as_ref().map(|amount| amount.to_increments(name, size)).transpose()
 }
 
 fn expire_time_ns(time_us: i64) -> Result<i64, Problem> {

@@ -18,7 +18,7 @@ fn unix_us(text: &str) -> Option<i64> {
     let places: i8 = if whole.parse::<i64>().ok()? > UNIX_SECONDS_MAX { 3 } else { 6 };
     let truncated = format!("{whole}.{}", fraction.get(..fraction.len().min(places as usize))?);
     Decimal::read(text.as_bytes())?;
-    Decimal::read(truncated.as_bytes())?.count(Size { mantissa: 1, exponent: -places })
+    Decimal::read(truncated.as_bytes())?.to_increments(Size { mantissa: 1, exponent: -places })
 }
 
 fn rfc_3339_us(text: &str) -> Option<i64> {

@@ -201,7 +201,7 @@ impl JournalHandoff {
     }
 
     /// Journal: sets whether new commands are refused, because the disk is full or the journal was moved.
-    pub fn stop_intake(&self, stopped: bool) {
+    pub fn set_intake_stopped(&self, stopped: bool) {
         self.intake_stopped.store(stopped, Ordering::Release);
     }
 

@@ -105,7 +105,7 @@ impl OrderEntryHandler {
     /// Withdraws the receipt of a logout that was not completed.
     pub(super) fn abandon_logout(&mut self) {
         let Some(logout) = self.logout.take().filter(|logout| logout.receipt > logout.settled_before) else { return };
-        let outbound = OutboundMessage { kind: HEARTBEAT, route: &[], fields: &[], restarts: false };
+        let outbound = OutboundMessage { kind: HEARTBEAT, route: &[], fields: &[], resets_sequence: false };
         Annotation::Receipt(logout.settled_before).write(&outbound, self.next_in, &mut self.command);
         self.push();
         self.unsent_command = Some(self.last_command());

@@ -4,7 +4,7 @@ use super::{OrderEntryHandler, Resend};
 use crate::client::replay::{Purpose, Replay};
 use crate::session::resend::{Resender, write_keep_alive};
 use crate::trading::instruments::Instruments;
-use crate::trading::report::Missing;
+use crate::trading::report::MissingData;
 
 impl OrderEntryHandler {
     /// Starts the next resend if it is due. Returns true if it made progress.
@@ -40,7 +40,7 @@ impl OrderEntryHandler {
         self.replay = Some(Box::new(replay));
     }
 
-    pub(super) fn replay_next(&mut self, instruments: &Instruments, now_ns: i64) -> Result<bool, Missing> {
+    pub(super) fn replay_next(&mut self, instruments: &Instruments, now_ns: i64) -> Result<bool, MissingData> {
         let (Some(replay), Some((number, event, command))) = (&mut self.replay, self.history.peek()) else {
             return Ok(false);
         };

@@ -2,7 +2,7 @@
 //! status.
 
 use super::changes::{live_order, order_ref_of};
-use crate::session::SENDING_TIME_NS_MAX;
+use crate::session::CLOCK_SKEW_NS_MAX;
 use crate::trading::client_id::numeric_id;
 use crate::trading::instruments::{Instruments, symbol};
 use crate::trading::order_fields::{account_of, increments_of, side_of};
@@ -18,19 +18,19 @@ pub(super) fn already_received<'a>(
     instruments: &Instruments,
 ) -> Option<&'a Order> {
     let id = message.get(CL_ORD_ID)?;
-    let number = numeric_id(id);
+    let cl_ord_id = numeric_id(id);
     // After a reset the id may belong to a new request. One that is indistinguishable from a copy counts as a copy, so
     // that nothing trades twice.
     let is_copy = |earlier: &IdUse| {
         !earlier.is_before_reset
-            || has_terms(message, earlier, instruments)
+            || has_same_terms(message, earlier, instruments)
                 && (earlier.outlived_reset || may_have_existed(message, earlier.origin.time_ns))
     };
-    let mut copied = orders.assignments(number).filter(is_copy).map(|earlier| earlier.order);
+    let mut copied = orders.assignments(cl_ord_id).filter(is_copy).map(|earlier| earlier.order);
     match message.kind() {
         NEW_ORDER => copied.next(),
         REPLACE_REQUEST => copied
-            .find(|order| is_replace_of(message, number, order, orders))
+            .find(|order| is_replace_of(message, cl_ord_id, order, orders))
             .or_else(|| earlier_target(message, id, orders)),
         CANCEL_REQUEST => earlier_target(message, id, orders),
         _ => None,
@@ -41,7 +41,7 @@ pub(super) fn already_received<'a>(
 /// client's clock may be.
 fn may_have_existed(message: &Message, time_ns: i64) -> bool {
     let created_ns = message.get(TRANSACT_TIME).and_then(read_time);
-    created_ns.is_none_or(|created_ns| created_ns <= time_ns.saturating_add(SENDING_TIME_NS_MAX))
+    created_ns.is_none_or(|created_ns| created_ns <= time_ns.saturating_add(CLOCK_SKEW_NS_MAX))
 }
 
 /// Returns the order that an earlier copy of this cancel or rejected replace was about, unless the request can still
@@ -55,7 +55,8 @@ fn earlier_target<'a>(message: &Message, id: &[u8], orders: &'a Orders) -> Optio
         _ => order.order_id == order_ref.order_id,
     };
     let earlier = orders.requests(id).find(|earlier| {
-        is_named(earlier.order) && (!earlier.is_before_reset || may_have_existed(message, earlier.origin))
+        let received_ns = earlier.origin;
+        is_named(earlier.order) && (!earlier.is_before_reset || may_have_existed(message, received_ns))
     })?;
     let target = live_order(&order_ref, orders).map(|order| order.order_id);
     (target != Some(earlier.order.order_id)).then_some(earlier.order)
@@ -63,22 +64,22 @@ fn earlier_target<'a>(message: &Message, id: &[u8], orders: &'a Orders) -> Optio
 
 /// Returns true if the replace names the order that has, or had, its new ClOrdID. A replace that keeps the ClOrdID
 /// cannot be recognised.
-fn is_replace_of(message: &Message, number: u64, order: &Order, orders: &Orders) -> bool {
+fn is_replace_of(message: &Message, cl_ord_id: u64, order: &Order, orders: &Orders) -> bool {
     let Ok(order_ref) = order_ref_of(message) else { return false };
     order.is_replaced
-        && order_ref.orig_cl_ord_id != number
+        && order_ref.orig_cl_ord_id != cl_ord_id
         && [0, order.order_id].contains(&order_ref.order_id)
         && message.get(ORIG_CL_ORD_ID).is_none_or(|original_id| orders.had_cl_ord_id(order, original_id))
 }
 
 /// Compares symbol, side, account, quantity and price with those of the earlier request.
-fn has_terms(message: &Message, earlier: &IdUse, instruments: &Instruments) -> bool {
+fn has_same_terms(message: &Message, earlier: &IdUse, instruments: &Instruments) -> bool {
     let IdUse { order, origin, .. } = earlier;
     let Some(instrument) = instruments.get(order.instrument) else { return true };
-    let price = if message.get(PRICE).is_some() { PRICE } else { STOP_PX };
+    let price_tag = if message.get(PRICE).is_some() { PRICE } else { STOP_PX };
     message.get(SYMBOL) == Some(symbol(instrument))
         && side_of(message).is_ok_and(|side| side as u8 == order.side)
         && (message.get(ACCOUNT).is_none() || account_of(message) == Ok(order.account))
         && increments_of(message, ORDER_QTY, instrument.lot_size) == Ok(Some(origin.quantity))
-        && (origin.price.is_none() || increments_of(message, price, instrument.tick_size) == Ok(origin.price.get()))
+        && (origin.price.is_none() || increments_of(message, price_tag, instrument.tick_size) == Ok(origin.price.get()))
 }

@@ -1,6 +1,6 @@
 //! Reports for what the gateway itself has logged: outbound messages and order status requests.
 
-use super::{Missing, Report, ReportGenerator};
+use super::{MissingData, Report, ReportGenerator};
 use crate::trading::cancel_reject::{CancelReject, Target};
 use crate::trading::client_id::numeric_id;
 use crate::trading::commands;
@@ -29,7 +29,7 @@ impl ReportGenerator {
         command: &'a [u8],
         orders: &Orders,
         instruments: &Instruments,
-    ) -> Result<Report<'a>, Missing> {
+    ) -> Result<Report<'a>, MissingData> {
         let Some(mut report) = Report::parse(commands::fix_fields(command)) else {
             return Ok(Report { kind: tags::HEARTBEAT, route: Route::default(), fields: &[] });
         };
@@ -72,7 +72,7 @@ impl ReportGenerator {
         predates_schema_6: bool,
         orders: &Orders,
         instruments: &Instruments,
-    ) -> Result<(), Missing> {
+    ) -> Result<(), MissingData> {
         let (requested_id, order_id) = (field(request, CL_ORD_ID), field(request, ORDER_ID).and_then(read_number));
         let order = match requested_id {
             Some(id) if predates_schema_6 => orders.by_any_cl_ord_id(numeric_id(id)),
@@ -90,7 +90,7 @@ impl ReportGenerator {
                 .write(self.version, body);
             return Ok(());
         };
-        let instrument = instruments.get(order.instrument).ok_or(Missing::Instrument(order.instrument))?;
+        let instrument = instruments.get(order.instrument).ok_or(MissingData::Instrument(order.instrument))?;
         let (cause, id, time_ns) = (ExecKind::Status, order.id.text(), event.time_ns);
         // If the request used an earlier ClOrdID of the order, the report echoes it in OrigClOrdID (41).
         let original_id =

@@ -1,7 +1,7 @@
 //! Reports of commands that the engine has rejected.
 
 use super::tracking::rejected_order;
-use super::{CANCELS, Missing, REPLACES, ReportGenerator};
+use super::{CANCELS, MissingData, REPLACES, ReportGenerator};
 use crate::trading::cancel_reject::{CancelReject, Target};
 use crate::trading::commands::predates_schema_6;
 use crate::trading::execution::{ExecKind, ExecutionReport};
@@ -26,7 +26,7 @@ impl ReportGenerator {
         fix_fields: &[u8],
         orders: &Orders,
         instruments: &Instruments,
-    ) -> Result<&'static [u8], Missing> {
+    ) -> Result<&'static [u8], MissingData> {
         match event.template {
             new_order_codec::SBE_TEMPLATE_ID | new_order_extended_codec::SBE_TEMPLATE_ID => {
                 let Some(order) = rejected_order(event, command) else { return Ok(HEARTBEAT) };
@@ -58,7 +58,7 @@ impl ReportGenerator {
         event: &EventRow,
         live: &Order,
         instruments: &Instruments,
-    ) -> Result<(), Missing> {
+    ) -> Result<(), MissingData> {
         self.order_reject(event, live, RejectReason::DuplicateClOrdId, instruments)
     }
 
@@ -68,8 +68,8 @@ impl ReportGenerator {
         order: &Order,
         reason: RejectReason,
         instruments: &Instruments,
-    ) -> Result<(), Missing> {
-        let instrument = instruments.get(order.instrument).ok_or(Missing::Instrument(order.instrument))?;
+    ) -> Result<(), MissingData> {
+        let instrument = instruments.get(order.instrument).ok_or(MissingData::Instrument(order.instrument))?;
         let execution = ExecutionReport {
             cause: ExecKind::Rejected(reasons::of_order(reason, self.version)),
             exec_id: &self.exec_id,

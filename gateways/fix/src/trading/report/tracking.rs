@@ -1,7 +1,7 @@
 //! Updates the order index for events that change what a ClOrdID refers to: sequence resets, rejected orders, cancels
 //! and rejected replaces.
 
-use super::{CANCELS, Missing, ORDER_EVENTS, REPLACES, Report, apply};
+use super::{CANCELS, MissingData, ORDER_EVENTS, REPLACES, Report, apply};
 use crate::trading::cancel_reject::Target;
 use crate::trading::client_id::ClientOrderId;
 use crate::trading::commands;
@@ -16,7 +16,7 @@ use engine::rows::EventRow;
 use messages::{administered_codec, cancelled_codec, rejected_codec};
 
 /// Applies an event as [`ReportGenerator::report`](super::ReportGenerator::report) does, without building its message.
-pub fn apply_without_report(event: &EventRow, command: &[u8], orders: &mut Orders) -> Result<(), Missing> {
+pub fn apply_without_report(event: &EventRow, command: &[u8], orders: &mut Orders) -> Result<(), MissingData> {
     if ORDER_EVENTS.contains(&event.kind.into()) {
         apply(event, commands::fix_fields(command), orders)?;
     }
