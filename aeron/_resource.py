@@ -1,11 +1,12 @@
 """Base class of the objects that a client creates."""
 
-from typing import Any, Self
+from typing import Any
 
+from seriatim._common.closeable import Closeable
 from seriatim.aeron._gate import Gate
 
 
-class ClientResource:
+class ClientResource(Closeable):
     """A publication, subscription, image or counter, guarded by a gate. As a context manager it closes on exit."""
 
     _gate: Gate
@@ -29,9 +30,3 @@ class ClientResource:
     def close(self) -> None:
         """Close it. Idempotent, and safe inside a handler."""
         self._gate.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

@@ -8,17 +8,15 @@ that shares the directory, that id is unused or belongs to another process.
 import fcntl
 import os
 import pwd
-import weakref
 from contextlib import suppress
 from pathlib import Path
 
+from seriatim._common.closeable import Closeable, close_in_forked_child
 from seriatim.aeron._library import ffi, lib
 from seriatim.aeron.errors import DriverDeniedError, check
 
 _CNC_FILE = "cnc.dat"
 _LOCK_FILE = "driver.lock"
-
-_held: "weakref.WeakSet[DriverLock]" = weakref.WeakSet()
 
 
 def default_dir() -> str:
@@ -91,13 +89,13 @@ def _is_locked(path: str) -> bool | None:
     return False
 
 
-class DriverLock:
+class DriverLock(Closeable):
     """The lock that a driver in this process holds until :meth:`close`, or the end of the process."""
 
     def __init__(self, path: str) -> None:
         lock_path, temporary_path = Path(path, _LOCK_FILE), Path(path, f"{_LOCK_FILE}.new")
         self._fd = os.open(temporary_path, os.O_RDWR | os.O_CREAT, 0o644)
-        _held.add(self)
+        close_in_forked_child(self)
         with suppress(OSError):  # where a file system has no locks, the heartbeat alone decides
             fcntl.flock(self._fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
             temporary_path.rename(lock_path)  # only after locking: an unlocked lock file means that its driver is dead
@@ -106,12 +104,3 @@ class DriverLock:
         if self._fd >= 0:
             os.close(self._fd)
             self._fd = -1
-
-
-def _drop_in_child() -> None:
-    # The lock belongs to the open file, which a forked child shares: it would outlive the driver in the child.
-    for lock in list(_held):
-        lock.close()
-
-
-os.register_at_fork(after_in_child=_drop_in_child)

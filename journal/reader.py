@@ -4,10 +4,11 @@ import bisect
 import os
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any, NoReturn, Self
+from typing import Any, NoReturn
 
 import lmdb
 
+from seriatim._common.closeable import Closeable
 from seriatim.journal.errors import HistoryTruncated, JournalClosed, JournalDamaged, JournalError, OutOfOrder
 from seriatim.journal.format.block import Block
 from seriatim.journal.format.layout import TAIL_NAME, scan
@@ -25,7 +26,7 @@ RUN_BYTES = 64 << 10
 _POLLS_PER_SCAN = 64
 
 
-class JournalReader:
+class JournalReader(Closeable):
     """Reads the log, starting at its first block. Not thread-safe; any number of readers and processes may read at
     once.
 
@@ -417,9 +418,3 @@ class JournalReader:
             self._reset()
             self.meta.close()
             self._closed = True
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

@@ -6,10 +6,11 @@ import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
 import lmdb
 
+from seriatim._common.closeable import Closeable
 from seriatim._native import ffi
 from seriatim.journal.errors import (
     BlockTooLarge,
@@ -79,7 +80,7 @@ class WriterCounters:
     """Size of the blocks as stored in segments."""
 
 
-class JournalWriter:
+class JournalWriter(Closeable):
     """Appends blocks to a journal, which it creates if the directory is missing or empty. Not thread-safe.
 
     Each `append` is durable when it returns. The writer starts a new segment when opened and whenever one is full.
@@ -498,12 +499,6 @@ class JournalWriter:
     def _close_all(self) -> None:
         while self._closers:
             self._closers.pop()()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def _make_folder(folder: Path) -> list[Path]:

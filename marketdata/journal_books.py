@@ -1,10 +1,10 @@
 """Public books built directly from a journal, from its start and as it grows, without a publisher or a driver."""
 
 from pathlib import Path
-from typing import Self
 
 import numpy as np
 
+from seriatim._common.closeable import Closeable
 from seriatim.auth.keys import bare_key
 from seriatim.errors import PositionGone
 from seriatim.journal.maintenance.inventory import check_complete
@@ -17,7 +17,7 @@ FEED = 1
 """The feed id. These packets never leave the process, so any value will do."""
 
 
-class JournalBooks:
+class JournalBooks(Closeable):
     """Public books built from a journal, which a node may be writing. Call `poll` until `has_caught_up` is true, and
     then as often as needed. `key` authenticates the operator's skip overrides. A context manager; not thread-safe.
 
@@ -61,9 +61,3 @@ class JournalBooks:
         """Close the journal. The books remain readable."""
         self._source.close()
         self._market.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

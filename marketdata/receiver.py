@@ -3,10 +3,10 @@
 import os
 import time
 from contextlib import ExitStack
-from typing import Self
 
 import numpy as np
 
+from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._transport.drivers import check_running
 from seriatim.aeron import Aeron
@@ -25,7 +25,7 @@ log = Log("seriatim.receiver")
 IDLE_S = 2e-4
 
 
-class Receiver:
+class Receiver(Closeable):
     """Order books built from the public feed, exact whenever `is_current` is true. Call `poll` often; the books change
     only during calls. A context manager; not thread-safe.
 
@@ -158,9 +158,3 @@ class Receiver:
         self._is_closed = True
         if self._pid == os.getpid():
             self._link.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

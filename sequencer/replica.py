@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from dataclasses import asdict, dataclass
 from typing import Any, Self
 
+from seriatim._common.closeable import Closeable
 from seriatim._common.deferred import np
 from seriatim._common.native_results import take_bytes
 from seriatim._native import ffi, lib
@@ -64,7 +65,7 @@ class Skip:
     crc: int
 
 
-class Replica:
+class Replica(Closeable):
     """The sessions and the engine of a log, advanced block by block. A context manager; one thread at a time. `skips`
     are the authenticated overrides.
     """
@@ -190,9 +191,3 @@ class Replica:
         if self._native:
             ffi.release(self._native)
             self._native = ffi.NULL
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

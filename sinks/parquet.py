@@ -20,7 +20,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from decimal import Decimal
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 from urllib.parse import quote
 
 import numpy as np
@@ -28,6 +28,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
+from seriatim._common.closeable import Closeable
 from seriatim.engine import Instrument, instrument_of
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
@@ -44,7 +45,7 @@ DIGITS = 38
 """Total precision of a decimal column: the most that Parquet readers support."""
 
 
-class ParquetStore:
+class ParquetStore(Closeable):
     """A directory of Parquet files with a single writer. `decimals` is the scale of all prices and quantities in it."""
 
     events_max = 500_000
@@ -182,12 +183,6 @@ class ParquetStore:
         if self._lock >= 0:
             os.close(self._lock)
             self._lock = -1
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 @contextmanager

@@ -6,12 +6,13 @@ Each batch is written in one transaction with its checkpoint, so every event is 
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime, timedelta
-from typing import Any, Self
+from typing import Any
 
 import numpy as np
 import psycopg
 from psycopg.conninfo import conninfo_to_dict
 
+from seriatim._common.closeable import Closeable
 from seriatim.engine import instrument_of
 from seriatim.engine.order_state import OrderState, accepts, earlier_orders, states_after
 from seriatim.errors import ConfigError
@@ -59,7 +60,7 @@ same timeout, which releases the locks of an unfinished batch.
 """
 
 
-class PostgresStore:
+class PostgresStore(Closeable):
     """A connection to the database.
 
     Raises StoreUnavailable, and ConfigError if the database rejects a statement, belongs to another journal, or was
@@ -161,12 +162,6 @@ class PostgresStore:
     def close(self) -> None:
         """Close the connection."""
         self._connection.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def _connect(address: str) -> psycopg.Connection[Any]:

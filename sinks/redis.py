@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from decimal import Context, Decimal
-from typing import Any, Self
+from typing import Any
 from urllib.parse import urlsplit
 
 import numpy as np
@@ -21,6 +21,7 @@ from redis.cluster import RedisCluster
 from redis.exceptions import AuthenticationError, RedisError
 from redis.retry import Retry
 
+from seriatim._common.closeable import Closeable
 from seriatim.engine import EventKind, Instrument, instrument_of
 from seriatim.engine.order_state import OrderState, earlier_orders, states_after
 from seriatim.errors import ConfigError
@@ -45,7 +46,7 @@ Order = dict[str, Any]
 """Fields of an open order's hash."""
 
 
-class RedisStore:
+class RedisStore(Closeable):
     """A connection to a Redis server or cluster. `keep` is the approximate length of each stream; None keeps all."""
 
     events_max = 10_000
@@ -141,12 +142,6 @@ class RedisStore:
     def close(self) -> None:
         """Close the connection."""
         self._redis.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def _connect(address: str) -> Any:

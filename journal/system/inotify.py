@@ -4,13 +4,14 @@ import ctypes
 import os
 import select
 from pathlib import Path
-from typing import Self
+
+from seriatim._common.closeable import Closeable
 
 IN_MODIFY, IN_MOVED_TO = 0x2, 0x80
 EVENTS_BYTES = 1 << 16
 
 
-class DirectoryWatch:
+class DirectoryWatch(Closeable):
     """Watches a directory for writes. Where inotify is unavailable (low limits, or a remote file system), every wait
     runs to its timeout.
     """
@@ -35,9 +36,3 @@ class DirectoryWatch:
         if self._fd >= 0:
             os.close(self._fd)
             self._fd = -1
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

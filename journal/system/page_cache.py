@@ -2,12 +2,13 @@
 
 import os
 from pathlib import Path
-from typing import Self
+
+from seriatim._common.closeable import Closeable
 
 STEP_BYTES = 8 << 20
 
 
-class CacheHandover:
+class CacheHandover(Closeable):
     """Frees a closed segment's cached pages step by step, as the next segment grows into that memory.
 
     Recently used pages are the fastest. Otherwise each commit takes untouched pages, which a virtual machine must first
@@ -28,12 +29,6 @@ class CacheHandover:
 
     def close(self) -> None:
         os.close(self._fd)
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def _drop(fd: int, start: int, length: int) -> None:

@@ -7,8 +7,8 @@ loads it back and compares.
 import time
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
-from typing import Self
 
+from seriatim._common.closeable import Closeable
 from seriatim.errors import SnapshotRefused
 from seriatim.journal.storage.claims import WarningLogger
 from seriatim.sequencer.recovery.snapshot_store import store_snapshot
@@ -18,7 +18,7 @@ PAUSE_FACTOR = 20
 """The pause after a snapshot is this many times its duration, which is about a second for a large venue."""
 
 
-class SnapshotSchedule:
+class SnapshotSchedule(Closeable):
     """Writes a verified snapshot to `folder` every `every` commands; 0 disables snapshots. A context manager."""
 
     def __init__(self, folder: Path, every: int, cluster_id: bytes, start_seq: int, log: WarningLogger) -> None:
@@ -73,9 +73,3 @@ class SnapshotSchedule:
         """Wait for the snapshot in progress."""
         self._executor.shutdown()
         self._finish()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

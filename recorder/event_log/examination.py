@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryFile
 from threading import Timer
-from typing import Self
 
+from seriatim._common.closeable import Closeable
 from seriatim.engine import EVENT
 from seriatim.recorder.event_log.layout import segments
 
@@ -78,7 +78,7 @@ def _examine_in_child(
     return ends
 
 
-class Examination:
+class Examination(Closeable):
     """Examines the segments before the one that holds `until_seq`, in the background. A context manager."""
 
     def __init__(self, folder: Path, until_seq: int, *, row_bytes: int = EVENT.itemsize) -> None:
@@ -108,12 +108,6 @@ class Examination:
             self._child.wait()
             self._child = None
         self._output.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def _command(folder: Path, first_seqs: list[int], row_bytes: int) -> list[str]:

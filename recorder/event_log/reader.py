@@ -9,11 +9,12 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, ClassVar, Self, SupportsIndex
+from typing import Any, ClassVar, SupportsIndex
 
 import lmdb
 import numpy as np
 
+from seriatim._common.closeable import Closeable
 from seriatim.engine import EVENT
 from seriatim.journal.errors import EventLogDamaged, HistoryTruncated, JournalClosed
 from seriatim.journal.format.layout import segment_path
@@ -47,7 +48,7 @@ SEQ_MAX = 2**64 - 1
 _POLLS_PER_SCAN = 64
 
 
-class EventLog:
+class EventLog(Closeable):
     """Reads an event log, which a recorder may be writing. Not thread-safe. All results are copies.
 
     Raises `EventLogMismatch`; reading raises `EventLogDamaged`.
@@ -377,12 +378,6 @@ class EventLog:
         self._closed = True
         while self._open_segments:
             self._open_segments.popitem()[1][1].close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def _entries(cursor: Any, first: bytes, end: bytes) -> Iterator[tuple[bytes, Any]]:

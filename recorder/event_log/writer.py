@@ -8,11 +8,11 @@ import errno
 import os
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Self
 
 import lmdb
 import numpy as np
 
+from seriatim._common.closeable import Closeable
 from seriatim.engine import EVENT
 from seriatim.journal.errors import (
     EventLogDamaged,
@@ -54,7 +54,7 @@ TRIES = 3
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)
 
 
-class EventLogWriter:
+class EventLogWriter(Closeable):
     """Appends records to an event log. Creates the directory if needed, and sets aside a log in another release's
     format.
 
@@ -233,12 +233,6 @@ class EventLogWriter:
         """Close without writing pending records: `commit` first."""
         self._close_segment()
         self._lock.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def _extend_sparse(path: Path, _start: int, end: int) -> None:

@@ -3,8 +3,8 @@
 import time
 from collections.abc import Iterator
 from itertools import chain
-from typing import Self
 
+from seriatim._common.closeable import Closeable
 from seriatim.errors import FollowerBehind
 from seriatim.journal import JournalClosed
 from seriatim.recorder.event_log import SequencedEvent
@@ -16,7 +16,7 @@ LAG_INTERVAL_S = 1.0
 IDLE_MIN_S, IDLE_MAX_S = 2e-5, 1e-3
 
 
-class Follower:
+class Follower(Closeable):
     """The result of `follow`: an endless iterator over batches, and a context manager. Not thread-safe."""
 
     def __init__(self, source: Source, behind_max: int | None = None) -> None:
@@ -89,9 +89,3 @@ class Follower:
         """Release all resources. Idempotent."""
         self._closed = True
         self._source.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

@@ -15,8 +15,8 @@ live orders to anyone who may log on to it. `InstrumentsRequest` returns the ins
 import contextlib
 import os
 from functools import partial
-from typing import Self
 
+from seriatim._common.closeable import Closeable
 from seriatim._common.limits import FOLLOWER_TERM_BYTES
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
@@ -63,7 +63,7 @@ END_REFRESH_CYCLES = 64
 """The end of the journal is refreshed once per this many duty cycles."""
 
 
-class ReplayService:
+class ReplayService(Closeable):
     """Serves commands and events to followers. A context manager; `do_work` does all the work and never blocks on a
     follower.
     """
@@ -239,9 +239,3 @@ class ReplayService:
             follower.close()
         self._followers.clear()
         self._log.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

@@ -8,8 +8,8 @@ import subprocess
 import sys
 from contextlib import suppress
 from dataclasses import asdict, dataclass
-from typing import Self
 
+from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 
 READ_BYTES = 1 << 16
@@ -27,7 +27,7 @@ class RetentionSettings:
     """The operator's key in hexadecimal, to authenticate the journal's overrides."""
 
 
-class Retention:
+class Retention(Closeable):
     """Runs the child process and forwards its log. A context manager; `do_work` never blocks."""
 
     def __init__(self, settings: RetentionSettings, log: Log) -> None:
@@ -75,9 +75,3 @@ class Retention:
             self._child.kill()
             self._child.wait()
         self._output.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()

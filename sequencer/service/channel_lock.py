@@ -11,13 +11,12 @@ import hashlib
 import os
 import socket
 import time
-import weakref
 from collections.abc import Iterable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Self
 
+from seriatim._common.closeable import Closeable, close_in_forked_child
 from seriatim._common.log import Log
 from seriatim.aeron import DriverActiveError
 from seriatim.config import INGRESS_STREAM
@@ -31,8 +30,6 @@ delays.
 """
 
 RETRY_S = 0.01
-
-_held_locks: "weakref.WeakSet[ChannelLock]" = weakref.WeakSet()
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +54,7 @@ INGRESS = ChannelUse(
 )
 
 
-class ChannelLock:
+class ChannelLock(Closeable):
     """Locks one channel of the driver in `aeron_dir` for a use. A context manager. Raises the use's error if another
     process holds the lock.
     """
@@ -77,7 +74,7 @@ class ChannelLock:
             raise
         os.ftruncate(self._fd, 0)
         os.pwrite(self._fd, f"{os.getpid()}\n".encode(), 0)
-        _held_locks.add(self)
+        close_in_forked_child(self)
 
     def _acquire(self, aeron_dir: str, channel: str) -> None:
         deadline = time.monotonic() + LOCK_TIMEOUT_S
@@ -106,21 +103,6 @@ class ChannelLock:
         if self._fd >= 0:
             os.close(self._fd)
             self._fd = -1
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
-
-
-def _drop_in_child() -> None:
-    # A forked child shares the open file, and would keep the lock after the parent has exited.
-    for lock in list(_held_locks):
-        lock.close()
-
-
-os.register_at_fork(after_in_child=_drop_in_child)
 
 
 def lock_channels(stack: ExitStack, use: ChannelUse, aeron_dir: str, channels: Iterable[str]) -> None:

@@ -6,8 +6,9 @@ import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Generic, Protocol, Self, TypeVar
+from typing import Generic, Protocol, TypeVar
 
+from seriatim._common.closeable import Closeable
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._transport.drivers import CNC_FILE, driver_runs
@@ -28,7 +29,7 @@ S = TypeVar("S", bound=Service)
 T = TypeVar("T")
 
 
-class DriverLink(Generic[S]):
+class DriverLink(Closeable, Generic[S]):
     """Connects whenever a driver is available, and reconnects after it restarts. The process, named `who` in logs,
     keeps working without one.
 
@@ -98,12 +99,6 @@ class DriverLink(Generic[S]):
         self._checked_at = math.inf
         self.service = None
         self._stack.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def _cnc_inode(aeron_dir: str) -> int | None:

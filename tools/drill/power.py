@@ -17,11 +17,12 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 from queue import SimpleQueue
-from typing import Any, Self
+from typing import Any
 
 import numpy as np
 
 from seriatim import _native
+from seriatim._common.closeable import Closeable
 from seriatim.client import Client, administer
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.journal import Block, JournalReader
@@ -271,7 +272,7 @@ def check_image(
         cuts.examples.append(f"power cut after record {cut.index}, {image.how}: {problem}")
 
 
-class RecoveryWorkers:
+class RecoveryWorkers(Closeable):
     """A pool of child processes that recover images, one per calling thread. A worker that dies is replaced."""
 
     def __init__(self, mutant: str | None = None) -> None:
@@ -300,10 +301,7 @@ class RecoveryWorkers:
         pipe = subprocess.PIPE
         return subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL, text=True)
 
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
+    def close(self) -> None:
         children = [self._idle.get() for _child in range(WORKERS)]
         for child in filter(None, children):
             stop_worker(child)

@@ -5,7 +5,8 @@ import struct
 from dataclasses import dataclass
 from enum import IntEnum
 from pathlib import Path
-from typing import Self
+
+from seriatim._common.closeable import Closeable
 
 _RECORD = struct.Struct("<IIQQqqqQ")
 
@@ -74,7 +75,7 @@ def read_trace(path: Path) -> list[TraceRecord]:
     return records
 
 
-class Acknowledgements:
+class Acknowledgements(Closeable):
     """Appends client acknowledgements and node kills to a trace, in order with the traced changes."""
 
     def __init__(self, path: Path) -> None:
@@ -88,8 +89,5 @@ class Acknowledgements:
         """Record that the traced process `pid` is dead."""
         os.write(self._fd, _RECORD.pack(RecordKind.KILLED, 0, 0, 0, 0, 0, pid, 0))
 
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
+    def close(self) -> None:
         os.close(self._fd)

@@ -4,8 +4,8 @@ import json
 from collections import deque
 from dataclasses import asdict
 from pathlib import Path
-from typing import Self
 
+from seriatim._common.closeable import Closeable
 from seriatim.engine import Event
 from seriatim.engine.event_text import event_text
 from seriatim.recorder.event_log import SequencedEvent
@@ -13,7 +13,7 @@ from seriatim.recorder.follow.sources import ReplicaSource
 from seriatim.schemas.plain import plain
 
 
-class EventLookup:
+class EventLookup(Closeable):
     """Replays the journal in a replica and returns the events of each seq, from `from_seq` on.
 
     A context manager. `key` authenticates the journal's overrides. Raises the errors of `follow`.
@@ -38,10 +38,7 @@ class EventLookup:
             events.append(self._pending.popleft().event)
         return events
 
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
+    def close(self) -> None:
         self._source.close()
 
 
