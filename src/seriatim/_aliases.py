@@ -33,17 +33,32 @@ NAMES = {
 }
 """By current import path: former name to current name. Each of these modules ends with `add_aliases(globals())`."""
 
+PICKLED_MODULES = {
+    "seriatim.journal": [f"seriatim.journal.{name}" for name in ("block", "meta", "position", "verify")],
+    "seriatim.recorder.event_log": ["seriatim.journal.event_log.examine", "seriatim.journal.event_log.told"],
+    "seriatim.recorder.follow": ["seriatim.sequencer.follow.following"],
+    "seriatim.marketdata": ["seriatim.marketdata.market"],
+}
+"""By offering package: the former internal modules that defined its classes, which stored pickles name."""
+
 
 def add_aliases(namespace: dict[str, Any]) -> None:
     """Add a module's former names to its namespace and `__all__`, and bind its former submodules that are loaded."""
-    names = NAMES[namespace["__name__"]]
+    path = namespace["__name__"]
+    names = NAMES[path]
     namespace.update({former: namespace[current] for former, current in names.items()})
     if "__all__" in namespace:
         namespace["__all__"] = [*namespace["__all__"], *names]
     for former, current in MODULES.items():
         package, _, name = former.rpartition(".")
-        if package == namespace["__name__"] and current in sys.modules:
+        if package == path and current in sys.modules:
             namespace[name] = sys.modules[current]
+    # A pickle names the module that defined a class, not the package that offers it.
+    for former, current in names.items():
+        if isinstance(renamed := namespace[current], type):
+            setattr(sys.modules[renamed.__module__], former, renamed)
+    # Not left to `AliasImporter`: importing `journal.verify` would replace the function of that name with a module.
+    sys.modules.update(dict.fromkeys(PICKLED_MODULES.get(path, ()), sys.modules[path]))
 
 
 class AliasImporter:

@@ -5,11 +5,15 @@ import subprocess
 import sys
 from importlib import import_module
 from inspect import signature
+from pathlib import Path
 from pkgutil import resolve_name
 
 import pytest
 
+from seriatim import journal, marketdata, simulator
 from seriatim._aliases import MODULES, NAMES
+from seriatim.recorder import event_log
+from seriatim.recorder.follow import Follower
 
 
 def test_a_former_path_is_the_current_module():
@@ -34,6 +38,38 @@ def test_every_form_of_import_works_as_the_first_import():
 
 def test_a_pickle_that_names_a_former_path_loads():
     assert pickle.loads(b"cseriatim.users\nUser\n.") is import_module("seriatim.auth.users").User
+
+
+PICKLE = Path(__file__).with_name("eec19dc.pickle")
+"""A list of values and a list of classes, pickled by release eec19dc."""
+
+
+def test_a_pickle_of_an_earlier_release_loads():
+    (*values, state, mismatch, violation), classes = pickle.loads(PICKLE.read_bytes())
+    assert values == [
+        journal.Position(7, bytes(32), 9, 2, 5),
+        journal.Vote(3, 1),
+        journal.Frame(1, 2, 3, memoryview(b"x")),
+        journal.Report([journal.SegmentReport(1, 4)], ["torn"]),
+        event_log.SegmentEnd(1, None, 4, 9, 6),
+    ]
+    assert state == marketdata.Books().standing
+    assert (type(mismatch), type(violation)) == (journal.EventLogMismatch, simulator.InvariantViolation)
+    assert classes == [
+        *(journal.Block, journal.FrameTable, journal.Meta, journal.HistoryTruncated),
+        *(event_log.Examination, event_log.SessionEventBatch, marketdata.MarketReplica, marketdata.Packets, Follower),
+    ]
+
+
+def test_a_pickle_loads_before_any_import_and_replaces_no_function():
+    program = f"""
+import pickle
+pickle.loads({PICKLE.read_bytes()!r})
+from seriatim.journal import verify
+from seriatim.journal.event_log import examine
+assert callable(verify) and callable(examine)
+"""
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=60)
 
 
 def test_an_unknown_module_is_still_not_found():
