@@ -3,7 +3,6 @@
 import json
 import time
 from collections.abc import Iterable
-from pathlib import Path
 from typing import Any
 
 import click
@@ -26,6 +25,7 @@ from seriatim.tools.options.market_source import (
     resolve_instruments,
 )
 from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.shared import option
 from seriatim.tools.output.tables import console, plain_table
 from seriatim.tools.runtime.signals import stop_signals
 
@@ -36,20 +36,10 @@ BOOKS_SHOWN = 4
 
 @click.command("book")
 @market_source_options
-@click.option("--depth", type=Integer(1, 1_000), default=5, show_default=True, help="Price levels per side.")
-@click.option("--once", is_flag=True, help="Print the books once and exit (the default without a terminal).")
-@click.option("--json", "as_json", is_flag=True, help="Print a JSON line for a book whenever it changes.")
-def command(
-    *,
-    journal: Path | None,
-    instruments: tuple[int, ...],
-    channel: str,
-    aeron_dir: str,
-    key_file: Path | None,
-    depth: int,
-    once: bool,
-    as_json: bool,
-) -> None:
+@option("--depth", type=Integer(1, 1_000), default=5, help="Price levels per side.")
+@option("--once", is_flag=True, help="Print the books once and exit (the default without a terminal).")
+@option("--json", "as_json", is_flag=True, help="Print a JSON line for a book whenever it changes.")
+def command(*, instruments: tuple[int, ...], depth: int, once: bool, as_json: bool, **source: Any) -> None:
     """Show the best price levels of each instrument, live until Ctrl-C.
 
     The books are built from the directory JOURNAL, which a node may be writing. Without JOURNAL they come from the feed
@@ -63,7 +53,7 @@ def command(
       seriatim book my-journal --instrument OAK --depth 10 --once
       seriatim book --json --channel 'aeron:udp?endpoint=127.0.0.1:9303'
     """
-    with stop_signals() as stopped, market_view(journal, channel, aeron_dir, key_file) as market:
+    with stop_signals() as stopped, market_view(**source) as market:
         instruments = resolve_instruments(market.books, instruments)
         if as_json:
             print_books(market.books, instruments or market.books.instruments, depth)

@@ -1,14 +1,15 @@
 """`seriatim driver`: run a standalone Aeron media driver."""
 
+from collections.abc import Callable
+
 import click
 
 from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim._common.log import Log
 from seriatim._transport.drivers import start_driver
 from seriatim.tools.options.param_types import Number
-from seriatim.tools.options.shared import driver_option
-from seriatim.tools.output.logs import set_up_logs
-from seriatim.tools.runtime.parent import parent_options, parent_watch
+from seriatim.tools.options.shared import driver_option, option
+from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.runtime.systemd import notify_ready
 
@@ -20,25 +21,15 @@ log = Log("seriatim.driver")
 
 @click.command("driver")
 @driver_option("Media driver directory; nodes and clients must use the same one")
-@click.option("--low-latency", is_flag=True, help="Busy-spin when idle, which uses a whole core.")
-@click.option(
+@option("--low-latency", is_flag=True, help="Busy-spin when idle, which uses a whole core.")
+@option(
     "--liveness-s",
     type=Number(1.0, 9.0),
     default=CLIENT_LIVENESS_NS / 1e9,
-    show_default=True,
     help="Seconds without a heartbeat after which a node or client is considered dead.",
 )
-@parent_options
-@click.option("--json", "as_json", is_flag=True, help="Log as JSON lines.")
-def command(
-    *,
-    aeron_dir: str,
-    low_latency: bool,
-    liveness_s: float,
-    with_parent: bool,
-    parent_pid: int | None,
-    as_json: bool,
-) -> None:
+@service()
+def command(*, aeron_dir: str, low_latency: bool, liveness_s: float, parent_exited: Callable[[], bool]) -> None:
     """Run a standalone Aeron media driver until SIGINT or SIGTERM.
 
     By default a node embeds a driver, which stops with it. A standalone driver outlives nodes, so clients and gateways
@@ -49,8 +40,6 @@ def command(
       seriatim driver --aeron-dir /dev/shm/venue
       seriatim node my-journal --aeron-dir /dev/shm/venue --outside-driver
     """
-    parent_exited = parent_watch(with_parent, parent_pid)
-    set_up_logs(as_json)
     with stop_signals() as stopped, start_driver(aeron_dir, low_latency, liveness_s) as driver:
         log.info("driver started", aeron_dir=driver.dir)
         notify_ready()

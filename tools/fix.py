@@ -15,13 +15,13 @@ from seriatim.errors import ConfigError, FixRejected, NoAnswer
 from seriatim.gateways.fix.client import REJECT, RESERVED_TAGS, SESSION_KINDS, FixClient
 from seriatim.gateways.fix.message import Message, text_of
 from seriatim.tools.options.param_types import Duration, NonEmptyPath, Number
+from seriatim.tools.options.shared import FILE, option
 
 ORDER_ENTRY_TYPES = ("D", "F", "G", "q")
 """MsgType (35) values of order entry messages, which need ClOrdID (11) and TransactTime (60)."""
 ORDER_TYPES = ("D", "G")
 EXECUTION_REPORT, CANCEL_REJECT, BUSINESS_REJECT, MARKET_DATA_REJECT = "8", "9", "j", "Y"
 FIELD_SEPARATOR = re.compile(r"[|\x01](?=\d+=|$)")
-FILE = NonEmptyPath(exists=True, dir_okay=False)
 
 
 class Address(click.ParamType):
@@ -65,52 +65,44 @@ def command() -> None:
 @command.command("send", short_help="Log on, send one message and print the responses.")
 @click.argument("address", type=Address())
 @click.argument("fields", type=FieldList(), nargs=-1)
-@click.option("--sender", metavar="ID", required=True, help="Your SenderCompID (49).")
-@click.option("--target", metavar="ID", required=True, help="TargetCompID (56): the venue's CompID.")
-@click.option(
-    "--fix", "version", metavar="VERSION", default="4.4", show_default=True, help="FIX version, e.g. 4.2 or 5.0SP2."
-)
-@click.option(
+@option("--sender", metavar="ID", required=True, help="Your SenderCompID (49).")
+@option("--target", metavar="ID", required=True, help="TargetCompID (56): the venue's CompID.")
+@option("--fix", "version", metavar="VERSION", default="4.4", help="FIX version, e.g. 4.2 or 5.0SP2.")
+@option(
     "--header", type=FieldList(), multiple=True, help="Header field for every message, such as 50=JANE. Repeatable."
 )
-@click.option("--username", metavar="NAME", default="", help="Username (553) for the Logon.")
-@click.option(
+@option("--username", metavar="NAME", default="", help="Username (553) for the Logon.")
+@option(
     "--password-file",
     type=FILE,
     help="File with the Password (554) for the Logon; sent as RawData (96) before FIX 4.3.",
 )
-@click.option("--tls", is_flag=True, help="Use TLS with this machine's trusted certificates.")
-@click.option("--ca", type=FILE, help="Use TLS and trust only the certificates in this PEM file.")
-@click.option("--certificate", type=FILE, help="Use TLS with the client certificate and key in this PEM file.")
-@click.option(
+@option("--tls", is_flag=True, help="Use TLS with this machine's trusted certificates.")
+@option("--ca", type=FILE, help="Use TLS and trust only the certificates in this PEM file.")
+@option("--certificate", type=FILE, help="Use TLS with the client certificate and key in this PEM file.")
+@option(
     "--numbers",
     type=NonEmptyPath(dir_okay=False),
     help="File that stores the sequence numbers between runs. Delete it to reset them to 1.",
 )
-@click.option(
+@option(
     "--timeout",
     "timeout_s",
     type=Number(0.1, 3_600),
     default=10.0,
-    show_default=True,
     metavar="SECONDS",
     help="Timeout for the Logon and for the first response.",
 )
-@click.option(
-    "--wait",
-    "wait_s",
-    type=Duration(),
-    default="500ms",
-    show_default=True,
-    help="Exit when no further message arrives for this long.",
+@option(
+    "--wait", "wait_s", type=Duration(), default="500ms", help="Exit when no further message arrives for this long."
 )
-@click.option(
+@option(
     "--verbose",
     "-v",
     is_flag=True,
     help="Print every message in both directions to stderr, including Logon and Logout.",
 )
-@click.option("--json", "as_json", is_flag=True, help="Print JSON lines keyed by tag; a repeated tag has a list.")
+@option("--json", "as_json", is_flag=True, help="Print JSON lines keyed by tag; a repeated tag has a list.")
 def send_command(
     *,
     address: tuple[str, int],

@@ -23,21 +23,16 @@ from seriatim.gateways.http.settings import LISTEN as HTTP_LISTEN
 from seriatim.gateways.http.settings import MARKET_LISTEN, HttpConfig
 from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.tools.options.gateway_settings import SettingsFile
-from seriatim.tools.options.shared import FILE, client_options, driver_option
-from seriatim.tools.output.logs import set_up_logs
+from seriatim.tools.options.shared import FILE, client_options, driver_option, option
 from seriatim.tools.output.tables import console, plain_table, print_line
-from seriatim.tools.runtime.parent import parent_options, parent_watch
+from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.runtime.systemd import notify_ready
 
 log = Log("seriatim.gateway")
 
 
-def gateway_options(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the common gateway options: credentials, media driver, parent process and log format."""
-    as_json = click.option("--json", "as_json", is_flag=True, help="Log as JSON lines.")
-    driver = driver_option("Directory of the node's media driver")
-    return client_options(driver(parent_options(as_json(command))))
+node_driver_option = driver_option("Directory of the node's media driver")
 
 
 def refuse_credential_options(key_file: Path | None, user: str) -> None:
@@ -66,17 +61,17 @@ def command() -> None:
 
 
 @command.command("fix")
-@click.option("--config", "config_file", type=FILE, help="TOML file with the clients and other settings.")
-@click.option(
-    "--listen", multiple=True, metavar="HOST:PORT", help=f"Order entry address. Repeatable. [default: {LISTEN}]"
-)
-@click.option(
+@option("--config", "config_file", type=FILE, help="TOML file with the clients and other settings.")
+@option("--listen", multiple=True, metavar="HOST:PORT", help=f"Order entry address. Repeatable. [default: {LISTEN}]")
+@option(
     "--market-data",
     multiple=True,
     metavar="HOST:PORT",
     help=f"Market data address. Repeatable. [default: {MARKET_DATA}]",
 )
-@gateway_options
+@client_options
+@node_driver_option
+@service()
 def fix(
     *,
     config_file: Path | None,
@@ -85,9 +80,7 @@ def fix(
     key_file: Path | None,
     user: str,
     aeron_dir: str,
-    with_parent: bool,
-    parent_pid: int | None,
-    as_json: bool,
+    parent_exited: Callable[[], bool],
 ) -> None:
     """Run the FIX gateway (FIX 4.2, 4.4 and 5.0 SP2).
 
@@ -99,8 +92,6 @@ def fix(
       seriatim gateway fix
       seriatim gateway fix --config fix.toml
     """
-    parent_exited = parent_watch(with_parent, parent_pid)
-    set_up_logs(as_json)
     if config_file is not None:
         refuse_credential_options(key_file, user)
         config = read_config(config_file, aeron_dir)
@@ -117,10 +108,12 @@ def fix(
 
 
 @command.command("http")
-@click.option("--config", "config_file", type=FILE, help="TOML file with the API keys and other settings.")
-@click.option("--listen", metavar="HOST:PORT", help=f"HTTP address. [default: {HTTP_LISTEN}]")
-@click.option("--market-data", metavar="HOST:PORT", help=f"Market data WebSocket address. [default: {MARKET_LISTEN}]")
-@gateway_options
+@option("--config", "config_file", type=FILE, help="TOML file with the API keys and other settings.")
+@option("--listen", metavar="HOST:PORT", help=f"HTTP address. [default: {HTTP_LISTEN}]")
+@option("--market-data", metavar="HOST:PORT", help=f"Market data WebSocket address. [default: {MARKET_LISTEN}]")
+@client_options
+@node_driver_option
+@service()
 def http(
     *,
     config_file: Path | None,
@@ -129,9 +122,7 @@ def http(
     key_file: Path | None,
     user: str,
     aeron_dir: str,
-    with_parent: bool,
-    parent_pid: int | None,
-    as_json: bool,
+    parent_exited: Callable[[], bool],
 ) -> None:
     """Run the HTTP gateway for orders and market data.
 
@@ -144,8 +135,6 @@ def http(
     """
     from seriatim.gateways.http.server import serve  # noqa: PLC0415 - FastAPI takes long to load
 
-    parent_exited = parent_watch(with_parent, parent_pid)
-    set_up_logs(as_json)
     if config_file is not None:
         refuse_credential_options(key_file, user)
         config = read_http_config(config_file, aeron_dir)
@@ -169,20 +158,11 @@ def http(
 
 
 @command.command("grpc")
-@click.option("--config", "config_file", type=FILE, help="TOML file with TLS and other settings.")
-@click.option("--listen", metavar="HOST:PORT", help=f"gRPC address. [default: {GRPC_LISTEN}]")
-@driver_option("Directory of the node's media driver")
-@parent_options
-@click.option("--json", "as_json", is_flag=True, help="Log as JSON lines.")
-def grpc(
-    *,
-    config_file: Path | None,
-    listen: str | None,
-    aeron_dir: str,
-    with_parent: bool,
-    parent_pid: int | None,
-    as_json: bool,
-) -> None:
+@option("--config", "config_file", type=FILE, help="TOML file with TLS and other settings.")
+@option("--listen", metavar="HOST:PORT", help=f"gRPC address. [default: {GRPC_LISTEN}]")
+@node_driver_option
+@service()
+def grpc(*, config_file: Path | None, listen: str | None, aeron_dir: str, parent_exited: Callable[[], bool]) -> None:
     """Run the gRPC gateway, a fallback for clients whose UDP is blocked.
 
     It relays their messages to a node and its recorder. It has no key: each client logs on with its own.
@@ -192,8 +172,6 @@ def grpc(
       seriatim gateway grpc
       seriatim gateway grpc --config grpc.toml
     """
-    parent_exited = parent_watch(with_parent, parent_pid)
-    set_up_logs(as_json)
     try:
         from seriatim.gateways.grpc.server import serve  # noqa: PLC0415 - grpcio is optional
     except ImportError as error:
@@ -212,7 +190,7 @@ def grpc(
 
 @command.command("key")
 @click.argument("name")
-@click.option("--json", "as_json", is_flag=True, help="Print the key and its hash as JSON.")
+@option("--json", "as_json", is_flag=True, help="Print the key and its hash as JSON.")
 def key(*, name: str, as_json: bool) -> None:
     """Generate an API key for the HTTP gateway.
 
@@ -231,7 +209,7 @@ def key(*, name: str, as_json: bool) -> None:
 
 
 @command.command("status")
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line per gateway.")
+@option("--json", "as_json", is_flag=True, help="Print one JSON line per gateway.")
 def status(*, as_json: bool) -> None:
     """Show the clients of the local FIX gateways.
 

@@ -6,12 +6,13 @@ import click
 
 from seriatim.auth.keys import write_key
 from seriatim.tools.options.param_types import NonEmptyPath
+from seriatim.tools.options.shared import json_option
 from seriatim.tools.output import emit
 
 
 @click.command("keygen")
 @click.argument("file", type=NonEmptyPath(dir_okay=False))
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
+@json_option
 def command(file: Path, *, as_json: bool) -> None:
     """Write a new random logon key to FILE, readable only by you.
 

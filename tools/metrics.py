@@ -20,10 +20,9 @@ from seriatim._common.log import Log
 from seriatim.errors import ConfigError
 from seriatim.gateways.settings import address_of
 from seriatim.metrics.counters import Count, counts
-from seriatim.tools.options.shared import driver_option
-from seriatim.tools.output.logs import set_up_logs
+from seriatim.tools.options.shared import driver_option, option
 from seriatim.tools.output.metric_help import help_text
-from seriatim.tools.runtime.parent import parent_options, parent_watch
+from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.runtime.systemd import notify_ready
 
@@ -119,11 +118,10 @@ def readiness(aeron_dir: str) -> tuple[bool, str]:
 
 
 @click.command("metrics")
-@click.option("--listen", metavar="HOST:PORT", default=LISTEN, show_default=True, help="HTTP address to listen on.")
+@option("--listen", metavar="HOST:PORT", default=LISTEN, help="HTTP address to listen on.")
 @driver_option("Media driver directory; the driver may start later or restart")
-@parent_options
-@click.option("--json", "as_json", is_flag=True, help="Log as JSON lines.")
-def command(*, listen: str, aeron_dir: str, with_parent: bool, parent_pid: int | None, as_json: bool) -> None:
+@service()
+def command(*, listen: str, aeron_dir: str, parent_exited: Callable[[], bool]) -> None:
     """Serve Prometheus metrics for all processes of the local venue.
 
     The metrics are at `/metrics`. `/ready` returns 200 while the venue accepts orders, otherwise 503 with the reason.
@@ -132,8 +130,6 @@ def command(*, listen: str, aeron_dir: str, with_parent: bool, parent_pid: int |
     Example:
       seriatim metrics
     """
-    parent_exited = parent_watch(with_parent, parent_pid)
-    set_up_logs(as_json)
     serve(listen, aeron_dir, parent_exited)
 
 

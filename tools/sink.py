@@ -9,9 +9,8 @@ import click
 
 from seriatim.errors import ConfigError
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
-from seriatim.tools.options.shared import driver_option
-from seriatim.tools.output.logs import set_up_logs
-from seriatim.tools.runtime.parent import parent_options, parent_watch
+from seriatim.tools.options.shared import driver_option, option, stacked
+from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.runtime.systemd import notify_ready
 
@@ -24,16 +23,16 @@ def command() -> None:
     """Export orders, trades and positions to a database or to files."""
 
 
-def _sink_options(function: Callable[..., None]) -> Callable[..., None]:
-    """Add the options that all sinks share."""
-    once = click.option("--once", is_flag=True, help="Exit after catching up with the event log.")
-    as_json = click.option("--json", "as_json", is_flag=True, help="Log as JSON lines.")
-    driver = driver_option("Directory of the venue's media driver, so that `seriatim top` lists this sink")
-    return click.argument("log", type=NonEmptyPath(file_okay=False))(once(driver(parent_options(as_json(function)))))
+_sink_options = stacked(
+    click.argument("log", type=NonEmptyPath(file_okay=False)),
+    option("--once", is_flag=True, help="Exit after catching up with the event log."),
+    driver_option("Directory of the venue's media driver, so that `seriatim top` lists this sink"),
+    service(),
+)
 
 
 @command.command("postgres")
-@click.option("--to", "address", required=True, metavar="ADDRESS", help="Connection URI: postgresql://HOST/DATABASE.")
+@option("--to", "address", required=True, metavar="ADDRESS", help="Connection URI: postgresql://HOST/DATABASE.")
 @_sink_options
 def postgres(address: str, **common: Any) -> None:
     """Export the event log in directory LOG to PostgreSQL, continuously.
@@ -53,8 +52,8 @@ def postgres(address: str, **common: Any) -> None:
 
 
 @command.command("redis")
-@click.option("--to", "address", required=True, metavar="ADDRESS", help="redis://HOST:PORT, or rediss:// with TLS.")
-@click.option("--keep", type=Integer(1), help="Trim each stream to about this many entries. [default: keep all]")
+@option("--to", "address", required=True, metavar="ADDRESS", help="redis://HOST:PORT, or rediss:// with TLS.")
+@option("--keep", type=Integer(1), help="Trim each stream to about this many entries. [default: keep all]")
 @_sink_options
 def redis(address: str, keep: int | None, **common: Any) -> None:
     """Export the event log in directory LOG to Redis streams, continuously.
@@ -74,13 +73,11 @@ def redis(address: str, keep: int | None, **common: Any) -> None:
 
 
 @command.command("parquet")
-@click.option(
+@option(
     "--to", "folder", required=True, type=NonEmptyPath(file_okay=False), help="Output directory. Created if missing."
 )
-@click.option(
-    "--decimals",
-    type=Integer(0, 18),
-    help="Decimal places of prices and quantities, for a new directory. [default: 9]",
+@option(
+    "--decimals", type=Integer(0, 18), help="Decimal places of prices and quantities, for a new directory. [default: 9]"
 )
 @_sink_options
 def parquet(folder: Path, decimals: int | None, **common: Any) -> None:
@@ -116,12 +113,8 @@ def _run(
     log: Path,
     once: bool,
     aeron_dir: str,
-    with_parent: bool,
-    parent_pid: int | None,
-    as_json: bool,
+    parent_exited: Callable[[], bool],
 ) -> None:
-    parent_exited = parent_watch(with_parent, parent_pid)
-    set_up_logs(as_json)
     from seriatim.sinks.runner import run_sink  # noqa: PLC0415 - --help should not import numpy
 
     notify_ready()

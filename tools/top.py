@@ -11,7 +11,7 @@ from rich.table import Table
 
 from seriatim.metrics._activity import PERCENTILES, Activity
 from seriatim.tools.options.param_types import Number
-from seriatim.tools.options.shared import driver_option
+from seriatim.tools.options.shared import driver_option, option
 from seriatim.tools.output.labels import LEAF_LABELS
 from seriatim.tools.output.tables import console, plain_table
 from seriatim.tools.runtime.signals import stop_signals
@@ -31,11 +31,9 @@ REJECTS_SHOWN = 3
 
 @click.command("top")
 @driver_option("Media driver directory; the driver may start later or restart")
-@click.option(
-    "--interval", type=Number(0.1, 3_600), default=1.0, show_default=True, metavar="SECONDS", help="Refresh interval."
-)
-@click.option("--once", is_flag=True, help="Sample one interval, print it and exit.")
-@click.option("--json", "as_json", is_flag=True, help="Print one JSON line per interval.")
+@option("--interval", type=Number(0.1, 3_600), default=1.0, metavar="SECONDS", help="Refresh interval.")
+@option("--once", is_flag=True, help="Sample one interval, print it and exit.")
+@option("--json", "as_json", is_flag=True, help="Print one JSON line per interval.")
 def command(*, aeron_dir: str, interval: float, once: bool, as_json: bool) -> None:
     """Show live rates, latencies and process lag of the local venue, until Ctrl-C.
 

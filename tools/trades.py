@@ -19,6 +19,7 @@ from seriatim.tools.options.market_source import (
     resolve_instruments,
 )
 from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.shared import option
 from seriatim.tools.output.labels import utc
 from seriatim.tools.runtime.signals import stop_signals
 
@@ -29,23 +30,15 @@ SHOWN_BY_DEFAULT = 10
 
 @click.command("trades")
 @market_source_options
-@click.option(
+@option(
     "--last",
     type=Integer(0),
     help=f"Number of past trades from JOURNAL to print first. [default: {SHOWN_BY_DEFAULT}; all with --json]",
 )
-@click.option("--once", is_flag=True, help="Print the past trades from JOURNAL and exit.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON lines, with prices in ticks.")
+@option("--once", is_flag=True, help="Print the past trades from JOURNAL and exit.")
+@option("--json", "as_json", is_flag=True, help="Print JSON lines, with prices in ticks.")
 def command(
-    *,
-    journal: Path | None,
-    instruments: tuple[int, ...],
-    channel: str,
-    aeron_dir: str,
-    key_file: Path | None,
-    last: int | None,
-    once: bool,
-    as_json: bool,
+    *, journal: Path | None, instruments: tuple[int, ...], last: int | None, once: bool, as_json: bool, **source: Any
 ) -> None:
     """Print trades as they happen, until Ctrl-C.
 
@@ -80,7 +73,7 @@ def command(
             earlier = np.concatenate((earlier, trades_of(books, updates, instruments)))
             earlier = earlier[max(len(earlier) - last, 0) :]
 
-    with stop_signals() as stopped, market_view(journal, channel, aeron_dir, key_file, on_updates) as market:
+    with stop_signals() as stopped, market_view(journal, on_updates=on_updates, **source) as market:
         resolve_instruments(market.books, instruments)
         if not as_json:
             print(HEADER, flush=True)

@@ -30,7 +30,7 @@ from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.metrics._activity import Activity
 from seriatim.tools.options.gateway_settings import SettingsFile
 from seriatim.tools.options.param_types import NonEmptyPath
-from seriatim.tools.options.shared import driver_option
+from seriatim.tools.options.shared import driver_option, option
 from seriatim.tools.output.tables import console, plain_table, print_line, stderr_console
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.supervisor.process import SupervisedProcess
@@ -95,14 +95,12 @@ class Component:
 
 @click.command("up")
 @click.argument("directory", type=NonEmptyPath(file_okay=False), default="my-venue")
-@click.option("--http", metavar="HOST:PORT", help=f"HTTP gateway address. [default: {HTTP}]")
-@click.option(
-    "--http-market-data", metavar="HOST:PORT", help=f"Market data WebSocket address. [default: {MARKET_LISTEN}]"
-)
-@click.option("--fix", metavar="HOST:PORT", help=f"FIX order entry address. [default: {FIX}]")
-@click.option("--fix-market-data", metavar="HOST:PORT", help=f"FIX market data address. [default: {MARKET_DATA}]")
+@option("--http", metavar="HOST:PORT", help=f"HTTP gateway address. [default: {HTTP}]")
+@option("--http-market-data", metavar="HOST:PORT", help=f"Market data WebSocket address. [default: {MARKET_LISTEN}]")
+@option("--fix", metavar="HOST:PORT", help=f"FIX order entry address. [default: {FIX}]")
+@option("--fix-market-data", metavar="HOST:PORT", help=f"FIX market data address. [default: {MARKET_DATA}]")
 @driver_option("Directory for the venue's media driver")
-@click.option("--json", "as_json", is_flag=True, help="Print the API key and addresses as JSON once the venue is up.")
+@option("--json", "as_json", is_flag=True, help="Print the API key and addresses as JSON once the venue is up.")
 def command(
     directory: Path,
     *,

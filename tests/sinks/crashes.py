@@ -24,7 +24,7 @@ import click
 
 from seriatim.client import administer
 from seriatim.recorder.event_log import EventLog
-from seriatim.tools.drill import seed_or_random
+from seriatim.tools.drill.options import seed_or_random
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.runtime.scratch import scratch_folder
 from seriatim.tools.supervisor.process import SupervisedProcess

@@ -9,7 +9,6 @@ from functools import wraps
 from pathlib import Path
 from typing import Any
 
-import click
 import numpy as np
 
 from seriatim._common.limits import CLIENT_TIMEOUT_S
@@ -25,7 +24,7 @@ from seriatim.tools.admin.result_text import describe_result, session_warning
 from seriatim.tools.admin.session_status import SessionStatus, session_status
 from seriatim.tools.admin.shared_session import operator_client
 from seriatim.tools.options.param_types import Number
-from seriatim.tools.options.shared import client_options, driver_option
+from seriatim.tools.options.shared import client_options, driver_option, json_option, option, stacked
 from seriatim.tools.output.tables import print_line, stderr_console
 from seriatim.tools.runtime.signals import Terminated
 
@@ -34,26 +33,19 @@ OUTCOME_UNKNOWN = (
     "command with `seriatim journal dump`"
 )
 
-OPTIONS = (
+connection_options = stacked(
     driver_option("Directory of the node's media driver"),
-    click.option(
-        "--ingress",
-        metavar="CHANNEL",
-        default=IPC,
-        show_default=True,
-        help="The node's Aeron ingress channel.",
-    ),
+    option("--ingress", metavar="CHANNEL", default=IPC, help="The node's Aeron ingress channel."),
     client_options,
-    click.option(
+    option(
         "--timeout",
         "timeout_s",
         type=Number(0.1, 3_600),
         default=CLIENT_TIMEOUT_S,
-        show_default=True,
         metavar="SECONDS",
         help="Timeout for the node's response.",
     ),
-    click.option("--json", "as_json", is_flag=True, help="Print the result as JSON."),
+    json_option,
 )
 
 
@@ -63,6 +55,7 @@ def sends_command(build_command: Callable[..., Command]) -> Callable[..., None]:
     Adds the connection options. The callback raises CommandRejected or a client error.
     """
 
+    @connection_options
     @wraps(build_command)
     def run(
         *,
@@ -81,8 +74,6 @@ def sends_command(build_command: Callable[..., Command]) -> Callable[..., None]:
         )
         execute(config, command, as_json)
 
-    for option in reversed(OPTIONS):
-        run = option(run)
     return run
 
 

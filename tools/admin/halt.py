@@ -6,12 +6,13 @@ from seriatim.engine import SetHalt
 from seriatim.tools.admin.execution import sends_command
 from seriatim.tools.admin.instrument_names import InstrumentName
 from seriatim.tools.admin.targets import instrument_or_all
+from seriatim.tools.options.shared import option
 
 
 @click.command("halt", short_help="Halt or resume trading.")
 @click.argument("instrument", type=InstrumentName(), required=False)
-@click.option("--all", "all_instruments", is_flag=True, help="Apply to all instruments.")
-@click.option("--resume", is_flag=True, help="Lift the halt.")
+@option("--all", "all_instruments", is_flag=True, help="Apply to all instruments.")
+@option("--resume", is_flag=True, help="Lift the halt.")
 @sends_command
 def command(instrument: int | None, all_instruments: bool, resume: bool) -> SetHalt:
     """Halt trading in INSTRUMENT, or with --all in every instrument.

@@ -5,14 +5,7 @@ from decimal import Decimal
 
 import click
 
-from seriatim.engine import (
-    ClearSchedule,
-    Instrument,
-    SchedulePhase,
-    SetInstrumentRules,
-    SetPhase,
-    TradingPhase,
-)
+from seriatim.engine import ClearSchedule, Instrument, SchedulePhase, SetInstrumentRules, SetPhase, TradingPhase
 from seriatim.tools.admin.execution import sends_command
 from seriatim.tools.admin.instrument_names import InstrumentName
 from seriatim.tools.admin.param_types import (
@@ -28,6 +21,7 @@ from seriatim.tools.admin.param_types import (
 )
 from seriatim.tools.admin.result_text import HOUR_NS
 from seriatim.tools.admin.targets import INSTRUMENT, instrument_or_all, require_settings
+from seriatim.tools.options.shared import option
 
 DAY_NS, WEEK_NS = 24 * HOUR_NS, 168 * HOUR_NS
 
@@ -49,8 +43,8 @@ def command() -> None:
 @command.command("define", short_help="Define a new instrument.")
 @click.argument("instrument", type=ID)
 @click.argument("symbol", type=Symbol())
-@click.option("--tick-size", type=Price(), metavar="SIZE", required=True, help="Price increment, such as 0.01.")
-@click.option("--lot-size", type=Price(), metavar="SIZE", required=True, help="Quantity increment, such as 1.")
+@option("--tick-size", type=Price(), metavar="SIZE", required=True, help="Price increment, such as 0.01.")
+@option("--lot-size", type=Price(), metavar="SIZE", required=True, help="Quantity increment, such as 1.")
 @sends_command
 def define_command(instrument: int, symbol: str, tick_size: Decimal, lot_size: Decimal) -> Instrument:
     """Define an instrument with the numeric ID INSTRUMENT and a SYMBOL of up to 16 characters.
@@ -67,18 +61,16 @@ def define_command(instrument: int, symbol: str, tick_size: Decimal, lot_size: D
 
 @command.command("rules", short_help="Set the price band, collar and order size limits.")
 @INSTRUMENT
-@click.option("--band", type=(Price(), Price()), metavar="LOW HIGH", help="Reject orders priced outside this range.")
-@click.option("--collar", type=Price(), help="Maximum distance of a trade from the last price.")
-@click.option("--reference-price", type=Price(), help="Centre of the collar until the first trade.")
-@click.option("--max-quantity", type=LOTS, help="Maximum order quantity, in lots.")
-@click.option("--max-value", type=Price(), help="Maximum order value, in ticks × lots.")
-@click.option(
-    "--tick-size", type=Price(), metavar="SIZE", help="The instrument's tick size, to give prices in its currency."
-)
-@click.option(
+@option("--band", type=(Price(), Price()), metavar="LOW HIGH", help="Reject orders priced outside this range.")
+@option("--collar", type=Price(), help="Maximum distance of a trade from the last price.")
+@option("--reference-price", type=Price(), help="Centre of the collar until the first trade.")
+@option("--max-quantity", type=LOTS, help="Maximum order quantity, in lots.")
+@option("--max-value", type=Price(), help="Maximum order value, in ticks × lots.")
+@option("--tick-size", type=Price(), metavar="SIZE", help="The instrument's tick size, to give prices in its currency.")
+@option(
     "--lot-size", type=Price(), metavar="SIZE", help="The instrument's lot size, to give --max-value in its currency."
 )
-@click.option("--none", "none", is_flag=True, help="Remove all rules.")
+@option("--none", "none", is_flag=True, help="Remove all rules.")
 @sends_command
 def rules_command(
     *,
@@ -128,7 +120,7 @@ def rules_command(
 
 @command.command("phase", short_help="Set the trading phase now.")
 @click.argument("arguments", nargs=-1, required=True, metavar="[INSTRUMENT] PHASE")
-@click.option("--all", "all_instruments", is_flag=True, help="Apply to all instruments.")
+@option("--all", "all_instruments", is_flag=True, help="Apply to all instruments.")
 @sends_command
 def phase_command(arguments: tuple[str, ...], all_instruments: bool) -> SetPhase:
     """Set the trading PHASE of INSTRUMENT, or with --all of every instrument.
@@ -157,12 +149,12 @@ def phase_command(arguments: tuple[str, ...], all_instruments: bool) -> SetPhase
 
 @command.command("schedule", short_help="Schedule a phase change: once, daily or weekly.")
 @INSTRUMENT
-@click.option("--at", metavar="TIME", help="2026-01-05T09:00, or 09:00 for its next occurrence.")
-@click.option("--phase", type=PhaseName(), help="Phase to switch to.")
-@click.option("--daily", is_flag=True, help="Repeat every 24 hours.")
-@click.option("--weekly", is_flag=True, help="Repeat every 7 × 24 hours.")
-@click.option("--zone", type=Zone(), default="UTC", show_default=True, help="Time zone of --at.")
-@click.option("--clear", is_flag=True, help="Remove the instrument's whole schedule.")
+@option("--at", metavar="TIME", help="2026-01-05T09:00, or 09:00 for its next occurrence.")
+@option("--phase", type=PhaseName(), help="Phase to switch to.")
+@option("--daily", is_flag=True, help="Repeat every 24 hours.")
+@option("--weekly", is_flag=True, help="Repeat every 7 × 24 hours.")
+@option("--zone", type=Zone(), default="UTC", help="Time zone of --at.")
+@option("--clear", is_flag=True, help="Remove the instrument's whole schedule.")
 @sends_command
 def schedule_command(
     *,

@@ -8,6 +8,7 @@ from seriatim.tools.admin.instrument_names import InstrumentName
 from seriatim.tools.admin.param_types import COUNT, ID, LOTS, VALUE, CancelOnList, Rate
 from seriatim.tools.admin.targets import require_settings
 from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.shared import option
 
 SCOPES = {scope.name.lower(): scope for scope in RiskScope}
 SCOPE = click.argument("scope", metavar="session|account", type=click.Choice(list(SCOPES)))
@@ -27,20 +28,20 @@ def command() -> None:
 @command.command("set", short_help="Replace all limits of a session or an account.")
 @SCOPE
 @OWNER
-@click.option("--max-quantity", type=LOTS, help="Maximum order quantity, in lots.")
-@click.option("--max-value", type=VALUE, help="Maximum order value, in ticks × lots.")
-@click.option(
+@option("--max-quantity", type=LOTS, help="Maximum order quantity, in lots.")
+@option("--max-value", type=VALUE, help="Maximum order value, in ticks × lots.")
+@option(
     "--max-position", type=LOTS, help="Maximum long or short position per instrument if all open orders fill, in lots."
 )
-@click.option("--max-open-orders", type=COUNT, help="Maximum number of resting orders plus untriggered stop orders.")
-@click.option("--rate", type=Rate(), metavar="N/TIME", help="Maximum rate of new orders and replaces, such as 100/1s.")
-@click.option(
+@option("--max-open-orders", type=COUNT, help="Maximum number of resting orders plus untriggered stop orders.")
+@option("--rate", type=Rate(), metavar="N/TIME", help="Maximum rate of new orders and replaces, such as 100/1s.")
+@option(
     "--cancel-on",
     type=CancelOnList(),
     metavar="WHEN",
     help="Cancel all orders on disconnect, logoff or both (comma-separated). Sessions only.",
 )
-@click.option("--none", "none", is_flag=True, help="Remove all limits.")
+@option("--none", "none", is_flag=True, help="Remove all limits.")
 @sends_command
 def set_command(
     *,
@@ -84,8 +85,8 @@ def set_command(
 @command.command("position", short_help="Set a position.")
 @SCOPE
 @OWNER
-@click.option("--instrument", type=InstrumentName(), required=True, help="Instrument ID or symbol.")
-@click.option(
+@option("--instrument", type=InstrumentName(), required=True, help="Instrument ID or symbol.")
+@option(
     "--position",
     type=Integer(-POSITION_MAX, POSITION_MAX),
     required=True,

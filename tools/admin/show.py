@@ -19,6 +19,7 @@ from seriatim.tools.admin.settings_tables import settings_tables
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.options import FROM, JOURNAL, KEY_FILE
 from seriatim.tools.journal.state import replayed_journal
+from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 from seriatim.tools.output.labels import utc
 from seriatim.tools.output.tables import console, print_line
@@ -26,14 +27,14 @@ from seriatim.tools.output.tables import console, print_line
 
 @click.command("show", short_help="Show the current settings, read from a journal.")
 @JOURNAL
-@click.option(
+@option(
     "--instrument", "instruments", type=InstrumentName(), multiple=True, help="Show only this instrument. Repeatable."
 )
-@click.option("--session", "sessions", type=ID, multiple=True, help="Show only this session. Repeatable.")
-@click.option("--account", "accounts", type=ID, multiple=True, help="Show only this account. Repeatable.")
+@option("--session", "sessions", type=ID, multiple=True, help="Show only this session. Repeatable.")
+@option("--account", "accounts", type=ID, multiple=True, help="Show only this account. Repeatable.")
 @KEY_FILE
 @FROM
-@click.option("--json", "as_json", is_flag=True, help="Print JSON, with prices in ticks.")
+@option("--json", "as_json", is_flag=True, help="Print JSON, with prices in ticks.")
 def command(
     *,
     folder: Path,

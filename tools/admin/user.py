@@ -8,6 +8,7 @@ from seriatim.errors import ConfigError
 from seriatim.tools.admin.execution import sends_command
 from seriatim.tools.admin.param_types import ID_MAX
 from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.shared import option
 
 HELP = {
     UserAction.DISABLE: (
@@ -46,7 +47,7 @@ def status_command(action: UserAction) -> click.Command:
 
     @click.command(name, short_help=summary, help=f"{summary}\n\n{details}\n\n{EXAMPLES.format(action=name)}")
     @click.argument("target", metavar="[NAME]", default="")
-    @click.option(
+    @option(
         "--of-session",
         type=Integer(1, ID_MAX),
         metavar="SESSION",

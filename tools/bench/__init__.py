@@ -19,21 +19,16 @@ from seriatim.tools.bench import (
     snapshot,
     subscribers,
 )
-from seriatim.tools.bench.options import PREFIX, core_option, folder_option, json_option
+from seriatim.tools.bench.options import PREFIX, core_option, folder_option
 from seriatim.tools.options.param_types import Number
+from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.runtime.scratch import scratch_folder
 
 
 @click.group("bench", invoke_without_command=True)
-@click.option(
-    "--seconds",
-    type=Number(0.5),
-    default=3,
-    show_default=True,
-    help="Duration of each headline measurement, in seconds.",
-)
+@option("--seconds", type=Number(0.5), default=3, help="Duration of each headline measurement, in seconds.")
 @core_option
-@click.option(
+@option(
     "--peers",
     "with_peers",
     is_flag=True,

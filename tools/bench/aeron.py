@@ -14,11 +14,9 @@ from rich.table import Table
 from seriatim.aeron import Aeron, Channel, ExclusivePublication, MediaDriver, MessageBatch, Subscription, version
 from seriatim.aeron._library import ffi, lib
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.options import (
-    json_option,
-)
 from seriatim.tools.bench.percentiles import NAMES, percentiles_us
 from seriatim.tools.options.param_types import Number
+from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output.labels import human
 from seriatim.tools.output.tables import console, plain_table, print_line
 
@@ -214,7 +212,7 @@ def main(seconds: float = 10.0, json: bool = False) -> None:
 
 
 @click.command("aeron", short_help="Measure Aeron from Python and from native threads.")
-@click.option("--seconds", type=Number(0.5), default=10, show_default=True, help="Total duration, in seconds.")
+@option("--seconds", type=Number(0.5), default=10, help="Total duration, in seconds.")
 @json_option
 def command(seconds: float, as_json: bool) -> None:
     """Measure Aeron from Python, per message and in batches, against native threads.

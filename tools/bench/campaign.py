@@ -5,34 +5,29 @@ this project replaces. The same orders are also sent over Aeron.
 """
 
 import json
-import os
 import shutil
 import socket
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import click
 
-from seriatim.client import Client, administer
+from seriatim.client import Client
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.keys import hash_of, new_secret
 from seriatim.tools.bench.load import load, terms, trading, wait_prepared
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.options import (
-    PREFIX,
-    folder_option,
-    json_option,
-)
+from seriatim.tools.bench.options import benchmark
 from seriatim.tools.bench.percentiles import percentiles_us
+from seriatim.tools.bench.usage import cpu_s, resident_bytes
 from seriatim.tools.options.param_types import Number
-from seriatim.tools.output import emit, progress
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.tools.options.shared import option
+from seriatim.tools.output import progress
+from seriatim.tools.supervisor.helpers import free_port, python_process
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 
@@ -68,8 +63,7 @@ def measure(seconds: float, folder: Path) -> dict[str, Any]:
     if shutil.which("wrk") is None:
         raise ConfigError("this benchmark needs wrk, an HTTP load generator; Debian and conda-forge have it")
     with progress("measuring", 5) as advance_to, SupervisedNode(folder / "journal") as venue:
-        with Client(venue.client_config()) as client:
-            administer(client, terms())
+        venue.administer(terms())
         with RecorderProcess(venue.journal, folder / "log", aeron_dir=venue.aeron_dir):
             result = {**_over_http(venue, folder, seconds, advance_to), **_over_aeron(venue, seconds / 6)}
         advance_to(5)
@@ -96,16 +90,14 @@ def _over_http(
         result["ten_connections"] = wrk(gateway.port, CONNECTIONS, seconds / 6, script)
         result["does_nothing"] = wrk(bare_port, CONNECTIONS, seconds / 6, script)
         advance_to(2)
-        before = ProcessUsage.of(gateway.process.pid)
+        before_bytes, before_s = resident_bytes(gateway.process.pid), cpu_s(gateway.process.pid)
         result["sustained"] = wrk(gateway.port, CONNECTIONS, seconds, script)
-        after = ProcessUsage.of(gateway.process.pid)
+        after_bytes, after_s = resident_bytes(gateway.process.pid), cpu_s(gateway.process.pid)
         advance_to(4)
     rates = [result[name]["orders_per_second"] for name in ("ten_connections", "does_nothing")]
     result["part_of_doing_nothing"] = round(rates[0] / rates[1], 2)
-    result["memory_mib"] = {"before": before.memory_mib, "after": after.memory_mib}
-    result["processor_us_per_order"] = round(
-        (after.processor_s - before.processor_s) * 1e6 / result["sustained"]["orders"]
-    )
+    result["memory_mib"] = {"before": before_bytes >> 20, "after": after_bytes >> 20}
+    result["processor_us_per_order"] = round((after_s - before_s) * 1e6 / result["sustained"]["orders"])
     return result
 
 
@@ -115,26 +107,11 @@ def _over_aeron(venue: SupervisedNode, seconds: float) -> dict[str, Any]:
         pipelined, single = load(client, CONNECTIONS, seconds, flow), load(client, 1, seconds, flow)
     return {
         "bus_ten": {
-            "orders_per_second": round(pipelined.commands / pipelined.seconds),
+            "orders_per_second": round(pipelined.per_second),
             "latency_us": percentiles_us(pipelined.latencies_ns),
         },
         "bus_one": {"latency_us": percentiles_us(single.latencies_ns)},
     }
-
-
-@dataclass(frozen=True, slots=True)
-class ProcessUsage:
-    """Resident memory and CPU time of a process."""
-
-    memory_mib: int
-    processor_s: float
-
-    @classmethod
-    def of(cls, pid: int) -> "ProcessUsage":
-        """Read them from /proc."""
-        pages = int(Path(f"/proc/{pid}/statm").read_text().split()[1])
-        ticks = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]
-        return cls(pages * os.sysconf("SC_PAGE_SIZE") >> 20, sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK"))
 
 
 def wrk(port: int, connections: int, seconds: float, script: Path) -> dict[str, Any]:
@@ -155,31 +132,23 @@ def wrk(port: int, connections: int, seconds: float, script: Path) -> dict[str, 
 @contextmanager
 def bare_server() -> Iterator[int]:
     """Run the no-op HTTP server and yield its port."""
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        port: int = probe.getsockname()[1]
-    with subprocess.Popen([sys.executable, "-m", "seriatim.tools.bench.peers.bare_http", str(port)]) as process:
-        try:
-            deadline = time.monotonic() + START_S
-            while True:
-                try:
-                    socket.create_connection(("127.0.0.1", port), 1).close()
-                    break
-                except OSError:
-                    if time.monotonic() > deadline:
-                        raise
-                    time.sleep(0.05)
-            yield port
-        finally:
-            process.kill()
+    port, deadline = free_port(), time.monotonic() + START_S
+    with python_process("-m", "seriatim.tools.bench.peers.bare_http", port):
+        while True:
+            try:
+                socket.create_connection(("127.0.0.1", port), 1).close()
+                break
+            except OSError:
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(0.05)
+        yield port
 
 
 @click.command("campaign", short_help="Measure orders through the HTTP gateway.")
-@click.option(
-    "--seconds", type=Number(1), default=60, show_default=True, help="Duration of the sustained load, in seconds."
-)
-@folder_option
-@json_option
-def command(*, seconds: float, folder: Path, as_json: bool) -> None:
+@option("--seconds", type=Number(1), default=60, help="Duration of the sustained load, in seconds.")
+@benchmark("orders over HTTP")
+def command(*, seconds: float, folder: Path) -> dict[str, Any]:
     """Measure orders through the HTTP gateway. Needs wrk.
 
     Runs one connection, ten connections, and a sustained load on ten. The baselines are a no-op endpoint on the same
@@ -190,6 +159,4 @@ def command(*, seconds: float, folder: Path, as_json: bool) -> None:
       seriatim bench campaign
       seriatim bench campaign --seconds 12 --json
     """
-    with scratch_folder(PREFIX, folder) as scratch:
-        result = measure(seconds, scratch)
-    emit(result, as_json, "orders over HTTP")
+    return measure(seconds, folder)

@@ -18,10 +18,8 @@ from seriatim.engine import EVENT, EventKind
 from seriatim.tools.bench import engine_curves, engine_flow, peers
 from seriatim.tools.bench.engine_curves import new_engine
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.options import (
-    json_option,
-)
 from seriatim.tools.options.param_types import Integer, Number
+from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit
 from seriatim.tools.output.tables import stderr_console
 
@@ -150,15 +148,11 @@ def show(report: dict[str, Any]) -> None:
 
 
 @click.command("engine", short_help="Measure the matching engine alone.")
-@click.option("--operations", type=Integer(1_000), default=1_000_000, show_default=True, help="Number of commands.")
-@click.option(
-    "--seconds",
-    type=Number(0.5),
-    default=15,
-    show_default=True,
-    help="Approximate duration, in seconds. Every part runs at least once.",
+@option("--operations", type=Integer(1_000), default=1_000_000, help="Number of commands.")
+@option(
+    "--seconds", type=Number(0.5), default=15, help="Approximate duration, in seconds. Every part runs at least once."
 )
-@click.option("--peers", "with_peers", is_flag=True, help="Also measure other engines, fetched from PyPI.")
+@option("--peers", "with_peers", is_flag=True, help="Also measure other engines, fetched from PyPI.")
 @json_option
 def command(*, operations: int, seconds: float, with_peers: bool, as_json: bool) -> None:
     """Measure the matching engine alone, including the cost of emitting events.

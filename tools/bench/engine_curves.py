@@ -8,8 +8,9 @@ from decimal import Decimal
 import numpy as np
 from numpy.typing import NDArray
 
-from seriatim.engine import COMMAND, CommandKind, Engine, InstrumentDefined, OrdType, Side, TimeInForce
+from seriatim.engine import COMMAND, CommandKind, Engine, InstrumentDefined, Side
 from seriatim.tools.bench import engine_flow
+from seriatim.tools.synthetic import limit_orders
 
 RESTING = (10, 100, 1_000, 10_000, 100_000, 1_000_000)
 INSTRUMENTS = (1, 100, 10_000)
@@ -113,10 +114,8 @@ def _with_book(count: int, cancels: NDArray[np.bool_]) -> Cost:
 
 def _passive(rng: np.random.Generator, count: int) -> NDArray[np.void]:
     """Limit orders with ids from 1 that do not trade, on 1,000 levels of each side."""
-    orders = np.zeros(count, COMMAND)
-    orders["kind"], orders["ord_type"] = CommandKind.NEW_ORDER, OrdType.LIMIT
-    orders["time_in_force"], orders["instrument"] = TimeInForce.GOOD_TILL_CANCEL, engine_flow.INSTRUMENT
-    orders["session"], orders["cl_ord_id"] = engine_flow.SESSION, np.arange(1, count + 1)
+    orders = limit_orders(count, instrument=engine_flow.INSTRUMENT)
+    orders["session"] = engine_flow.SESSION
     buys, distance = rng.random(count) < 0.5, rng.integers(1, 1_001, count)
     orders["side"] = np.where(buys, Side.BUY, Side.SELL)
     orders["price"] = np.where(buys, 100_000 - distance, 100_000 + distance)

@@ -16,9 +16,10 @@ from rich.table import Table
 from seriatim.errors import ConfigError
 from seriatim.journal import Block, JournalReader, JournalWriter, Position
 from seriatim.journal.format.block import HEADER_BYTES, crc32c
-from seriatim.tools.bench.options import PREFIX, json_option
+from seriatim.tools.bench.options import PREFIX
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.options.param_types import Integer, IntegerList, NonEmptyPath, Number
+from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import progress
 from seriatim.tools.output.labels import human
 from seriatim.tools.output.tables import console, plain_table, print_line, print_results
@@ -216,7 +217,7 @@ FOLDER = click.argument("folder", type=NonEmptyPath(exists=True, file_okay=False
 
 @command.command()
 @FOLDER
-@click.option("--rounds", type=Integer(1), default=1000, show_default=True, help="Commits per block size.")
+@option("--rounds", type=Integer(1), default=1000, help="Commits per block size.")
 @json_option
 def commit(folder: Path, rounds: int, as_json: bool) -> None:
     """Measure commit latency by block size, against py-lmdb.
@@ -236,20 +237,13 @@ def commit(folder: Path, rounds: int, as_json: bool) -> None:
 
 @command.command()
 @FOLDER
-@click.option("--seconds", type=Number(0.1), default=5.0, show_default=True, help="Duration of each run, in seconds.")
-@click.option(
-    "--messages",
-    type=Integer(1, 8192),
-    default=8192,
-    show_default=True,
-    help="Messages per block, 120 bytes each.",
-)
-@click.option("--segment-mib", type=Integer(4), default=256, show_default=True, help="Maximum segment size, in MiB.")
-@click.option(
+@option("--seconds", type=Number(0.1), default=5.0, help="Duration of each run, in seconds.")
+@option("--messages", type=Integer(1, 8192), default=8192, help="Messages per block, 120 bytes each.")
+@option("--segment-mib", type=Integer(4), default=256, help="Maximum segment size, in MiB.")
+@option(
     "--spares",
     type=IntegerList(0, SPARES_MAX),
     default="2",
-    show_default=True,
     help="Preallocated segments. A list such as 0,1,2 gives one run each.",
 )
 @json_option
@@ -272,7 +266,7 @@ def sustained(
 
 @command.command()
 @FOLDER
-@click.option("--mib", type=Integer(1), default=1024, show_default=True, help="Maximum MiB to read per block size.")
+@option("--mib", type=Integer(1), default=1024, help="Maximum MiB to read per block size.")
 @json_option
 def read(folder: Path, mib: int, as_json: bool) -> None:
     """Measure read throughput by block size, including validation.

@@ -4,8 +4,8 @@ The node is a separate process, and one native loop drives all sessions. The bas
 total number of orders in flight.
 """
 
+import os
 import time
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -17,17 +17,12 @@ from seriatim.client import Link, LinkSession, administer
 from seriatim.errors import check
 from seriatim.tools.bench.load import LoadResult, terms, trading, wait_prepared
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.options import (
-    PREFIX,
-    WINDOW_MAX,
-    durability_option,
-    folder_option,
-    json_option,
-)
+from seriatim.tools.bench.options import WINDOW_MAX, benchmark
 from seriatim.tools.bench.percentiles import percentiles_us
+from seriatim.tools.bench.usage import resident_bytes
 from seriatim.tools.options.param_types import Integer, Number
-from seriatim.tools.output import emit, progress
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.tools.options.shared import durability_option, option
+from seriatim.tools.output import progress
 from seriatim.tools.supervisor.node import SupervisedNode
 
 SAMPLES_PER_SESSION = 1_024
@@ -36,54 +31,42 @@ SAMPLES_MIN = 100
 """Minimum number of samples for a meaningful p99."""
 
 
-@dataclass(frozen=True, slots=True)
-class LinkSettings:
-    """Benchmark parameters."""
-
-    durability: str
-    sessions: int
-    seconds: float
-    """Duration of each phase: one session, then all."""
-
-
-def measure(settings: LinkSettings, folder: Path) -> dict[str, Any]:
-    """Run the benchmark with its journal in `folder`."""
+def measure(durability: str, session_count: int, seconds: float, folder: Path) -> dict[str, Any]:
+    """Run the benchmark with its journal in `folder`. It loads one session for `seconds`, then all for as long."""
     with (
         progress("measuring", 3) as advance_to,
-        SupervisedNode(folder / "journal", durability=settings.durability) as venue,
+        SupervisedNode(folder / "journal", durability=durability) as venue,
         Link(venue.client_config(timeout_s=60)) as link,
     ):
         assert venue.process is not None
         single_session = link.session()
         administer(single_session, terms())
         wait_prepared(venue.journal)
-        baseline = load_all(link, [single_session], settings.sessions, settings.seconds, BASELINE_SAMPLES)
+        baseline = load_all(link, [single_session], session_count, seconds, BASELINE_SAMPLES)
         advance_to(1)
-        processes = {"client": "self", "node": str(venue.process.pid)}
+        processes = {"client": os.getpid(), "node": venue.process.pid}
         before = {name: resident_bytes(process) for name, process in processes.items()}
         start = time.perf_counter()
-        sessions = link.sessions(settings.sessions)
+        sessions = link.sessions(session_count)
         logons_s = time.perf_counter() - start
         memory = {
-            f"{name}_bytes_per_session": round((resident_bytes(process) - before[name]) / settings.sessions)
+            f"{name}_bytes_per_session": round((resident_bytes(process) - before[name]) / session_count)
             for name, process in processes.items()
         }
         advance_to(2)
-        multiplexed = load_all(link, sessions, 1, settings.seconds, SAMPLES_PER_SESSION)
+        multiplexed = load_all(link, sessions, 1, seconds, SAMPLES_PER_SESSION)
         advance_to(3)
-    latencies_by_session = multiplexed.latencies_ns.reshape(settings.sessions, SAMPLES_PER_SESSION)
+    latencies_by_session = multiplexed.latencies_ns.reshape(session_count, SAMPLES_PER_SESSION)
     slowest_ns = [
         float(np.percentile(row[row > 0], 99)) for row in latencies_by_session if (row > 0).sum() >= SAMPLES_MIN
     ]
     return {
-        "durability": settings.durability,
-        "sessions": settings.sessions,
-        "one_session_orders_per_second": round(baseline.commands / baseline.seconds),
-        "orders_per_second": round(multiplexed.commands / multiplexed.seconds),
-        "throughput_over_one_session": round(
-            multiplexed.commands / multiplexed.seconds / (baseline.commands / baseline.seconds), 2
-        ),
-        "logons_per_second": round(settings.sessions / logons_s),
+        "durability": durability,
+        "sessions": session_count,
+        "one_session_orders_per_second": round(baseline.per_second),
+        "orders_per_second": round(multiplexed.per_second),
+        "throughput_over_one_session": round(multiplexed.per_second / baseline.per_second, 2),
+        "logons_per_second": round(session_count / logons_s),
         **memory,
         "one_session_latency_us": percentiles_us(baseline.latencies_ns[baseline.latencies_ns > 0]),
         "loaded_latency_us": percentiles_us(multiplexed.latencies_ns[multiplexed.latencies_ns > 0]),
@@ -117,19 +100,12 @@ def load_all(
     return LoadResult(result.commands, result.fills, result.elapsed_ns / 1e9, latencies_ns)
 
 
-def resident_bytes(process: str) -> int:
-    """Resident memory of a process, given by its PID or `self`."""
-    status = Path(f"/proc/{process}/status").read_text()
-    return next(int(line.split()[1]) << 10 for line in status.splitlines() if line.startswith("VmRSS:"))
-
-
 @click.command("link", short_help="Measure thousands of sessions on one connection.")
-@click.option("--sessions", type=Integer(1, WINDOW_MAX), default=10_000, show_default=True, help="Number of sessions.")
-@durability_option
-@click.option("--seconds", type=Number(0.5), default=10, show_default=True, help="Duration of each phase, in seconds.")
-@folder_option
-@json_option
-def command(*, sessions: int, durability: str, seconds: float, folder: Path, as_json: bool) -> None:
+@option("--sessions", type=Integer(1, WINDOW_MAX), default=10_000, help="Number of sessions.")
+@durability_option()
+@option("--seconds", type=Number(0.5), default=10, help="Duration of each phase, in seconds.")
+@benchmark("many sessions on one link")
+def command(*, sessions: int, durability: str, seconds: float, folder: Path) -> dict[str, Any]:
     """Measure many sessions that share one connection.
 
     Each session has one order in flight; the baseline is one session with the same total in flight. Also reports the
@@ -140,6 +116,4 @@ def command(*, sessions: int, durability: str, seconds: float, folder: Path, as_
       seriatim bench link
       seriatim bench link --sessions 1000 --durability relaxed --json
     """
-    with scratch_folder(PREFIX, folder) as scratch:
-        result = measure(LinkSettings(durability, sessions, seconds), scratch)
-    emit(result, as_json, "many sessions on one link")
+    return measure(durability, sessions, seconds, folder)

@@ -13,14 +13,15 @@ from seriatim.engine.reasons import reject_text
 from seriatim.errors import CommandRejected, check
 from seriatim.journal.format.layout import scan
 from seriatim.journal.writer import SPARES
-from seriatim.schemas import Decimal, DefineInstrument, OrdType, Side, TimeInForce
+from seriatim.schemas import DefineInstrument, Side
+from seriatim.tools.synthetic import MID_TICKS, definition, limit_orders
 
 INSTRUMENT = 1
 NEIGHBOURS_INSTRUMENT = 2
 """The neighbours' instrument, so that they never trade with the measured client."""
 
 LOAD_ORDERS = 100_000
-PRICES, MID_TICKS = 50, 10_000
+PRICES = 50
 RESTING_PRICES = 1_000
 LATENCIES_MAX = 1 << 22
 BATCH = 4_096
@@ -38,11 +39,15 @@ class LoadResult:
     latencies_ns: np.ndarray
     """Latencies of the last 4 million commands at most, from submission to the command's last event."""
 
+    @property
+    def per_second(self) -> float:
+        """Commands per second."""
+        return self.commands / self.seconds
+
 
 def terms(instrument: int = INSTRUMENT) -> DefineInstrument:
     """The definition of a benchmark instrument."""
-    one = Decimal(mantissa=1, exponent=0)
-    return DefineInstrument(instrument=instrument, symbol=f"BENCH{instrument}", tick_size=one, lot_size=one)
+    return definition(instrument, f"BENCH{instrument}")
 
 
 @dataclass(slots=True)
@@ -67,16 +72,10 @@ class CyclicFlow:
 
 def orders(count: int, instrument: int = INSTRUMENT) -> np.ndarray:
     """Orders of which every second one trades with its predecessor, so that the book stays small."""
-    rows = np.zeros(count, COMMAND)
-    index = np.arange(count)
-    rows["kind"] = CommandKind.NEW_ORDER
-    rows["cl_ord_id"] = index + 1
+    rows, index = limit_orders(count, instrument=instrument), np.arange(count)
     rows["side"] = np.where(index % 2, Side.SELL, Side.BUY)
     rows["price"] = MID_TICKS + index // 2 % PRICES
     rows["quantity"] = 10
-    rows["instrument"] = instrument
-    rows["ord_type"] = OrdType.LIMIT
-    rows["time_in_force"] = TimeInForce.GOOD_TILL_CANCEL
     return rows
 
 

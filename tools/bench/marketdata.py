@@ -21,16 +21,11 @@ from seriatim.marketdata import Books, MarketReplica, Receiver
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.bench import engine_flow
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.options import (
-    PREFIX,
-    folder_option,
-    json_option,
-)
+from seriatim.tools.bench.options import benchmark
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.flow.run import run
 from seriatim.tools.options.param_types import Integer
-from seriatim.tools.output import emit
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.tools.options.shared import option
 from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import PublisherProcess
@@ -158,18 +153,16 @@ def is_public(events: np.ndarray) -> bool:
 
 
 @click.command("marketdata", short_help="Measure market data throughput and latency.")
-@click.option("--operations", type=Integer(1_000), default=500_000, show_default=True, help="Number of commands.")
-@click.option(
+@option("--operations", type=Integer(1_000), default=500_000, help="Number of commands.")
+@option(
     "--idle-mode",
     type=click.Choice(["hot", "parked"]),
     default="parked",
-    show_default=True,
     help="hot: the publisher busy-spins when idle. parked: it sleeps until the journal is written (its default).",
 )
-@click.option("--orders", type=Integer(1), default=3_000, show_default=True, help="Number of latency samples.")
-@folder_option
-@json_option
-def command(*, operations: int, idle_mode: str, orders: int, folder: Path, as_json: bool) -> None:
+@option("--orders", type=Integer(1), default=3_000, help="Number of latency samples.")
+@benchmark("market data")
+def command(*, operations: int, idle_mode: str, orders: int, folder: Path) -> dict[str, Any]:
     """Measure the market data feed: publisher cost, receiver throughput and latency.
 
     Reports what deriving the feed adds to a replay, the receiver's throughput, and the time from a client's own event
@@ -180,6 +173,4 @@ def command(*, operations: int, idle_mode: str, orders: int, folder: Path, as_js
       seriatim bench marketdata
       seriatim bench marketdata --operations 100000 --orders 500 --json
     """
-    with scratch_folder(PREFIX, folder) as scratch:
-        result = measure(operations, orders, idle_mode, scratch)
-    emit(result, as_json, "market data")
+    return measure(operations, orders, idle_mode, folder)

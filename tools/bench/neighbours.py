@@ -8,7 +8,6 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -26,19 +25,16 @@ from seriatim.errors import NoAnswer
 from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.tools.bench.load import NEIGHBOURS_INSTRUMENT, load, terms, trading
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.options import (
-    PREFIX,
-    durability_option,
-    folder_option,
-    json_option,
-)
+from seriatim.tools.bench.options import PREFIX, folder_option
 from seriatim.tools.bench.percentiles import NAMES, percentiles_us
 from seriatim.tools.options.param_types import Number
+from seriatim.tools.options.shared import durability_option, json_option, option
 from seriatim.tools.output import progress
 from seriatim.tools.output.labels import LEAF_LABELS, human
 from seriatim.tools.output.tables import console, plain_table, print_line
 from seriatim.tools.runtime.scratch import scratch_folder
 from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.supervisor.helpers import python_process
 from seriatim.tools.supervisor.node import SupervisedNode
 
 DISCONNECT_TIMEOUT_S = 60.0
@@ -135,18 +131,14 @@ def define_instruments(client: Client) -> None:
 @contextmanager
 def started(kind: Neighbour, aeron_dir: str) -> Iterator[subprocess.Popen[str]]:
     """Start a neighbour, send it its signal once it is ready, and kill it on exit. Raises NoAnswer if it fails."""
-    command = [sys.executable, "-m", "seriatim.tools.bench.neighbour_process", kind.runs, aeron_dir]
-    process = subprocess.Popen(command, stdout=subprocess.PIPE, text=True, start_new_session=True)
-    try:
+    module = "seriatim.tools.bench.neighbour_process"
+    with python_process("-m", module, kind.runs, aeron_dir, stdout=subprocess.PIPE, start_new_session=True) as process:
         assert process.stdout is not None
         if process.stdout.readline() != "ready\n":
             raise NoAnswer(f"a neighbour ({kind.name}) exited before it was ready, with code {process.wait()}")
         if kind.then is not None:
             os.kill(process.pid, kind.then)
         yield process
-    finally:
-        process.kill()
-        process.communicate()
 
 
 def await_disconnected(aeron_dir: str) -> None:
@@ -169,13 +161,12 @@ def connections(aeron_dir: str) -> int:
 
 
 @click.command("neighbours", short_help="Measure a client's latency next to misbehaving clients.")
-@durability_option
-@click.option("--seconds", type=Number(0.5), default=7, show_default=True, help="Duration per neighbour, in seconds.")
-@click.option(
+@durability_option()
+@option("--seconds", type=Number(0.5), default=7, help="Duration per neighbour, in seconds.")
+@option(
     "--idle-mode",
     type=click.Choice(["hot", "parked"]),
     default="parked",
-    show_default=True,
     help="hot: the node busy-spins when idle. parked: it sleeps (the node's default).",
 )
 @folder_option

@@ -26,19 +26,12 @@ from seriatim.tools.bench.disk import PageWriter
 from seriatim.tools.bench.journal import measure_sustained
 from seriatim.tools.bench.load import CyclicFlow, fill_book, load, terms, trading, turnover, wait_prepared
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.options import (
-    PREFIX,
-    RESTING_MAX,
-    WINDOW_MAX,
-    core_option,
-    folder_option,
-    json_option,
-)
+from seriatim.tools.bench.options import RESTING_MAX, WINDOW_MAX, benchmark, core_option
 from seriatim.tools.bench.peers import cluster
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.options.param_types import Duration, Integer, Number
-from seriatim.tools.output import emit, progress
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.tools.options.shared import durability_option, option
+from seriatim.tools.output import progress
 from seriatim.tools.supervisor.node import SupervisedNode
 
 COMMITS = 400
@@ -85,7 +78,7 @@ def measure(settings: PathSettings, folder: Path) -> dict[str, Any]:
                 advance_to(2 * seconds)
             state = venue.stop()
         journal = measure_sustained(folder, JOURNAL_BLOCK_MESSAGES, seconds / 2, SEGMENT_BYTES, SPARES)
-    orders_per_second = throughput.commands / throughput.seconds
+    orders_per_second = throughput.per_second
     baseline_us = write_us if durability == "fsync" else ipc["rtt_us"]
     own = {
         "durability": durability,
@@ -153,48 +146,35 @@ def measure_ipc() -> dict[str, Any]:
 
 
 @click.command("path", short_help="Measure order throughput and round trips through a node.")
-@click.option(
-    "--durability",
-    type=click.Choice(list(DURABILITIES)),
-    show_default="fsync; with --pause both",
-    help="fsync: acknowledge once on disk. relaxed: acknowledge at once.",
-)
-@click.option("--seconds", type=Number(0.5), default=10, show_default=True, help="Duration of the load, in seconds.")
-@click.option(
-    "--window",
-    type=Integer(1, WINDOW_MAX),
-    default=WINDOW_MAX,
-    show_default=True,
-    help="Maximum orders in flight under load.",
-)
-@click.option(
+@durability_option(show_default="fsync; with --pause both")
+@option("--seconds", type=Number(0.5), default=10, help="Duration of the load, in seconds.")
+@option("--window", type=Integer(1, WINDOW_MAX), default=WINDOW_MAX, help="Maximum orders in flight under load.")
+@option(
     "--idle-mode",
     type=click.Choice(["hot", "parked"]),
     show_default="hot; with --pause parked",
     help="hot: the node busy-spins when idle. parked: it sleeps (the node's default).",
 )
-@click.option(
+@option(
     "--resting",
     type=Integer(0, RESTING_MAX),
     default=0,
-    show_default=True,
     help="Keep this many orders in the book, cancelling and replacing them at random. With 0, the orders trade.",
 )
-@click.option(
+@option(
     "--pause",
     "pause_s",
     type=Duration(),
     help="Measure single orders from Python instead, each after a pause such as 10ms.",
 )
 @core_option
-@click.option(
+@option(
     "--peer",
     "with_peer",
     is_flag=True,
     help="Also measure a single-node Aeron Cluster echo service. Needs a JDK and Maven.",
 )
-@folder_option
-@json_option
+@benchmark("order path and baselines")
 def command(
     *,
     durability: str | None,
@@ -206,8 +186,7 @@ def command(
     core: int | None,
     with_peer: bool,
     folder: Path,
-    as_json: bool,
-) -> None:
+) -> dict[str, Any]:
     """Measure order throughput and round-trip latency through a node and its journal.
 
     The client is a separate process. The baselines are a write and flush, a plain LMDB commit, the journal alone, and
@@ -228,13 +207,8 @@ def command(
         raise click.UsageError("--pause sends single orders to an empty book; omit --window and --resting")
     if pause_s is not None and (core is not None or with_peer):
         raise click.UsageError("--pause measures a node with default settings; omit --core and --peer")
-    with scratch_folder(PREFIX, folder) as scratch:
-        if pause_s is None:
-            settings = PathSettings(
-                durability or "fsync", idle_mode or "hot", seconds, window, resting, core, with_peer
-            )
-            result = measure(settings, scratch)
-        else:
-            durabilities = (durability,) if durability else tuple(DURABILITIES)
-            result = pause.measure(pause.PauseSettings(durabilities, idle_mode or "parked", pause_s, seconds), scratch)
-    emit(result, as_json, "order path and baselines")
+    if pause_s is None:
+        settings = PathSettings(durability or "fsync", idle_mode or "hot", seconds, window, resting, core, with_peer)
+        return measure(settings, folder)
+    durabilities = (durability,) if durability else tuple(DURABILITIES)
+    return pause.measure(durabilities, idle_mode or "parked", pause_s, seconds, folder)

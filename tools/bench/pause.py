@@ -4,10 +4,8 @@ Each `Client.call` alternates with a write and flush after the same pause, as th
 measured too.
 """
 
-import os
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -16,48 +14,39 @@ from seriatim.client import Client, administer
 from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.errors import CommandRejected
 from seriatim.tools.bench.disk import PageWriter
-from seriatim.tools.bench.load import INSTRUMENT, MID_TICKS, terms, wait_prepared
+from seriatim.tools.bench.load import INSTRUMENT, terms, wait_prepared
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.percentiles import percentiles_us
+from seriatim.tools.bench.usage import cpu_s
 from seriatim.tools.output import progress
 from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.tools.synthetic import MID_TICKS
 
 WARM_UP = 20
-STAT_UTIME = 11
-"""Index of utime among the fields after the process name in /proc/PID/stat. stime follows it."""
 
 
-@dataclass(frozen=True, slots=True)
-class PauseSettings:
-    """Benchmark parameters."""
-
-    durabilities: tuple[str, ...]
-    idle_mode: str
-    pause_s: float
-    seconds: float
-    """Duration of the idle phase and of the order phase, per node."""
-
-
-def measure(settings: PauseSettings, folder: Path) -> dict[str, Any]:
-    """Run the benchmark with its journals in `folder`."""
-    result: dict[str, Any] = {"idle_mode": settings.idle_mode, "pause_ms": settings.pause_s * 1e3}
-    with progress("measuring", len(settings.durabilities)) as advance_to:
-        for done, durability in enumerate(settings.durabilities):
-            result |= measure_node(durability, settings, folder / durability)
+def measure(
+    durabilities: tuple[str, ...], idle_mode: str, pause_s: float, seconds: float, folder: Path
+) -> dict[str, Any]:
+    """Run the benchmark with its journals in `folder`. Each node idles for `seconds`, then gets orders for as long."""
+    result: dict[str, Any] = {"idle_mode": idle_mode, "pause_ms": pause_s * 1e3}
+    with progress("measuring", len(durabilities)) as advance_to:
+        for done, durability in enumerate(durabilities):
+            result |= measure_node(durability, idle_mode, pause_s, seconds, folder / durability)
             advance_to(done + 1)
     return {**result, "machine": machine()}
 
 
-def measure_node(durability: str, settings: PauseSettings, folder: Path) -> dict[str, Any]:
+def measure_node(durability: str, idle_mode: str, pause_s: float, seconds: float, folder: Path) -> dict[str, Any]:
     """Measure one node: idle first, then with an order after each pause."""
     folder.mkdir()
-    with SupervisedNode(folder / "journal", durability=durability, low_latency=settings.idle_mode == "hot") as venue:
+    with SupervisedNode(folder / "journal", durability=durability, low_latency=idle_mode == "hot") as venue:
         assert venue.process is not None
         with Client(venue.client_config()) as client:
             administer(client, terms())
             wait_prepared(venue.journal)  # segment preallocation would count as idle CPU use
-            idle_percent = cpu_percent(venue.process.pid, settings.seconds)
-            calls_ns, writes_ns = alternate(client, PageWriter(folder / "written"), settings)
+            idle_percent = cpu_percent(venue.process.pid, seconds)
+            calls_ns, writes_ns = alternate(client, PageWriter(folder / "written"), pause_s, seconds)
         venue.stop()
     call_us, write_us = percentiles_us(calls_ns), percentiles_us(writes_ns)
     return {
@@ -68,21 +57,21 @@ def measure_node(durability: str, settings: PauseSettings, folder: Path) -> dict
     }
 
 
-def alternate(client: Client, writer: PageWriter, settings: PauseSettings) -> tuple[list[int], list[int]]:
+def alternate(client: Client, writer: PageWriter, pause_s: float, seconds: float) -> tuple[list[int], list[int]]:
     """Time calls and writes alternately, each after the pause. Raises CommandRejected if an order is not accepted.
 
     Every second order trades with its predecessor.
     """
     calls_ns, writes_ns = [], []
-    deadline = time.monotonic() + settings.seconds
+    deadline = time.monotonic() + seconds
     while time.monotonic() < deadline or len(calls_ns) <= WARM_UP:
         number = len(calls_ns) + 1
         order = NewOrder(number, INSTRUMENT, Side.BUY if number % 2 else Side.SELL, quantity=10, price=MID_TICKS)
-        elapsed_ns, events = after_pause(partial(client.call, order), settings.pause_s)
+        elapsed_ns, events = after_pause(partial(client.call, order), pause_s)
         if events["kind"][0] != EventKind.ACCEPTED:
             raise CommandRejected(f"an order was not accepted: {events}", int(events["reason"][0]))
         calls_ns.append(elapsed_ns)
-        writes_ns.append(after_pause(writer.write, settings.pause_s)[0])
+        writes_ns.append(after_pause(writer.write, pause_s)[0])
     return calls_ns[WARM_UP:], writes_ns[WARM_UP:]
 
 
@@ -99,9 +88,3 @@ def cpu_percent(pid: int, seconds: float) -> float:
     before_s = cpu_s(pid)
     time.sleep(seconds)
     return round(100 * (cpu_s(pid) - before_s) / seconds, 2)
-
-
-def cpu_s(pid: int) -> float:
-    """A process's total CPU time, in seconds."""
-    after_name = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return sum(map(int, after_name[STAT_UTIME : STAT_UTIME + 2])) / os.sysconf("SC_CLK_TCK")

@@ -1,7 +1,6 @@
 """`seriatim bench recovery`: time from process start to the first acknowledgement, with and without a snapshot."""
 
 import time
-from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -14,17 +13,12 @@ from seriatim.errors import CommandRejected
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.tools.bench.load import INSTRUMENT, CyclicFlow, fill_book, load, terms, trading, turnover
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.options import (
-    PREFIX,
-    RESTING_MAX,
-    folder_option,
-    json_option,
-)
+from seriatim.tools.bench.options import RESTING_MAX, benchmark
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.options.param_types import Integer
-from seriatim.tools.output import emit, progress
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.tools.options.shared import option
+from seriatim.tools.output import progress
 from seriatim.tools.supervisor.node import SupervisedNode
 
 WINDOW = 65_536
@@ -35,26 +29,18 @@ FAR_PRICE = 1
 """The price of a buy order that trades with nothing."""
 
 
-@dataclass(frozen=True, slots=True)
-class RecoverySettings:
-    """Benchmark parameters."""
+def measure(commands: int, behind: int, resting: int, folder: Path) -> dict[str, Any]:
+    """Write a journal in `folder`, with `behind` commands after its snapshot, then time node starts on it.
 
-    commands: int
-    behind: int
-    """Commands after the snapshot."""
-    resting: int
-    """Orders kept in the book. With 0, orders trade with each other."""
-
-
-def measure(settings: RecoverySettings, folder: Path) -> dict[str, Any]:
-    """Write a journal in `folder`, then time node starts on it."""
+    `resting` orders are kept in the book; with 0, orders trade with each other.
+    """
     journal = folder / "journal"
     venue = SupervisedNode(journal, durability="relaxed")
-    progress_bar = progress("writing the journal", settings.commands)
+    progress_bar = progress("writing the journal", commands)
     with progress_bar as advance_to, venue, Client(venue.client_config(timeout_s=30)) as client:
         administer(client, terms())
-        flow = turnover(fill_book(client, settings.resting)) if settings.resting else trading()
-        fill(client, flow, settings.commands, advance_to)
+        flow = turnover(fill_book(client, resting)) if resting else trading()
+        fill(client, flow, commands, advance_to)
         venue.stop()
     node = SupervisedNode(journal)
     full_replay_s = start_time_s(node)
@@ -63,7 +49,7 @@ def measure(settings: RecoverySettings, folder: Path) -> dict[str, Any]:
     snapshot = write_snapshot(journal)
     venue = SupervisedNode(journal, durability="relaxed")
     with venue, Client(venue.client_config(timeout_s=30)) as client:
-        commands_after_snapshot = fill(client, flow, settings.behind, lambda _: None)
+        commands_after_snapshot = fill(client, flow, behind, lambda _: None)
         venue.stop()
     node = SupervisedNode(journal)
     from_snapshot_s = start_time_s(node)
@@ -72,7 +58,7 @@ def measure(settings: RecoverySettings, folder: Path) -> dict[str, Any]:
     node.close()
     return {
         "messages": journal_end(journal),
-        "resting_orders": settings.resting,
+        "resting_orders": resting,
         "messages_per_second": round(replayed["messages_per_second"]),
         "snapshot_bytes": snapshot["snapshot_bytes"],
         "start": {
@@ -109,14 +95,11 @@ def start_time_s(node: SupervisedNode) -> float:
 
 
 @click.command("recovery", short_help="Measure node start time, with and without a snapshot.")
-@click.option("--commands", type=Integer(1), default=20_000_000, show_default=True, help="Commands in the journal.")
-@click.option("--behind", type=Integer(1), default=250_000, show_default=True, help="Commands after the snapshot.")
-@click.option(
-    "--resting", type=Integer(0, RESTING_MAX), default=100_000, show_default=True, help="Number of resting orders."
-)
-@folder_option
-@json_option
-def command(*, folder: Path, as_json: bool, **setting: Any) -> None:
+@option("--commands", type=Integer(1), default=20_000_000, help="Commands in the journal.")
+@option("--behind", type=Integer(1), default=250_000, help="Commands after the snapshot.")
+@option("--resting", type=Integer(0, RESTING_MAX), default=100_000, help="Number of resting orders.")
+@benchmark("node start time")
+def command(*, commands: int, behind: int, resting: int, folder: Path) -> dict[str, Any]:
     """Measure the time from starting a node to its first acknowledged order.
 
     Measures a full replay, and a start from a snapshot after a clean stop and after a kill. The journal needs about 130
@@ -127,6 +110,4 @@ def command(*, folder: Path, as_json: bool, **setting: Any) -> None:
       seriatim bench recovery
       seriatim bench recovery --commands 1000000 --json
     """
-    with scratch_folder(PREFIX, folder) as scratch:
-        result = measure(RecoverySettings(**setting), scratch)
-    emit(result, as_json, "node start time")
+    return measure(commands, behind, resting, folder)

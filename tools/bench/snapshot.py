@@ -7,14 +7,13 @@ from typing import Any, TypeVar
 import click
 import numpy as np
 
-from seriatim.engine import COMMAND, CommandKind, Engine, OrdType, Side, TimeInForce
+from seriatim.engine import CommandKind, Engine, Side
 from seriatim.journal.format.block import crc32c
 from seriatim.tools.bench.engine_curves import new_engine
-from seriatim.tools.bench.options import (
-    json_option,
-)
 from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit
+from seriatim.tools.synthetic import MID_TICKS, limit_orders
 
 T = TypeVar("T")
 
@@ -22,7 +21,6 @@ LEVELS = 1_000
 """Price levels on each side."""
 SESSIONS = 1_000
 RUNS = 3
-MID_PRICE = 10_000
 
 
 class WrongBytesError(Exception):
@@ -57,17 +55,13 @@ def with_resting_orders(count: int) -> Engine:
     engine = new_engine()
     rng = np.random.default_rng(5)
     extra = count // 3
-    rows = np.zeros(count + extra, COMMAND)
-    rows["kind"] = CommandKind.NEW_ORDER
-    rows["ord_type"], rows["time_in_force"] = OrdType.LIMIT, TimeInForce.GOOD_TILL_CANCEL
-    rows["instrument"] = 1
-    rows["cl_ord_id"] = np.arange(1, len(rows) + 1)
+    rows = limit_orders(count + extra)
     rows["session"] = 1 + rng.integers(0, SESSIONS, len(rows))
     rows["account"] = rows["session"] % 50
     sells = rng.integers(0, 2, len(rows)).astype(bool)
     distance = 1 + rng.integers(0, LEVELS, len(rows))
     rows["side"] = np.where(sells, Side.SELL, Side.BUY)
-    rows["price"] = MID_PRICE + np.where(sells, distance, -distance)
+    rows["price"] = MID_TICKS + np.where(sells, distance, -distance)
     rows["quantity"] = 1 + rng.integers(0, 100, len(rows))
     engine.apply_array(rows[:count])
     cancelled = rng.choice(count, extra, replace=False)
@@ -93,13 +87,7 @@ def timed(call: Callable[[], T]) -> tuple[float, float, T]:
 
 
 @click.command("snapshot", short_help="Measure saving and loading an engine snapshot.")
-@click.option(
-    "--orders",
-    type=Integer(1, 3_000_000),
-    default=1_000_000,
-    show_default=True,
-    help="Number of resting orders.",
-)
+@option("--orders", type=Integer(1, 3_000_000), default=1_000_000, help="Number of resting orders.")
 @json_option
 def command(orders: int, as_json: bool) -> None:
     """Measure saving and loading a snapshot of an engine with a large book.

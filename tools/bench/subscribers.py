@@ -5,7 +5,6 @@ the book, so there are updates to publish throughout.
 """
 
 import json
-import socket
 import subprocess
 import sys
 import threading
@@ -22,19 +21,15 @@ import numpy as np
 from seriatim.client import Client, administer
 from seriatim.errors import NoAnswer
 from seriatim.gateways.http.keys import hash_of, new_secret
-from seriatim.tools.bench.link import resident_bytes
 from seriatim.tools.bench.load import load, terms, trading, wait_prepared
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.options import (
-    PREFIX,
-    WINDOW_MAX,
-    folder_option,
-    json_option,
-)
+from seriatim.tools.bench.options import WINDOW_MAX, benchmark
 from seriatim.tools.bench.percentiles import percentiles_us
+from seriatim.tools.bench.usage import resident_bytes
 from seriatim.tools.options.param_types import Integer, Number
-from seriatim.tools.output import emit, progress
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.tools.options.shared import option
+from seriatim.tools.output import progress
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
 
@@ -93,8 +88,7 @@ def measure(clients: int, slow_consumers: int, seconds: float, folder: Path) -> 
     """Run the benchmark with its journal in `folder`."""
     key, config = new_secret(), folder / "http.toml"
     config.write_text(f'[key.bench]\nhash = "{hash_of(key)}"\n')
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        port = probe.getsockname()[1]
+    port = free_port()
     options = ("--config", str(config), "--market-data", f"127.0.0.1:{port}")
     with progress("measuring", 4) as advance_to, SupervisedNode(folder / "journal") as venue:
         with Client(venue.client_config()) as trader:
@@ -107,7 +101,7 @@ def measure(clients: int, slow_consumers: int, seconds: float, folder: Path) -> 
                 recorder.kill()
                 wait_prepared(venue.journal)
                 assert gateway.process is not None
-                process, flow = str(gateway.process.pid), trading()
+                process, flow = gateway.process.pid, trading()
                 load(trader, 1, seconds / 10, flow)
                 before_bytes = resident_bytes(process)
                 alone = [load(trader, 1, seconds / 4, flow)]
@@ -142,21 +136,11 @@ def measure(clients: int, slow_consumers: int, seconds: float, folder: Path) -> 
 
 
 @click.command("subscribers", short_help="Measure order latency with market data subscribers.")
-@click.option(
-    "--subscribers",
-    "count",
-    type=Integer(1, WINDOW_MAX),
-    default=10_000,
-    show_default=True,
-    help="Number of subscribers.",
-)
-@click.option(
-    "--deaf", type=Integer(0, WINDOW_MAX), default=200, show_default=True, help="Number of subscribers that never read."
-)
-@click.option("--seconds", type=Number(1), default=25, show_default=True, help="Duration with subscribers, in seconds.")
-@folder_option
-@json_option
-def command(*, count: int, deaf: int, seconds: float, folder: Path, as_json: bool) -> None:
+@option("--subscribers", "count", type=Integer(1, WINDOW_MAX), default=10_000, help="Number of subscribers.")
+@option("--deaf", type=Integer(0, WINDOW_MAX), default=200, help="Number of subscribers that never read.")
+@option("--seconds", type=Number(1), default=25, help="Duration with subscribers, in seconds.")
+@benchmark("orders with market data subscribers")
+def command(*, count: int, deaf: int, seconds: float, folder: Path) -> dict[str, Any]:
     """Measure order latency with and without WebSocket market data subscribers.
 
     One client sends orders over Aeron, one at a time, in `fsync` mode. Subscribers that never read are disconnected
@@ -169,6 +153,4 @@ def command(*, count: int, deaf: int, seconds: float, folder: Path, as_json: boo
     """
     if deaf >= count:
         raise click.UsageError("--deaf must be less than --subscribers")
-    with scratch_folder(PREFIX, folder) as scratch:
-        result = measure(count, deaf, seconds, scratch)
-    emit(result, as_json, "orders with market data subscribers")
+    return measure(count, deaf, seconds, folder)

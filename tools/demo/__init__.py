@@ -10,7 +10,6 @@ import click
 import numpy as np
 from rich.live import Live
 
-from seriatim.config import DURABILITIES
 from seriatim.journal import JournalReader
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica
@@ -18,8 +17,8 @@ from seriatim.tools.demo.page import serve_page
 from seriatim.tools.demo.run import DemoRun
 from seriatim.tools.demo.stats import percentiles_us
 from seriatim.tools.demo.table import render
-from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
-from seriatim.tools.options.shared import segment_option
+from seriatim.tools.options.param_types import Integer, Number
+from seriatim.tools.options.shared import durability_option, new_journal_option, option, segment_option
 from seriatim.tools.output import emit, progress
 from seriatim.tools.output.tables import console, print_line
 from seriatim.tools.runtime.scratch import scratch_folder
@@ -33,24 +32,14 @@ RATE_FIELDS = ("sent", "answered", "accepted", "cancelled", "rejected", "fills")
 
 
 @click.command("demo")
-@click.option("--seconds", type=Number(1), default=20, show_default=True, help="Trading time, in seconds.")
-@click.option("--sessions", type=Integer(1, 64), default=3, show_default=True, help="Number of trader processes.")
-@click.option("--rate", type=Integer(100), default=10_000, show_default=True, help="Commands per second per trader.")
-@click.option(
-    "--durability",
-    type=click.Choice(list(DURABILITIES)),
-    default="fsync",
-    show_default=True,
-    help="fsync: acknowledge once on disk. relaxed: acknowledge at once.",
-)
-@click.option(
-    "--journal",
-    type=NonEmptyPath(file_okay=False),
-    help="Keep the journal in this new directory. [default: a temporary one]",
-)
-@click.option("--page", is_flag=True, help="Serve a web page on which you can trade against the traders.")
+@option("--seconds", type=Number(1), default=20, help="Trading time, in seconds.")
+@option("--sessions", type=Integer(1, 64), default=3, help="Number of trader processes.")
+@option("--rate", type=Integer(100), default=10_000, help="Commands per second per trader.")
+@durability_option()
+@new_journal_option
+@option("--page", is_flag=True, help="Serve a web page on which you can trade against the traders.")
 @segment_option
-@click.option("--json", "as_json", is_flag=True, help="Print only the summary, as JSON.")
+@option("--json", "as_json", is_flag=True, help="Print only the summary, as JSON.")
 def command(
     *,
     seconds: float,

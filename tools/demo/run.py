@@ -1,9 +1,7 @@
 """The processes of the demo: a node, its traders, and a replica that follows the journal."""
 
-import os
 import signal
 import subprocess
-import sys
 import time
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -13,17 +11,17 @@ from typing import Any, Self
 import numpy as np
 
 from seriatim.aeron import CncFile
-from seriatim.client import Client, administer
 from seriatim.errors import NodeFailed
 from seriatim.journal import JournalReader
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.environment import used_bytes
-from seriatim.schemas import Decimal, DefineInstrument, Side
+from seriatim.schemas import Side
 from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.demo import stats as demo_stats
-from seriatim.tools.demo.settings import TraderSettings
+from seriatim.tools.supervisor.helpers import trader_process
 from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.tools.synthetic import definition
 
 SYMBOLS = ("OAK", "ELM", "ASH", "FIR")
 BOOK_DEPTH = 8
@@ -51,7 +49,7 @@ class DemoRun:
         self._stack = ExitStack()
         self._sessions, self._rate = sessions, rate
         self._venue = SupervisedNode(journal, durability=durability, options=options)
-        self._traders: list[subprocess.Popen[bytes]] = []
+        self._traders: list[subprocess.Popen[str]] = []
         self._replica = Replica()
 
     def __enter__(self) -> Self:
@@ -70,28 +68,14 @@ class DemoRun:
     def _start(self) -> None:
         stack = self._stack
         stack.enter_context(self._venue)
-        with Client(self._venue.client_config()) as operator:
-            for instrument, symbol in enumerate(SYMBOLS, 1):
-                administer(
-                    operator,
-                    DefineInstrument(
-                        instrument=instrument,
-                        symbol=symbol,
-                        tick_size=Decimal(mantissa=1, exponent=-2),
-                        lot_size=Decimal(mantissa=1, exponent=0),
-                    ),
-                )
+        self._venue.administer(*(definition(*listed, tick_exponent=-2) for listed in enumerate(SYMBOLS, 1)))
         self._counters = stack.enter_context(CncFile(self._venue.aeron_dir)).counters
         self._reader = stack.enter_context(JournalReader(self.journal))
-        path = self._stats_path
-        self.stats = demo_stats.create(path, self._sessions)
+        self.stats = demo_stats.create(self._stats_path, self._sessions)
         for index in range(self._sessions):
-            venue, parent_pid = self._venue, os.getpid()
-            settings = TraderSettings(
-                venue.aeron_dir, venue.ingress, str(path), index, len(SYMBOLS), self._rate, parent_pid
-            )
-            command = [sys.executable, "-m", "seriatim.tools.demo.trader", settings.as_json()]
-            self._traders.append(subprocess.Popen(command, start_new_session=True))
+            settings = {"stats_file": str(self._stats_path), "index": index, "instruments": len(SYMBOLS)}
+            trader = trader_process("seriatim.tools.demo.trader", aeron_dir=self.aeron_dir, rate=self._rate, **settings)
+            self._traders.append(stack.enter_context(trader))
         self._await_traders()
 
     def _await_traders(self) -> None:
@@ -138,8 +122,5 @@ class DemoRun:
         return self._venue.stop()
 
     def __exit__(self, *_: object) -> None:
-        for trader in self._traders:
-            trader.kill()
-            trader.wait()
         self._stack.close()
         self._replica.close()

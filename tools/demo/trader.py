@@ -1,6 +1,6 @@
 """A demo trader process: limit orders around a drifting mid price, with some immediate orders and cancels.
 
-python -m seriatim.tools.demo.trader SETTINGS      (JSON, see settings.py)
+python -m seriatim.tools.demo.trader SETTINGS      (the arguments of `main`, as JSON)
 """
 
 import json
@@ -14,27 +14,25 @@ import numpy as np
 
 from seriatim.client import Client
 from seriatim.config import ClientConfig
-from seriatim.engine import COMMAND, CommandKind, EventKind
-from seriatim.schemas import OrdType, Side, TimeInForce
+from seriatim.engine import CommandKind, EventKind
+from seriatim.schemas import TimeInForce
 from seriatim.tools.demo import stats as demo_stats
-from seriatim.tools.demo.settings import TraderSettings
 from seriatim.tools.runtime.signals import stop_signals
+from seriatim.tools.synthetic import random_orders
 
 BATCHES_PER_S = 100
-MID_TICKS, DEPTH_TICKS, THROUGH_TICKS = 10_000, 12, 3
-CANCELS, IMMEDIATE = 0.35, 0.10
-QUANTITY_MAX = 100
+CANCELS = 0.35
 LIVE_MAX = 2_000
 
 
 class Trader:
     """Generates commands, sends them at a fixed rate, and counts the events."""
 
-    def __init__(self, settings: TraderSettings, client: Client, stats: np.ndarray) -> None:
-        self._settings = settings
+    def __init__(self, client: Client, stats: np.ndarray, seed: int, instruments: int, rate: int) -> None:
+        self._instruments, self._rate = instruments, rate
         self._client = client
         self._stats = stats
-        self._rng = np.random.default_rng(settings.index)
+        self._rng = np.random.default_rng(seed)
         self._next_id = 1
         self._live: deque[int] = deque()
         self._filled: set[int] = set()
@@ -43,7 +41,7 @@ class Trader:
     def duty_cycle(self) -> None:
         """Send one batch and poll for events."""
         capacity = self._client.window - (self._client.next_number - 1 - self._client.answered)
-        count = min(max(self._settings.rate // BATCHES_PER_S, 1), capacity)
+        count = min(max(self._rate // BATCHES_PER_S, 1), capacity)
         if count:
             self._send(self._commands(count))
         self.receive()
@@ -70,19 +68,9 @@ class Trader:
 
     def _commands(self, count: int) -> np.ndarray:
         rng = self._rng
-        commands = np.zeros(count, COMMAND)
-        side = rng.integers(Side.BUY, Side.SELL, count, endpoint=True)
-        distance = rng.integers(-THROUGH_TICKS, DEPTH_TICKS, count)
-        drift = round(40 * np.sin(time.time() / 7))
-        commands["kind"] = CommandKind.NEW_ORDER
-        commands["cl_ord_id"] = np.arange(self._next_id, self._next_id + count)
-        commands["side"] = side
-        commands["price"] = MID_TICKS + drift + np.where(side == Side.BUY, -distance, distance)
-        commands["quantity"] = rng.integers(1, QUANTITY_MAX, count, endpoint=True)
-        commands["instrument"] = rng.integers(1, self._settings.instruments, count, endpoint=True)
-        commands["ord_type"] = OrdType.LIMIT
-        immediate = rng.random(count) < IMMEDIATE
-        commands["time_in_force"] = np.where(immediate, TimeInForce.IMMEDIATE_OR_CANCEL, TimeInForce.GOOD_TILL_CANCEL)
+        commands = random_orders(rng, count, self._next_id)
+        commands["price"] += round(40 * np.sin(time.time() / 7))
+        commands["instrument"] = rng.integers(1, self._instruments, count, endpoint=True)
         self._cancel_some(commands, np.flatnonzero(rng.random(count) < CANCELS))
         self._next_id += count
         return commands
@@ -112,14 +100,14 @@ class Trader:
         self._filled.update(events["cl_ord_id"][filled].tolist())
 
 
-def main(settings: TraderSettings) -> None:
-    """Trade until a stop signal, then wait for the outstanding responses."""
-    stats = demo_stats.attach(Path(settings.stats))[settings.index : settings.index + 1]
-    config = ClientConfig(aeron_dir=settings.aeron_dir, ingress=settings.ingress, timeout_s=30)
+def main(*, aeron_dir: str, stats_file: str, index: int, instruments: int, rate: int, parent_pid: int) -> None:
+    """Trade until a stop signal, then wait for the outstanding responses. `index` is its row in `stats_file`."""
+    stats = demo_stats.attach(Path(stats_file))[index : index + 1]
+    config = ClientConfig(aeron_dir=aeron_dir, timeout_s=30)
     with stop_signals() as stopped, Client(config) as client:
-        trader = Trader(settings, client, stats)
+        trader = Trader(client, stats, index, instruments, rate)
         next_batch_at = time.perf_counter()
-        while not stopped.is_set() and os.getppid() == settings.parent:
+        while not stopped.is_set() and os.getppid() == parent_pid:
             trader.duty_cycle()
             next_batch_at = max(next_batch_at + 1 / BATCHES_PER_S, time.perf_counter() - 0.1)
             while (remaining_s := next_batch_at - time.perf_counter()) > 0:
@@ -131,4 +119,4 @@ def main(settings: TraderSettings) -> None:
 
 
 if __name__ == "__main__":
-    main(TraderSettings(**json.loads(sys.argv[1])))
+    main(**json.loads(sys.argv[1]))

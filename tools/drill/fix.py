@@ -12,19 +12,23 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import click
 import numpy as np
 
-from seriatim.client import Client, administer
 from seriatim.engine import EVENT
 from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log import EventLog
-from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.tools.drill.fix_checker import SessionMessage, SessionRecord, as_dict, check_sessions, fields_of
 from seriatim.tools.drill.fix_trader import SYMBOL, FixTrader
+from seriatim.tools.drill.options import drill, drill_folder
+from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.shared import option
+from seriatim.tools.output import progress
 from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.tools.synthetic import definition
 
 GATEWAY, NODE, RECORDER = "gateway", "node", "recorder"
 VICTIMS = (GATEWAY,), (NODE,), (RECORDER,), (NODE, GATEWAY), (RECORDER, GATEWAY)
@@ -89,7 +93,7 @@ def trade(
     with ExitStack() as stack:
         aeron_dir = stack.enter_context(supervised_driver(liveness_s=LIVENESS_S))
         node = stack.enter_context(SupervisedNode(journal, aeron_dir=aeron_dir, options=("--segment-mib", "16")))
-        _define_instrument(node)
+        node.administer(definition(1, SYMBOL, tick_exponent=-2))
         recorder = stack.enter_context(RecorderProcess(journal, log, aeron_dir=aeron_dir))
         gateway = stack.enter_context(GatewayProcess(aeron_dir))
         traders = [
@@ -112,12 +116,6 @@ def trade(
         for trader, messages in zip(traders, resent, strict=True)
     ]
     return records, {"kills": kills, "logons": sum(trader.logons for trader in traders)}
-
-
-def _define_instrument(node: SupervisedNode) -> None:
-    with Client(node.client_config(timeout_s=30.0)) as client:
-        cent, one = Decimal(mantissa=1, exponent=-2), Decimal(mantissa=1, exponent=0)
-        administer(client, DefineInstrument(instrument=1, symbol=SYMBOL, tick_size=cent, lot_size=one))
 
 
 def _kill_repeatedly(run: FixRun, options: FixDrillOptions, on_progress: Callable[[int], None]) -> int:
@@ -174,3 +172,28 @@ def _session_events(log: Path, messages: Sequence[SessionMessage]) -> np.ndarray
             rows.append(page.rows[next_event - page.first_event :])
             next_event = page.next_event
     return np.concatenate(rows)
+
+
+@click.command("fix", short_help="Kill gateway, node and recorder under FIX load.")
+@option("--times", type=Integer(1), default=20, help="Number of kills.")
+@option("--seconds", type=Integer(1), help="Stop killing this many seconds after the first orders.")
+@option("--clients", type=Integer(1, 64), default=4, help="Number of FIX clients.")
+@drill
+def command(*, times: int, seconds: int | None, clients: int, seed: int) -> dict[str, Any]:
+    """Kill the FIX gateway, the node and the recorder while FIX clients trade.
+
+    They are killed singly and in pairs, also during resends. The clients log on again with their sequence numbers,
+    request what they missed, and resend what did not arrive.
+
+    At the end a new gateway resends every message. The original messages, the resent ones and the recorder's event log
+    must agree: each request has one outcome, each report has one sequence number and never changes, and quantities and
+    average prices match the fills.
+
+    \b
+    Examples:
+      seriatim drill fix
+      seriatim drill fix --times 1000 --seconds 600 --clients 8 --json
+    """
+    options = FixDrillOptions(times, seed, clients, float("inf") if seconds is None else seconds)
+    with drill_folder() as folder, progress("killing", times) as advance:
+        return fix_drill(options, folder, advance)

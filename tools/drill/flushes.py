@@ -27,7 +27,6 @@ from seriatim.client import Client
 from seriatim.errors import NoAnswer, NodeFailed, SeriatimError
 from seriatim.journal import JournalError
 from seriatim.journal.maintenance.backup import backup
-from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.tools.drill.disk import Disk, DiskImage
 from seriatim.tools.drill.journal_checker import read_history
 from seriatim.tools.drill.orders import noise, orders
@@ -48,6 +47,7 @@ from seriatim.tools.drill.power import (
 from seriatim.tools.drill.trace import FAILS, Acknowledgements, RecordKind, TraceRecord, read_trace
 from seriatim.tools.runtime.scratch import scratch_folder
 from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.tools.synthetic import definition
 
 FAILURES = {"EIO": errno.EIO, "ENOSPC": errno.ENOSPC, "killed": 0}
 """The errno of a failed flush. With 0 the process is killed before it sees the failure."""
@@ -118,9 +118,8 @@ class FlushRun:
         return tracing_environment(self.journal, self.trace) | {"SERIATIM_FAIL_FLUSH": fault}
 
     def _trade(self, venue: SupervisedNode, blocks: tuple[int, ...], acknowledgements: Acknowledgements) -> None:
-        one = Decimal(mantissa=1, exponent=0)
         with closing(_logged_on(venue)) as client:
-            client.submit(DefineInstrument(instrument=1, symbol="OAK", tick_size=one, lot_size=one))
+            client.submit(definition(1, "OAK"))
             for long_commands in blocks:
                 self._await_responses(venue, client, acknowledgements)
                 for _ in range(long_commands):

@@ -5,36 +5,38 @@ from them, and it keeps truncating its journal into an archive. Half of the clie
 kills come under full load, some while the node is starting or the clients are reconnecting.
 """
 
-import os
 import random
 import signal
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
-from socket import AF_INET, SOCK_DGRAM, socket
+from socket import SOCK_DGRAM
 from typing import Any
 
+import click
 import numpy as np
 
-from seriatim.client import Client, administer
 from seriatim.config import IPC
 from seriatim.errors import NodeFailed
 from seriatim.journal.format.layout import scan
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
-from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.tools.drill.coverage import filled_segments, packed_blocks
 from seriatim.tools.drill.event_record import RECEIVED_EVENT, REPEATED_FLAG, read_received
 from seriatim.tools.drill.journal_checker import JournalHistory, check_events, read_history
-from seriatim.tools.drill.settings import DrillTraderSettings
+from seriatim.tools.drill.options import drill, drill_folder
 from seriatim.tools.journal.state import journal_state
+from seriatim.tools.options.param_types import Integer, Number
+from seriatim.tools.options.shared import option
+from seriatim.tools.output import progress
 from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.supervisor.helpers import free_port, trader_process
 from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 from seriatim.tools.supervisor.services import RecorderProcess, await_truncated
+from seriatim.tools.synthetic import definition
 
 EARLY_KILLS = 0.2
 """Fraction of kills that do not wait until every client has had a response again."""
@@ -67,7 +69,7 @@ class KillRun:
 
     venue: SupervisedNode
     records: list[Path]
-    traders: list["subprocess.Popen[bytes]"]
+    traders: list["subprocess.Popen[str]"]
     kills: list[tuple[int, int]] = field(default_factory=list)
     """Wall-clock and monotonic time of each kill, in ns."""
 
@@ -76,7 +78,7 @@ def kill_drill(
     options: KillDrillOptions, folder: Path, on_progress: Callable[[int], None] = lambda _: None
 ) -> dict[str, Any]:
     """Run the drill in the empty directory `folder` and check the result. Raises NodeFailed if it cannot continue."""
-    ipc_and_udp = (IPC, UDP_INGRESS.format(port=_free_port()))
+    ipc_and_udp = (IPC, UDP_INGRESS.format(port=free_port(kind=SOCK_DGRAM)))
     with ExitStack() as stack:
         driver = supervised_driver(liveness_s=options.liveness_s, loss=options.loss, seed=options.seed)
         aeron_dir = stack.enter_context(driver)
@@ -84,7 +86,7 @@ def kill_drill(
         archive = folder / "archive"
         flags += ("--keep", "0", "--archive", str(archive))
         venue = stack.enter_context(SupervisedNode(folder / "journal", aeron_dir=aeron_dir, options=flags))
-        _define_instrument(venue)
+        venue.administer(definition(1, "OAK"))
         recorder = stack.enter_context(RecorderProcess(venue.journal, folder / "log"))
         run = KillRun(venue, *_start_traders(stack, options, folder, venue, ipc_and_udp))
         _await_responses(run, time.monotonic_ns())
@@ -98,40 +100,28 @@ def kill_drill(
     return _check_run(options, run, state, np.concatenate(received), archive)
 
 
-def _define_instrument(venue: SupervisedNode) -> None:
-    with Client(venue.client_config(timeout_s=30.0)) as client:
-        one = Decimal(mantissa=1, exponent=0)
-        administer(client, DefineInstrument(instrument=1, symbol="OAK", tick_size=one, lot_size=one))
-
-
 def _start_traders(
     stack: ExitStack, options: KillDrillOptions, folder: Path, venue: SupervisedNode, channels: Sequence[str]
-) -> tuple[list[Path], list["subprocess.Popen[bytes]"]]:
+) -> tuple[list[Path], list["subprocess.Popen[str]"]]:
     records, traders = [], []
     for index in range(options.clients):
         record = folder / f"events-{index}"
         record.touch()
-        ingress = channels[index % len(channels)]
-        settings = DrillTraderSettings(
-            venue.aeron_dir,
-            ingress,
-            str(venue.key_file),
-            str(record),
-            options.seed + index,
-            options.rate,
-            parent_pid=os.getpid(),
+        connection = {
+            "aeron_dir": venue.aeron_dir,
+            "ingress": channels[index % len(channels)],
+            "key_file": str(venue.key_file),
+        }
+        trader = trader_process(
+            "seriatim.tools.drill.trader",
+            record=str(record),
+            seed=options.seed + index,
+            rate=options.rate,
+            **connection,
         )
-        command = [sys.executable, "-m", "seriatim.tools.drill.trader", settings.as_json()]
-        trader = subprocess.Popen(command, start_new_session=True)
-        stack.callback(_kill, trader)
         records.append(record)
-        traders.append(trader)
+        traders.append(stack.enter_context(trader))
     return records, traders
-
-
-def _kill(process: "subprocess.Popen[bytes]") -> None:
-    process.kill()
-    process.wait()
 
 
 def _kill_repeatedly(run: KillRun, options: KillDrillOptions, on_progress: Callable[[int], None]) -> None:
@@ -180,7 +170,7 @@ def _last_event_ns(record: Path) -> int:
     )
 
 
-def _finish(traders: "list[subprocess.Popen[bytes]]") -> None:
+def _finish(traders: "list[subprocess.Popen[str]]") -> None:
     for trader in traders:
         trader.send_signal(signal.SIGTERM)
     for trader in traders:
@@ -239,7 +229,27 @@ def recovery_ms(history: JournalHistory, received: np.ndarray, kills: list[tuple
     return durations_ms
 
 
-def _free_port() -> int:
-    with socket(AF_INET, SOCK_DGRAM) as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+@click.command("kill", short_help="Kill a node repeatedly under load.")
+@option("--times", type=Integer(1), default=20, help="Number of kills.")
+@option("--clients", type=Integer(1, 64), default=4, help="Clients: half IPC, half UDP.")
+@option("--rate", type=Integer(100, 100_000), default=1_000, help="Commands per second per client.")
+@option("--loss", type=Number(0, 0.5), default=0.02, help="Fraction of UDP packets that Aeron's loss generator drops.")
+@drill
+def command(*, times: int, clients: int, rate: int, loss: float, seed: int) -> dict[str, Any]:
+    """Kill and restart a node at random moments under load.
+
+    Client processes reconnect and resend unacknowledged commands. Each kill takes about four seconds, two of which the
+    media driver needs to detect it.
+
+    Afterwards, every acknowledged command must be in the journal exactly once, with the same seq and order ID, and a
+    replay must reproduce the node's hashes. `recovery_ms` is the time from a kill to the next response. The page cache
+    survives SIGKILL, so use `seriatim drill power` to test durability.
+
+    \b
+    Examples:
+      seriatim drill kill --times 100 --json
+      seriatim drill kill --times 5 --loss 0.1 --seed 7
+    """
+    options = KillDrillOptions(times, seed, clients, rate, loss)
+    with drill_folder() as folder, progress("killing", times) as advance:
+        return kill_drill(options, folder, advance)

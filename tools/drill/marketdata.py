@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+import click
 import numpy as np
 
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
@@ -23,7 +24,13 @@ from seriatim.marketdata import Books, Receiver, UpdateKind
 from seriatim.marketdata.feed import MARKET_COUNTER_TYPE_ID
 from seriatim.marketdata.settings import SNAPSHOT_STREAM
 from seriatim.schemas import DefineInstrument, MarketPacket, SnapshotPacket
+from seriatim.tools.bench import engine_flow
 from seriatim.tools.drill.book_checker import BookChecker, BookCheckResult, BookSample, digest_of_books
+from seriatim.tools.drill.options import drill, drill_folder
+from seriatim.tools.flow import lobster
+from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
+from seriatim.tools.options.shared import option
+from seriatim.tools.output import progress
 from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import PublisherProcess
@@ -293,3 +300,41 @@ def check_books(
         and snapshot_check.compared == snapshot_check.equal
         and not feed_state.counts["wrong"],
     }
+
+
+@click.command("marketdata", short_help="Check market data recovery under packet loss.")
+@click.argument("file", type=NonEmptyPath(exists=True, dir_okay=False), required=False)
+@option(
+    "--channel",
+    type=click.Choice(CHANNELS),
+    default="multicast",
+    help="Transport of the feed. Multicast stays on the loopback interface.",
+)
+@option("--loss", type=Number(0, 0.5), default=0.05, help="Fraction of packets dropped.")
+@option("--rate", type=Integer(100, 1_000_000), default=20_000, help="Commands per second.")
+@option("--operations", type=Integer(1), default=50_000, help="Without FILE: length of the synthetic flow.")
+@option("--snapshots-only", is_flag=True, help="Recover from snapshots only, without retransmission requests.")
+@option("--port", type=Integer(1024, 65_000), default=9_310, help="First of two consecutive UDP ports.")
+@drill
+def command(file: Path | None, *, operations: int, snapshots_only: bool, **settings: Any) -> dict[str, Any]:
+    """Check a market data receiver's books under packet loss.
+
+    Sends the LOBSTER message file FILE, or the synthetic flow, through a node. The feed loses packets and the transport
+    does not repair them, so the receiver must request retransmissions.
+
+    The receiver's book after each packet, and every published snapshot, is compared order by order with a second
+    engine's book at the same seq. That engine's outcome hash must equal the node's.
+
+    \b
+    Examples:
+      seriatim drill marketdata AAPL_2012-06-21_message_50.csv.gz
+      seriatim drill marketdata --channel ipc --loss 0.2 --json
+      seriatim drill marketdata --snapshots-only --loss 0.01
+    """
+    options = MarketDataDrillOptions(asks=not snapshots_only, **settings)
+    if file is not None:
+        commands, terms = lobster.read(file).commands, lobster.TERMS
+    else:
+        commands, terms = engine_flow.generate(operations, lambda _: None), engine_flow.TERMS
+    with drill_folder() as folder, progress("sending", len(commands)) as advance:
+        return marketdata_drill(options, commands, terms, folder, advance)

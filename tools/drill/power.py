@@ -29,7 +29,6 @@ from seriatim.journal import Block, JournalReader
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.tail import PAGES_MAX
-from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.drill.coverage import filled_segments, packed_blocks
 from seriatim.tools.drill.disk import Disk, DiskImage
@@ -38,6 +37,7 @@ from seriatim.tools.drill.trace import Acknowledgements, TraceRecord, read_trace
 from seriatim.tools.runtime.scratch import remove_stale, scratch_folder
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import RecorderProcess, await_truncated
+from seriatim.tools.synthetic import definition
 
 IMAGES_PREFIX = "seriatim-images-"
 TRACER_LIBRARY = "libseriatim_recorder.so"
@@ -175,8 +175,7 @@ def trade(
     """Send batches of varying size and trace the acknowledgements. Returns without waiting for the last batch."""
     with Client(venue.client_config(timeout_s=RESPONSE_TIMEOUT_S)) as client:
         if define:
-            one = Decimal(mantissa=1, exponent=0)
-            events = administer(client, DefineInstrument(instrument=1, symbol="OAK", tick_size=one, lot_size=one))
+            events = administer(client, definition(1, "OAK"))
             acknowledgements.note(int(events["seq"].max()))
             trade_singly(client, rng, acknowledgements)
         for number in range(batches):

@@ -1,6 +1,6 @@
 """Client process of `drill kill`: sends orders at a fixed rate and records each event with its arrival time.
 
-python -m seriatim.tools.drill.trader SETTINGS      (JSON, see settings.py)
+python -m seriatim.tools.drill.trader SETTINGS      (the arguments of `main`, as JSON)
 
 It reconnects as often as needed. On SIGTERM it stops sending and waits for the outstanding responses; the exit code is
 1 if they do not arrive.
@@ -14,13 +14,11 @@ from typing import BinaryIO
 
 import numpy as np
 
-from seriatim.auth.keys import read_key
 from seriatim.client import Client
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import COMMAND
 from seriatim.tools.drill.event_record import RECEIVED_EVENT
 from seriatim.tools.drill.orders import noise, orders
-from seriatim.tools.drill.settings import DrillTraderSettings
 from seriatim.tools.runtime.parent import die_with_parent
 from seriatim.tools.runtime.signals import stop_signals
 
@@ -36,12 +34,11 @@ PAUSE_S = 0.0005
 class RecordingTrader:
     """Generates and sends commands, and records their events."""
 
-    def __init__(self, settings: DrillTraderSettings, client: Client, record: BinaryIO) -> None:
-        self._rate = settings.rate
-        self._sends_noise = settings.ingress == IPC
+    def __init__(self, client: Client, record: BinaryIO, seed: int, rate: int, *, sends_noise: bool) -> None:
+        self._rate, self._sends_noise = rate, sends_noise
         self._client = client
         self._record = record
-        self._rng = np.random.default_rng(settings.seed)
+        self._rng = np.random.default_rng(seed)
         self._next_id = 1
         self._unsent = np.zeros(0, COMMAND)
 
@@ -78,18 +75,14 @@ class RecordingTrader:
         return self._client.answered < self._client.next_number - 1
 
 
-def main(settings: DrillTraderSettings) -> int:
+def main(*, aeron_dir: str, ingress: str, key_file: str, record: str, seed: int, rate: int, parent_pid: int) -> int:
     """Trade until a stop signal, and return the exit code."""
-    die_with_parent(settings.parent_pid)
+    die_with_parent(parent_pid)
     config = ClientConfig(
-        aeron_dir=settings.aeron_dir,
-        ingress=settings.ingress,
-        key=read_key(Path(settings.key_file)),
-        timeout_s=10.0,
-        reconnect_s=RECONNECT_S,
+        aeron_dir=aeron_dir, ingress=ingress, key_file=key_file, timeout_s=10.0, reconnect_s=RECONNECT_S
     )
-    with stop_signals() as stopped, Client(config) as client, Path(settings.record).open("wb", buffering=0) as record:
-        trader = RecordingTrader(settings, client, record)
+    with stop_signals() as stopped, Client(config) as client, Path(record).open("wb", buffering=0) as file:
+        trader = RecordingTrader(client, file, seed, rate, sends_noise=ingress == IPC)
         next_batch_at = time.monotonic()
         while not stopped.is_set():
             if time.monotonic() >= next_batch_at:
@@ -105,4 +98,4 @@ def main(settings: DrillTraderSettings) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(DrillTraderSettings(**json.loads(sys.argv[1]))))
+    sys.exit(main(**json.loads(sys.argv[1])))

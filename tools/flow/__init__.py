@@ -10,7 +10,7 @@ import click
 import numpy as np
 
 from seriatim.client import Client, administer
-from seriatim.config import DURABILITIES, IPC
+from seriatim.config import IPC
 from seriatim.engine import EventKind
 from seriatim.errors import NodeFailed, SeriatimError
 from seriatim.schemas import DefineInstrument
@@ -18,30 +18,35 @@ from seriatim.tools.bench import engine_flow
 from seriatim.tools.flow import lobster
 from seriatim.tools.flow.run import run
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
-from seriatim.tools.options.shared import segment_option
+from seriatim.tools.options.shared import (
+    durability_option,
+    json_option,
+    new_journal_option,
+    option,
+    segment_option,
+    stacked,
+)
 from seriatim.tools.output import emit, progress
 from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode, require_empty
 
 CHANNELS = ("ipc", "udp")
 
 
-def options(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the options that all flows share."""
-    decorators = (
-        click.option("--durability", type=click.Choice(list(DURABILITIES)), default="fsync", show_default=True,
-                     help="fsync: acknowledge once on disk. relaxed: acknowledge at once."),
-        click.option("--channel", type=click.Choice(CHANNELS), default="ipc", show_default=True,
-                     help="Transport to the node: shared memory, or UDP on the loopback interface."),
-        click.option("--udp-port", type=Integer(1024, 65535), default=9_301, show_default=True,
-                     help="Port of the node's ingress with --channel udp."),
-        click.option("--journal", type=NonEmptyPath(file_okay=False),
-                     help="Keep the journal in this new directory. [default: a temporary one]"),
-        segment_option,
-        click.option("--json", "as_json", is_flag=True, help="Print the result as JSON."),
-    )  # fmt: skip
-    for decorator in reversed(decorators):
-        command = decorator(command)
-    return command
+options = stacked(
+    durability_option(),
+    option(
+        "--channel",
+        type=click.Choice(CHANNELS),
+        default="ipc",
+        help="Transport to the node: shared memory, or UDP on the loopback interface.",
+    ),
+    option(
+        "--udp-port", type=Integer(1024, 65535), default=9_301, help="Port of the node's ingress with --channel udp."
+    ),
+    new_journal_option,
+    segment_option,
+    json_option,
+)
 
 
 @click.group("flow")
@@ -89,7 +94,7 @@ def lobster_command(file: Path, as_json: bool, **settings: Any) -> None:
 
 
 @command.command("synthetic", short_help="Send the synthetic benchmark flow.")
-@click.option("--operations", type=Integer(1), default=1_000_000, show_default=True, help="Number of commands.")
+@option("--operations", type=Integer(1), default=1_000_000, help="Number of commands.")
 @options
 def synthetic_command(operations: int, as_json: bool, **settings: Any) -> None:
     """Send the synthetic flow that is used to compare matching engines.

@@ -6,16 +6,12 @@ from pathlib import Path
 import numpy as np
 
 from seriatim.engine import COMMAND, CommandKind, EventKind
-from seriatim.schemas import Decimal, DefineInstrument, OrdType, Side, TimeInForce
+from seriatim.schemas import OrdType, Side, TimeInForce
 from seriatim.tools.flow.lobster_file import DELETE, EXECUTE, NEW, ORDER_IDS, REDUCE, read_rows
+from seriatim.tools.synthetic import definition
 
 INSTRUMENT = 1
-TERMS = DefineInstrument(
-    instrument=INSTRUMENT,
-    symbol="LOBSTER",
-    tick_size=Decimal(mantissa=1, exponent=-4),
-    lot_size=Decimal(mantissa=1, exponent=0),
-)
+TERMS = definition(INSTRUMENT, "LOBSTER", tick_exponent=-4)
 """The instrument for every file. It is fixed, so that the result does not depend on the file's name."""
 TAKER_IDS = ORDER_IDS.stop
 """First ID for aggressor orders, which LOBSTER does not identify. It is above all LOBSTER order IDs."""

@@ -10,15 +10,13 @@ from seriatim.auth.keys import read_key
 from seriatim.journal import verify
 from seriatim.sequencer.recovery.poison import skip_poison
 from seriatim.tools.journal.dump import dump_command
-from seriatim.tools.journal.inspect import (
-    journal_info,
-    show_info,
-)
+from seriatim.tools.journal.inspect import journal_info, show_info
 from seriatim.tools.journal.options import FROM, JOURNAL, KEY_FILE
 from seriatim.tools.journal.retention import backup_command, truncate_command
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
+from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit, progress
 from seriatim.tools.output.logs import set_up_logs
 from seriatim.tools.output.tables import console
@@ -43,7 +41,7 @@ def command() -> None:
 @JOURNAL
 @KEY_FILE
 @FROM
-@click.option("--json", "as_json", is_flag=True, help="Print the state as JSON.")
+@option("--json", "as_json", is_flag=True, help="Print the state as JSON.")
 def state_command(folder: Path, key_file: Path | None, snapshot: Path | None, as_json: bool) -> None:
     """Replay the journal in directory JOURNAL and print the final state.
 
@@ -67,9 +65,9 @@ def state_command(folder: Path, key_file: Path | None, snapshot: Path | None, as
 @command.command("snapshot", short_help="Write a snapshot of the journal's state.")
 @JOURNAL
 @click.argument("path", metavar="[FILE]", type=NonEmptyPath(dir_okay=False), required=False)
-@click.option("--at", "at_seq", type=Integer(1), help="Stop after the block that contains this seq. [default: the end]")
+@option("--at", "at_seq", type=Integer(1), help="Stop after the block that contains this seq. [default: the end]")
 @KEY_FILE
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
+@json_option
 def snapshot_command(folder: Path, path: Path | None, at_seq: int | None, key_file: Path | None, as_json: bool) -> None:
     """Replay the journal in directory JOURNAL and write a snapshot of its state to FILE.
 
@@ -96,7 +94,7 @@ def snapshot_command(folder: Path, path: Path | None, at_seq: int | None, key_fi
 
 @command.command("info", short_help="Summarise the journal without reading messages.")
 @JOURNAL
-@click.option("--json", "as_json", is_flag=True, help="Print the summary as JSON.")
+@option("--json", "as_json", is_flag=True, help="Print the summary as JSON.")
 def info_command(folder: Path, as_json: bool) -> None:
     """Summarise the journal in directory JOURNAL without reading its messages.
 
@@ -116,7 +114,7 @@ def info_command(folder: Path, as_json: bool) -> None:
 
 @command.command("verify", short_help="Check the journal for corruption.")
 @JOURNAL
-@click.option("--json", "as_json", is_flag=True, help="Print the report as JSON.")
+@option("--json", "as_json", is_flag=True, help="Print the report as JSON.")
 def verify_command(folder: Path, as_json: bool) -> None:
     """Check every page, block and frame of the journal in directory JOURNAL.
 
@@ -145,7 +143,7 @@ def verify_command(folder: Path, as_json: bool) -> None:
 @click.argument("seq", type=Integer(1))
 @JOURNAL
 @KEY_FILE
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
+@json_option
 def skip_command(seq: int, folder: Path, key_file: Path | None, as_json: bool) -> None:
     """Mark the command SEQ in JOURNAL to be rejected instead of executed.
 

@@ -9,15 +9,10 @@ from seriatim.errors import ConfigError
 from seriatim.journal.maintenance.inventory import check_complete
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.tools.journal.decode import command_decoder, command_writer, hexadecimal_json, is_tick
-from seriatim.tools.journal.inspect import (
-    LINE_HEADER,
-    dump_messages,
-    journal_info,
-    message_json,
-    message_line,
-)
+from seriatim.tools.journal.inspect import LINE_HEADER, dump_messages, journal_info, message_json, message_line
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
 from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.shared import option
 from seriatim.tools.output import batched_lines
 
 DUMPED_BY_DEFAULT = 50
@@ -26,16 +21,14 @@ DUMPED_BY_DEFAULT = 50
 
 @click.command("dump", short_help="Print the messages, one per line.")
 @JOURNAL
-@click.option("--from-seq", type=Integer(1), show_default="the oldest", help="First seq to print.")
-@click.option(
-    "--count", type=Integer(0), help=f"Maximum number of messages. [default: {DUMPED_BY_DEFAULT}; all with --json]"
-)
-@click.option("--raw", is_flag=True, help="Show the bytes of each message in hexadecimal instead of its fields.")
-@click.option("--events", is_flag=True, help="Print each command's events below it. This replays the journal.")
-@click.option("--ticks", is_flag=True, help="Include Tick messages, which only record the passing of time.")
-@click.option("--salvage", is_flag=True, help="If blocks are missing, print the remaining ones and report the gaps.")
+@option("--from-seq", type=Integer(1), show_default="the oldest", help="First seq to print.")
+@option("--count", type=Integer(0), help=f"Maximum number of messages. [default: {DUMPED_BY_DEFAULT}; all with --json]")
+@option("--raw", is_flag=True, help="Show the bytes of each message in hexadecimal instead of its fields.")
+@option("--events", is_flag=True, help="Print each command's events below it. This replays the journal.")
+@option("--ticks", is_flag=True, help="Include Tick messages, which only record the passing of time.")
+@option("--salvage", is_flag=True, help="If blocks are missing, print the remaining ones and report the gaps.")
 @KEY_FILE
-@click.option("--json", "as_json", is_flag=True, help="Print JSON lines, including Tick messages.")
+@option("--json", "as_json", is_flag=True, help="Print JSON lines, including Tick messages.")
 def dump_command(
     *,
     folder: Path,

@@ -3,14 +3,11 @@
 import click
 
 from seriatim.tools.options.param_types import NonEmptyPath
+from seriatim.tools.options.shared import key_file_option, option
 
-KEY_FILE = click.option(
-    "--key-file",
-    type=NonEmptyPath(exists=True, dir_okay=False),
-    help="Operator's key, as for `seriatim node`. [default: the empty key]",
-)
+KEY_FILE = key_file_option("Operator's key, as for `seriatim node`. [default: the empty key]")
 JOURNAL = click.argument("folder", metavar="JOURNAL", type=NonEmptyPath())
-FROM = click.option(
+FROM = option(
     "--from",
     "snapshot",
     type=NonEmptyPath(exists=True, dir_okay=False),

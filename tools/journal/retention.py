@@ -13,6 +13,7 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.claims import readers
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
 from seriatim.tools.options.param_types import NonEmptyPath, Number
+from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit, progress
 
 log = Log("seriatim.journal")
@@ -21,8 +22,8 @@ log = Log("seriatim.journal")
 @click.command("backup", short_help="Copy the journal, even while its node runs.")
 @JOURNAL
 @click.argument("target", metavar="COPY", type=NonEmptyPath(file_okay=False))
-@click.option("--salvage", is_flag=True, help="Build a usable journal in a new directory from a damaged one.")
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
+@option("--salvage", is_flag=True, help="Build a usable journal in a new directory from a damaged one.")
+@json_option
 def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> None:
     """Copy the journal in directory JOURNAL, with its snapshots, to directory COPY.
 
@@ -50,19 +51,11 @@ def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> 
 
 @click.command("truncate", short_help="Remove old segments that are no longer needed.")
 @JOURNAL
-@click.option(
-    "--keep",
-    "keep_gib",
-    type=Number(0),
-    default=0,
-    show_default=True,
-    metavar="GIB",
-    help="Keep at least this many GiB.",
-)
-@click.option(
+@option("--keep", "keep_gib", type=Number(0), default=0, metavar="GIB", help="Keep at least this many GiB.")
+@option(
     "--archive", type=NonEmptyPath(file_okay=False), metavar="DIR", help="Back segments up here before removing them."
 )
-@click.option(
+@option(
     "--release",
     "released",
     multiple=True,
@@ -70,7 +63,7 @@ def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> 
     help="Stop retaining segments for this retired reader. Repeatable.",
 )
 @KEY_FILE
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
+@json_option
 def truncate_command(
     folder: Path,
     *,

@@ -14,35 +14,26 @@ from seriatim.errors import ConfigError, NoAnswer
 from seriatim.marketdata import Books, JournalBooks, Receiver
 from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, resolve_instrument
 from seriatim.tools.options.param_types import NonEmptyPath
-from seriatim.tools.options.shared import driver_option
+from seriatim.tools.options.shared import driver_option, key_file_option, option, stacked
 from seriatim.tools.output import progress
 
 IDLE_S = 0.01
 HINT = "pass a JOURNAL to read it directly, or start `seriatim marketdata JOURNAL`"
 
-OPTIONS = (
+market_source_options = stacked(
     click.argument("journal", type=NonEmptyPath(file_okay=False), required=False),
-    click.option(
+    option(
         "--instrument",
         "instruments",
         type=InstrumentName(),
         multiple=True,
         help="Show only this instrument (ID or symbol). Repeatable.",
     ),
-    click.option(
-        "--channel",
-        metavar="CHANNEL",
-        default=IPC,
-        show_default=True,
-        help="Without JOURNAL: the Aeron channel to subscribe to.",
-    ),
+    option("--channel", metavar="CHANNEL", default=IPC, help="Without JOURNAL: the Aeron channel to subscribe to."),
     driver_option("Without JOURNAL: the media driver directory"),
-    click.option(
-        "--key-file",
-        type=NonEmptyPath(exists=True, dir_okay=False),
-        help="With JOURNAL: the operator's key, to authenticate `journal skip` overrides.",
-    ),
+    key_file_option("With JOURNAL: the operator's key, to authenticate `journal skip` overrides."),
 )
+"""The options of `market_view`, and `--instrument`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,13 +44,6 @@ class MarketView:
 
     books: Books
     poll: Callable[[], Any]
-
-
-def market_source_options(command: Callable[..., None]) -> Callable[..., None]:
-    """Add the options of `market_view` to a click command."""
-    for option in reversed(OPTIONS):
-        command = option(command)
-    return command
 
 
 @contextmanager

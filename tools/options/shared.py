@@ -1,20 +1,63 @@
-"""Options that several commands share: media driver, credentials, users and segment size."""
+"""Options that several commands share."""
 
 from collections.abc import Callable
+from functools import reduce
 from typing import Any, TypeVar
 
 import click
 
-from seriatim.config import default_aeron_dir
+from seriatim.config import DURABILITIES, IPC, default_aeron_dir
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 
 F = TypeVar("F", bound=Callable[..., Any])
 FILE = NonEmptyPath(exists=True, dir_okay=False)
 
 
+def option(*names: str, **settings: Any) -> Callable[[F], F]:
+    """A click option whose help shows its default, unless that is empty."""
+    return click.option(*names, **{"show_default": settings.get("default", "") != "", **settings})
+
+
+def stacked(*decorators: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    """Combine decorators, as if they were written one above the other."""
+    return lambda command: reduce(lambda decorated, decorator: decorator(decorated), reversed(decorators), command)
+
+
+json_option = option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
+new_journal_option = option(
+    "--journal",
+    type=NonEmptyPath(file_okay=False),
+    help="Keep the journal in this new directory. [default: a temporary one]",
+)
+beyond_loopback_option = option(
+    "--listen-beyond-loopback",
+    is_flag=True,
+    help="Allow channels that other machines can reach. Aeron's UDP traffic is not encrypted.",
+)
+
+
+def durability_option(
+    description: str = "fsync: acknowledge once on disk. relaxed: acknowledge at once.", **settings: Any
+) -> Callable[[F], F]:
+    """The `--durability` option; `settings` replace its default."""
+    return option(
+        "--durability", type=click.Choice(list(DURABILITIES)), help=description, **settings or {"default": "fsync"}
+    )
+
+
+def channels_option(*names: str, description: str) -> Callable[[F], F]:
+    """A repeatable option that names an Aeron channel, by default IPC."""
+    return option(*names, multiple=True, default=[IPC], metavar="CHANNEL", help=f"{description}. Repeatable.")
+
+
+def key_file_option(description: str) -> Callable[[F], F]:
+    """The `--key-file` option."""
+    return option("--key-file", type=FILE, help=description)
+
+
 def driver_option(description: str) -> Callable[[F], F]:
     """The `--aeron-dir` option; `description` is the start of its help text."""
-    return click.option(
+    return option(
         "--aeron-dir",
         metavar="DIR",
         default=default_aeron_dir,
@@ -23,37 +66,31 @@ def driver_option(description: str) -> Callable[[F], F]:
     )
 
 
-def segment_option(command: F) -> F:
-    """`--segment-mib` for a command that runs a node."""
-    return click.option(
-        "--segment-mib",
-        type=Integer(2, 65_536),
-        default=256,
-        show_default=True,
-        help="Maximum journal segment size, in MiB. Segments start at 8 MiB and grow with the journal.",
-    )(command)
+segment_option = option(
+    "--segment-mib",
+    type=Integer(2, 65_536),
+    default=256,
+    help="Maximum journal segment size, in MiB. Segments start at 8 MiB and grow with the journal.",
+)
+"""`--segment-mib` for a command that runs a node."""
 
 
 def user_options(peers: str) -> Callable[[F], F]:
     """`--key-file` and `--users` for a command that authenticates `peers`."""
-    key_file = click.option(
-        "--key-file",
-        type=FILE,
-        help=f"Operator's key (see `seriatim keygen`), which {peers} need to log on. Without it, only IPC is allowed.",
+    key_file = key_file_option(
+        f"Operator's key (see `seriatim keygen`), which {peers} need to log on. Without it, only IPC is allowed."
     )
-    users = click.option(
+    users = option(
         "--users",
         "users_file",
         type=FILE,
         help="TOML file of further users, each with a key-file and roles (trade, administer, observe, gateway).",
     )
-    return lambda command: key_file(users(command))
+    return stacked(key_file, users)
 
 
-def client_options(command: F) -> F:
-    """`--key-file` and `--user` for a command that logs on."""
-    key_file = click.option(
-        "--key-file", type=FILE, help="Key of --user, or the operator's key. [default: the empty key]"
-    )
-    user = click.option("--user", metavar="NAME", default="", help="User to log on as. [default: the operator]")
-    return key_file(user(command))
+client_options = stacked(
+    key_file_option("Key of --user, or the operator's key. [default: the empty key]"),
+    option("--user", metavar="NAME", default="", help="User to log on as. [default: the operator]"),
+)
+"""`--key-file` and `--user` for a command that logs on."""

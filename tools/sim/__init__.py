@@ -12,6 +12,7 @@ from rich.table import Table
 from seriatim.simulator import FAULTS, RunResult, Simulation, run, shrink
 from seriatim.simulator.simulation import CLIENTS, CLIENTS_MAX, STEPS, add
 from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit, progress
 from seriatim.tools.output.tables import console, stderr_console
 from seriatim.tools.sim.mutants import hunt
@@ -21,26 +22,23 @@ RELAXED_EVERY = 4
 
 
 @click.command("sim")
-@click.option("--seed", type=Integer(0), default=0, show_default=True, help="First seed.")
-@click.option("--seeds", type=Integer(1), default=1, show_default=True, help="Number of consecutive seeds.")
-@click.option("--steps", type=Integer(0), default=STEPS, show_default=True, help="Steps per seed before faults stop.")
-@click.option("--clients", type=Integer(0, CLIENTS_MAX), default=CLIENTS, show_default=True, help="Simulated clients.")
-@click.option(
-    "--faults",
-    default="all",
-    show_default=True,
-    help="Faults to inject: all, none, or a comma-separated list of those above.",
+@option("--seed", type=Integer(0), default=0, help="First seed.")
+@option("--seeds", type=Integer(1), default=1, help="Number of consecutive seeds.")
+@option("--steps", type=Integer(0), default=STEPS, help="Steps per seed before faults stop.")
+@option("--clients", type=Integer(0, CLIENTS_MAX), default=CLIENTS, help="Simulated clients.")
+@option(
+    "--faults", default="all", help="Faults to inject: all, none, or a comma-separated list of those above."
 )
-@click.option(
+@option(
     "--durability",
     type=click.Choice(["fsync", "relaxed"]),
     help="Use one mode only. [default: every fourth seed is relaxed]",
 )
-@click.option("--shrink", "shrinks", is_flag=True, help="Reduce each failure to a minimal reproduction.")
-@click.option(
+@option("--shrink", "shrinks", is_flag=True, help="Reduce each failure to a minimal reproduction.")
+@option(
     "--mutants", is_flag=True, help="Inject known bugs and check that each is detected. Needs the sources and cargo."
 )
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
+@json_option
 def command(
     *,
     seed: int,

@@ -7,6 +7,7 @@ from dataclasses import fields
 from pathlib import Path
 from typing import Any
 
+import seriatim
 from seriatim.auth.keys import read_key, write_key
 from seriatim.config import IPC, ClientConfig
 from seriatim.errors import ConfigError, NodeFailed
@@ -72,6 +73,12 @@ class SupervisedNode(SupervisedProcess):
             "key": b"" if "key_file" in settings else self.key,
         }
         return ClientConfig(**{**defaults, **settings})
+
+    def administer(self, *commands: Any) -> None:
+        """Send operator commands in a session of their own. Raises the errors of `seriatim.administer`."""
+        with seriatim.Client(self.client_config(timeout_s=30.0)) as operator:
+            for command in commands:
+                seriatim.administer(operator, command)
 
     def start(self) -> None:
         """Start the node and wait until it accepts commands. Raises NodeFailed, or ConfigError if it is running."""

@@ -1,12 +1,12 @@
 """Recorders, market data publishers and gateways in supervised child processes."""
 
-import socket
 import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from seriatim.errors import NoAnswer
 from seriatim.journal.storage.bounds import journal_start
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.process import SupervisedProcess
 
 TRUNCATION_TIMEOUT_S = 90.0
@@ -42,8 +42,7 @@ class GatewayProcess(SupervisedProcess):
     """`seriatim gateway PROTOCOL`, on a free port that it keeps across restarts."""
 
     def __init__(self, aeron_dir: str, *options: str, protocol: str = "fix", host: str = "127.0.0.1") -> None:
-        with socket.create_server((host, 0)) as probe:
-            self.port: int = probe.getsockname()[1]
+        self.port = free_port(host)
         listen = ("--listen", f"{host}:{self.port}")
         super().__init__(("gateway", protocol, *listen, "--aeron-dir", aeron_dir, *options), "gateway started")
 

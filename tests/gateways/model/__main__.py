@@ -5,7 +5,7 @@ import time
 
 import click
 
-from seriatim.tools.drill import seed_or_random
+from seriatim.tools.drill.options import seed_or_random
 from seriatim.tools.runtime.scratch import scratch_folder
 from tests.gateways.model.choices import FEATURES
 from tests.gateways.model.history import Mismatch

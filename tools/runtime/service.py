@@ -1,0 +1,45 @@
+"""The options and the start-up that all long-running commands share."""
+
+import os
+from collections.abc import Callable
+from functools import wraps
+from typing import Any
+
+import click
+
+from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.shared import option
+from seriatim.tools.output import emit
+from seriatim.tools.output.logs import set_up_logs
+
+
+def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..., None]]:
+    """Add `--with-parent`, `--parent-pid` and `--json` to a command, and set up its logs.
+
+    The command receives `parent_exited`, a function that is true once `--with-parent` asks it to stop. With
+    `state_title` it returns its final state, which is printed.
+    """
+    json_help = "Print logs and the final state as JSON lines." if state_title else "Log as JSON lines."
+
+    def decorate(command: Callable[..., Any]) -> Callable[..., None]:
+        @option("--with-parent", is_flag=True, help="Exit when the parent process exits, even if it is killed.")
+        @option(
+            "--parent-pid",
+            type=Integer(1),
+            metavar="PID",
+            help="With --with-parent: the parent's PID, in case it exits during startup.",
+        )
+        @option("--json", "as_json", is_flag=True, help=json_help)
+        @wraps(command)
+        def run(*, with_parent: bool, parent_pid: int | None, as_json: bool, **options: Any) -> None:
+            if parent_pid is not None and not with_parent:
+                raise click.UsageError("--parent-pid requires --with-parent")
+            parent = parent_pid or os.getppid()  # first, because the parent may exit at any time
+            set_up_logs(as_json)
+            state = command(parent_exited=lambda: with_parent and os.getppid() != parent, **options)
+            if state_title:
+                emit(state, as_json, state_title)
+
+        return run
+
+    return decorate
