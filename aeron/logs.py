@@ -1,7 +1,6 @@
 """A driver's counters, error log and loss report, read from its directory even after it has ended."""
 
 import os
-from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 from types import TracebackType
@@ -114,10 +113,8 @@ class CncFile:
     def errors(self, since_ms: int = 0) -> list[ErrorRecord]:
         """The distinct errors seen since `since_ms` (milliseconds since the epoch)."""
         records: list[ErrorRecord] = []
-        _collect(
-            records.append,
-            lambda sink: lib.aeron_cnc_error_log_read(self._open(), lib.seriatim_on_error_record, sink, since_ms),
-        )
+        sink = ffi.new_handle(records.append)
+        lib.aeron_cnc_error_log_read(self._open(), lib.seriatim_on_error_record, sink, since_ms)
         return records
 
     def losses(self) -> list[LossRecord]:
@@ -125,8 +122,8 @@ class CncFile:
         records: list[LossRecord] = []
         cnc = self._open()
         if (Path(self._dir) / "loss-report.dat").exists():
-            read = lib.aeron_cnc_loss_reporter_read
-            _collect(records.append, lambda sink: check(read(cnc, lib.seriatim_on_loss_record, sink), "loss report"))
+            sink = ffi.new_handle(records.append)
+            check(lib.aeron_cnc_loss_reporter_read(cnc, lib.seriatim_on_loss_record, sink), "loss report")
         return records
 
     def close(self) -> None:
@@ -142,9 +139,3 @@ class CncFile:
         self, exc_type: type[BaseException] | None, exc: BaseException | None, traceback: TracebackType | None
     ) -> None:
         self.close()
-
-
-def _collect(append: Callable[[Any], None], read: Callable[[Any], object]) -> None:
-    """Run a C reader that calls back with records."""
-    sink = ffi.new_handle(append)
-    read(sink)

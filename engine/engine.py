@@ -1,6 +1,6 @@
 """The native matching engine without a bus, for research, tests and tools."""
 
-from collections.abc import Sized
+from collections.abc import Callable, Sized
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
@@ -271,15 +271,7 @@ class Engine:
         """Return a copy of the orders at `price` (in ticks) as a `QUEUED` array, in priority order."""
         instrument, side = checked_int("instrument", instrument, U32), checked_int("side", side, U8)
         price = checked_int("price", price, I64)
-        queued = np.zeros(64, QUEUED)
-        while True:
-            buffer = ffi.from_buffer("seriatim_queued_t[]", queued)
-            with self._lock:
-                result = lib.seriatim_engine_queue(self._engine, instrument, side, price, buffer, len(queued))
-                count = self._checked(result)
-            if count <= len(queued):
-                return queued[:count]
-            queued = np.zeros(count, QUEUED)
+        return self._rows(lib.seriatim_engine_queue, QUEUED, "seriatim_queued_t[]", instrument, side, price)
 
     def queue_position(self, session: int, cl_ord_id: int) -> QueuePosition | None:
         """Return an order's position in the queue at its price, or None if it is not live. Takes time proportional to
@@ -298,14 +290,17 @@ class Engine:
         fill prices are only in the events.
         """
         session = checked_int("session", session, U32)
-        orders = np.zeros(64, LIVE_ORDER)
+        return self._rows(lib.seriatim_engine_orders, LIVE_ORDER, "seriatim_live_order_t[]", session)
+
+    def _rows(self, query: Callable[..., int], dtype: np.dtype, c_type: str, *arguments: int) -> NDArray[np.void]:
+        """Run a native query that fills an array and returns its row count, again with a larger array if needed."""
+        rows = np.zeros(64, dtype)
         while True:
-            buffer = ffi.from_buffer("seriatim_live_order_t[]", orders)
             with self._lock:
-                count = self._checked(lib.seriatim_engine_orders(self._engine, session, buffer, len(orders)))
-            if count <= len(orders):
-                return orders[:count]
-            orders = np.zeros(count, LIVE_ORDER)
+                count = self._checked(query(self._engine, *arguments, ffi.from_buffer(c_type, rows), len(rows)))
+            if count <= len(rows):
+                return rows[:count]
+            rows = np.zeros(count, dtype)
 
     def indicative(self, instrument: int) -> tuple[int, int, int] | None:
         """Return the indicative auction result: price in ticks, volume in lots, and the surplus of buy over sell lots

@@ -7,8 +7,8 @@ from typing import Any
 import numpy as np
 
 from seriatim._native import ffi, lib
-from seriatim.engine import LEVEL, Instrument
-from seriatim.marketdata.rows import NO_PRICE, RESTING, UPDATE
+from seriatim.engine import LEVEL, NO_PRICE, Instrument
+from seriatim.marketdata.rows import RESTING, UPDATE
 from seriatim.schemas import MarketRequestEnd, Side, TradingPhase
 
 _COUNTS = ("applied", "gaps", "skipped", "snapshots", "malformed", "foreign", "wrong")

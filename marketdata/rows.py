@@ -31,9 +31,6 @@ surplus; `state` is a phase, or whether an order has kept its time priority.
 RESTING = np.dtype([("order_id", "<u8"), ("price", "<i8"), ("shown", "<i8")])
 """The public view of one resting order, 24 bytes."""
 
-NO_PRICE = -(2**63)
-"""The null value of a price."""
-
 
 class UpdateKind(IntEnum):
     """The kind of an update: the template id of its message."""

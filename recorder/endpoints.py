@@ -3,10 +3,10 @@
 from contextlib import ExitStack
 
 from seriatim._common.log import Log
-from seriatim.aeron import Aeron
+from seriatim.aeron import Aeron, Counter
 from seriatim.config import FOLLOW_STREAM, RecorderConfig
 from seriatim.errors import ServiceTaken
-from seriatim.recorder.counters import LagCounters
+from seriatim.metrics.counters import RECORDER
 from seriatim.recorder.replay.service import ReplayService
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.service.channel_lock import ChannelUse, lock_channels
@@ -15,6 +15,8 @@ from seriatim.sequencer.service.opening import ChannelOpenGuard
 
 log = Log("seriatim.recorder")
 
+COUNTERS = ("recorder seq", "recorder behind seq", "recorder behind ns", "recorder hashes agreed", "followers")
+"""Labels of the counters. Their key identifies the journal, and they live as long as the Aeron client."""
 FOLLOWERS = ChannelUse(
     FOLLOW_STREAM,
     "service",
@@ -27,7 +29,7 @@ FOLLOWERS = ChannelUse(
 class Endpoints:
     """The counters and the replay service on one connection to a driver."""
 
-    def __init__(self, counters: LagCounters, replay: ReplayService | None) -> None:
+    def __init__(self, counters: list[Counter], replay: ReplayService | None) -> None:
         self._counters = counters
         self._replay = replay
 
@@ -42,7 +44,9 @@ class Endpoints:
 
     def publish(self, lag: Lag, agreed: int) -> None:
         """Update the counters."""
-        self._counters.publish(lag, agreed, self.followers)
+        values = (lag.seq, lag.behind_seq, lag.behind_ns, agreed, self.followers)
+        for counter, value in zip(self._counters, values, strict=True):
+            counter.value = value
 
 
 class EndpointOpener:
@@ -57,7 +61,7 @@ class EndpointOpener:
         self._open_guard = ChannelOpenGuard(f"followers cannot be served on {', '.join(config.serve)}")
 
     def __call__(self, aeron: Aeron, stack: ExitStack) -> Endpoints:
-        counters = LagCounters(aeron, self._cluster_id)
+        counters = aeron.add_counters(RECORDER, COUNTERS, self._cluster_id)
         endpoints = Endpoints(counters, self._serve(aeron, stack) if self._config.serve else None)
         log.info("recorder found the media driver", aeron_dir=aeron.dir)
         return endpoints

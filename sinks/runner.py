@@ -51,11 +51,10 @@ def run_sink(
                     if counts is None:
                         counts = stack.enter_context(Counts("sink", f"{kind} {store.location}", aeron_dir))
                     log.info("sink started", seq=store.checkpoint.seq)
-                    with follow(
-                        store.checkpoint.seq, "events", log=folder, from_index=store.checkpoint.event
-                    ) as events:
-                        if _write_all(store, events, should_stop, counts, once=once):
-                            return
+                    seq, index = store.checkpoint
+                    with follow(seq, "events", log=folder, from_index=index) as events:
+                        _write_all(store, events, should_stop, counts, once=once)
+                return
             except StoreUnavailable as error:
                 if counts is None:
                     raise ConfigError(str(error)) from error
@@ -67,8 +66,8 @@ def run_sink(
 
 def _write_all(
     store: Store, follower: Follower, should_stop: Callable[[], bool], counts: Counts, *, once: bool
-) -> bool:
-    """Write batches until stopped, or with `once` until the end of the log. Returns True."""
+) -> None:
+    """Write batches until stopped, or with `once` until the end of the log."""
     while not should_stop():
         events = _next_batch(follower, store.events_max)
         if events is not None:
@@ -78,11 +77,10 @@ def _write_all(
         counts.write()
         if events is None:
             if once and follower.next_seq > follower.end_seq:
-                return True
+                return
             time.sleep(PAUSE_S)
         elif len(events) < store.events_max and not once:
             _wait(store.pause_s, should_stop)
-    return True
 
 
 def _next_batch(follower: Follower, events_max: int) -> Events | None:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any, BinaryIO
 
+from seriatim._common.numbers import UNITS_NS
 from seriatim._common.validation import Range, check_types, from_table, named_tables, read_toml
 from seriatim.auth.users import check_user_name
 from seriatim.config import IPC, ClientConfig, check_settings
@@ -19,7 +20,6 @@ LISTEN = "127.0.0.1:9878"
 MARKET_DATA = "127.0.0.1:9978"
 """Not the port after the order entry port, which is often used for a second gateway."""
 VERSIONS = "FIX.4.2", "FIX.4.4", "FIXT.1.1"
-UNITS_NS = {"ms": 10**6, "s": 10**9, "min": 60 * 10**9, "h": 3_600 * 10**9}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -7,31 +7,18 @@ from seriatim._transport.recorder_connection import recorder_channel
 from seriatim._transport.response_stream import Streams
 from seriatim.aeron import Aeron, MessageBatch
 from seriatim.auth._follow_proof import PROTOCOL_VERSION as FOLLOW_VERSION
+from seriatim.auth._follow_proof import Request
 from seriatim.config import FOLLOW_STREAM, INGRESS_STREAM, ClientConfig
 from seriatim.gateways.grpc.quota import ConnectionQuota
 from seriatim.metrics.counters import Counts
-from seriatim.schemas import (
-    Challenge,
-    CodecError,
-    Connect,
-    EventsRequest,
-    FollowEnded,
-    FollowRequest,
-    Heartbeat,
-    InstrumentsRequest,
-    Logon,
-    NamedSessionsRequest,
-    OrdersRequest,
-    Refused,
-    decode,
-)
+from seriatim.schemas import Challenge, CodecError, Connect, FollowEnded, Heartbeat, Logon, Refused, decode
 
 INGRESS_BYTES_MAX = 64 << 10
 """Size of the largest message that a node or a recorder accepts."""
 RESPONSE_BUFFER_BYTES = 2 << 20
 """Buffer size for the responses of one poll. A recorder's largest message is 1 MiB."""
 
-Authentication = Logon | FollowRequest | EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest
+Authentication = Logon | Request
 """The messages that name a user and authenticate it to the venue."""
 AUTHENTICATION_TEMPLATES = {kind.TEMPLATE_ID for kind in get_args(Authentication)}
 PRE_LOGON_TEMPLATES = {kind.TEMPLATE_ID for kind in (Challenge, Refused, Heartbeat, FollowEnded)}

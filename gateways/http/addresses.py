@@ -3,10 +3,11 @@
 The proxy headers are trusted because they affect only the response to the request that carries them.
 """
 
-import ipaddress
 import re
 
 from starlette.requests import Request
+
+from seriatim.gateways.settings import is_loopback
 
 HOST = re.compile(r"([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(?::(\d{1,5}))?")
 PREFIX = re.compile(r"(/[A-Za-z0-9._~%-]+)*/?")
@@ -18,7 +19,9 @@ def is_proxied(request: Request) -> bool:
     if any(name in request.headers for name in PROXY_HEADERS):
         return True
     host = HOST.fullmatch(request.headers.get("host", ""))
-    return host is not None and not (_is_loopback(host[1]) and int(host[2] or 80) == request.scope["server"][1])
+    return host is not None and not (
+        is_loopback(host[1].strip("[]").lower()) and int(host[2] or 80) == request.scope["server"][1]
+    )
 
 
 def websocket_base(request: Request) -> str:
@@ -41,10 +44,3 @@ def _forwarded(request: Request) -> dict[str, str]:
     """The parameters of the header Forwarded (RFC 7239)."""
     pairs = (pair.partition("=") for pair in _first(request, "forwarded").split(";"))
     return {name.strip().lower(): value.strip().strip('"') for name, _, value in pairs}
-
-
-def _is_loopback(host: str) -> bool:
-    try:
-        return ipaddress.ip_address(host.strip("[]")).is_loopback
-    except ValueError:
-        return host.lower() == "localhost"

@@ -18,9 +18,11 @@ from seriatim.gateways.http.trading_session import ResultCallback, TradingSessio
 from seriatim.schemas import Boolean, OutcomeKind, RejectReason, SetNumbers
 
 KEY_LENGTH_MAX = 255
+SCHEMA_VERSION_OF_KEYS = 5
+"""The schema version that commands with a key name, as in `engine/src/logic.rs`."""
 _NO_OP_COMMAND = SetNumbers(next_in=None, restarts=Boolean.FALSE).encode()
-NO_EFFECT = _NO_OP_COMMAND[:6] + (5).to_bytes(2, "little") + _NO_OP_COMMAND[8:]
-"""A no-op command. Like an order it names schema version 5, which keeps its checksum stable across upgrades."""
+NO_EFFECT = _NO_OP_COMMAND[:6] + SCHEMA_VERSION_OF_KEYS.to_bytes(2, "little") + _NO_OP_COMMAND[8:]
+"""A no-op command. Like an order it names that schema version, which keeps its checksum stable across upgrades."""
 PROBE_LIFE_S = 1e-9
 """Lifetime of a key that is only probed, so that it expires at once."""
 

@@ -18,9 +18,9 @@ from seriatim.client._instruments import instruments
 from seriatim.client._named_sessions import named_sessions
 from seriatim.client.history import SessionHistory
 from seriatim.config import ClientConfig
+from seriatim.engine import Instrument, instrument_of
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, SeriatimError
 from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
-from seriatim.gateways.http.instruments import Instrument, Instruments
 from seriatim.gateways.http.key_sessions import KeySession, assign_sessions
 from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.native_orders import OrderCodec
@@ -61,7 +61,9 @@ class VenueLink:
     """The link and its sessions. Call `start` in the event loop that uses it."""
 
     def __init__(self, config: ClientConfig) -> None:
-        self.instruments, self.codec = Instruments(), OrderCodec()
+        self.codec = OrderCodec()
+        self.instruments: dict[str, Instrument] = {}
+        """By symbol. In old journals several may share a symbol; the lowest id wins."""
         self._config = config
         self._link = Link(config, waits=False)
         self._traders: dict[Owner, asyncio.Future[TradingSession]] = {}
@@ -143,13 +145,15 @@ class VenueLink:
     async def all_instruments(self) -> list[Instrument]:
         """Return the current instruments, sorted by symbol."""
         await self.refresh_instruments()
-        return sorted(self.instruments.by_symbol.values(), key=lambda instrument: instrument.symbol)
+        return sorted(self.instruments.values(), key=lambda instrument: instrument.symbol)
 
     async def _fetch_instruments(self) -> None:
         await asyncio.sleep(self._instruments_at - time.monotonic())
         self._instruments_at = time.monotonic() + INSTRUMENTS_PAUSE_S
         terms = await asyncio.to_thread(instruments, self._config)
-        self.instruments.add(terms)
+        for instrument in map(instrument_of, terms):
+            if instrument.id < self.instruments.setdefault(instrument.symbol, instrument).id:
+                self.instruments[instrument.symbol] = instrument
         self.codec.add(terms)
 
     async def with_instruments(self, call: Callable[[], bytes | None]) -> bytes:

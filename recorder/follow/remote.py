@@ -189,7 +189,7 @@ class RemoteSource:
                 self._check_deadline(timeout_message, deadline)
                 time.sleep(PAUSE_S)
         except BaseException:
-            self._disconnect()
+            self.close()
             raise
 
     def _connecting(self) -> Iterator[str]:
@@ -241,7 +241,7 @@ class RemoteSource:
             return
         try:
             if self._connect_steps is None:
-                self._disconnect()
+                self.close()
                 self._connect_steps, self._connect_deadline = self._connecting(), now + self._timeout_s
             timeout_message = next(self._connect_steps, None)
             if timeout_message is None:
@@ -252,12 +252,12 @@ class RemoteSource:
             self._schedule_retry(error)
         except BaseException as error:
             self._lost_reason = str(error)
-            self._disconnect()
+            self.close()
             raise
 
     def _schedule_retry(self, error: SeriatimError) -> None:
         """Schedule the next attempt after a failed one. Raises Disconnected if the time is up."""
-        self._disconnect()
+        self.close()
         self._lost_reason = str(error)
         now = time.monotonic()
         if now > self._reconnect_deadline:
@@ -267,12 +267,9 @@ class RemoteSource:
             ) from error
         self._retry_at = now + RECONNECT_PAUSE_S
 
-    def _disconnect(self) -> None:
+    def close(self) -> None:
+        """Close the connection, or stop connecting."""
         self._connect_steps = None
         if self._connection is not None:
             self._connection.close()
             self._connection = None
-
-    def close(self) -> None:
-        """Close the connection."""
-        self._disconnect()

@@ -10,7 +10,7 @@ import pytest
 from seriatim.aeron import Aeron, CncFile
 from seriatim.client import Client
 from seriatim.journal import JournalReader
-from seriatim.recorder.counters import RECORDER_COUNTER_TYPE_ID
+from seriatim.metrics.counters import RECORDER
 from seriatim.recorder.event_log import EventLog
 from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.tools.supervisor.node import SupervisedNode
@@ -22,7 +22,7 @@ KILLS = 6
 
 def counters(aeron_dir: str) -> dict[str, int]:
     with CncFile(aeron_dir) as file:
-        infos = file.counters.find(RECORDER_COUNTER_TYPE_ID)
+        infos = file.counters.find(RECORDER)
     return {counter.label: counter.value for counter in sorted(infos, key=lambda counter: counter.registration_id)}
 
 

@@ -18,7 +18,7 @@ from seriatim.errors import ConfigError, FollowRefused, LogRewound, NoAnswer, Po
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.bounds import first_after_epoch, journal_end, journal_start
 from seriatim.journal.storage.meta import Meta
-from seriatim.recorder.counters import RECORDER_COUNTER_TYPE_ID
+from seriatim.metrics.counters import RECORDER
 from seriatim.recorder.event_log import SequencedEvent
 from seriatim.schemas import Connect, FollowContent, FollowEnd, FollowRequest
 from tests.bus.bus_help import external_driver, free_udp_port, wait_for
@@ -40,7 +40,7 @@ def serving(recorded: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterato
 
 def followers(aeron_dir: str) -> int:
     with CncFile(aeron_dir) as file:
-        counters = [counter for counter in file.counters.find(RECORDER_COUNTER_TYPE_ID) if counter.label == "followers"]
+        counters = [counter for counter in file.counters.find(RECORDER) if counter.label == "followers"]
     return max(counters, key=lambda counter: counter.registration_id).value
 
 

@@ -28,12 +28,20 @@ def command() -> None:
 @command.command("set", short_help="Replace all limits of a session or an account.")
 @SCOPE
 @OWNER
-@option("--max-quantity", type=LOTS, help="Maximum order quantity, in lots.")
-@option("--max-value", type=VALUE, help="Maximum order value, in ticks × lots.")
+@option("--max-quantity", "order_quantity_max", type=LOTS, help="Maximum order quantity, in lots.")
+@option("--max-value", "order_value_max", type=VALUE, help="Maximum order value, in ticks × lots.")
 @option(
-    "--max-position", type=LOTS, help="Maximum long or short position per instrument if all open orders fill, in lots."
+    "--max-position",
+    "position_max",
+    type=LOTS,
+    help="Maximum long or short position per instrument if all open orders fill, in lots.",
 )
-@option("--max-open-orders", type=COUNT, help="Maximum number of resting orders plus untriggered stop orders.")
+@option(
+    "--max-open-orders",
+    "open_orders_max",
+    type=COUNT,
+    help="Maximum number of resting orders plus untriggered stop orders.",
+)
 @option("--rate", type=Rate(), metavar="N/TIME", help="Maximum rate of new orders and replaces, such as 100/1s.")
 @option(
     "--cancel-on",
@@ -47,13 +55,10 @@ def set_command(
     *,
     scope: str,
     owner: int,
-    max_quantity: int | None,
-    max_value: int | None,
-    max_position: int | None,
-    max_open_orders: int | None,
     rate: tuple[int, int] | None,
     cancel_on: CancelOn | None,
     none: bool,
+    **maxima: int | None,
 ) -> SetLimits:
     """Replace all limits of a session or an account. Limits that you omit are removed.
 
@@ -67,18 +72,11 @@ def set_command(
       seriatim admin limits set account 7 --max-position 5000
       seriatim admin limits set session 7 --none
     """
-    require_settings(none, max_quantity, max_value, max_position, max_open_orders, rate, cancel_on)
+    require_settings(none, *maxima.values(), rate, cancel_on)
     messages, interval_ns = rate or (None, 0)
+    cancel_on = CancelOn(0) if cancel_on is None else cancel_on
     return SetLimits(
-        SCOPES[scope],
-        owner,
-        order_quantity_max=max_quantity,
-        order_value_max=max_value,
-        position_max=max_position,
-        rate_interval_ns=interval_ns,
-        messages_max=messages,
-        open_orders_max=max_open_orders,
-        cancel_on=CancelOn(0) if cancel_on is None else cancel_on,
+        SCOPES[scope], owner, rate_interval_ns=interval_ns, messages_max=messages, cancel_on=cancel_on, **maxima
     )
 
 

@@ -9,6 +9,7 @@ from zoneinfo import ZoneInfo
 
 import click
 
+from seriatim._common.numbers import UNITS_NS
 from seriatim.engine import CancelOn, TradingPhase
 from seriatim.tools.admin.result_text import phase_name
 from seriatim.tools.options.param_types import Integer
@@ -33,7 +34,6 @@ COUNT = Integer(0, COUNT_MAX)
 
 PHASES = {phase_name(phase): phase for phase in TradingPhase}
 CANCEL_ON = {event.name.lower(): event for event in (CancelOn.DISCONNECT, CancelOn.LOGOFF) if event.name}
-UNITS_NS = {"ms": 10**6, "s": 10**9, "min": 60 * 10**9, "h": 3_600 * 10**9}
 
 
 class Price(click.ParamType):

@@ -26,9 +26,7 @@ RELAXED_EVERY = 4
 @option("--seeds", type=Integer(1), default=1, help="Number of consecutive seeds.")
 @option("--steps", type=Integer(0), default=STEPS, help="Steps per seed before faults stop.")
 @option("--clients", type=Integer(0, CLIENTS_MAX), default=CLIENTS, help="Simulated clients.")
-@option(
-    "--faults", default="all", help="Faults to inject: all, none, or a comma-separated list of those above."
-)
+@option("--faults", default="all", help="Faults to inject: all, none, or a comma-separated list of those above.")
 @option(
     "--durability",
     type=click.Choice(["fsync", "relaxed"]),

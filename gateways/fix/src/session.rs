@@ -89,6 +89,14 @@ enum State {
     Closed,
 }
 
+/// A received message with its `MsgSeqNum` (34) and its time of arrival.
+#[derive(Clone, Copy)]
+struct Inbound<'a> {
+    message: &'a Message<'a>,
+    number: u64,
+    received_ns: i64,
+}
+
 /// The session layer of one connection.
 pub struct Session {
     comp_ids: CompIds,
@@ -240,19 +248,14 @@ impl Session {
                 self.log_out_on_error("Incorrect BeginString", handler);
             }
             _ => match message.number(tags::MSG_SEQ_NUM) {
-                Some(number) => self.process_numbered(message, number, received_ns, handler),
+                Some(number) => self.process_numbered(Inbound { message, number, received_ns }, handler),
                 None => self.log_out_on_error("MsgSeqNum (34) is missing or not a number", handler),
             },
         }
     }
 
-    fn process_numbered(
-        &mut self,
-        message: &Message,
-        number: u64,
-        received_ns: i64,
-        handler: &mut impl SessionHandler,
-    ) {
+    fn process_numbered(&mut self, inbound: Inbound, handler: &mut impl SessionHandler) {
+        let Inbound { message, number, received_ns } = inbound;
         let resets_sequence = message.is_set(tags::RESET_SEQ_NUM) && number == 1;
         match message.kind() {
             tags::LOGOUT => {
@@ -264,31 +267,24 @@ impl Session {
                 self.end("the client has logged out", handler);
             }
             tags::LOGON if resets_sequence => {
-                if self.validated(message, number, received_ns, handler).is_some() {
+                if self.validated(inbound, handler).is_some() {
                     self.on_reset_logon(message, number, handler);
                 }
             }
-            tags::SEQUENCE_RESET if !message.is_set(tags::GAP_FILL) => {
-                self.on_sequence_reset(message, number, received_ns, handler)
-            }
-            tags::RESEND_REQUEST => self.on_resend_request(message, number, received_ns, handler),
+            tags::SEQUENCE_RESET if !message.is_set(tags::GAP_FILL) => self.on_sequence_reset(inbound, handler),
+            tags::RESEND_REQUEST => self.on_resend_request(inbound, handler),
             _ if number > self.next_in => self.queue_early(number, message.bytes(), received_ns, handler),
             _ if number < self.next_in && !message.is_set(tags::POSS_DUP) => self.on_seq_num_too_low(number, handler),
-            _ => self.process_in_sequence(message, number, received_ns, handler),
+            _ => self.process_in_sequence(inbound, handler),
         }
     }
 
     /// Processes the expected message, or validates and drops a duplicate.
-    fn process_in_sequence(
-        &mut self,
-        message: &Message,
-        number: u64,
-        received_ns: i64,
-        handler: &mut impl SessionHandler,
-    ) {
+    fn process_in_sequence(&mut self, inbound: Inbound, handler: &mut impl SessionHandler) {
+        let Inbound { message, number, .. } = inbound;
         let is_next = number == self.next_in;
         self.next_in += u64::from(is_next);
-        let Some(valid) = self.validated(message, number, received_ns, handler).filter(|_| is_next) else { return };
+        let Some(valid) = self.validated(inbound, handler).filter(|_| is_next) else { return };
         match message.kind() {
             tags::TEST_REQUEST => {
                 let test_req_id = message.get(tags::TEST_REQ_ID).unwrap_or_default();
@@ -313,13 +309,8 @@ impl Session {
     }
 
     /// Validates a message, and sends a `Reject` if it is invalid.
-    fn validated(
-        &mut self,
-        message: &Message,
-        number: u64,
-        received_ns: i64,
-        handler: &mut impl SessionHandler,
-    ) -> Option<Validity> {
+    fn validated(&mut self, inbound: Inbound, handler: &mut impl SessionHandler) -> Option<Validity> {
+        let Inbound { message, number, received_ns } = inbound;
         let validated = self.check(message, received_ns);
         if let Err(rejection) = validated {
             self.reject(message, number, rejection, handler);
@@ -371,14 +362,9 @@ impl Session {
     }
 
     /// Handles a `SequenceReset` in reset mode, whatever its own number is. Queued messages are discarded.
-    fn on_sequence_reset(
-        &mut self,
-        message: &Message,
-        number: u64,
-        received_ns: i64,
-        handler: &mut impl SessionHandler,
-    ) {
-        if self.validated(message, number, received_ns, handler).is_none() {
+    fn on_sequence_reset(&mut self, inbound: Inbound, handler: &mut impl SessionHandler) {
+        let Inbound { message, number, .. } = inbound;
+        if self.validated(inbound, handler).is_none() {
             return;
         }
         match message.number(tags::NEW_SEQ_NO) {
@@ -388,16 +374,11 @@ impl Session {
     }
 
     /// Serves a `ResendRequest` whatever its number is. Otherwise both sides could wait for each other's resend.
-    fn on_resend_request(
-        &mut self,
-        message: &Message,
-        number: u64,
-        received_ns: i64,
-        handler: &mut impl SessionHandler,
-    ) {
+    fn on_resend_request(&mut self, inbound: Inbound, handler: &mut impl SessionHandler) {
+        let Inbound { message, number, received_ns } = inbound;
         let is_early = number > self.next_in;
         self.next_in += u64::from(number == self.next_in);
-        if self.validated(message, number, received_ns, handler).is_some() {
+        if self.validated(inbound, handler).is_some() {
             let bound = |tag| message.number(tag).unwrap_or_default();
             match (bound(tags::BEGIN_SEQ_NO).max(1), bound(tags::END_SEQ_NO)) {
                 (first, last) if last == 0 || first <= last => handler.resend(first, last),

@@ -10,13 +10,12 @@ from fastapi import APIRouter, Path, Request, Response
 from pydantic import Field
 
 from seriatim._common.log import Log
-from seriatim.engine import MassCancel
+from seriatim.engine import Instrument, MassCancel
 from seriatim.gateways.http import idempotency, schema
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.errors import HttpError, venue_unreachable
 from seriatim.gateways.http.idempotency import Result, accepted, key_of, reject_reason
-from seriatim.gateways.http.instruments import Instrument
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.native_orders import NUMBER_MAX, AccountQuery, OrderHeaders, Received
 from seriatim.gateways.http.responses import JsonResponse, documented, error_response, to_json
@@ -176,7 +175,7 @@ class TradingRoutes:
         return await self._venue.trader(self._auth.authorize(request, scope).owner)
 
     async def _instrument(self, symbol: str) -> Instrument:
-        by_symbol = self._venue.instruments.by_symbol
+        by_symbol = self._venue.instruments
         if symbol not in by_symbol:
             await self._venue.refresh_instruments()
         if symbol not in by_symbol:

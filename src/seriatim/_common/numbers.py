@@ -1,10 +1,11 @@
-"""Validation of integer arguments."""
+"""Integer bounds, units of time, and the validation of integer arguments."""
 
 from operator import index
 from typing import Any
 
 U32_MAX = 2**32 - 1
 U64_MAX = 2**64 - 1
+UNITS_NS = {"ms": 10**6, "s": 10**9, "min": 60 * 10**9, "h": 3_600 * 10**9}
 
 
 def whole_number(value: Any, what: str, low: int, high: int) -> int:

@@ -22,13 +22,12 @@ from typing import Annotated, Any, TypeVar, Union, get_args, get_origin
 
 from pydantic_core import CoreSchema, SchemaValidator, ValidationError, core_schema
 
+from seriatim._common.numbers import U64_MAX
 from seriatim._common.text_files import open_text
 from seriatim.errors import ConfigError
 
 T = TypeVar("T")
 
-INTEGER_MAX = 2**64 - 1
-"""Native code stores integers in 64 bits."""
 DESCRIPTIONS = {
     bool: "true or false, without quotes",
     int: "a whole number of at most 64 bits, without quotes",
@@ -43,13 +42,11 @@ class Range:
     """Inclusive bounds of an integer field, as in `Annotated[int, Range(1, 50)]`. `hint` is added to the error."""
 
     minimum: int
-    maximum: int = INTEGER_MAX
+    maximum: int = U64_MAX  # native code stores integers in 64 bits
     hint: str = ""
 
     def __str__(self) -> str:
-        bounds = (
-            f"from {self.minimum} to {self.maximum}" if self.maximum < INTEGER_MAX else f"of at least {self.minimum}"
-        )
+        bounds = f"from {self.minimum} to {self.maximum}" if self.maximum < U64_MAX else f"of at least {self.minimum}"
         return f"a whole number {bounds}" + (f" ({self.hint})" if self.hint else "")
 
 
@@ -85,7 +82,7 @@ def _schema(kind: Any) -> CoreSchema:
     if origin is frozenset:
         return convert_first(_to_list, core_schema.frozenset_schema(_schema(arguments[0])))
     if origin is Annotated or kind is int:
-        bounds = arguments[1] if arguments else Range(-INTEGER_MAX)
+        bounds = arguments[1] if arguments else Range(-U64_MAX)
         return convert_first(_to_int, core_schema.int_schema(strict=True, ge=bounds.minimum, le=bounds.maximum))
     if origin is not None or not isinstance(kind, type):
         return core_schema.any_schema()  # the class checks other generic types itself

@@ -4,7 +4,8 @@ import ipaddress
 import os
 import secrets
 import socket
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 
 from seriatim._common.limits import KEY_BYTES_MAX
@@ -23,13 +24,7 @@ def check_listening(channels: Sequence[str], key: bytes, beyond_loopback: bool) 
     IPC needs no key: its buffers are files, protected by their owner and the umask. An invalid channel is reported
     later, when it is opened.
     """
-    for text in channels:
-        try:
-            channel = Channel.parse(text)
-        except ConfigurationError:
-            continue
-        if channel.media == "ipc":
-            continue
+    for text, _ in _network_channels(channels):
         if not key:
             raise ConfigError(f"channel {text!r} accepts messages from any sender, so it needs a key: {KEYGEN}")
     check_reach(channels, beyond_loopback)
@@ -37,17 +32,21 @@ def check_listening(channels: Sequence[str], key: bytes, beyond_loopback: bool) 
 
 def check_reach(channels: Sequence[str], beyond_loopback: bool) -> None:
     """Raise ConfigError for a channel beyond loopback, unless that is permitted."""
-    for text in channels:
-        try:
-            channel = Channel.parse(text)
-        except ConfigurationError:
-            continue
-        if channel.media != "ipc" and not beyond_loopback and not resolves_to_loopback(channel):
+    for text, channel in _network_channels(channels):
+        if not beyond_loopback and not resolves_to_loopback(channel):
             raise ConfigError(
                 f"channel {text!r} listens beyond this machine. Aeron's traffic is not encrypted: on a network "
                 "that you trust, allow it with --listen-beyond-loopback (listen_beyond_loopback); otherwise use "
                 "127.0.0.1, or ::1"
             )
+
+
+def _network_channels(channels: Sequence[str]) -> Iterator[tuple[str, Channel]]:
+    """The valid channels other than IPC, each as text and parsed."""
+    for text in channels:
+        with suppress(ConfigurationError):
+            if (channel := Channel.parse(text)).media != "ipc":
+                yield text, channel
 
 
 def check_channel(what: str, text: str) -> None:

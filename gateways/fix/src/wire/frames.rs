@@ -87,7 +87,7 @@ fn start_of_message(stream: &[u8]) -> usize {
 /// Returns the body's range according to `BodyLength` (9): None if that field is incomplete, an error if it is invalid.
 fn body_of(stream: &[u8]) -> Result<Option<std::ops::Range<usize>>, ()> {
     let head = &stream[..stream.len().min(HEAD_BYTES_MAX)];
-    let field_end = |from: usize| head[from..].iter().position(|byte| *byte == SOH).map(|index| from + index);
+    let field_end = |from: usize| find_soh(&head[from..]).map(|index| from + index);
     let if_truncated = || if head.len() == HEAD_BYTES_MAX { Err(()) } else { Ok(None) };
     let Some(version_end) = field_end(0) else { return if_truncated() };
     let length_start = version_end + 3;
