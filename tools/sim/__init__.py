@@ -87,6 +87,11 @@ def command(
         return
     first = Simulation(seed, steps, clients, faults_of(faults), durability or "fsync")
     replace(first, seed=seed + seeds - 1)  # validate the last seed before the first one runs
+    report_seeds(first, seeds, durability, shrinks=shrinks, as_json=as_json)
+
+
+def report_seeds(first: Simulation, seeds: int, durability: str | None, *, shrinks: bool, as_json: bool) -> None:
+    """Run each seed and print the totals and the failures."""
     start_s = time.monotonic()
     failures: list[tuple[Simulation, RunResult]] = []
     outcomes: list[RunResult] = []
