@@ -6,10 +6,11 @@ import os
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
 import lmdb
 
+from seriatim._common.closeable import Closeable
 from seriatim._native import ffi
 from seriatim.journal.errors import (
     BlockTooLarge,
@@ -83,7 +84,7 @@ class WriterCounters:
     """Size of the blocks as stored in segments."""
 
 
-class JournalWriter:
+class JournalWriter(Closeable):
     """Appends blocks to a journal, which it creates if the directory is missing or empty. Not thread-safe.
 
     Each `append` is durable when it returns. The writer starts a new segment when opened and whenever one is full.
@@ -113,8 +114,8 @@ class JournalWriter:
         self._pid = os.getpid()
         self._segment_bytes = segment_bytes
         self._segment: Segment | None = None
-        self._segment_grown_bytes = 0
-        self._handover: CacheHandover | None = None
+        self._segment_used_bytes = 0
+        self._cache_handover: CacheHandover | None = None
         self._failure: str | None = None
         self._in_doubt = False
         self._unflushed_segment: int | None = None
@@ -318,8 +319,8 @@ class JournalWriter:
     def _count_appended(self, blocks: int, size_bytes: int) -> None:
         self.counters.blocks += blocks
         self.counters.bytes += size_bytes
-        if self._handover is not None:
-            self._handover.follow(self._segment_grown_bytes)
+        if self._cache_handover is not None:
+            self._cache_handover.follow(self._segment_used_bytes)
 
     def check_place(self) -> None:
         """Raise `JournalMoved` if the current segment or the tail was moved, deleted or replaced."""
@@ -405,7 +406,7 @@ class JournalWriter:
             code = error.code if isinstance(error, lmdb.Error) else error.errno or 0
             raise self._write_error(code, str(error)) from error
         self.counters.stored_bytes += size_bytes
-        self._segment_grown_bytes += size_bytes
+        self._segment_used_bytes += size_bytes
 
     def _write_back(self) -> None:
         """Write back a segment after a commit in it ran out of space. The failed flush may also have covered the
@@ -461,13 +462,13 @@ class JournalWriter:
                 size_bytes = min_bytes or next_bytes(self.folder, self._log_bytes(), self._segment_bytes)
                 make_segment_file(path, size_bytes, reserve)
                 self.counters.unprepared += 1
-                self._handover = CacheHandover(closed_path) if closed_path is not None else None
+                self._cache_handover = CacheHandover(closed_path) if closed_path is not None else None
         except OSError as error:
             raise self._write_error(error.errno or 0, str(error)) from error
         # Record it before any of its blocks is acknowledged, so that recovery notices if it goes missing.
         self.meta.set_newest_segment(first_index, tail_bytes=0 if self._tail is None else self._tail.size_bytes)
         self._segment = Segment(self.folder, first_index)
-        self._segment_grown_bytes = 0
+        self._segment_used_bytes = 0
         self.counters.segments += 1
         self._advance_commit()
 
@@ -492,9 +493,9 @@ class JournalWriter:
         """Close the current segment. Its meta page is flushed first, because recovery looks for an orphan block only in
         the newest segment. Raises `JournalFailed` if the flush fails.
         """
-        if self._handover is not None:
-            self._handover.close()
-            self._handover = None
+        if self._cache_handover is not None:
+            self._cache_handover.close()
+            self._cache_handover = None
         if self._segment is None:
             return
         try:
@@ -549,12 +550,6 @@ class JournalWriter:
     def _close_all(self) -> None:
         while self._closers:
             self._closers.pop()()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def check_segment_bytes(segment_bytes: int) -> None:

@@ -81,7 +81,7 @@ impl<A: ResponseStreams> Member<A> {
         connections: A,
         now: Now,
     ) -> Self {
-        assert_eq!(replica.log(), stored.checkpointed.position(), "the replica is at the end of the segments");
+        assert_eq!(replica.log_position(), stored.checkpointed.position(), "the replica is at the end of the segments");
         Self {
             hashes: StateHashes::new(config.peers(), &replica),
             consensus: Consensus::new(config, stored, now),
@@ -129,8 +129,8 @@ impl<A: ResponseStreams> Member<A> {
         let Role::Follower(follower) = &mut self.role else { return Ok(0) };
         let Follower { replica, redirector } = &mut **follower;
         let (mut work, mut applied_bytes) = (0, 0);
-        while replica.log().index < self.consensus.commit() && applied_bytes < APPLY_BYTES_PER_CYCLE {
-            let index = replica.log().index + 1;
+        while replica.log_position().index < self.consensus.commit() && applied_bytes < APPLY_BYTES_PER_CYCLE {
+            let index = replica.log_position().index + 1;
             let failed = |error| MemberError::Block { index, error };
             let stored = self.consensus.block(index).expect("a block stays in memory until it is executed");
             let block = self.codec.unpack(stored).map_err(failed)?;
@@ -144,7 +144,7 @@ impl<A: ResponseStreams> Member<A> {
         }
         // The log ends with this leader's empty block, whose commit also commits all earlier ones. Until then logons
         // wait in their streams.
-        if replica.log().index == self.consensus.end().index && self.stop_ns.is_none() {
+        if replica.log_position().index == self.consensus.end().index && self.stop_ns.is_none() {
             self.promote(now, observer);
             work += 1;
         }
@@ -207,7 +207,7 @@ impl<A: ResponseStreams> Member<A> {
     /// Returns the last block that a follower has applied, or that a leader has released for execution.
     pub fn executed(&self) -> LogPosition {
         match &self.role {
-            Role::Follower(follower) => follower.replica.log(),
+            Role::Follower(follower) => follower.replica.log_position(),
             Role::Leader(leader) => leader.released,
             Role::Failed => LogPosition::default(),
         }

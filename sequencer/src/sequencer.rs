@@ -134,7 +134,7 @@ impl Sequencer {
             config,
             intake: Intake::from_executed(replica.sessions(), (first_session, end)),
             access: Access::default(),
-            blocks: BlockRing::after(replica.log(), term),
+            blocks: BlockRing::after(replica.log_position(), term),
             positions: LogProgress { stamped: seq, released: seq, persisted: seq, executed: seq },
             epoch: position.epoch + 1,
             epoch_seq: seq + 1,
@@ -173,7 +173,7 @@ impl Sequencer {
     }
 
     /// Returns the last sealed block.
-    pub fn log(&self) -> LogPosition {
+    pub fn log_position(&self) -> LogPosition {
         self.blocks.sealed()
     }
 
@@ -189,7 +189,7 @@ impl Sequencer {
 
     /// Refuses new commands while `stopped`, which means that the journal cannot be written.
     #[inline]
-    pub fn stop_intake(&mut self, stopped: bool) {
+    pub fn set_intake_stopped(&mut self, stopped: bool) {
         self.intake.stop(stopped);
     }
 

@@ -17,18 +17,18 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 from queue import SimpleQueue
-from typing import Any, Self
+from typing import Any
 
 import numpy as np
 
 from seriatim import _native
+from seriatim._common.closeable import Closeable
 from seriatim.client import Client, administer
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.journal import Block, JournalReader
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.tail import PAGES_MAX
-from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.drill.coverage import filled_segments, packed_blocks
 from seriatim.tools.drill.disk import Disk, DiskImage
@@ -37,6 +37,7 @@ from seriatim.tools.drill.trace import Acknowledgements, TraceRecord, read_trace
 from seriatim.tools.runtime.scratch import remove_stale, scratch_folder
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import RecorderProcess, await_truncated
+from seriatim.tools.synthetic import definition
 
 IMAGES_PREFIX = "seriatim-images-"
 TRACER_LIBRARY = "libseriatim_recorder.so"
@@ -174,8 +175,7 @@ def trade(
     """Send batches of varying size and trace the acknowledgements. Returns without waiting for the last batch."""
     with Client(venue.client_config(timeout_s=RESPONSE_TIMEOUT_S)) as client:
         if define:
-            one = Decimal(mantissa=1, exponent=0)
-            events = administer(client, DefineInstrument(instrument=1, symbol="OAK", tick_size=one, lot_size=one))
+            events = administer(client, definition(1, "OAK"))
             acknowledgements.note(int(events["seq"].max()))
             trade_singly(client, rng, acknowledgements)
         for number in range(batches):
@@ -271,7 +271,7 @@ def check_image(
         cuts.examples.append(f"power cut after record {cut.index}, {image.how}: {problem}")
 
 
-class RecoveryWorkers:
+class RecoveryWorkers(Closeable):
     """A pool of child processes that recover images, one per calling thread. A worker that dies is replaced."""
 
     def __init__(self, mutant: str | None = None) -> None:
@@ -300,10 +300,7 @@ class RecoveryWorkers:
         pipe = subprocess.PIPE
         return subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL, text=True)
 
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
+    def close(self) -> None:
         children = [self._idle.get() for _child in range(WORKERS)]
         for child in filter(None, children):
             stop_worker(child)

@@ -33,7 +33,12 @@ class SupervisedMember(SupervisedProcess):
     ) -> None:
         if member.aeron_dir is None:
             raise ConfigError(f"member {member.id} in {cluster_file} has no aeron-dir, which it needs on one machine")
-        self.id, self.journal, self.aeron_dir, self.ingress = member.id, member.journal, member.aeron_dir, member.ingress
+        self.id, self.journal, self.aeron_dir, self.ingress = (
+            member.id,
+            member.journal,
+            member.aeron_dir,
+            member.ingress,
+        )
         arguments = ["node", "--cluster", str(cluster_file), "--member", str(member.id), *options]
         super().__init__(arguments, "node started", environment, program=program)
 
@@ -65,9 +70,7 @@ class SupervisedCluster:
     a leader; leaving kills them. `options` are passed to each `seriatim node`.
     """
 
-    def __init__(
-        self, file: Path, options: Sequence[str] = (), environment: Mapping[str, str] | None = None
-    ) -> None:
+    def __init__(self, file: Path, options: Sequence[str] = (), environment: Mapping[str, str] | None = None) -> None:
         self.file, self.config = file, load_cluster(file)
         self.key_file = file.parent / OPERATOR_KEY_FILE
         self.key = read_key(self.key_file)

@@ -35,7 +35,7 @@ impl<A: ResponseStreams> Member<A> {
     pub(super) fn promote(&mut self, now: Now, observer: &mut impl MemberObserver) {
         let Role::Follower(follower) = std::mem::replace(&mut self.role, Role::Failed) else { return };
         let Follower { replica, redirector } = *follower;
-        let (term, released, epoch) = (self.consensus.term(), replica.log(), &self.epoch_config);
+        let (term, released, epoch) = (self.consensus.term(), replica.log_position(), &self.epoch_config);
         observer.promoted(term, &replica);
         self.consensus.clock.lead(now.steady_ns, replica.position().time_ns, term);
         let logic_version = Some(replica.logic_version()).filter(|version| *version != 0);

@@ -27,7 +27,7 @@ use crate::wire::write::{Body, CompIds};
 use std::rc::Rc;
 
 /// Maximum difference between `SendingTime` (52) and the gateway's clock.
-pub(crate) const SENDING_TIME_NS_MAX: i64 = 120_000_000_000;
+pub(crate) const CLOCK_SKEW_NS_MAX: i64 = 120_000_000_000;
 
 /// Maximum length of a field that a response echoes, so that the response fits in a command.
 const ECHO_BYTES_MAX: usize = 1_024;
@@ -51,7 +51,7 @@ pub struct OutboundMessage<'a> {
     /// Encoded body fields.
     pub fields: &'a [u8],
     /// True if this message resets the outbound sequence number to 1.
-    pub restarts: bool,
+    pub resets_sequence: bool,
 }
 
 /// Callbacks of a [`Session`]. `next_in` is the next expected inbound sequence number, after the current message.
@@ -87,6 +87,14 @@ enum State {
         since_ns: i64,
     },
     Closed,
+}
+
+/// A received message with its `MsgSeqNum` (34) and its time of arrival.
+#[derive(Clone, Copy)]
+struct Inbound<'a> {
+    message: &'a Message<'a>,
+    number: u64,
+    received_ns: i64,
 }
 
 /// The session layer of one connection.
@@ -240,20 +248,15 @@ impl Session {
                 self.log_out_on_error("Incorrect BeginString", handler);
             }
             _ => match message.number(tags::MSG_SEQ_NUM) {
-                Some(number) => self.process_numbered(message, number, received_ns, handler),
+                Some(number) => self.process_numbered(Inbound { message, number, received_ns }, handler),
                 None => self.log_out_on_error("MsgSeqNum (34) is missing or not a number", handler),
             },
         }
     }
 
-    fn process_numbered(
-        &mut self,
-        message: &Message,
-        number: u64,
-        received_ns: i64,
-        handler: &mut impl SessionHandler,
-    ) {
-        let restarts = message.is_set(tags::RESET_SEQ_NUM) && number == 1;
+    fn process_numbered(&mut self, inbound: Inbound, handler: &mut impl SessionHandler) {
+        let Inbound { message, number, received_ns } = inbound;
+        let resets_sequence = message.is_set(tags::RESET_SEQ_NUM) && number == 1;
         match message.kind() {
             tags::LOGOUT => {
                 self.next_in += u64::from(number == self.next_in);
@@ -263,32 +266,25 @@ impl Session {
                 }
                 self.end("the client has logged out", handler);
             }
-            tags::LOGON if restarts => {
-                if self.validated(message, number, received_ns, handler).is_some() {
-                    self.restart(message, number, handler);
+            tags::LOGON if resets_sequence => {
+                if self.validated(inbound, handler).is_some() {
+                    self.on_reset_logon(message, number, handler);
                 }
             }
-            tags::SEQUENCE_RESET if !message.is_set(tags::GAP_FILL) => {
-                self.on_sequence_reset(message, number, received_ns, handler)
-            }
-            tags::RESEND_REQUEST => self.on_resend_request(message, number, received_ns, handler),
+            tags::SEQUENCE_RESET if !message.is_set(tags::GAP_FILL) => self.on_sequence_reset(inbound, handler),
+            tags::RESEND_REQUEST => self.on_resend_request(inbound, handler),
             _ if number > self.next_in => self.queue_early(number, message.bytes(), received_ns, handler),
             _ if number < self.next_in && !message.is_set(tags::POSS_DUP) => self.on_seq_num_too_low(number, handler),
-            _ => self.process_in_sequence(message, number, received_ns, handler),
+            _ => self.process_in_sequence(inbound, handler),
         }
     }
 
     /// Processes the expected message, or validates and drops a duplicate.
-    fn process_in_sequence(
-        &mut self,
-        message: &Message,
-        number: u64,
-        received_ns: i64,
-        handler: &mut impl SessionHandler,
-    ) {
+    fn process_in_sequence(&mut self, inbound: Inbound, handler: &mut impl SessionHandler) {
+        let Inbound { message, number, .. } = inbound;
         let is_next = number == self.next_in;
         self.next_in += u64::from(is_next);
-        let Some(valid) = self.validated(message, number, received_ns, handler).filter(|_| is_next) else { return };
+        let Some(valid) = self.validated(inbound, handler).filter(|_| is_next) else { return };
         match message.kind() {
             tags::TEST_REQUEST => {
                 let test_req_id = message.get(tags::TEST_REQ_ID).unwrap_or_default();
@@ -313,13 +309,8 @@ impl Session {
     }
 
     /// Validates a message, and sends a `Reject` if it is invalid.
-    fn validated(
-        &mut self,
-        message: &Message,
-        number: u64,
-        received_ns: i64,
-        handler: &mut impl SessionHandler,
-    ) -> Option<Validity> {
+    fn validated(&mut self, inbound: Inbound, handler: &mut impl SessionHandler) -> Option<Validity> {
+        let Inbound { message, number, received_ns } = inbound;
         let validated = self.check(message, received_ns);
         if let Err(rejection) = validated {
             self.reject(message, number, rejection, handler);
@@ -371,14 +362,9 @@ impl Session {
     }
 
     /// Handles a `SequenceReset` in reset mode, whatever its own number is. Queued messages are discarded.
-    fn on_sequence_reset(
-        &mut self,
-        message: &Message,
-        number: u64,
-        received_ns: i64,
-        handler: &mut impl SessionHandler,
-    ) {
-        if self.validated(message, number, received_ns, handler).is_none() {
+    fn on_sequence_reset(&mut self, inbound: Inbound, handler: &mut impl SessionHandler) {
+        let Inbound { message, number, .. } = inbound;
+        if self.validated(inbound, handler).is_none() {
             return;
         }
         match message.number(tags::NEW_SEQ_NO) {
@@ -388,16 +374,11 @@ impl Session {
     }
 
     /// Serves a `ResendRequest` whatever its number is. Otherwise both sides could wait for each other's resend.
-    fn on_resend_request(
-        &mut self,
-        message: &Message,
-        number: u64,
-        received_ns: i64,
-        handler: &mut impl SessionHandler,
-    ) {
+    fn on_resend_request(&mut self, inbound: Inbound, handler: &mut impl SessionHandler) {
+        let Inbound { message, number, received_ns } = inbound;
         let is_early = number > self.next_in;
         self.next_in += u64::from(number == self.next_in);
-        if self.validated(message, number, received_ns, handler).is_some() {
+        if self.validated(inbound, handler).is_some() {
             let bound = |tag| message.number(tag).unwrap_or_default();
             match (bound(tags::BEGIN_SEQ_NO).max(1), bound(tags::END_SEQ_NO)) {
                 (first, last) if last == 0 || first <= last => handler.resend(first, last),
@@ -482,20 +463,20 @@ impl Session {
         &mut self,
         kind: &[u8],
         route: &[(Tag, &[u8])],
-        restarts: bool,
+        resets_sequence: bool,
         handler: &mut impl SessionHandler,
         fill: impl FnOnce(&mut Body),
     ) {
-        let restarts = std::mem::take(&mut self.resets_next_outbound) || restarts;
+        let resets_sequence = std::mem::take(&mut self.resets_next_outbound) || resets_sequence;
         self.body.clear();
         fill(&mut Body::new(&mut self.body));
-        handler.send(&OutboundMessage { kind, route, fields: &self.body, restarts }, self.next_in);
+        handler.send(&OutboundMessage { kind, route, fields: &self.body, resets_sequence }, self.next_in);
     }
 }
 
 /// Returns true if a `SendingTime` is acceptable for a message that arrived between these two times.
 fn is_sending_time_valid(sending: Option<&[u8]>, earliest_ns: i64, latest_ns: i64) -> bool {
-    let accepted = earliest_ns - SENDING_TIME_NS_MAX..=latest_ns + SENDING_TIME_NS_MAX;
+    let accepted = earliest_ns - CLOCK_SKEW_NS_MAX..=latest_ns + CLOCK_SKEW_NS_MAX;
     sending.and_then(read_time).is_some_and(|time_ns| accepted.contains(&time_ns))
 }
 

@@ -213,7 +213,7 @@ fn an_auction_is_published_and_icebergs_keep_their_priority() {
     );
     assert_eq!(feed.shown(Side::Buy), [(1, 101, 6), (2, 101, 5)]);
     assert_eq!(feed.builder.book().listing(1).expect("listed").indication, None);
-    // The fills alone carry the flag.
+    // Only the messages of the fills have the AUCTION flag, so the last message does not.
     let position = feed.builder.position();
     assert_eq!(position.flags & AUCTION, 0);
 }
@@ -225,7 +225,7 @@ fn indications_are_throttled_by_book_size_and_eventually_published() {
     for id in 1..=40 {
         feed.publish(&[order(id, Side::Buy, 1, 100, None)]);
     }
-    let mut published_at = |after_ns: i64, volume: i64| {
+    let mut indications_published = |after_ns: i64, volume: i64| {
         let resting = order(100 + volume as u64, Side::Sell, 1, 100, None);
         let start_ns = 1_000_000_000_000;
         feed.builder
@@ -234,7 +234,12 @@ fn indications_are_throttled_by_book_size_and_eventually_published() {
         feed.builder.on_block_end(|_| Some(Indication { price: 100, volume, surplus: 0 })).len()
     };
     assert_eq!(
-        (published_at(0, 1), published_at(30_000, 2), published_at(40_999, 3), published_at(41_000, 4)),
+        (
+            indications_published(0, 1),
+            indications_published(30_000, 2),
+            indications_published(40_999, 3),
+            indications_published(41_000, 4)
+        ),
         (1, 0, 0, 1)
     );
 }

@@ -141,7 +141,7 @@ pub unsafe extern "C" fn seriatim_replica_last_event(replica: *const Replica, se
 /// `replica` is live; `state` is writable.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_replica_state(replica: *const Replica, state: *mut State) {
-    unsafe { *state = State::of(&*replica, (*replica).log()) };
+    unsafe { *state = State::of(&*replica, (*replica).log_position()) };
 }
 
 /// # Safety

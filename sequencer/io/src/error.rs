@@ -81,7 +81,7 @@ impl Error {
 
     /// Creates the error for a block that `replica` cannot apply.
     pub fn bad_block(replica: &Replica, error: BlockError) -> Self {
-        let (index, seq) = (replica.log().index + 1, replica.position().seq + 1);
+        let (index, seq) = (replica.log_position().index + 1, replica.position().seq + 1);
         let (code, why) = match error {
             BlockError::NotABlock => (Code::BadBlock, "the bytes are not a block"),
             BlockError::Length => (Code::BadBlock, "it is not as long as its header says"),
