@@ -89,6 +89,7 @@ def test_a_restart_checkpoints_what_is_known_to_be_committed_and_keeps_the_log(
 
 
 def test_a_superseded_block_does_not_pass_for_the_published_one_whose_record_is_corrupt(folder: Path, wal: MemberWal):
+    open_writer(folder, spares=0).close()
     blocks = list(chain(3))
     wal.write(blocks, commit=1)
     offset = wal.write(blocks_of_terms([1], Position.after(blocks[0])), commit=1)
