@@ -66,6 +66,7 @@ nav:
       - reference/reject-reasons.md
       - reference/engine-limits.md
       - reference/protocol.md
+      - reference/cluster.md
       - reference/performance.md
   - Internals:
       - internals/source-tree.md

@@ -15,7 +15,7 @@ from seriatim.cluster.certificates import generate
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, check_size, load_cluster
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
-from seriatim.journal.member import create_member_journal
+from seriatim.journal.member import MEMBER_WAL_BYTES, create_member_journal
 from seriatim.journal.writer import SEGMENT_BYTES
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
@@ -28,7 +28,6 @@ CA_KEY_FILE = "ca.key"
 LOOPBACK = "127.0.0.1"
 PEER_PORT = 9401
 INGRESS_PORT = 9301
-WAL_BYTES = 64 << 20
 FREE_PORTS = range(20_000, 32_768)
 """Below Linux's ephemeral ports, one of which any process might take while a member is down."""
 
@@ -43,7 +42,7 @@ def init_cluster(
     election_timeout_ms: int = 500,
     stall_timeout_ms: int = 1_000,
     segment_bytes: int = SEGMENT_BYTES,
-    wal_bytes: int = WAL_BYTES,
+    wal_bytes: int = MEMBER_WAL_BYTES,
 ) -> Path:
     """Create a cluster with the member ids 1 to `nodes` in `folder`, and return the path of its cluster file.
 

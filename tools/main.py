@@ -10,6 +10,7 @@ from seriatim.tools.runtime.signals import INTERRUPTED, Terminated, exit_on_inte
 COMMANDS = {
     "up": "Run a complete venue: node, recorder, market data and gateways.",
     "node": "Run a node: sequencer, journal and matching engine.",
+    "cluster": "Create a cluster, and show its members.",
     "driver": "Run a standalone Aeron media driver.",
     "keygen": "Generate a logon key.",
     "recorder": "Write a journal's event log and serve it to followers.",

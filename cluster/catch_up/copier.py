@@ -14,6 +14,8 @@ from seriatim.journal import JournalDamaged, Meta, OutOfOrder
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.sequencer.node.conductor import open_writer
 
+SHORT_BATCHES = 3
+
 
 def catch_up(
     cluster: ClusterConfig, member_id: int, config: NodeConfig, through_index: int, stop: threading.Event
@@ -49,18 +51,18 @@ class _Copier:
             if self.next_index() > self._through_index:
                 return True
             self._skip_gap(source, inventory)
+        # Under load a source never runs out, but short batches show that its end is near. One may just end a segment.
+        short_batches = 0
         while True:
             store_skips(self._writer.meta, inventory.skips, self._config.key, self._writer.position.next_seq)
-            if not (values := source.blocks(self.next_index())):
-                return self.next_index() > self._through_index
+            is_far_enough = self.next_index() > self._through_index
+            if (is_far_enough and short_batches >= SHORT_BATCHES) or not (values := source.blocks(self.next_index())):
+                return is_far_enough
             try:
                 self._writer.append_stored(values)
             except (JournalDamaged, OutOfOrder) as error:
                 raise invalid_block(error) from None
-            # Under load a source never runs out, but a short batch shows that its end is near.
-            if self.next_index() > self._through_index and sum(map(len, values)) < BATCH_BYTES // 4:
-                store_skips(self._writer.meta, inventory.skips, self._config.key, self._writer.position.next_seq)
-                return True
+            short_batches = short_batches + 1 if sum(map(len, values)) < BATCH_BYTES // 2 else 0
 
     def _skip_gap(self, source: Source, inventory: Inventory) -> None:
         """Continue from a snapshot of a source that has truncated the next block."""

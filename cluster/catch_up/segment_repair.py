@@ -21,12 +21,14 @@ from seriatim.cluster.config import ClusterConfig
 from seriatim.config import NodeConfig
 from seriatim.journal import JournalDamaged, Meta
 from seriatim.journal.format.layout import scan, segment_path
-from seriatim.journal.format.position import Position
+from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.verification import SegmentReport, check_segments
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
+from seriatim.journal.storage.wal import WalDamaged, recoverable_wal
 
 SEGMENT_BYTES_MAX = 32 << 20
 """Size of a replacement segment, which is assembled in memory."""
+BEYOND_ALL = Position(index=1 << 62)
 
 
 @dataclass(slots=True)
@@ -46,8 +48,8 @@ def repair(cluster: ClusterConfig, member_id: int, config: NodeConfig, stop: thr
     """Verify all segments of this member's journal, whose writer must be closed, and fetch the damaged and missing ones
     again. Waits for a member that can supply them, or until `stop` is set. It can be repeated after a crash.
 
-    Raises `JournalDamaged` if no segment needs repair: the damage is then in the write-ahead log or the metadata, and
-    the member must be replaced. Otherwise raises as `catch_up`.
+    Raises `JournalDamaged` if the damage is in the write-ahead log or the metadata; the member must then be
+    replaced. Otherwise raises as `catch_up`.
     """
     folder, sources = config.journal, Sources(cluster, member_id, stop)
     with contextlib.closing(WriterLock(folder)), preventing_truncation(folder), Meta(folder) as meta:
@@ -55,23 +57,25 @@ def repair(cluster: ClusterConfig, member_id: int, config: NodeConfig, stop: thr
         if is_interrupted := meta.first_segment in segments[1:]:
             begin_at(meta, meta.first_segment)
         holes, intact_end = find_holes(folder, meta)
-        if not holes and not is_interrupted:
+        # With a hole at the end, only damage that no further blocks would remove is the write-ahead log's own.
+        problem = _wal_problem(folder, BEYOND_ALL if holes and holes[-1].end_hash is None else intact_end)
+        if problem or not (holes or is_interrupted):
             raise JournalDamaged(
-                f"the segments in {folder} are intact, so its damage cannot be repaired from another member. A member "
-                "that has lost its write-ahead log or its metadata must be replaced"
+                f"{problem or f'the damage in {folder} is not in a segment'}. This cannot be repaired from another "
+                "member: leave this one stopped, and replace it"
             )
         with contextlib.suppress(Stopped):
             while holes:
                 log.warning("blocks are damaged or missing, and are copied again", first_index=holes[0].first_index)
-                filler = _Filler(meta, config, holes.pop(0), intact_end)
+                filler = _Filler(meta, config, holes.pop(0), intact_end.index + 1)
                 sources.copy(filler.next_index, filler.copy_from)
                 if filler.has_skipped:
                     holes, intact_end = find_holes(folder, meta)
 
 
-def find_holes(folder: Path, meta: Meta) -> tuple[list[Hole], int]:
-    """The holes between and after the intact segments, and the index after the last intact block. A child process reads
-    every block.
+def find_holes(folder: Path, meta: Meta) -> tuple[list[Hole], Position]:
+    """The holes between and after the intact segments, and the position after the last intact block. A child process
+    reads every block.
     """
     reports = check_segments(folder, scan(folder).segments)
     holes, next_index, position = [], meta.first_segment, None
@@ -85,7 +89,16 @@ def find_holes(folder: Path, meta: Meta) -> tuple[list[Hole], int]:
     is_newest_missing = meta.newest_segment not in (0, *(report.first_index for report in reports))
     if end_index > next_index or is_end_damaged or is_newest_missing:
         holes.append(Hole(next_index, end_index, position, None))
-    return holes, next_index
+    return holes, position or START
+
+
+def _wal_problem(folder: Path, end: Position) -> str | None:
+    """The reason why the write-ahead log cannot continue segments that end here, if there is one."""
+    try:
+        recoverable_wal(folder, end)
+    except WalDamaged as damage:
+        return damage.detail.partition(";")[0]
+    return None
 
 
 def _position_after(report: SegmentReport) -> Position:
@@ -119,6 +132,8 @@ class _Filler:
             if hole.first_index < hole.end_index:
                 return False
             if hole.end_hash is None:
+                if _wal_problem(self._folder, hole.before or START):
+                    return False  # this member had more blocks in segments, and has since reused their records
                 self._set_aside_unusable()
                 self._meta.set_newest_segment(max(scan(self._folder).segments, default=0))
         store_skips(self._meta, inventory.skips, self._key, hole.before.next_seq if hole.before else 0)
@@ -156,6 +171,8 @@ class _Filler:
         position = check_values(values, hole.first_index, hole.before)
         if position.index + 1 == hole.end_index and hole.end_hash not in (None, position.hash):
             raise CopyFailed(f"its block {position.index} is not the one that this member's next block follows")
+        if hole.end_hash is None:  # a segment that is missing until the repair is complete, so that a crash resumes it
+            self._meta.set_newest_segment(max(position.index + 1, hole.end_index))
         self._set_aside_unusable()
         write_segment(self._folder, hole.first_index, values)
         hole.first_index, hole.before = position.index + 1, position

@@ -1,0 +1,350 @@
+"""Catch-up and repair between real journals and copy services, without Raft."""
+
+import os
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from seriatim._common.log import Log
+from seriatim.client import Client
+from seriatim.cluster.catch_up import CopyService, catch_up, repair, sources
+from seriatim.cluster.catch_up.protocol import CopyFailed
+from seriatim.cluster.catch_up.source import Source
+from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.config import ClusterConfig, load_cluster
+from seriatim.cluster.init import init_cluster
+from seriatim.cluster.status import cluster_status
+from seriatim.config import ClientConfig, NodeConfig
+from seriatim.errors import ConfigError
+from seriatim.journal import Block, JournalDamaged, JournalReader, Meta, verify
+from seriatim.journal.format.layout import NEWEST_FORMAT, scan, segment_path, snapshot_path
+from seriatim.journal.format.packing import stored_value
+from seriatim.journal.member import read_stored
+from seriatim.journal.storage.claims import readers
+from seriatim.journal.storage.preallocation import discard
+from seriatim.sequencer.node import Node
+from seriatim.sequencer.node.conductor import open_writer
+from seriatim.sequencer.recovery.overrides import seal
+from seriatim.sequencer.recovery.replay import remaining_blocks, replay
+from seriatim.sequencer.recovery.snapshot_store import restore_replica
+from seriatim.sequencer.replica import Replica
+from tests.bus.bus_help import flow, instrument, send_all, wait_for
+
+KEY = b"operator"
+SEGMENT_BYTES = 2 << 20
+BLOCKS = 40
+"""Length of the log. Each segment that `Members.store` writes holds ten blocks."""
+
+
+class Members:
+    """Three journals that hold parts of one log, and their copy services. Member 1 is the one that copies."""
+
+    def __init__(self, folder: Path, log: list[bytes], stack: ExitStack) -> None:
+        self.file = init_cluster(folder, segment_bytes=SEGMENT_BYTES, wal_bytes=1 << 20)
+        self.cluster = load_cluster(self.file)
+        self.log = log
+        self.own = self.journal(1)
+        self.stop = threading.Event()
+        self._stack = stack
+
+    def journal(self, member: int) -> Path:
+        return self.cluster.member(member).journal
+
+    def config(self, member: int) -> NodeConfig:
+        return NodeConfig(journal=self.journal(member), key=KEY, segment_bytes=SEGMENT_BYTES)
+
+    def store(self, member: int, last_index: int) -> None:
+        for start in range(0, last_index, 10):
+            with open_writer(self.config(member)) as writer:
+                blocks = self.log[start : min(start + 10, last_index)]
+                writer.append_stored([bytes(stored_value(Block(block), NEWEST_FORMAT)) for block in blocks])
+
+    def truncate(self, member: int, first_index: int, *snapshots: int) -> None:
+        journal = self.journal(member)
+        for index in snapshots:
+            with Replica() as replica:
+                replay(map(memoryview, self.log[:index]), replica)
+                snapshot_path(journal, index).write_bytes(replica.save(self.cluster.cluster_id))
+        with Meta(journal) as meta:
+            meta.set_first_segment(first_index)
+        for first in range(1, first_index, 10):
+            discard(segment_path(journal, first))
+
+    def serve(self, member: int, role: str = "follower", **status: Any) -> CopyService:
+        service = self._stack.enter_context(CopyService(self.cluster, member))
+        numbers = {"term": 2, "commit": 9, "seq": 90, "healthy": True, "peers": []}
+        service.set_status({"id": member, "role": role, "state": "running", **numbers, **status})
+        return service
+
+    def catch_up(self) -> None:
+        catch_up(self.cluster, 1, self.config(1), BLOCKS, self.stop)
+
+    def repair(self) -> None:
+        repair(self.cluster, 1, self.config(1), self.stop)
+
+    def assert_recovers(self, first_index: int = 1) -> None:
+        """Check that member 1 opens, holds the log from this block on, and replays to the right state."""
+        open_writer(self.config(1)).close()
+        with JournalReader(self.own) as reader, Replica() as expected:
+            assert [bytes(block.data) for block in reader] == self.log[first_index - 1 :]
+            replay(map(memoryview, self.log), expected)
+            with restore_replica(reader, KEY, Log("test")) as replica:
+                replay(remaining_blocks(reader), replica)
+                assert replica.state == expected.state
+
+    def set_aside(self) -> list[int]:
+        return sorted(int(path.name.split(".")[0]) for path in self.own.glob("set-aside/*"))
+
+
+@pytest.fixture(scope="module")
+def log(tmp_path_factory: pytest.TempPathFactory) -> list[bytes]:
+    """The first blocks of a real node's journal."""
+    folder = tmp_path_factory.mktemp("log")
+    config = NodeConfig(journal=folder / "journal", aeron_dir=str(folder / "aeron"), segment_bytes=SEGMENT_BYTES)
+    with Node(config), Client(ClientConfig(aeron_dir=config.aeron_dir)) as client:
+        client.call(instrument())
+        for batch in range(BLOCKS):
+            send_all(client, flow(batch, 200, first_id=1 + 200 * batch))
+    with JournalReader(config.journal) as reader:
+        return [bytes(block.data) for block in reader][:BLOCKS]
+
+
+@pytest.fixture
+def members(tmp_path: Path, log: list[bytes]) -> Iterator[Members]:
+    with ExitStack() as stack:
+        yield Members(tmp_path, log, stack)
+
+
+@pytest.fixture
+def events(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """The lines that this process logs."""
+    lines: list[str] = []
+    monkeypatch.setattr(Log, "handler", staticmethod(lambda *record: lines.append(f"{record[2]} {record[3]}")))
+    return lines
+
+
+def corrupt(members: Members, member: int, index: int) -> bytes:
+    """Flip a bit of a stored block, and return the damaged file's bytes."""
+    path = segment_path(members.journal(member), index - (index - 1) % 10)
+    data = bytearray(path.read_bytes())
+    data[data.index(members.log[index - 1][:88]) + 100] ^= 1
+    path.write_bytes(data)
+    return bytes(data)
+
+
+def test_blocks_come_packed_from_a_follower_and_signed_skips_with_them(members: Members, events: list[str]):
+    members.store(1, 5)
+    for member in (2, 3):
+        members.store(member, BLOCKS)
+    corrupt(members, 2, 7)  # it would be reported if the leader were asked
+    skips = {seq: seal(KEY, members.cluster.cluster_id, seq, 7) for seq in (50, 1 << 40)}
+    with Meta(members.journal(3)) as meta:
+        for seq, override in skips.items():
+            meta.put_skip(seq, override)
+    members.serve(2, "leader")
+    members.serve(3)
+    members.catch_up()
+    assert not [event for event in events if "cannot copy" in event]
+    copied = read_stored(members.own, 21, 1 << 20)[:10]
+    assert copied == read_stored(members.journal(3), 21, 1 << 20)[:10]
+    assert sum(map(len, copied)) < sum(map(len, members.log[20:30])) / 2
+    with Meta(members.own) as meta:
+        assert meta.skips() == {50: skips[50]}
+
+
+@pytest.mark.parametrize("fault", ["corrupt", "behind", "stalled", "truncated"])
+def test_another_source_is_used_if_the_follower_is(
+    members: Members, fault: str, events: list[str], monkeypatch: pytest.MonkeyPatch
+):
+    members.store(2, 20 if fault == "behind" else BLOCKS)
+    members.store(3, BLOCKS)
+    follower = members.serve(2)
+    members.serve(3, "leader")
+    if fault == "corrupt":
+        corrupt(members, 2, 15)
+    elif fault == "truncated":
+        members.truncate(2, 21, 30)
+    elif fault == "stalled":
+        wait_for(lambda: all(member["responds"] for member in cluster_status(members.cluster)["members"][1:]))
+        blocks = Source.blocks
+
+        def stall_then_request(source: Source, first_index: int) -> list[bytes]:
+            follower._child.send_signal(signal.SIGSTOP)
+            os.waitid(os.P_PID, follower._child.pid, os.WSTOPPED | os.WNOWAIT)
+            source._timeout_s = 0.2 if source.member_id == 2 else sources.STALL_S
+            return blocks(source, first_index)
+
+        monkeypatch.setattr(Source, "blocks", stall_then_request)
+    members.catch_up()
+    members.assert_recovers()
+    reason = {"corrupt": "invalid block", "stalled": "no response in time"}.get(fault)
+    assert reason is None or any("member 2" in event and reason in event for event in events)
+
+
+def test_it_waits_for_a_source_until_it_is_stopped(members: Members, events: list[str]):
+    thread = threading.Thread(target=members.catch_up)
+    thread.start()
+    wait_for(lambda: any("cannot copy from member 3" in event for event in events))
+    assert thread.is_alive()
+    members.stop.set()
+    thread.join(10)
+    assert not thread.is_alive()
+    open_writer(members.config(1)).close()
+
+
+def crash_states(members: Members, action: Callable[[], None]) -> list[Path]:
+    """Run `action`, and return a copy of member 1's journal for each change of its layout."""
+    states: dict[Any, Path] = {}
+
+    def record(frame: Any, event: str, _: Any) -> None:
+        if event == "return" and frame.f_code.co_name in ("sync_folder", "_put_all"):
+            contents = scan(members.own)
+            with Meta(members.own) as meta:
+                layout = *contents.segments, 0, *contents.snapshots, 0, meta.first_segment, meta.newest_segment
+            if layout not in states:
+                copy, spares = members.own.with_name(f"crash-{len(states)}"), shutil.ignore_patterns("spare*", "*-lock")
+                states[layout] = shutil.copytree(members.own, copy, ignore=spares)
+
+    sys.setprofile(record)
+    try:
+        action()
+    finally:
+        sys.setprofile(None)
+    return list(states.values())
+
+
+def resume(members: Members, state: Path) -> None:
+    """Start member 1 from a crash state, as a member does."""
+    shutil.rmtree(members.own)
+    state.rename(members.own)
+    try:
+        open_writer(members.config(1)).close()
+    except JournalDamaged:
+        members.repair()
+    members.catch_up()
+
+
+def test_a_truncated_source_supplies_its_newest_valid_snapshot_whenever_the_copy_crashes(members: Members):
+    members.store(1, 15)
+    members.store(2, BLOCKS)
+    members.truncate(2, 21, 20, 25, 33)
+    snapshot_path(members.journal(2), 33).write_bytes(b"SRTMREPL damaged")
+    members.serve(2)
+    states = crash_states(members, members.catch_up)
+    members.assert_recovers(25)
+    assert (scan(members.own).snapshots, members.set_aside()) == ([25], [1, 11, 16])
+    assert len(states) >= 7
+    for state in states:
+        resume(members, state)
+        members.assert_recovers(25)
+
+
+def test_damaged_and_missing_segments_are_fetched_again_whenever_the_repair_crashes(members: Members):
+    for member in (1, 2):
+        members.store(member, BLOCKS)
+    members.serve(2)
+    discard(segment_path(members.own, 1))
+    segment_path(members.own, 11).write_bytes(b"not a segment")
+    evidence = corrupt(members, 1, 35)
+    with pytest.raises(JournalDamaged):
+        open_writer(members.config(1))
+    states = crash_states(members, members.repair)
+    members.assert_recovers()
+    assert verify(members.own).whole
+    assert members.set_aside() == [11, 31]
+    assert max(members.own.glob("set-aside/*")).read_bytes() == evidence
+    with pytest.raises(JournalDamaged, match="cannot be repaired"):
+        members.repair()
+    assert len(states) >= 3
+    for state in states:
+        shutil.rmtree(members.own)
+        state.rename(members.own)
+        with suppress(JournalDamaged):  # the last state is whole
+            members.repair()
+        members.assert_recovers()
+
+
+@pytest.mark.parametrize(
+    ("own_blocks", "lost", "snapshot", "first_index"),
+    [(40, [11], 35, 21), (40, [1, 11, 21], 20, 21), (40, [11, 21, 31], 35, 35), (30, [11], 35, 35)],
+)
+def test_blocks_that_nobody_has_are_replaced_by_a_snapshot(
+    members: Members, own_blocks: int, lost: list[int], snapshot: int, first_index: int
+):
+    members.store(1, own_blocks)
+    members.store(2, BLOCKS)
+    members.truncate(2, 21, snapshot)
+    members.serve(2)
+    for first in lost:
+        discard(segment_path(members.own, first))
+    members.repair()
+    members.assert_recovers(first_index)
+
+
+def test_claims_follow_the_peers_and_are_alive_only_while_they_are_connected(members: Members):
+    service = members.serve(1)
+
+    def reaches(peers: list[tuple[int, bool, int]], claims: list[tuple[int, bool]]) -> bool:
+        fields = ("id", "connected", "checkpointed")
+        service.set_status({"peers": [dict(zip(fields, peer, strict=True)) for peer in peers]})
+        found = {claim.name: (claim.claimed.index, claim.is_alive) for claim in readers(members.own)}
+        return found == dict(zip(["member-2", "member-3"], claims, strict=False))
+
+    wait_for(lambda: reaches([(2, True, 7), (3, False, 0)], [(7, True), (0, False)]))
+    wait_for(lambda: reaches([(2, False, 0), (3, True, 9)], [(7, False), (9, True)]))
+    wait_for(lambda: reaches([(2, True, 0), (3, False, 9)], [(7, True), (9, False)]))
+    (members.own / "member-3.claim").unlink()
+    wait_for(lambda: reaches([(2, True, 8), (3, False, 9)], [(8, True)]))
+
+
+def test_only_members_are_served_and_strangers_do_no_harm(members: Members, tmp_path: Path, events: list[str]):
+    cluster, service = members.cluster, members.serve(2)
+    other = load_cluster(init_cluster(tmp_path / "other", segment_bytes=SEGMENT_BYTES, wal_bytes=1 << 20))
+
+    def status(target: ClusterConfig, member: int, tls: ssl.SSLContext) -> Any:
+        with Source(target, member, tls, 20, members.stop) as source:
+            return source.status()
+
+    own = tls_context(cluster.member(1).certificate, cluster.member(1).key, cluster.ca, is_server=False)
+    foreign = tls_context(other.member(1).certificate, other.member(1).key, cluster.ca, is_server=False)
+    for tls in (foreign, ssl.create_default_context(cafile=cluster.ca)):
+        with pytest.raises(CopyFailed):
+            status(cluster, 2, tls)
+    two, three = cluster.members[1:]
+    swapped = replace(cluster, members=(cluster.member(1), replace(two, id=3), replace(three, id=2)))
+    with pytest.raises(CopyFailed, match="not that member's"):
+        status(swapped, 3, own)
+    with ExitStack() as stack:
+        strangers = [stack.enter_context(socket.create_connection(two.address)) for _ in range(50)]
+        strangers[-1].sendall(b"GET / HTTP/1.1\r\n\r\n")
+        assert status(cluster, 2, own)["role"] == "follower"
+    wait_for(lambda: service.set_status({}) or any("has refused a connection" in event for event in events))
+
+
+def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(members: Members, events: list[str]):
+    program = (
+        "import sys; from seriatim.cluster.catch_up import CopyService; from seriatim.cluster.config import *;"
+        "service = CopyService(load_cluster(sys.argv[1]), 1); print(service._child.pid, flush=True); input()"
+    )
+    with subprocess.Popen([sys.executable, "-c", program, members.file], stdin=-1, stdout=-1) as parent:
+        child = int(parent.stdout.readline())
+        assert os.getpriority(os.PRIO_PROCESS, child) == min(19, os.getpriority(os.PRIO_PROCESS, 0) + 10)
+        with pytest.raises(ConfigError, match="not running already"):
+            members.serve(1)
+        wait_for(lambda: cluster_status(members.cluster)["members"][0].get("state") == "starting")
+        parent.kill()
+    service = members.serve(1)  # the address is free again
+    service._child.kill()
+    wait_for(lambda: service.set_status({"state": "new"}) or any("restarted" in event for event in events))
+    wait_for(lambda: cluster_status(members.cluster)["members"][0].get("state") == "new")

@@ -1,0 +1,69 @@
+"""`seriatim cluster status`: show the members' roles, terms and lags."""
+
+import sys
+from pathlib import Path
+
+import click
+
+from seriatim.cluster.config import load_cluster
+from seriatim.cluster.status import TIMEOUT_S, Status, cluster_status
+from seriatim.tools.options.param_types import NonEmptyPath, Number
+from seriatim.tools.output import emit
+from seriatim.tools.output.tables import console, plain_table, print_line
+
+NO_LEADER = 3
+"""Exit code; 1 and 2 are those of other errors."""
+
+
+@click.command("status", short_help="Show each member's role, term and lag.")
+@click.argument("file", type=NonEmptyPath(dir_okay=False))
+@click.option(
+    "--timeout",
+    "timeout_s",
+    type=Number(0, 3_600, min_open=True),
+    default=TIMEOUT_S,
+    show_default=True,
+    metavar="SECONDS",
+    help="Time to wait for a member's response.",
+)
+@click.option("--json", "as_json", is_flag=True, help="Print the status as JSON.")
+def status_command(file: Path, *, timeout_s: float, as_json: bool) -> None:
+    """Query all members of the cluster in FILE. Exits with 0 if there is a leader, and with 3 if there is none.
+
+    The lag is the number of commands by which a member trails the most advanced one. The query needs the certificate
+    and key of any one member.
+
+    \b
+    Examples:
+      seriatim cluster status my-cluster/cluster.toml
+      seriatim cluster status my-cluster/cluster.toml --json
+    """
+    status = cluster_status(load_cluster(file), timeout_s)
+    if as_json:
+        emit(status, as_json)
+    else:
+        show_status(status)
+    if status["leader"] is None:
+        sys.exit(NO_LEADER)
+
+
+def show_status(status: Status) -> None:
+    """Print a row per member, and a line for each problem."""
+    table = plain_table("member", "state", "role", "term", "commit", "seq", "lag")
+    for member in status["members"]:
+        numbers = (f"{member[key]:,}" if key in member else "" for key in ("term", "commit", "seq", "lag_commands"))
+        table.add_row(str(member["id"]), member.get("state", "no response"), member.get("role", ""), *numbers)
+    console.print(table)
+    for member in status["members"]:
+        name = f"Member {member['id']}"
+        if not member["responds"]:
+            print_line(f"{name} at {member['peer']} does not respond: {member['error']}")
+        elif member["state"] == "stalled":
+            print_line(f"{name} is paused or hung: its status is {member['age_ms'] / 1e3:.0f} s old.")
+        elif member["state"] == "running":
+            if not member["healthy"]:
+                print_line(f"{name} cannot lead: it is stopping, or its disk is full or stalled.")
+            if absent := [str(peer["id"]) for peer in member["peers"] if not peer["connected"]]:
+                print_line(f"{name} has no connection to {', '.join(absent)}.")
+    leader = status["leader"]
+    print_line("There is no leader." if leader is None else f"Member {leader} leads in term {status['term']}.")
