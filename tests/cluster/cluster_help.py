@@ -18,8 +18,8 @@ def new_cluster(folder: Path, nodes: int = 3, options: tuple[str, ...] = (), **s
     """A cluster with small files that is not started yet. Its timeouts are long, so that a loaded machine seldom causes
     an election.
     """
-    timeouts = {"election_timeout_ms": 1_000, "stall_timeout_ms": 5_000}
-    file = init_cluster(folder / "cluster", nodes, segment_bytes=2 << 20, wal_bytes=WAL_BYTES, **timeouts | settings)
+    defaults = {"election_timeout_ms": 1_000, "stall_timeout_ms": 5_000, "wal_bytes": WAL_BYTES}
+    file = init_cluster(folder / "cluster", nodes, segment_bytes=2 << 20, **defaults | settings)
     return SupervisedCluster(file, (*SMALL_SEGMENTS, *options))
 
 

@@ -1,0 +1,60 @@
+"""`seriatim cluster status`, and the repair of a segment, on real members."""
+
+import json
+from pathlib import Path
+
+from seriatim.cluster.catch_up import CopyService
+from seriatim.cluster.status import cluster_status
+from seriatim.journal.format.layout import scan, segment_path
+from seriatim.journal.storage.claims import readers
+from seriatim.tools.supervisor.cluster import SupervisedCluster
+from tests.bus.bus_help import order, wait_for
+from tests.cluster.cluster_help import BOUND_S, client_of, followers, new_cluster, wait_logged
+from tests.cluster.test_member import check_journals_agree, seriatim, trade
+
+WAL_BYTES = 512 << 10
+WAL_RECORDS = 200
+"""More than the write-ahead log holds, at one page each."""
+
+
+def test_status_shows_roles_and_lags_and_its_exit_code_whether_there_is_a_leader(cluster: SupervisedCluster):
+    leader, (paused, follower) = cluster.leader(), followers(cluster)
+    paused.pause()
+    seq = trade(cluster, 1)
+    wait_for(lambda: cluster_status(cluster.config)["members"][paused.id - 1].get("state") == "stalled", BOUND_S)
+    done = seriatim("cluster", "status", cluster.file, "--json", "--timeout", BOUND_S)
+    status = json.loads(done.stdout)
+    members = {member["id"]: member for member in status["members"]}
+    assert (done.returncode, status["leader"], status["term"]) == (0, leader.id, leader.counters()["term"])
+    assert (members[leader.id]["role"], members[follower.id]["role"]) == ("leader", "follower")
+    assert members[follower.id]["seq"] >= seq
+    assert members[follower.id]["lag_commands"] < 2_000 < members[paused.id]["lag_commands"]
+    claims = {claim.name: claim for claim in readers(leader.journal)}
+    assert claims[f"member-{follower.id}"].claimed.index > claims[f"member-{paused.id}"].claimed.index
+    assert not claims[f"member-{paused.id}"].is_alive
+
+    leader.kill()
+    done = seriatim("cluster", "status", cluster.file)
+    assert done.returncode == 3
+    for text in (f"Member {leader.id} at 127.0.0.1", "does not respond", "is paused or hung", "There is no leader"):
+        assert text in done.stdout
+
+
+def test_a_lost_segment_is_fetched_until_the_write_ahead_log_joins_it_although_one_source_lags(tmp_path: Path):
+    with new_cluster(tmp_path, wal_bytes=WAL_BYTES) as cluster:
+        lagging, damaged = followers(cluster)
+        trade(cluster, 1)
+        lagging.stop()
+        with client_of(cluster, cluster.leader()) as client:
+            for number in range(WAL_RECORDS):
+                client.call(order(10_000 + number))
+        damaged.stop()
+        segments = [segment_path(damaged.journal, first) for first in scan(damaged.journal).segments]
+        segments[-1].write_bytes(b"damaged")
+        with CopyService(cluster.config, lagging.id):  # a member that was away, and has not caught up yet
+            damaged.start()
+            wait_logged(damaged, "a segment was set aside")
+            seq = trade(cluster, 100_000)
+        assert [path.read_bytes() for path in damaged.journal.glob("set-aside/*")] == [b"damaged"]
+        lagging.start()
+        check_journals_agree(cluster, seq)
