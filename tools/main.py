@@ -1,6 +1,7 @@
 """The `seriatim` command."""
 
 import sys
+from collections.abc import Callable
 from importlib import import_module
 
 import click
@@ -40,11 +41,14 @@ class LazyGroup(click.Group):
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002
         return list(COMMANDS)
 
-    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:  # noqa: ARG002
+    def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
         if cmd_name not in COMMANDS:
             return None
         with exit_on_interrupt():
-            return import_module(f"seriatim.tools.{cmd_name}").command
+            command = import_module(f"seriatim.tools.{cmd_name}").command
+        if on_loaded := ctx.obj:
+            on_loaded()
+        return command
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:  # noqa: ARG002
         with formatter.section("Commands"):
@@ -68,13 +72,13 @@ def cli() -> None:
     """
 
 
-def main() -> None:
+def main(*, on_loaded: Callable[[], None] | None = None) -> None:
     """Run the command line. A known error prints its message and exits with 1; Ctrl-C exits with 130, SIGTERM with
-    143.
+    143. `on_loaded` is called when the chosen command has been imported.
     """
     try:
         with raise_on_terminate():
-            cli(standalone_mode=False)
+            cli(standalone_mode=False, obj=on_loaded)
     except click.ClickException as error:
         error.show()
         sys.exit(error.exit_code)

@@ -1,13 +1,22 @@
 """Entry point of `seriatim` and `python -m seriatim`. It imports little, so that Ctrl-C is handled from the start."""
 
+import gc
+
 from seriatim.tools.runtime.signals import exit_on_interrupt
 
 
 def main() -> None:
-    """The entry point."""
+    """The entry point. Imports create little garbage, so the collector is off until the command is loaded."""
+    gc.disable()
     with exit_on_interrupt():
         from seriatim.tools.main import main as run  # noqa: PLC0415
-    run()
+    run(on_loaded=resume_collection)
+
+
+def resume_collection() -> None:
+    """Enable the garbage collector. It skips all that was imported, which also shortens its pauses and the exit."""
+    gc.freeze()
+    gc.enable()
 
 
 if __name__ == "__main__":

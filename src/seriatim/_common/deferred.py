@@ -6,7 +6,7 @@ Quote annotations that name them: an unquoted annotation would trigger the impor
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-__all__ = ["np", "structlog"]
+__all__ = ["np", "structlog", "zipfile"]
 
 
 class Deferred:
@@ -22,8 +22,11 @@ class Deferred:
 
 
 if TYPE_CHECKING:
+    import zipfile
+
     import numpy as np
     import structlog
 else:
     np = Deferred("numpy")
     structlog = Deferred("structlog")
+    zipfile = Deferred("zipfile")

@@ -7,7 +7,6 @@ import codecs
 import io
 import lzma
 import sys
-import zipfile
 import zlib
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -15,6 +14,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any, TextIO
 
+from seriatim._common.deferred import zipfile
 from seriatim.errors import ConfigError
 
 FIRST_BYTES = 8
@@ -86,7 +86,7 @@ def _decompressed(path: Path, wanted: str, stack: ExitStack) -> Any:
     return file
 
 
-def _member(path: Path, archive: zipfile.ZipFile, wanted: str) -> zipfile.ZipInfo:
+def _member(path: Path, archive: "zipfile.ZipFile", wanted: str) -> "zipfile.ZipInfo":
     """Select the member to read. Raises ConfigError if the choice is ambiguous."""
     files = [
         member for member in archive.infolist() if not member.is_dir() and not member.filename.startswith("__MACOSX/")

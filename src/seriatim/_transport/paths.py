@@ -14,15 +14,14 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from enum import StrEnum
 
-import structlog
-
+from seriatim._common.log import Log
 from seriatim._transport.connection import Connection, reaching
 from seriatim._transport.grpc_relay import Relay, load_grpc
 from seriatim.aeron import AeronError
 from seriatim.config import ClientConfig, Fallback
 from seriatim.errors import NoAnswer, SeriatimError
 
-log = structlog.get_logger("seriatim.client")
+log = Log("seriatim.client")
 
 UDP_SILENCE_S = 2.5
 """A node that said nothing by UDP for so long is tried by gRPC. It sends a heartbeat every second."""

@@ -7,8 +7,8 @@ told as a row of kind `EVENTS_MISSED`: how many events there were.
 import time
 
 import numpy as np
-import structlog
 
+from seriatim._common.log import Log
 from seriatim._transport.recorder_query import FINAL, Question
 from seriatim.client._calls import LastEvent
 from seriatim.config import ClientConfig
@@ -16,7 +16,7 @@ from seriatim.engine import EVENT, EventKind
 from seriatim.errors import NoRecorder
 from seriatim.schemas import Boolean, EventsRequest, FollowEnd, FollowEnded, MissedReason, SessionEvents
 
-log = structlog.get_logger("seriatim.client")
+log = Log("seriatim.client")
 
 NOTHING: np.ndarray = np.zeros(0, EVENT)
 
