@@ -17,6 +17,8 @@ PROGRESS := sed -un -e 's/.*Compiling seriatim-native.*/  optimizing and linking
 
 # Tests spend more than half of their time waiting for processes, disks and timeouts.
 WORKERS ?= $(shell expr 2 \* $$(nproc))
+# Only these files are collected for the second pass.
+SERIAL = $(sort $(shell grep -rl --include='test_*.py' 'mark\.serial' tests))
 STEPS ?= 1000000
 SEED ?= 1
 MINUTES ?= 10
@@ -32,7 +34,7 @@ check: style
 # Tests that measure time run last and alone, also if others have failed (exit code 1).
 test: setup
 	@$(BIN)/pytest -n $(WORKERS) --dist loadfile --no-loadscope-reorder -m 'not serial'; shared=$$?; \
-	[ $$shared -le 1 ] && $(BIN)/pytest -m serial && exit $$shared
+	[ $$shared -le 1 ] && $(BIN)/pytest -m serial $(SERIAL) && exit $$shared
 
 docs: setup
 	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict --site-dir build/site

@@ -5,12 +5,13 @@ reports.
 import gc
 import os
 import signal
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from pathlib import Path
 
 import pytest
 
 from seriatim.tools.supervisor.node import SupervisedNode
+from tests.bus.bus_help import external_driver
 
 LONGEST = (
     "tests/test_cargo.py",
@@ -42,6 +43,12 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items.sort(key=lambda item: ranks.get(item.nodeid.partition("::")[0], len(LONGEST)))
 
 
+def pytest_collection_finish() -> None:
+    """Hide the modules and test items from the garbage collector, which would scan them again and again."""
+    gc.collect()
+    gc.freeze()
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
@@ -49,3 +56,10 @@ def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.Tes
         nodes = [found for found in gc.get_objects() if issubclass(type(found), SupervisedNode) and found.log]
         report.sections += [(f"log of the node at {node.journal}", node.log_tail()) for node in nodes]
     return report
+
+
+@pytest.fixture(scope="module")
+def aeron_dir() -> Iterator[str]:
+    """The directory of a media driver that outlives the nodes and services of a test module."""
+    with external_driver() as folder:
+        yield folder

@@ -114,10 +114,10 @@ def send_all(client: Client, commands: np.ndarray, bound_s: float = 30.0) -> np.
     return np.concatenate(batches)
 
 
-def counters(aeron_dir: str) -> dict[str, int]:
+def counters(aeron_dir: str, type_id: int = COUNTER_TYPE_ID) -> dict[str, int]:
     """Return a node's counters by label. A killed node's counters linger, so the newest counter of a label wins."""
     with CncFile(aeron_dir) as file:
-        node_counters = file.counters.find(COUNTER_TYPE_ID)
+        node_counters = file.counters.find(type_id)
     return {
         counter.label: counter.value for counter in sorted(node_counters, key=lambda counter: counter.registration_id)
     }

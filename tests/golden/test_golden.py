@@ -1,9 +1,6 @@
 """Journals written by earlier releases: the current code must reproduce their results."""
 
-import json
 import lzma
-import subprocess
-import sys
 import tarfile
 import time
 from pathlib import Path
@@ -28,6 +25,7 @@ from seriatim.tools.journal.state import journal_state, replayed_journal
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.engine.differential import sections_of
 from tests.golden.reference_replica import ReferenceReplica
+from tests.recorder.recorder_help import record_once
 
 HERE = Path(__file__).parent
 KEY = b"golden"
@@ -37,7 +35,7 @@ SCHEMA_VERSIONS = {"day": 2, "halts": 3, "owned": 4, "numbered": 5, "packed": 5,
 BYTES_MAX = 1 << 20
 
 
-@pytest.fixture(params=NAMES)
+@pytest.fixture(scope="module", params=NAMES)
 def name(request: pytest.FixtureRequest) -> str:
     """The name of each golden journal."""
     return request.param
@@ -82,18 +80,21 @@ def frames(journal: Path):
             yield from block.frames()
 
 
-def test_the_reference_engine_reproduces_the_outcome_hash(name: str, journal: Path):
-    """Runs the reference engine under each epoch's logic version, without the sequencer's replica."""
-    reference = ReferenceReplica(set(journal_info(journal).skipped))
+@pytest.fixture(scope="module")
+def reference(name: str, tmp_path_factory: pytest.TempPathFactory) -> ReferenceReplica:
+    """The reference engine after the journal, run under each epoch's logic version without the sequencer's replica."""
+    journal = unpacked(name, tmp_path_factory.mktemp(name))
+    replica = ReferenceReplica(set(journal_info(journal).skipped))
     for frame in frames(journal):
-        reference.apply(frame)
+        replica.apply(frame)
+    return replica
+
+
+def test_the_reference_engine_reproduces_the_outcome_hash(name: str, reference: ReferenceReplica):
     assert f"{reference.engine.outcome_hash:016x}" == recorded_results(name)["outcome_hash"]
 
 
-def test_the_final_settings_match_those_of_the_reference_engine(journal: Path):
-    reference = ReferenceReplica(set(journal_info(journal).skipped))
-    for frame in frames(journal):
-        reference.apply(frame)
+def test_the_final_settings_match_those_of_the_reference_engine(journal: Path, reference: ReferenceReplica):
     with replayed_journal(journal, key=KEY) as (replica, _):
         settings, open_sessions = venue_settings(replica), replica.state.sessions
     assert settings.engine == settings_of(reference.engine.snapshot())
@@ -205,10 +206,8 @@ def test_the_logic_version_of_a_journal_affects_its_outcome(journal: Path):
 def test_a_recorder_and_a_follower_produce_the_same_events(name: str, journal: Path, tmp_path: Path):
     key_file, log = tmp_path / "venue.key", tmp_path / "log"
     key_file.write_bytes(KEY)
-    command = [sys.executable, "-m", "seriatim", "recorder", str(journal), str(log), "--once", "--json"]
-    command += ["--key-file", str(key_file)]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=True)
-    assert json.loads(result.stdout)["state_hash"] == recorded_results(name)["state_hash"]
+    result, _ = record_once(journal, log, "--key-file", key_file)
+    assert result["state_hash"] == recorded_results(name)["state_hash"]
     last_seq = int(recorded_results(name)["seq"])
     with EventLog(log) as events, seriatim.follow(1, "events", journal=journal, key=KEY) as follower:
         recorded = np.concatenate([batch.rows.copy() for batch in events.range(1, last_seq + 1)])

@@ -34,10 +34,7 @@ def write_blocks(folder: Path, count: int, **options: Any) -> list[bytes]:
     """Append `count` blocks, close, and return their bytes."""
     shape = {name: options.pop(name) for name in ("messages", "message_bytes") if name in options}
     with open_writer(folder, **options) as writer:
-        blocks = list(chain(count, writer.position, **shape))
-        for block in blocks:
-            writer.append(block.index, block.data)
-    return [bytes(block.data) for block in blocks]
+        return [bytes(block.data) for block in fill(writer, count, **shape)]
 
 
 def fill(writer: JournalWriter, count: int, **shape: int) -> list[Block]:

@@ -8,15 +8,14 @@ import pytest
 from seriatim.journal import HistoryTruncated, JournalReader, NotAJournal, verify
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.maintenance.backup import backup
-from tests.journal.journal_chain import chain, open_writer, read_all, write_blocks
+from tests.journal.journal_chain import fill, open_writer, read_all, write_blocks
 
 
 def test_a_backup_of_a_live_journal_is_valid_and_incremental(folder: Path, tmp_path: Path):
     copy = tmp_path / "copy"
     with open_writer(folder) as writer:
         for iteration in range(2):
-            for block in chain(900, writer.position, message_bytes=1_000):
-                writer.append(block.index, block.data)
+            fill(writer, 900, message_bytes=1_000)
             copied = backup(folder, copy)
             assert (copied.last_index, copied.blocks > 0) == (900 * (iteration + 1), True)
             assert read_all(copy) == read_all(folder)

@@ -9,7 +9,7 @@ import pytest
 
 from seriatim.journal.format.layout import segment_path
 from seriatim.journal.system.page_cache import CacheHandover
-from tests.journal.journal_chain import chain, open_writer
+from tests.journal.journal_chain import fill, open_writer
 
 MIB = 1 << 20
 
@@ -60,8 +60,7 @@ def test_a_closed_segment_leaves_the_cache_as_the_next_one_grows(cached_file: Pa
 def test_memory_is_handed_over_only_to_a_segment_that_is_not_preallocated(folder: Path, spares: int, leaves: bool):
     with open_writer(folder, segment_bytes=4 * MIB, spares=spares) as writer:
         writer.wait_prepared(spares, 20.0)
-        for block in chain(10, messages=500, message_bytes=1000):
-            writer.append(block.index, block.data)
+        fill(writer, 10, messages=500, message_bytes=1000)
         assert writer.counters.segments == 2
         assert writer.counters.unprepared == (0 if spares else 2)
         closed_path = segment_path(folder, 1)

@@ -8,9 +8,9 @@ import sys
 from pathlib import Path
 
 import pytest
-from journal_chain import open_writer
 
-from seriatim.journal import JournalReader, verify
+from seriatim.journal import verify
+from tests.journal.journal_chain import indices, open_writer
 
 WRITER = """
 import signal
@@ -50,8 +50,7 @@ def test_acknowledged_blocks_survive_a_killed_writer(folder: Path, how: signal.S
     rng, last = random.Random(5), 0
     for _ in range(STARTS):
         acknowledged = run_until_killed(folder, rng.randrange(1, 300), how)
-        with JournalReader(folder) as reader:
-            last = [block.index for block in reader][-1]
+        last = indices(folder)[-1]
         # The killed process may have committed one more block than it reported.
         assert last in (acknowledged, acknowledged + 1)
     report = verify(folder)
@@ -72,5 +71,4 @@ def test_a_writer_killed_while_it_starts_leaves_a_journal_that_opens(folder: Pat
             writer.kill()
     with open_writer(folder) as writer:
         end = writer.position.index
-    with JournalReader(folder) as reader:
-        assert [block.index for block in reader] == list(range(1, end + 1))
+    assert indices(folder) == list(range(1, end + 1))

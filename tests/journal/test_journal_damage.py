@@ -8,7 +8,6 @@ from pathlib import Path
 
 import lmdb
 import pytest
-from journal_chain import SEGMENT_BYTES, open_writer, write_blocks
 
 from seriatim.journal import JournalDamaged, JournalError, JournalReader, Meta, UnknownFormat, verify
 from seriatim.journal.format.layout import RUNNING_NAME, lock_path, scan, segment_path
@@ -16,16 +15,10 @@ from seriatim.journal.storage.environment import used_bytes
 from seriatim.journal.storage.meta import create_meta
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.state import journal_state
+from tests.files import flip
+from tests.journal.journal_chain import SEGMENT_BYTES, open_writer, write_blocks
 
 PAGE_BYTES = 4096
-
-
-def flip(path: Path, offset: int, mask: int = 0x10) -> None:
-    with path.open("r+b") as file:
-        file.seek(offset)
-        byte = file.read(1)[0]
-        file.seek(offset)
-        file.write(bytes([byte ^ mask]))
 
 
 def offset_of(path: Path, needle: bytes) -> int:
@@ -39,7 +32,7 @@ def test_a_flipped_bit_in_a_block_is_found_and_the_blocks_before_it_are_read(fol
     written = write_blocks(folder, 20, messages=200)
     segment = segment_path(folder, 1)
     start = offset_of(segment, written[11])
-    flip(segment, start + (20 if place == "header" else 5000))
+    flip(segment, start + (20 if place == "header" else 5000), 0x10)
     with JournalReader(folder) as reader:
         seen = []
         with pytest.raises(JournalDamaged, match="block 12") as damage:
@@ -241,7 +234,7 @@ def test_after_an_unclean_stop_the_tail_is_checked_before_it_is_trusted(folder: 
         assert writer.recovery.unclean
         assert writer.recovery.report is not None
         assert writer.recovery.report.last_good_index == 20
-    flip(segment_path(folder, 1), offset_of(segment_path(folder, 1), written[15]) + 100)
+    flip(segment_path(folder, 1), offset_of(segment_path(folder, 1), written[15]) + 100, 0x10)
     (folder / RUNNING_NAME).touch()
     with pytest.raises(JournalDamaged, match="block 16: the checksum"):
         open_writer(folder)

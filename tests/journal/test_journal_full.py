@@ -13,7 +13,7 @@ IN_SMALL_FILE_SYSTEM = """
 import contextlib, os, shutil, subprocess, sys
 from pathlib import Path
 sys.path.insert(0, sys.argv[2])
-from journal_chain import chain, killed, open_writer
+from journal_chain import chain, crash_copy, open_writer
 from seriatim.journal import JournalFull, JournalReader, verify
 from seriatim.journal.format.layout import segment_path
 
@@ -94,7 +94,7 @@ FULL_AFTER_A_KILL = """
 with open_writer(folder, spares=0) as writer:
     append(writer, 8000)  # nearly all of its segment
     for _ in range(20): append(writer, 30)
-    left = killed(folder)
+    left = crash_copy(folder)
 shutil.rmtree(folder)
 folder = left
 fill_up()
@@ -134,6 +134,12 @@ assert verify(folder).whole
 """
 
 
+def run(disk: Path, scenario: str, *wrapper: str) -> None:
+    command = [*wrapper, sys.executable, "-c", IN_SMALL_FILE_SYSTEM + scenario, str(disk), str(HELPERS)]
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=100)
+    assert result.returncode == 0, result.stderr
+
+
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 @pytest.mark.parametrize(
     ("scenario", "disk_mib"),
@@ -146,11 +152,8 @@ assert verify(folder).whole
     ],
 )
 def test_a_full_disk_stops_appends_keeps_acknowledged_blocks_and_recovers(tmp_path: Path, scenario: str, disk_mib: int):
-    mount = f'mount -t tmpfs -o size={disk_mib}m tmpfs "$1" && exec "$2" -c "$3" "$1" "$4"'
-    code = IN_SMALL_FILE_SYSTEM + scenario
-    command = ["unshare", "-m", "sh", "-c", mount, "sh", str(tmp_path), sys.executable, code, str(HELPERS)]
-    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=100)
-    assert result.returncode == 0, result.stderr
+    mount = f'mount -t tmpfs -o size={disk_mib}m tmpfs "$0" && exec "$@"'
+    run(tmp_path, scenario, "unshare", "-m", "sh", "-c", mount, str(tmp_path))
 
 
 @pytest.mark.parametrize(
@@ -170,9 +173,7 @@ with open_writer(folder, spares=0) as writer:
     append(writer, {messages})
 assert read() == list(range(1, acknowledged + 2))
 """
-    command = [sys.executable, "-c", IN_SMALL_FILE_SYSTEM + scenario, str(tmp_path), str(HELPERS)]
-    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=100)
-    assert result.returncode == 0, result.stderr
+    run(tmp_path, scenario)
 
 
 def test_recovery_checkpoints_the_tail_despite_a_file_size_limit_within_the_last_segment(tmp_path: Path):
@@ -181,7 +182,7 @@ import resource
 with open_writer(folder, spares=0) as writer:
     append(writer, 5000)
     append(writer, 1)
-    left = killed(folder)
+    left = crash_copy(folder)
 folder = left
 resource.setrlimit(resource.RLIMIT_FSIZE, (400 << 10, resource.RLIM_INFINITY))
 with open_writer(folder, spares=0) as writer:
@@ -190,6 +191,4 @@ with open_writer(folder, spares=0) as writer:
 assert read() == [1, 2]
 assert verify(folder).whole
 """
-    command = [sys.executable, "-c", IN_SMALL_FILE_SYSTEM + scenario, str(tmp_path), str(HELPERS)]
-    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=100)
-    assert result.returncode == 0, result.stderr
+    run(tmp_path, scenario)

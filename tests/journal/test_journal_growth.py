@@ -4,9 +4,9 @@ from pathlib import Path
 
 import pytest
 
-from seriatim.journal import SEGMENT_BYTES, BlockTooLarge, JournalReader, JournalWriter, verify
+from seriatim.journal import SEGMENT_BYTES, BlockTooLarge, JournalWriter, verify
 from seriatim.journal.format.layout import scan, segment_path
-from tests.journal.journal_chain import chain, open_writer
+from tests.journal.journal_chain import chain, fill, indices, open_writer
 
 MIB = 1 << 20
 LARGEST = 64 * MIB
@@ -66,8 +66,6 @@ def test_a_block_that_is_too_large_for_a_small_segment_gets_a_large_one(folder: 
         (too_large,) = chain(1, writer.position, messages=70_000, message_bytes=1000)
         with pytest.raises(BlockTooLarge, match=f"does not fit into a segment of {LARGEST}"):
             writer.append(too_large.index, too_large.data)
-        for block in chain(2, writer.position):
-            writer.append(block.index, block.data)
-    with JournalReader(folder) as reader:
-        assert [block.index for block in reader] == list(range(1, before + 4))
+        fill(writer, 2)
+    assert indices(folder) == list(range(1, before + 4))
     assert verify(folder).whole

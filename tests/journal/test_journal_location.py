@@ -5,9 +5,9 @@ import shutil
 from pathlib import Path
 
 import pytest
-from journal_chain import chain, open_writer
 
-from seriatim.journal import SEGMENT_BYTES, JournalFull, JournalMoved, JournalReader
+from seriatim.journal import SEGMENT_BYTES, JournalFull, JournalMoved
+from tests.journal.journal_chain import chain, indices, open_writer
 
 
 def test_a_new_journal_that_does_not_fit_is_refused_before_anything_is_created(tmp_path: Path):
@@ -34,8 +34,7 @@ def test_undo_removes_a_new_journal_and_keeps_a_used_one(tmp_path: Path):
     with open_writer(folder) as writer:
         pass
     writer.undo()
-    with JournalReader(folder) as reader:
-        assert [block.index for block in reader] == [1]
+    assert indices(folder) == [1]
 
 
 def test_a_writer_reports_a_moved_journal_until_it_is_moved_back(tmp_path: Path):
@@ -66,5 +65,4 @@ def test_closing_a_moved_writer_does_not_touch_a_new_journal_at_the_old_path(tmp
             moved.close()
             assert (folder / "running").exists()
     assert not (elsewhere / "running").exists()
-    with JournalReader(elsewhere) as reader:
-        assert [block.index for block in reader] == [1]
+    assert indices(elsewhere) == [1]

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import lmdb
 import pytest
-from journal_chain import crash_copy, fill, indices, open_writer, write_blocks
 
 from seriatim._common.log import Log
 from seriatim.journal import JournalDamaged, JournalReader, JournalWriter, NotAJournal, verify
@@ -25,6 +24,8 @@ from seriatim.journal.storage.preallocation import adopt, discard
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.tail import END, PAGE_BYTES
 from seriatim.tools.journal.inspect import dump_messages, journal_info
+from tests.files import file_contents
+from tests.journal.journal_chain import crash_copy, fill, indices, open_writer, write_blocks
 
 LOG = Log("test")
 FIRST, MIDDLE, NEWEST = (segment_path(Path(), index).name for index in (1, 4, 7))
@@ -83,14 +84,10 @@ def flip(folder: Path, index: int) -> None:
     path.write_bytes(path.read_bytes().replace(header, header[:-1] + bytes([header[-1] ^ 1])))
 
 
-def files(folder: Path) -> dict[str, bytes]:
-    return {path.name: path.read_bytes() for path in folder.iterdir() if not path.name.endswith("lock")}
-
-
 @pytest.mark.parametrize("loss", LOSSES)
 def test_every_loss_is_detected_and_nothing_is_changed(crashed: Path, tmp_path: Path, loss: str):
     remaining = lose(crashed, loss)
-    before, seen = files(crashed), []
+    before, seen = file_contents(crashed), []
     with JournalReader(crashed) as reader:
         with pytest.raises(JournalDamaged, match="--salvage"):
             reader.check_complete()
@@ -106,7 +103,7 @@ def test_every_loss_is_detected_and_nothing_is_changed(crashed: Path, tmp_path: 
     assert not verify(crashed).whole
     with pytest.raises(JournalDamaged):
         open_writer(crashed)
-    assert files(crashed) == before
+    assert file_contents(crashed) == before
 
 
 @pytest.mark.parametrize(
@@ -126,14 +123,14 @@ def test_a_salvage_copies_the_newest_part_that_can_be_replayed(
 ):
     snapshots = {} if snapshot is None else put_snapshot(crashed, snapshot)
     lose(crashed, loss)
-    before, copy = files(crashed), tmp_path / "copy"
+    before, copy = file_contents(crashed), tmp_path / "copy"
     assert salvage_copy(crashed, copy, LOG, snapshots=snapshots).last_index == copied[-1]
     assert indices(copy) == list(copied)
     with open_writer(copy, spares=0) as writer:
         assert writer.position.index == copied[-1]
     with pytest.raises(NotAJournal, match="not empty"):
         salvage_copy(crashed, copy, LOG, snapshots=snapshots)
-    assert files(crashed) == before
+    assert file_contents(crashed) == before
 
 
 def test_a_salvage_ends_before_a_flipped_bit_if_no_snapshot_matches_what_follows(crashed: Path, tmp_path: Path):

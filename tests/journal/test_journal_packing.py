@@ -13,7 +13,6 @@ from pathlib import Path
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from journal_chain import crash_copy, fill, indices, open_writer, read_all, write_blocks
 
 from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter, Meta, verify
 from seriatim.journal.errors import JournalError
@@ -23,6 +22,7 @@ from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.environment import used_bytes
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.writer import SEGMENT_BYTES_MIN
+from tests.journal.journal_chain import crash_copy, fill, indices, open_writer, read_all, write_blocks
 
 META_BYTES = 2 * os.sysconf("SC_PAGE_SIZE")
 

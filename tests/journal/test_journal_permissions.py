@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from journal_chain import open_writer, write_blocks
 
 from seriatim.journal import JournalReader
 from seriatim.recorder.event_log import EventLogWriter
 from seriatim.sequencer.recovery.snapshot_file import save_snapshot
 from seriatim.sequencer.replica import Replica
+from tests.journal.journal_chain import open_writer, write_blocks
 
 
 @pytest.fixture(autouse=True)

@@ -5,11 +5,11 @@ import shutil
 from pathlib import Path
 
 import pytest
-from journal_chain import chain, indices, open_writer, write_blocks
 
 from seriatim.journal import Block
 from seriatim.journal.format.layout import ORPHAN_NAME, segment_path
 from seriatim.journal.storage.segment import Segment
+from tests.journal.journal_chain import chain, indices, open_writer, write_blocks
 
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 META_BYTES = 2 * PAGE_BYTES

@@ -7,12 +7,12 @@ import sys
 from pathlib import Path
 
 import pytest
-from journal_chain import chain, open_writer, write_blocks
 
 from seriatim._native import ffi
 from seriatim.journal import HistoryTruncated, JournalClosed, JournalDamaged, JournalError, JournalReader, Meta, verify
 from seriatim.journal.format.layout import lock_path, segment_path
 from seriatim.journal.storage.environment import open_environment
+from tests.journal.journal_chain import chain, fill, open_writer, write_blocks
 
 
 def delete_segment(folder: Path, first_index: int) -> None:
@@ -67,8 +67,7 @@ def test_bytes_still_in_use_stop_the_step_with_a_clear_error(folder: Path):
 def test_readers_stop_at_the_commit_position_of_a_cluster(folder: Path):
     with open_writer(folder) as writer:
         writer.meta.set_membership((1, 2, 3))
-        for block in chain(10):
-            writer.append(block.index, block.data)
+        fill(writer, 10)
         with JournalReader(folder) as reader, JournalReader(folder, beyond_commit=True) as tool:
             assert reader.step() is None
             writer.meta.set_commit(4)
@@ -202,8 +201,7 @@ def test_processes_that_read_while_the_writer_is_under_load_miss_and_repeat_noth
             assert reader.stdout is not None
             assert reader.stdout.readline() == "ready\n"
         for number in range(blocks):
-            for block in chain(1, writer.position, messages=1 + number % 97):
-                writer.append(block.index, block.data)
+            fill(writer, 1, messages=1 + number % 97)
         counts = [reader.communicate(timeout=60)[0] for reader in readers]
     assert counts == [f"{blocks}\n"] * 2
     assert writer.counters.segments > 3

@@ -9,11 +9,11 @@ from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
-from journal_chain import chain, open_writer, write_blocks
 
 from seriatim.journal import JournalReader, JournalReadOnly, NotReadable
 from seriatim.journal.format.layout import META_NAME, lock_path, segment_path
 from seriatim.journal.system import network_fs
+from tests.journal.journal_chain import chain, fill, indices, open_writer, write_blocks
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="becoming another user needs root")
 
@@ -107,8 +107,7 @@ def test_a_full_reader_table_does_not_prevent_a_start(folder: Path):
     with background_process(FILL_READER_TABLES, *paths) as taken:
         assert taken == "252"
         write_blocks(folder, 2)
-        with JournalReader(folder) as reader:
-            assert [block.index for block in reader] == [1, 2, 3, 4]
+        assert indices(folder) == [1, 2, 3, 4]
 
 
 def test_a_smaller_lock_file_keeps_its_size_while_it_is_open(folder: Path):
@@ -135,8 +134,7 @@ def test_another_user_is_refused_with_advice_and_a_permitted_group_can_read(trav
     os.chown(shared, 0, GROUP)
     shared.chmod(0o2750)
     with open_writer(private), open_writer(shared) as writer:
-        for block in chain(2):
-            writer.append(block.index, block.data)
+        fill(writer, 2)
         output = read_as((private, GROUP), (shared, GROUP), (shared, OTHER_GROUP))
     assert output == [
         f"NotReadable this user may not read {private / META_NAME}; its owner can grant the group access: "
@@ -171,8 +169,7 @@ def test_a_network_file_system_is_refused_to_writers_and_to_readers_of_a_live_jo
     with pytest.raises(JournalReadOnly, match="network file system"):
         open_writer(folder.with_name("new") / "journal")
     assert not folder.with_name("new").exists()
-    with JournalReader(folder) as reader:
-        assert [block.index for block in reader] == [1, 2]
+    assert indices(folder) == [1, 2]
     (folder / "running").touch()  # as if another machine were writing it
     with pytest.raises(NotReadable, match="read it on the machine that writes it"):
         JournalReader(folder)

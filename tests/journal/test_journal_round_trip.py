@@ -5,9 +5,9 @@ from pathlib import Path
 
 from hypothesis import given, settings
 from hypothesis import strategies as st
-from journal_chain import chain, open_writer, read_all, write_blocks
 
 from seriatim.journal import Block, JournalReader, Position, verify
+from tests.journal.journal_chain import fill, open_writer, read_all, write_blocks
 
 
 def test_blocks_round_trip_across_restarts_and_segments(folder: Path):
@@ -78,7 +78,6 @@ def test_a_start_without_a_block_leaves_no_trace_in_the_log(folder: Path):
 def test_blocks_from_one_message_to_one_mebibyte_round_trip(folder: Path):
     with open_writer(folder, segment_bytes=8 << 20) as writer:
         for messages in (1, 8192, 1):
-            for block in chain(1, writer.position, messages=messages):
-                writer.append(block.index, block.data)
+            fill(writer, 1, messages=messages)
     with JournalReader(folder) as reader:
         assert [block.count for block in reader] == [1, 8192, 1]

@@ -6,11 +6,11 @@ from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from journal_chain import open_writer, write_blocks
 from rich.console import Console
 
 from seriatim.journal import NotAJournal
 from seriatim.tools.journal.inspect import dump_messages, journal_info, message_json, message_line, show_info
+from tests.journal.journal_chain import open_writer, write_blocks
 
 
 def render(renderable: object) -> str:

@@ -6,7 +6,6 @@ import sys
 from pathlib import Path
 
 import pytest
-from journal_chain import SEGMENT_BYTES, chain, open_writer, write_blocks
 
 from seriatim.journal import (
     Block,
@@ -23,6 +22,7 @@ from seriatim.journal import (
     verify,
 )
 from seriatim.journal.format.layout import scan
+from tests.journal.journal_chain import SEGMENT_BYTES, chain, fill, indices, open_writer, read_all, write_blocks
 
 
 def test_a_block_that_does_not_continue_the_log_is_refused_and_changes_nothing(folder: Path):
@@ -48,14 +48,11 @@ def test_a_block_larger_than_a_segment_is_refused_and_the_log_continues(folder: 
         (large,) = chain(1, messages=12_000)
         with pytest.raises(BlockTooLarge, match="make segments larger"):
             writer.append(1, large.data)
-        for block in chain(40, messages=300):
-            writer.append(block.index, block.data)
+        fill(writer, 40, messages=300)
         with pytest.raises(BlockTooLarge):
             writer.append(41, next(chain(1, writer.position, messages=12_000)).data)
-        for block in chain(3, writer.position):
-            writer.append(block.index, block.data)
-    with JournalReader(folder) as reader:
-        assert [block.index for block in reader] == list(range(1, 44))
+        fill(writer, 3)
+    assert indices(folder) == list(range(1, 44))
 
 
 def test_a_second_writer_is_refused_with_the_holders_pid(folder: Path):
@@ -202,8 +199,7 @@ def test_unfinished_files_are_cleaned_up(folder: Path):
     with open_writer(folder, spares=0):
         assert not list(folder.glob("*.new"))
         assert not list(folder.glob("spare*"))
-    with JournalReader(folder) as reader:
-        assert [bytes(block.data) for block in reader] == written
+    assert read_all(folder) == written
 
 
 def test_a_closed_writer_raises(folder: Path):
@@ -232,5 +228,4 @@ def test_an_interrupted_append_is_resolved_by_the_next(folder: Path, monkeypatch
         with pytest.raises(OutOfOrder, match="block 2 cannot follow block 2"):
             writer.append(2, second.data)
         writer.append(3, third.data)
-    with JournalReader(folder) as reader:
-        assert [block.index for block in reader] == [1, 2, 3]
+    assert indices(folder) == [1, 2, 3]

@@ -3,32 +3,28 @@
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
+
+import numpy as np
 
 from seriatim.aeron import CncFile
 from seriatim.client import Client
 from seriatim.engine import CancelOrder, Engine
-from seriatim.marketdata import Books, Receiver
+from seriatim.marketdata import Books, Receiver, UpdateKind
 from seriatim.marketdata.feed import MARKET_COUNTER_TYPE_ID
 from seriatim.marketdata.settings import MARKET_STREAM, SNAPSHOT_STREAM
 from seriatim.tools.drill.book_checker import digest_of_books, digest_of_engine
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import PublisherProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, send_all, wait_for
 
 INSTRUMENT = 1
 UNKNOWN_ORDER_ID = 1 << 62
 PUBLISHER_LIMIT_TYPE_ID = 1
 """Type id of the Aeron counter that a driver keeps for each publication."""
 
-
-def counters(aeron_dir: str) -> dict[str, int]:
-    """Return the counters of the newest publisher."""
-    with CncFile(aeron_dir) as file:
-        market_counters = file.counters.find(MARKET_COUNTER_TYPE_ID)
-    return {
-        counter.label: counter.value for counter in sorted(market_counters, key=lambda counter: counter.registration_id)
-    }
+publisher_counters = partial(counters, type_id=MARKET_COUNTER_TYPE_ID)
 
 
 @dataclass
@@ -54,8 +50,8 @@ class PublishingVenue:
         """Wait until all acknowledged commands are published, and return the number of the next public message."""
         # The node's counters may lag behind its responses. A rejected command has a seq but no public message.
         seq = int(self.client.call(CancelOrder(UNKNOWN_ORDER_ID))["seq"][-1])
-        wait_for(lambda: counters(self.venue.aeron_dir).get("public seq", 0) >= seq, bound_s)
-        return counters(self.venue.aeron_dir)["public number"] + 1
+        wait_for(lambda: publisher_counters(self.venue.aeron_dir).get("public seq", 0) >= seq, bound_s)
+        return publisher_counters(self.venue.aeron_dir)["public number"] + 1
 
     def check(self, receiver: Receiver, bound_s: float = 20.0) -> None:
         """Wait until the receiver has caught up, and check that its book matches the engine's."""
@@ -109,3 +105,26 @@ def market(folder: Path, aeron_dir: str | None, *options: str) -> Iterator[Publi
         engine = Engine()
         engine.execute_bytes(client.session, instrument().encode())
         yield PublishingVenue(venue, publisher, client, engine)
+
+
+class Listener:
+    """A receiver, and the numbers of all the messages that it has applied."""
+
+    def __init__(self, receiver: Receiver) -> None:
+        self.receiver = receiver
+        self.numbers: list[np.ndarray] = []
+
+    def poll(self) -> bool:
+        """Poll, and return True if the receiver is current."""
+        updates = self.receiver.poll()
+        self.numbers.append(updates["number"][updates["kind"] != UpdateKind.SNAPSHOT])
+        return self.receiver.is_current
+
+    def check_complete(self, venue: PublishingVenue) -> None:
+        """Wait until the receiver has caught up, and check that no message was skipped or repeated."""
+        number = venue.next_number()
+        wait_for(lambda: self.poll() and self.receiver.standing.next_number == number)
+        published = np.concatenate(self.numbers)
+        assert (np.diff(published) == 1).all()
+        assert self.receiver.standing.counts["skipped"] == 0
+        venue.check(self.receiver)

@@ -10,11 +10,11 @@ from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.journal import JournalReader
 from seriatim.marketdata import Books, MarketReplica, UpdateKind
-from seriatim.recorder.replica import RecordingReplica
 from seriatim.schemas import TEMPLATES, Side
 from seriatim.schemas.fields import Field
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all
+from tests.recorder.recorder_help import replayed_events
 
 INSTRUMENTS = 3
 OWNER_FIELDS = {"session", "session_epoch", "account", "cl_ord_id", "orig_cl_ord_id", "user", "number", "instance"}
@@ -73,8 +73,7 @@ def test_updates_are_numbered_without_a_gap_and_report_every_fill(journal: Path)
         rows.append(books.updates())
     updates = np.concatenate(rows)
     assert np.array_equal(updates["number"], np.arange(1, len(updates) + 1))
-    with RecordingReplica() as replica, JournalReader(journal) as reader:
-        events = np.concatenate([replica.record(block.data).events.rows.copy() for block in reader])
+    events = replayed_events(journal)
     fills = events[events["kind"] == EventKind.FILLED]
     trades = updates[updates["kind"] == UpdateKind.TRADED]
     for name in ("seq", "index", "time_ns", "price", "quantity", "instrument", "side"):

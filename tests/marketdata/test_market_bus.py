@@ -19,7 +19,7 @@ from seriatim.schemas import MarketRequest, MarketRequestKind, Side, TradingPhas
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import PublisherProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, wait_for
-from tests.marketdata.market_help import PublishingVenue, assert_same, counters, market
+from tests.marketdata.market_help import Listener, PublishingVenue, assert_same, market, publisher_counters
 
 
 def routes(port: int) -> dict[str, tuple[tuple[str, ...], str, str]]:
@@ -119,14 +119,8 @@ def test_the_snapshot_cycle_suffices_without_a_request_channel(tmp_path: Path, a
 
 def test_a_publisher_that_is_killed_resumes_with_the_next_number(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
-        numbers = []
-
-        def poll() -> bool:
-            updates = receiver.poll()
-            numbers.append(updates["number"][updates["kind"] != UpdateKind.SNAPSHOT])
-            return receiver.is_current
-
-        wait_for(poll)
+        listener = Listener(receiver)
+        wait_for(listener.poll)
         first = receiver.standing.next_number
         for seed in range(4):
             venue.trade(1_500, seed)
@@ -134,8 +128,8 @@ def test_a_publisher_that_is_killed_resumes_with_the_next_number(tmp_path: Path,
             venue.trade(1_500, seed + 10)  # these are not published live
             venue.publisher.start()
             number = venue.next_number()
-            wait_for(lambda number=number: poll() and receiver.standing.next_number == number)
-        published = np.concatenate(numbers)
+            wait_for(lambda number=number: listener.poll() and receiver.standing.next_number == number)
+        published = np.concatenate(listener.numbers)
         assert np.array_equal(published, np.arange(first, first + len(published)))
         assert_same(receiver.books, venue.engine)
         assert receiver.standing.counts["skipped"] == 0
@@ -192,7 +186,7 @@ def test_garbage_and_endless_requests_harm_neither_publisher_nor_receivers(tmp_p
             receiver.poll()
         venue.trade(3_000)
         venue.check(receiver)
-        assert counters(aeron_dir)["requesters"] <= 64
+        assert publisher_counters(aeron_dir)["requesters"] <= 64
 
 
 def request(

@@ -6,42 +6,18 @@ import subprocess
 import sys
 from pathlib import Path
 
-import numpy as np
 import pytest
 
 from seriatim.aeron import CncFile
 from seriatim.errors import Disconnected, NoAnswer
-from seriatim.marketdata import Receiver, UpdateKind
+from seriatim.marketdata import Receiver
 from seriatim.schemas import Side
 from seriatim.tools.drill.book_checker import digest_of_engine
 from tests.bus.bus_help import wait_for
-from tests.marketdata.market_help import INSTRUMENT, PublishingVenue, market
+from tests.marketdata.market_help import INSTRUMENT, Listener, market
 
 HEARTBEAT_TYPE_ID = 11
 """Type id of the counter with which Aeron's driver tracks a client's liveness."""
-
-
-class Listener:
-    """A receiver, and the numbers of all the messages that it has applied."""
-
-    def __init__(self, receiver: Receiver) -> None:
-        self.receiver = receiver
-        self._numbers: list[np.ndarray] = []
-
-    def poll(self) -> bool:
-        """Poll, and return True if the receiver is current."""
-        updates = self.receiver.poll()
-        self._numbers.append(updates["number"][updates["kind"] != UpdateKind.SNAPSHOT])
-        return self.receiver.is_current
-
-    def check_complete(self, venue: PublishingVenue) -> None:
-        """Wait until the receiver has caught up, and check that no message was skipped or repeated."""
-        number = venue.next_number()
-        wait_for(lambda: self.poll() and self.receiver.standing.next_number == number)
-        published = np.concatenate(self._numbers)
-        assert (np.diff(published) == 1).all()
-        assert self.receiver.standing.counts["skipped"] == 0
-        venue.check(self.receiver)
 
 
 def test_a_receiver_misses_no_message_across_a_driver_restart(tmp_path: Path):

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from seriatim.marketdata import Receiver
 from tests.bus.bus_help import wait_for
-from tests.marketdata.market_help import counters, market
+from tests.marketdata.market_help import market, publisher_counters
 
 NO_CYCLE = ("--snapshot-interval", "3600")
 REQUESTERS_MAX = 64
@@ -29,15 +29,15 @@ def test_idle_requesters_are_evicted_for_new_ones(tmp_path: Path, aeron_dir: str
         for _ in range(REQUESTERS_MAX + 3):
             receiver = stack.enter_context(Receiver(aeron_dir=aeron_dir))
             receiver.wait_until_current(5.0)
-        assert counters(aeron_dir)["requesters"] <= REQUESTERS_MAX
+        assert publisher_counters(aeron_dir)["requesters"] <= REQUESTERS_MAX
 
 
 def test_a_disconnected_requester_is_released_at_once(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir, *NO_CYCLE) as venue:
         with Receiver(aeron_dir=aeron_dir) as receiver:
             venue.check(receiver)
-            wait_for(lambda: counters(aeron_dir)["requesters"] == 1)
-        wait_for(lambda: counters(aeron_dir)["requesters"] == 0)
+            wait_for(lambda: publisher_counters(aeron_dir)["requesters"] == 1)
+        wait_for(lambda: publisher_counters(aeron_dir)["requesters"] == 0)
 
 
 def test_snapshots_in_flight_are_not_requested_again(tmp_path: Path, aeron_dir: str):

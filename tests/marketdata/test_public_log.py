@@ -2,13 +2,10 @@
 
 import json
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 
 import numpy as np
 import pytest
-from click.testing import CliRunner
 
 from seriatim.journal import EventLogMismatch, JournalReader
 from seriatim.journal.format.layout import scan
@@ -16,10 +13,10 @@ from seriatim.marketdata import Books, MarketReplica, PublicLog
 from seriatim.marketdata.publisher import Publisher
 from seriatim.marketdata.settings import PublisherConfig
 from seriatim.recorder.event_log import EventLog
-from seriatim.tools.main import cli
 from tests.bus.bus_help import wait_for
+from tests.command_line import output_of
+from tests.files import file_contents
 from tests.recorder.recorder_help import make_journal, record_once
-from tests.recorder.test_log_directory import file_contents
 
 
 @pytest.fixture(scope="module")
@@ -31,12 +28,9 @@ def journal(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def publish_once(journal: Path, log: Path) -> dict:
-    """Build or repair the log. Return the command's JSON output, and its standard error as `stderr`."""
-    command = [sys.executable, "-m", "seriatim", "marketdata", str(journal), "--log", str(log)]
-    command += ["--aeron-dir", str(log / "no-driver"), "--segment-mib", "1", "--once", "--json"]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=100, check=False)
-    assert result.returncode == 0, result.stderr
-    return {**json.loads(result.stdout.splitlines()[-1]), "stderr": result.stderr}
+    """Build or repair the log. Return the command's JSON output."""
+    options = "--aeron-dir", log / "no-driver", "--segment-mib", 1, "--once", "--json"
+    return json.loads(output_of("marketdata", journal, "--log", log, *options))
 
 
 def packets_in(log: PublicLog, from_number: int, to_number: int) -> tuple[bytes, int]:
@@ -121,16 +115,15 @@ def test_a_log_of_the_other_kind_is_refused_and_left_as_it_was(journal: Path, tm
     for log, build in ((public, record_once), (events, publish_once)):
         if not has_log_json:
             (log / "log.json").unlink()
-        before = file_contents(log)
+        before = file_contents(log, "-lock")
         with pytest.raises(AssertionError, match="another kind" if has_log_json else "not those of an event log"):
             build(journal, log)
-        assert file_contents(log) == before
+        assert file_contents(log, "-lock") == before
 
 
 def test_the_journal_may_be_the_current_directory(journal: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(shutil.copytree(journal, tmp_path / "journal"))
-    result = CliRunner().invoke(cli, ["marketdata", ".", "--once", "--aeron-dir", str(tmp_path / "no-driver")])
-    assert result.exit_code == 0, result.output
+    output_of("marketdata", ".", "--once", "--aeron-dir", tmp_path / "no-driver")
     with PublicLog(tmp_path / "journal-public") as log:
         assert len(log.packets(1, 2))
 

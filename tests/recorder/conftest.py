@@ -1,7 +1,6 @@
-"""Fixtures: journals with their event logs, and a driver that outlives nodes and recorders."""
+"""Fixtures: journals with their event logs."""
 
 import shutil
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -9,7 +8,6 @@ import pytest
 from seriatim.journal.storage.claims import Claim, readers
 from seriatim.tools.drill.coverage import filled_segments
 from seriatim.tools.journal.snapshot import write_snapshot
-from tests.bus.bus_help import external_driver
 from tests.recorder.recorder_help import make_journal, record_once
 
 
@@ -27,13 +25,6 @@ def recorded(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def copied(recorded: Path, tmp_path: Path) -> Path:
     """A copy of `recorded` that a test may damage."""
     return Path(shutil.copytree(recorded, tmp_path / "copied"))
-
-
-@pytest.fixture(scope="module")
-def aeron_dir() -> Iterator[str]:
-    """The directory of a standalone driver."""
-    with external_driver() as folder:
-        yield folder
 
 
 @pytest.fixture(scope="session")

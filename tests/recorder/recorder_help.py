@@ -3,23 +3,29 @@
 import json
 import signal
 import subprocess
-import sys
 import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+from functools import partial
 from pathlib import Path
 from typing import Any, Self
 
 import numpy as np
-from click.testing import CliRunner
 
 from seriatim.client import Client
-from seriatim.journal import JournalReader
+from seriatim.config import NodeConfig, RecorderConfig
+from seriatim.journal import JournalReader, Meta
+from seriatim.journal.format.layout import scan, segment_path
+from seriatim.metrics.counters import RECORDER
+from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import Follower
 from seriatim.recorder.replica import RecordingReplica
+from seriatim.sequencer.node import Node
 from seriatim.tools.drill.orders import noise
-from seriatim.tools.journal import command
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, send_all, wait_for
+from tests.command_line import SERIATIM, output_of, run_main
 
 COMMANDS_PER_BLOCK = 1_000
 """Upper bound for journals made here: small blocks yield many records and segments."""
@@ -31,7 +37,7 @@ class RecorderProcess:
     def __init__(self, journal: Path, log: Path, aeron_dir: str, *options: str) -> None:
         self.log = log
         self._command = [
-            *(sys.executable, "-m", "seriatim", "recorder", str(journal), str(log), "--json", "--with-parent"),
+            *(*SERIATIM, "recorder", str(journal), str(log), "--json", "--with-parent"),
             *("--aeron-dir", aeron_dir, "--segment-mib", "1", *options),
         ]
         self.log_lines: list[dict[str, Any]] = []
@@ -49,7 +55,7 @@ class RecorderProcess:
     def _listen(process: "subprocess.Popen[str]", log_lines: list[dict[str, Any]]) -> None:
         assert process.stderr is not None
         for line in process.stderr:
-            log_lines.append(json.loads(line) if line.startswith("{") else {"event": line.strip()})
+            log_lines.append(log_entry(line))
 
     def logged(self, event: str) -> list[dict[str, Any]]:
         """The log lines whose event contains this text."""
@@ -72,6 +78,12 @@ class RecorderProcess:
         assert self.process.returncode == 0, self.log_lines
         return json.loads(self.process.stdout.read().splitlines()[-1])
 
+    def failure(self) -> str:
+        """Wait for it to exit with an error, and return its last log line."""
+        assert self.process.wait(60) == 1, self.log_lines
+        self._listener.join()
+        return self.log_lines[-1]["event"]
+
     def kill(self) -> None:
         """Simulate a crash with SIGKILL."""
         self.process.kill()
@@ -86,12 +98,58 @@ class RecorderProcess:
         self._listener.join()
 
 
-def record_once(journal: Path, log: Path) -> tuple[dict[str, Any], list[dict[str, Any]]]:
+def log_entry(line: str) -> dict[str, Any]:
+    return json.loads(line) if line.startswith("{") else {"event": line.strip()}
+
+
+@contextmanager
+def caught_up(journal: Path, log: Path, aeron_dir: str, *options: str) -> Iterator[RecorderProcess]:
+    """A recorder process that has recorded the whole journal and serves followers."""
+    with RecorderProcess(journal, log, aeron_dir, *options) as recorder:
+        recorder.wait_for("caught up")
+        recorder.wait_for("found the media driver")
+        yield recorder
+
+
+def record_once(journal: Path, log: Path, *options: object) -> tuple[dict[str, Any], list[dict[str, Any]]]:
     """Record a whole stopped journal. Return the result and the recorder's log lines."""
-    recorder = RecorderProcess(journal, log, str(log / "no-driver"), "--once")
-    recorder.start()
-    result = recorder.wait()
-    return result, recorder.log_lines
+    options = ("--aeron-dir", log / "no-driver", "--segment-mib", 1, "--once", "--json", *options)
+    completed = run_main("recorder", journal, log, *options)
+    assert completed.returncode == 0, completed.stderr
+    return json.loads(completed.stdout), list(map(log_entry, completed.stderr.splitlines()))
+
+
+@contextmanager
+def recording(config: RecorderConfig) -> Iterator[None]:
+    """A recorder in a thread of this process."""
+    stopped = threading.Event()
+    with Recorder(config) as recorder:
+        thread = threading.Thread(target=recorder.run, args=(stopped.is_set,), daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            stopped.set()
+            thread.join()
+
+
+@contextmanager
+def running(folder: Path, aeron_dir: str, *, is_recorded: bool = True, **settings: Any) -> Iterator[None]:
+    """A node on `folder`/journal and its recorder on `folder`/log, in this process. `settings` apply to both."""
+    settings |= {"journal": folder / "journal", "aeron_dir": aeron_dir}
+    with (
+        Node(NodeConfig(own_driver=False, segment_bytes=2 << 20, **settings)),
+        recording(RecorderConfig(log=folder / "log", **settings)) if is_recorded else nullcontext(),
+    ):
+        yield
+
+
+def remove_segments(journal: Path, kept: int) -> None:
+    """Delete all but the last `kept` segments of a journal."""
+    with Meta(journal) as meta:
+        meta.set_first_segment(scan(journal).segments[-kept])
+    for first in scan(journal).segments[:-kept]:
+        segment_path(journal, first).unlink()
 
 
 def make_journal(journal: Path, commands: int = 20_000, starts: int = 1, noise_commands: int = 0) -> None:
@@ -147,7 +205,5 @@ def logged(log_folder: Path, from_seq: int = 1) -> np.ndarray:
         return np.concatenate([batch.rows for batch in events.range(from_seq, events.next_seq)])
 
 
-def run_journal(*arguments: object) -> str:
-    result = CliRunner().invoke(command, [str(argument) for argument in arguments], catch_exceptions=False)
-    assert result.exit_code == 0, result.output
-    return result.stdout
+run_journal = partial(output_of, "journal")
+recorder_counters = partial(counters, type_id=RECORDER)

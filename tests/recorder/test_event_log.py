@@ -18,33 +18,11 @@ from seriatim.recorder.event_log import EventLog, EventLogWriter, encode_record
 from seriatim.recorder.event_log.layout import segments
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all
-from tests.recorder.recorder_help import make_journal, record_once, replayed_events
+from tests.files import flip_last
+from tests.recorder.recorder_help import logged, make_journal, record_once, replayed_events
 
-COMPARED_COLUMNS = [
-    "seq",
-    "time_ns",
-    "number",
-    "index",
-    "kind",
-    "order_id",
-    "cl_ord_id",
-    "price",
-    "quantity",
-    "leaves",
-    "session",
-]
-
-
-def all_rows(log: Path) -> np.ndarray:
-    with EventLog(log) as events:
-        return np.concatenate([batch.rows for batch in events.range(1, events.next_seq)])
-
-
-def flip(path: Path, needle: bytes) -> None:
-    """Flip one bit in the last occurrence of `needle` in a file."""
-    data = bytearray(path.read_bytes())
-    data[data.rindex(needle)] ^= 1
-    path.write_bytes(data)
+COMPARED_COLUMNS = ["seq", "time_ns", "number", "index", "kind", "session"]
+COMPARED_COLUMNS += ["order_id", "cl_ord_id", "price", "quantity", "leaves"]
 
 
 def middle_row(log: Path, position: int) -> bytes:
@@ -61,7 +39,7 @@ def middle_row(log: Path, position: int) -> bytes:
 
 
 def test_the_log_holds_every_event_of_the_journal_in_order(recorded: Path):
-    rows = all_rows(recorded / "log")
+    rows = logged(recorded / "log")
     assert len(segments(recorded / "log")) > 4
     assert np.array_equal(rows, replayed_events(recorded / "journal"))
     positions = rows["seq"].astype(object) * 2**32 + rows["index"]
@@ -87,7 +65,7 @@ def test_of_command_returns_the_events_that_the_client_received(tmp_path: Path):
 
 
 def test_every_command_of_every_session_is_found(recorded: Path):
-    rows = all_rows(recorded / "log")
+    rows = logged(recorded / "log")
     with EventLog(recorded / "log") as events:
         for session in (1, 2):
             selected = rows[rows["session"] == session]
@@ -103,7 +81,7 @@ def test_a_range_is_inclusive_and_objects_match_rows(recorded: Path):
     with EventLog(recorded / "log") as events:
         batches = list(events.range(3, 5_000))
         rows = np.concatenate([batch.rows for batch in batches])
-        all_events = all_rows(recorded / "log")
+        all_events = logged(recorded / "log")
         assert np.array_equal(rows, all_events[(all_events["seq"] >= 3) & (all_events["seq"] <= 5_000)])
         first, second = batches[0].objects()[0], events.of_command(1, 2).objects()[0]
     assert isinstance(first.event, InstrumentDefined)
@@ -115,19 +93,19 @@ def test_a_range_is_inclusive_and_objects_match_rows(recorded: Path):
 @pytest.mark.parametrize("position", [0, -2, -1])
 def test_a_flipped_bit_is_detected_and_the_log_is_rebuilt_with_a_warning(copied: Path, position: int):
     log = copied / "log"
-    expected, damaged_seq = all_rows(log), segments(log)[position]
-    flip(segment_path(log, damaged_seq), middle_row(log, position))
+    expected, damaged_seq = logged(log), segments(log)[position]
+    flip_last(segment_path(log, damaged_seq), middle_row(log, position))
     with pytest.raises(EventLogDamaged, match="checksum"):
-        all_rows(log)
+        logged(log)
     _, log_lines = record_once(copied / "journal", log)
     assert [line["from_seq"] for line in log_lines if "event log damaged" in line["event"]] == [damaged_seq]
-    assert np.array_equal(all_rows(log), expected)
+    assert np.array_equal(logged(log), expected)
 
 
 @pytest.mark.parametrize("damage", ["cut", "overwritten", "pages", "gone", "beginning gone", "empty folder"])
 def test_any_damage_is_rebuilt(copied: Path, damage: str):
     log = copied / "log"
-    expected, path = all_rows(log), segment_path(log, segments(log)[2])
+    expected, path = logged(log), segment_path(log, segments(log)[2])
     match damage:
         case "cut":
             os.truncate(path, 4096)
@@ -145,15 +123,15 @@ def test_any_damage_is_rebuilt(copied: Path, damage: str):
             shutil.rmtree(log)
     _, log_lines = record_once(copied / "journal", log)
     assert damage == "empty folder" or any("event log damaged" in line["event"] for line in log_lines)
-    assert np.array_equal(all_rows(log), expected)
+    assert np.array_equal(logged(log), expected)
 
 
 def test_the_log_of_another_journal_is_refused_and_left_alone(copied: Path, tmp_path: Path):
     make_journal(tmp_path / "other", commands=10)
-    before = all_rows(copied / "log")
+    before = logged(copied / "log")
     with pytest.raises(AssertionError, match="another journal"):
         record_once(tmp_path / "other", copied / "log")
-    assert np.array_equal(all_rows(copied / "log"), before)
+    assert np.array_equal(logged(copied / "log"), before)
 
 
 def test_the_recorder_ends_where_a_replay_does(recorded: Path, tmp_path: Path):

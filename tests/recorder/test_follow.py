@@ -10,15 +10,14 @@ import seriatim
 from seriatim.client import Client
 from seriatim.errors import ConfigError, FollowerBehind, LogRewound, PositionGone
 from seriatim.journal import HistoryTruncated
-from seriatim.journal.format.layout import scan, segment_path
+from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.bounds import first_after_epoch, journal_end
-from seriatim.journal.storage.meta import Meta
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.follow import Follower, SequencedCommand
 from seriatim.schemas import NewOrder, OpenEpoch
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, flow, instrument, order, stamped
-from tests.recorder.recorder_help import RecorderProcess, replayed_events, take_until
+from tests.recorder.recorder_help import RecorderProcess, remove_segments, replayed_events, take_until
 
 SOURCES: dict[str, dict[str, str]] = {
     "order": {"content": "order", "journal": "journal"},
@@ -33,14 +32,6 @@ def start(folder: Path, source: str, from_seq: int = 1, **settings: Any) -> Foll
         name: value if name == "content" else folder / value for name, value in SOURCES[source].items()
     }
     return seriatim.follow(from_seq, **arguments, **settings)
-
-
-def truncate(folder: Path, kept: int) -> None:
-    """Delete all but the last `kept` segments of a journal."""
-    with Meta(folder) as meta:
-        meta.set_first_segment(scan(folder).segments[-kept])
-    for first in scan(folder).segments[:-kept]:
-        segment_path(folder, first).unlink()
 
 
 def test_followers_join_and_stay_without_a_gap_or_a_repeat_under_load_and_kills(tmp_path: Path):
@@ -127,7 +118,7 @@ def test_following_can_start_within_a_commands_events(recorded: Path):
 
 
 def test_a_truncated_position_reports_where_to_resume(copied: Path):
-    truncate(copied / "journal", kept=2)
+    remove_segments(copied / "journal", kept=2)
     with pytest.raises(PositionGone) as raised:
         start(copied, "order", 1)
     with start(copied, "order", raised.value.seq) as follow:
@@ -146,7 +137,7 @@ def test_a_truncated_position_reports_where_to_resume(copied: Path):
 def test_a_follower_overtaken_by_truncation_raises(copied: Path):
     with start(copied, "order") as follow:
         assert follow.poll() is not None
-        truncate(copied / "journal", kept=1)
+        remove_segments(copied / "journal", kept=1)
         with pytest.raises((PositionGone, HistoryTruncated)) as raised:
             take_until(follow, journal_end(copied / "journal"))
         assert isinstance(raised.value, PositionGone)

@@ -14,7 +14,7 @@ from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, proof_of
 from seriatim.config import FOLLOW_STREAM, IPC
 from seriatim.schemas import Challenge, Connect, FollowContent, FollowRequest, decode
 from tests.bus.bus_help import wait_for
-from tests.recorder.recorder_help import RecorderProcess, take_until
+from tests.recorder.recorder_help import RecorderProcess, caught_up, take_until
 
 _streams = count(777_002)
 """Each peer gets its own response stream, because responses to an earlier peer may arrive late."""
@@ -23,9 +23,7 @@ _streams = count(777_002)
 @pytest.fixture
 def recorder(recorded: Path, tmp_path: Path, aeron_dir: str) -> Iterator[RecorderProcess]:
     """A recorder without a key."""
-    with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir) as recorder:
-        recorder.wait_for("caught up")
-        recorder.wait_for("found the media driver")
+    with caught_up(recorded / "journal", tmp_path / "log", aeron_dir) as recorder:
         yield recorder
 
 
@@ -136,10 +134,7 @@ def test_bad_channels_do_not_fill_the_log(recorder: RecorderProcess, aeron_dir: 
 def test_invalid_channels_are_refused_at_startup(recorded: Path, tmp_path: Path, aeron_dir: str):
     for channel in ("bogus", "", "aeron-spy:aeron:udp?endpoint=127.0.0.1:9"):
         with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir, "--serve", channel) as recorder:
-            wait_for(lambda recorder=recorder: recorder.process.poll() is not None)
-            recorder._listener.join()
-            assert recorder.process.returncode == 1
-            assert "a channel looks like" in recorder.log_lines[-1]["event"]
+            assert "a channel looks like" in recorder.failure()
     assert not (tmp_path / "log").exists()
 
 
@@ -148,16 +143,11 @@ def test_a_channel_that_the_driver_cannot_open_is_reported_once(recorded: Path, 
     options = ("--serve", "aeron:udp?endpoint=192.0.2.1:9301", "--listen-beyond-loopback")
     key = ("--key-file", str(tmp_path / "key"))
     with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir, *options, *key) as recorder:
-        wait_for(lambda: recorder.process.poll() is not None)
-        recorder._listener.join()
-        assert recorder.process.returncode == 1
+        recorder.failure()
         assert "followers cannot be served on aeron:udp" in " ".join(line["event"] for line in recorder.log_lines)
 
 
 def test_a_second_recorder_on_a_channel_is_refused(recorder: RecorderProcess, copied: Path, aeron_dir: str):
     with RecorderProcess(copied / "journal", copied / "log", aeron_dir) as second:
-        wait_for(lambda: second.process.poll() is not None)
-        second._listener.join()
-        assert second.process.returncode == 1
-        assert f"process {recorder.process.pid} already serves followers on aeron:ipc" in second.log_lines[-1]["event"]
+        assert f"process {recorder.process.pid} already serves followers on aeron:ipc" in second.failure()
     assert is_serving(aeron_dir)

@@ -1,6 +1,5 @@
 """A remote follower whose recorder stops, has a damaged log, or is replaced by another journal's."""
 
-import os
 import time
 from pathlib import Path
 
@@ -19,7 +18,8 @@ from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.follow import Follower
 from seriatim.schemas import FollowEnd
 from tests.bus.bus_help import wait_for
-from tests.recorder.recorder_help import RecorderProcess, make_journal, replayed_events, take_until
+from tests.files import flip_last
+from tests.recorder.recorder_help import RecorderProcess, caught_up, make_journal, replayed_events, take_until
 
 TIMEOUT_S = 5.0
 """A call that blocked on the recorder would take at least this long."""
@@ -40,22 +40,20 @@ def poll_until_lost(follow: Follower, durations_s: list[float]) -> None:
 
 @pytest.mark.serial
 def test_a_poll_never_waits_for_a_recorder_and_gives_up_in_time(recorded: Path, tmp_path: Path, aeron_dir: str):
-    with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir) as recorder:
-        recorder.wait_for("caught up")
+    with (
+        caught_up(recorded / "journal", tmp_path / "log", aeron_dir) as recorder,
+        seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S, reconnect_s=3.0) as follow,
+    ):
+        take_until(follow, 100)
+        recorder.kill()
+        durations_s: list[float] = []
+        with pytest.raises(Disconnected, match="cannot reconnect to a recorder"):
+            poll_until_lost(follow, durations_s)
+        assert max(durations_s) < TIMEOUT_S / 2
+        resume_seq = follow.next_seq
+        recorder.start()
         recorder.wait_for("found the media driver")
-        with seriatim.follow(
-            1, "events", channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S, reconnect_s=3.0
-        ) as follow:
-            take_until(follow, 100)
-            recorder.kill()
-            durations_s: list[float] = []
-            with pytest.raises(Disconnected, match="cannot reconnect to a recorder"):
-                poll_until_lost(follow, durations_s)
-            assert max(durations_s) < TIMEOUT_S / 2
-            resume_seq = follow.next_seq
-            recorder.start()
-            recorder.wait_for("found the media driver")
-            rest = take_until(follow, journal_end(recorded / "journal"))  # polling again reconnects
+        rest = take_until(follow, journal_end(recorded / "journal"))  # polling again reconnects
     all_events = replayed_events(recorded / "journal")
     assert np.array_equal(rest, all_events[all_events["seq"] >= resume_seq])
 
@@ -83,18 +81,12 @@ def test_a_follower_does_not_switch_to_another_journal(recorded: Path, tmp_path:
 
 def test_a_recorder_logs_why_it_cannot_serve_a_follower(copied: Path, aeron_dir: str):
     log = copied / "log"
-    with RecorderProcess(copied / "journal", log, aeron_dir) as recorder:
-        recorder.wait_for("caught up")
-        recorder.wait_for("found the media driver")
+    with caught_up(copied / "journal", log, aeron_dir) as recorder:
         with EventLog(log) as events:
             record = events.at(segments(log)[1])
             assert record is not None
             needle = record.events.rows[0].tobytes()
-        path = segment_path(log, segments(log)[1])
-        position = path.read_bytes().rindex(needle)
-        fd = os.open(path, os.O_RDWR)
-        os.pwrite(fd, bytes([needle[0] ^ 1]), position)
-        os.close(fd)
+        flip_last(segment_path(log, segments(log)[1]), needle)
         with (
             pytest.raises(FollowRefused, match="see its log") as refused,
             seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as follow,
@@ -109,9 +101,7 @@ def test_a_recorder_logs_why_it_cannot_serve_a_follower(copied: Path, aeron_dir:
 
 def test_a_follower_beyond_the_end_learns_the_end_seq(recorded: Path, tmp_path: Path, aeron_dir: str):
     end = journal_end(recorded / "journal")
-    with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir) as recorder:
-        recorder.wait_for("caught up")
-        recorder.wait_for("found the media driver")
+    with caught_up(recorded / "journal", tmp_path / "log", aeron_dir):
         for content in ("order", "events"):
             with seriatim.follow(end + 50_000, content, channel=IPC, aeron_dir=aeron_dir) as follow:
                 assert follow.poll() is None

@@ -1,6 +1,5 @@
 """Each user has a quota of the recorder's follower slots."""
 
-import threading
 from contextlib import ExitStack
 from pathlib import Path
 
@@ -11,6 +10,7 @@ from seriatim.auth.users import User
 from seriatim.config import IPC, RecorderConfig
 from seriatim.errors import FollowRefused
 from seriatim.schemas import FollowEnd, Roles
+from tests.recorder.recorder_help import recording
 
 
 def test_one_observer_leaves_slots_for_others_and_the_operator(recorded: Path, tmp_path: Path, aeron_dir: str):
@@ -24,12 +24,7 @@ def test_one_observer_leaves_slots_for_others_and_the_operator(recorded: Path, t
         followers_max=16,
     )
     slots = {"eye": 0, "ear": 0, "": 0}
-    stopped = threading.Event()
-    with seriatim.Recorder(config) as recorder, ExitStack() as stack:
-        thread = threading.Thread(target=recorder.run, args=(stopped.is_set,))
-        thread.start()
-        stack.callback(thread.join)
-        stack.callback(stopped.set)
+    with recording(config), ExitStack() as stack:
 
         def fill(user: str, key: bytes) -> None:
             while True:

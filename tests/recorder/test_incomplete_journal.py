@@ -21,6 +21,7 @@ from seriatim.tools import admin, book, journal, trades
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument
+from tests.files import file_contents
 from tests.recorder.recorder_help import logged, make_journal, record_once, replayed_events, run_journal, started
 
 POSITIONS = pytest.mark.parametrize("position", [0, 1, -1], ids=["oldest", "middle", "newest"])
@@ -32,14 +33,10 @@ def lose(folder: Path, position: int) -> Path:
     return path
 
 
-def files(folder: Path) -> dict[Path, bytes]:
-    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file() and not path.name.endswith("lock")}
-
-
 @POSITIONS
 def test_every_reader_refuses_an_incomplete_journal_and_changes_nothing(venue_folder: Path, position: int):
     path, no_driver = lose(venue_folder, position), str(venue_folder / "no-driver")
-    before = files(venue_folder)
+    before = file_contents(venue_folder)
     for command, *arguments in (
         (journal.command, "dump", path, "--count", 1),
         (journal.command, "state", path),
@@ -63,7 +60,7 @@ def test_every_reader_refuses_an_incomplete_journal_and_changes_nothing(venue_fo
     ):
         with pytest.raises(JournalDamaged, match="missing"):
             open_reader()
-    assert files(venue_folder) == before
+    assert file_contents(venue_folder) == before
 
 
 @POSITIONS

@@ -12,15 +12,14 @@ from seriatim.engine import TERMS
 from seriatim.errors import FollowRefused, NoRecorder
 from seriatim.schemas import FollowEnd, Roles, TradingPhase
 from tests.bus.bus_help import instrument
-from tests.recorder.test_missed_events import node_config, running
+from tests.recorder.recorder_help import running
 
 
 def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path, aeron_dir: str):
     users = (User("desk", b"desk's", Roles.TRADE),)
-    config = node_config(tmp_path, aeron_dir, key=b"venue", users=users)
     trader_config = ClientConfig(aeron_dir=aeron_dir, recorder=IPC, user="desk", key=b"desk's")
     with (
-        running(config, tmp_path / "log", key=b"venue", users=users),
+        running(tmp_path, aeron_dir, key=b"venue", users=users),
         Client(ClientConfig(aeron_dir=aeron_dir, key=b"venue")) as operator,
     ):
         assert instruments(trader_config).tolist() == []
@@ -38,10 +37,7 @@ def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path
 
 def test_instruments_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_dir: str):
     count = 5_000
-    with (
-        running(node_config(tmp_path, aeron_dir), tmp_path / "log"),
-        Client(ClientConfig(aeron_dir=aeron_dir)) as operator,
-    ):
+    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as operator:
         for number in range(1, count + 1):
             operator.submit(instrument(number))
         operator.wait_all()

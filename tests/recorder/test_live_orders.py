@@ -20,8 +20,7 @@ from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all
-from tests.recorder.recorder_help import record_once
-from tests.recorder.test_missed_events import node_config, running
+from tests.recorder.recorder_help import record_once, running
 
 SEEN = ["cl_ord_id", "side", "price", "stop_price", "quantity", "filled", "average_price"]
 
@@ -32,7 +31,7 @@ def rows(orders: np.ndarray) -> list[tuple[Any, ...]]:
 
 
 def test_a_client_gets_its_live_orders_as_the_venue_has_them(tmp_path: Path, aeron_dir: str):
-    with running(node_config(tmp_path, aeron_dir), tmp_path / "log"):
+    with running(tmp_path, aeron_dir):
         config = ClientConfig(aeron_dir=aeron_dir)
         with Client(config) as maker, Client(config) as taker:
             assert maker.orders().orders.tolist() == []
@@ -59,10 +58,7 @@ def test_a_client_gets_its_live_orders_as_the_venue_has_them(tmp_path: Path, aer
 
 def test_a_query_includes_every_order_that_the_client_has_seen_accepted(tmp_path: Path, aeron_dir: str):
     """The recorder waits until it has caught up with the client."""
-    with (
-        running(node_config(tmp_path, aeron_dir), tmp_path / "log"),
-        Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client,
-    ):
+    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client:
         client.call(instrument())
         for cl_ord_id in range(1, 30):
             client.call(order(cl_ord_id))
@@ -70,10 +66,7 @@ def test_a_query_includes_every_order_that_the_client_has_seen_accepted(tmp_path
 
 
 def test_orders_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_dir: str):
-    with (
-        running(node_config(tmp_path, aeron_dir), tmp_path / "log"),
-        Client(ClientConfig(aeron_dir=aeron_dir)) as client,
-    ):
+    with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         client.call(instrument())
         for cl_ord_id in range(1, 6_001):
             client.submit(order(cl_ord_id))
@@ -82,7 +75,7 @@ def test_orders_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_
 
 
 def test_an_orders_query_without_a_recorder_raises(tmp_path: Path, aeron_dir: str):
-    with running(node_config(tmp_path, aeron_dir), None):
+    with running(tmp_path, aeron_dir, is_recorded=False):
         for recorder in ("", IPC):
             config = ClientConfig(aeron_dir=aeron_dir, recorder=recorder, timeout_s=1.0)
             with Client(config) as client, pytest.raises(NoRecorder, match="recorder"):
@@ -92,9 +85,8 @@ def test_an_orders_query_without_a_recorder_raises(tmp_path: Path, aeron_dir: st
 
 def test_a_user_cannot_query_another_users_orders(tmp_path: Path, aeron_dir: str):
     users = User("desk", b"desk's", Roles.TRADE), User("rival", b"rival's", Roles.TRADE | Roles.OBSERVE)
-    config = node_config(tmp_path, aeron_dir, key=b"venue", users=users)
     with (
-        running(config, tmp_path / "log", key=b"venue", users=users),
+        running(tmp_path, aeron_dir, key=b"venue", users=users),
         Client(ClientConfig(aeron_dir=aeron_dir, user="desk", key=b"desk's")) as desk,
     ):
         assert len(desk.orders().orders) == 0

@@ -12,10 +12,10 @@ from seriatim.config import RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import EventLogMismatch, JournalFailed, NotAJournal
 from seriatim.journal.format.layout import segment_path
-from seriatim.recorder.event_log import EventLog, EventLogWriter
+from seriatim.recorder.event_log import EventLogWriter
 from seriatim.recorder.event_log.layout import segments
-from tests.bus.bus_help import wait_for
-from tests.recorder.recorder_help import RecorderProcess, make_journal, record_once, replayed_events
+from tests.files import file_contents
+from tests.recorder.recorder_help import RecorderProcess, logged, make_journal, record_once, replayed_events
 
 
 def refused(journal: Path, log: Path) -> str:
@@ -25,11 +25,6 @@ def refused(journal: Path, log: Path) -> str:
     return str(error.value)
 
 
-def file_contents(folder: Path) -> dict[str, bytes]:
-    """The content of every file in a directory, except LMDB's lock files."""
-    return {path.name: path.read_bytes() for path in folder.iterdir() if not path.name.endswith("-lock")}
-
-
 @pytest.mark.parametrize("name", ["thesis.new", "notes.lmdb.new", "spare-0001.lmdb", "running", "photo.jpg"])
 def test_a_foreign_directory_is_left_unchanged(tmp_path: Path, name: str):
     folder = tmp_path / "taken"
@@ -37,7 +32,7 @@ def test_a_foreign_directory_is_left_unchanged(tmp_path: Path, name: str):
     (folder / name).write_text("dear")
     with pytest.raises(EventLogMismatch, match=f"holds '{name}', which is not part of an event log"):
         EventLogWriter(folder, cluster_id=b"a" * 16)
-    assert file_contents(folder) == {name: b"dear"}
+    assert file_contents(folder, "-lock") == {name: b"dear"}
 
 
 def test_a_log_whose_name_is_not_utf_8_is_not_created(tmp_path: Path):
@@ -65,9 +60,9 @@ def test_the_segments_of_a_journal_are_not_taken_for_those_of_a_log(recorded: Pa
         other / "writer.lock",
     ):
         path.unlink(missing_ok=True)
-    before = file_contents(other)
+    before = file_contents(other, "-lock")
     assert "not those of an event log" in refused(recorded / "journal", other)
-    assert file_contents(other) == before
+    assert file_contents(other, "-lock") == before
 
 
 def test_a_lost_log_json_is_recreated_and_the_segments_are_kept(copied: Path):
@@ -76,19 +71,17 @@ def test_a_lost_log_json_is_recreated_and_the_segments_are_kept(copied: Path):
     (copied / "log" / "log.json").unlink()
     record_once(copied / "journal", copied / "log")
     assert first.stat().st_ino == before
-    with EventLog(copied / "log") as log:
-        rows = np.concatenate([batch.rows for batch in log.range(1, log.next_seq)])
-    assert np.array_equal(rows, replayed_events(copied / "journal"))
+    assert np.array_equal(logged(copied / "log"), replayed_events(copied / "journal"))
 
 
 def test_a_log_in_another_format_is_rebuilt_only_from_an_untruncated_journal(copied: Path):
     folder, cluster_id = copied / "log", read_cluster_id(copied / "log")
     meta = json.loads((folder / "log.json").read_text())
     (folder / "log.json").write_text(json.dumps({**meta, "row": [*meta["row"], "mood"]}))
-    before = {**file_contents(folder), "writer.lock": b""}
+    before = file_contents(folder)
     with pytest.raises(EventLogMismatch, match="in another release's format"):
         EventLogWriter(folder, cluster_id=cluster_id, can_remake=False)
-    assert {**file_contents(folder), "writer.lock": b""} == before
+    assert file_contents(folder) == before
     _, log_lines = record_once(copied / "journal", folder)
     assert any("of another release, rebuilt" in line["event"] for line in log_lines)
     assert json.loads((folder / "log.json").read_text()) == meta
@@ -136,32 +129,26 @@ def test_removing_the_log_stops_a_running_recorder_with_a_clear_error(copied: Pa
                 os.replace(log.with_name("copy"), path)
             case _:
                 log.rename(log.with_name("away"))
-        wait_for(lambda: recorder.process.poll() is not None)
-        recorder._listener.join()
-        assert recorder.process.returncode == 1
-        assert f"{path} was moved, deleted or replaced" in recorder.log_lines[-1]["event"]
+        assert f"{path} was moved, deleted or replaced" in recorder.failure()
         if damage == "folder moved":
             log.with_name("away").rename(log)
         recorder.start()
         recorder.wait_for("caught up")
         recorder.stop()
-    with EventLog(log) as events:
-        rows = np.concatenate([batch.rows for batch in events.range(1, events.next_seq)])
-    assert np.array_equal(rows, replayed_events(journal))
+    assert np.array_equal(logged(log), replayed_events(journal))
 
 
 def test_removing_the_journal_stops_a_running_recorder_with_a_clear_error(copied: Path, aeron_dir: str):
     with RecorderProcess(copied / "journal", copied / "log", aeron_dir) as recorder:
         recorder.wait_for("caught up")
         (copied / "journal").rename(copied / "away")
-        wait_for(lambda: recorder.process.poll() is not None)
-        recorder._listener.join()
-        assert f"{copied / 'journal'} was moved or deleted" in recorder.log_lines[-1]["event"]
+        assert f"{copied / 'journal'} was moved or deleted" in recorder.failure()
 
 
 def test_a_resuming_recorder_logs_only_json(copied: Path):
-    _, log_lines = record_once(copied / "journal", copied / "log")
-    assert all("level" in line for line in log_lines), log_lines
+    with RecorderProcess(copied / "journal", copied / "log", str(copied / "no-driver"), "--once") as recorder:
+        recorder.wait()
+    assert all("level" in line for line in recorder.log_lines), recorder.log_lines
 
 
 def test_an_interrupted_recorder_does_not_report_that_it_has_caught_up(tmp_path: Path, aeron_dir: str):

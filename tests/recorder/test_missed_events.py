@@ -7,7 +7,7 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, Self
 
@@ -21,22 +21,20 @@ from seriatim.client import Client
 from seriatim.client._calls import LastEvent
 from seriatim.client._catch_up import Missed
 from seriatim.client._link import CATCHING_UP_MAX, Link
-from seriatim.config import IPC, ClientConfig, NodeConfig, RecorderConfig
+from seriatim.config import IPC, ClientConfig
 from seriatim.engine import EVENT, BustTrade, DropCopy, EventKind
 from seriatim.errors import LogRewound
 from seriatim.journal import JournalReader
 from seriatim.journal.storage.environment import Environment, open_environment
-from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog, reader
 from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.schemas import Boolean, EventsRequest, MissedReason, Roles, Side, decode
-from seriatim.sequencer.node import Node
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.settings import venue_settings
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, wait_for
-from tests.recorder.recorder_help import RecorderProcess, record_once
+from tests.recorder.recorder_help import RecorderProcess, record_once, running
 
 ORDERS = 60
 """Number of resting orders, of one lot each."""
@@ -141,27 +139,6 @@ def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
         assert missed >= 20, "while it was paused, and when it was dead"
 
 
-@contextmanager
-def running(config: NodeConfig, log: Path | None, **settings: Any) -> Iterator[None]:
-    """A node, and a recorder in a thread of this process."""
-    stopped = threading.Event()
-    with Node(config), ExitStack() as stack:
-        if log is not None:
-            recorder_config = RecorderConfig(journal=config.journal, log=log, aeron_dir=config.aeron_dir, **settings)
-            recorder = stack.enter_context(Recorder(recorder_config))
-            thread = threading.Thread(target=recorder.run, args=(stopped.is_set,), daemon=True)
-            thread.start()
-            stack.callback(thread.join)
-            stack.callback(stopped.set)
-        yield
-
-
-def node_config(tmp_path: Path, aeron_dir: str, **settings: Any) -> NodeConfig:
-    return NodeConfig(
-        journal=tmp_path / "journal", aeron_dir=aeron_dir, own_driver=False, segment_bytes=2 << 20, **settings
-    )
-
-
 def take(client: Client, count: int) -> np.ndarray:
     """The next `count` events."""
     events = np.zeros(0, EVENT)
@@ -178,7 +155,7 @@ def take(client: Client, count: int) -> np.ndarray:
 def test_the_log_returns_the_events_that_the_session_received(tmp_path: Path, aeron_dir: str):
     """Covers both sides of trades, a self-trade, and busts by the maker and by others. Equal except for the flags."""
     log = tmp_path / "log"
-    with running(node_config(tmp_path, aeron_dir), log):
+    with running(tmp_path, aeron_dir):
         config = ClientConfig(aeron_dir=aeron_dir)
         with Client(config) as first, Client(config) as second, Client(config) as operator:
             clients = first, second, operator
@@ -217,7 +194,7 @@ def test_the_log_returns_the_events_that_the_session_received(tmp_path: Path, ae
 
 
 def test_a_client_that_passes_its_last_event_gets_the_later_ones(tmp_path: Path, aeron_dir: str):
-    with running(node_config(tmp_path, aeron_dir), tmp_path / "log"):
+    with running(tmp_path, aeron_dir):
         config = ClientConfig(aeron_dir=aeron_dir, recorder=IPC)
         with Client(config) as taker:
             with Client(config) as maker:
@@ -241,7 +218,7 @@ def test_a_client_that_passes_its_last_event_gets_the_later_ones(tmp_path: Path,
 
 
 def test_a_call_returns_its_own_events_first_and_last_event_waits_for_the_others(tmp_path: Path, aeron_dir: str):
-    with running(node_config(tmp_path, aeron_dir), None):
+    with running(tmp_path, aeron_dir, is_recorded=False):
         config = ClientConfig(aeron_dir=aeron_dir)
         with Client(config) as maker, Client(config) as taker:
             maker.call(instrument())
@@ -256,12 +233,11 @@ def test_a_call_returns_its_own_events_first_and_last_event_waits_for_the_others
 def test_a_user_can_read_its_own_events_but_not_another_users(tmp_path: Path, aeron_dir: str):
     keys = {"": b"venue", "desk": b"desk's", "rival": b"rival's"}
     users = User("desk", keys["desk"], Roles.TRADE), User("rival", keys["rival"], Roles.TRADE | Roles.OBSERVE)
-    config = node_config(tmp_path, aeron_dir, key=keys[""], users=users)
 
     def client(user: str, **options: Any) -> Client:
         return Client(ClientConfig(aeron_dir=aeron_dir, user=user, key=keys[user], recorder=IPC), **options)
 
-    with running(config, tmp_path / "log", key=keys[""], users=users), client("") as venue:
+    with running(tmp_path, aeron_dir, key=keys[""], users=users), client("") as venue:
         venue.call(instrument())
         with client("desk") as desk:
             desk.call(order(1, Side.SELL, 100, 1))
@@ -277,9 +253,8 @@ def test_a_user_can_read_its_own_events_but_not_another_users(tmp_path: Path, ae
 def test_a_gateway_reads_the_missed_events_of_the_users_it_acts_for(tmp_path: Path, aeron_dir: str):
     keys = {"": b"venue", "desk": b"desk's", "fix": b"gateway's"}
     users = User("desk", keys["desk"], Roles.TRADE), User("fix", keys["fix"], Roles.TRADE | Roles.GATEWAY)
-    config = node_config(tmp_path, aeron_dir, key=keys[""], users=users)
     client = {name: ClientConfig(aeron_dir=aeron_dir, user=name, key=key, recorder=IPC) for name, key in keys.items()}
-    with running(config, tmp_path / "log", key=keys[""], users=users), Client(client[""]) as venue:
+    with running(tmp_path, aeron_dir, key=keys[""], users=users), Client(client[""]) as venue:
         venue.call(instrument())
         with Client(client["desk"], name="one") as desk:
             desk.call(order(1, Side.SELL, 100, 1))
@@ -293,7 +268,7 @@ def test_a_gateway_reads_the_missed_events_of_the_users_it_acts_for(tmp_path: Pa
 
 
 def test_a_drop_copy_session_is_notified_of_missed_copies(tmp_path: Path, aeron_dir: str):
-    with running(node_config(tmp_path, aeron_dir), None):
+    with running(tmp_path, aeron_dir, is_recorded=False):
         config = ClientConfig(aeron_dir=aeron_dir)
         with Client(config) as desk, Client(config) as drop_copy:
             desk.call(instrument())

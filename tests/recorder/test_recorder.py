@@ -7,23 +7,15 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from seriatim.aeron import Aeron, CncFile
+from seriatim.aeron import Aeron
 from seriatim.client import Client
 from seriatim.journal import JournalReader
-from seriatim.metrics.counters import RECORDER
-from seriatim.recorder.event_log import EventLog
 from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all, wait_for
-from tests.recorder.recorder_help import RecorderProcess, replayed_events
+from tests.recorder.recorder_help import RecorderProcess, logged, recorder_counters, replayed_events
 
 KILLS = 6
-
-
-def counters(aeron_dir: str) -> dict[str, int]:
-    with CncFile(aeron_dir) as file:
-        infos = file.counters.find(RECORDER)
-    return {counter.label: counter.value for counter in sorted(infos, key=lambda counter: counter.registration_id)}
 
 
 def test_the_log_matches_the_journal_however_often_the_recorder_is_killed(tmp_path: Path, aeron_dir: str):
@@ -45,9 +37,7 @@ def test_the_log_matches_the_journal_however_often_the_recorder_is_killed(tmp_pa
             wait_for(lambda: recorder.logged("caught up"))
             result = recorder.stop()
     assert result["state_hash"] == end["state_hash"]
-    with EventLog(log) as events:
-        rows = np.concatenate([batch.rows for batch in events.range(1, events.next_seq)])
-    assert np.array_equal(rows, replayed_events(journal))
+    assert np.array_equal(logged(log), replayed_events(journal))
 
 
 @pytest.mark.parametrize("durability", ["fsync", "relaxed"])
@@ -59,18 +49,20 @@ def test_the_hashes_of_node_and_recorder_are_compared_under_load_and_across_rest
     with venue, RecorderProcess(journal, tmp_path / "log", aeron_dir) as recorder:
         recorder.wait_for("found the media driver")
         for start in range(3):
-            before = counters(aeron_dir)["recorder hashes agreed"]
+            before = recorder_counters(aeron_dir)["recorder hashes agreed"]
             with Client(venue.client_config(timeout_s=20.0)) as client:
                 client.call(instrument())
                 for iteration in range(5):
                     send_all(client, flow(iteration, 4_000, first_id=1 + 4_000 * iteration))
-                wait_for(lambda before=before: counters(aeron_dir)["recorder hashes agreed"] >= before + 3)
+                wait_for(lambda before=before: recorder_counters(aeron_dir)["recorder hashes agreed"] >= before + 3)
             if start < 2:
                 venue.kill()
                 venue.start()
         assert recorder.process.poll() is None
         venue.stop()
-        wait_for(lambda: recorder.process.poll() is not None or counters(aeron_dir)["recorder behind seq"] == 0)
+        wait_for(
+            lambda: recorder.process.poll() is not None or recorder_counters(aeron_dir)["recorder behind seq"] == 0
+        )
         assert recorder.stop()["hashes_agreed"] >= 9
 
 
@@ -89,20 +81,17 @@ def test_a_diverged_live_engine_stops_the_recorder_with_an_error(recorded: Path,
             recorder.wait_for("caught up")
             signed_hash = state.state_hash - 2**64 if state.state_hash >= 2**63 else state.state_hash
             seq.value, state_hash.value, checksum.value = state.seq, signed_hash, state.seq ^ signed_hash
-            wait_for(lambda: counters(aeron_dir).get("recorder hashes agreed") == 1)
+            wait_for(lambda: recorder_counters(aeron_dir).get("recorder hashes agreed") == 1)
             state_hash.value, checksum.value, seq.value = 4711, 4711 ^ (state.seq - 7), state.seq - 7
-            wait_for(lambda: recorder.process.poll() is not None)
-            recorder._listener.join()
-            assert recorder.process.returncode == 1
-            assert f"after seq {state.seq - 7} the node's state hash is {4711:016x}" in recorder.log_lines[-1]["event"]
+            assert f"after seq {state.seq - 7} the node's state hash is {4711:016x}" in recorder.failure()
 
 
 def test_lag_is_published_in_counters(recorded: Path, tmp_path: Path, aeron_dir: str):
     with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir) as recorder:
         recorder.wait_for("caught up")
         seq = replayed(recorded / "journal").seq
-        wait_for(lambda: counters(aeron_dir).get("recorder seq") == seq)
-        received = counters(aeron_dir)
+        wait_for(lambda: recorder_counters(aeron_dir).get("recorder seq") == seq)
+        received = recorder_counters(aeron_dir)
         assert (received["recorder behind seq"], received["recorder behind ns"], received["followers"]) == (0, 0, 0)
 
 
@@ -110,7 +99,4 @@ def test_a_second_recorder_on_one_log_is_refused(recorded: Path, tmp_path: Path,
     with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir) as first:
         first.wait_for("recorder started")
         with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir) as second:
-            wait_for(lambda: second.process.poll() is not None)
-            second._listener.join()
-            assert second.process.returncode == 1
-            assert f"process {first.process.pid}" in second.log_lines[-1]["event"]
+            assert f"process {first.process.pid}" in second.failure()

@@ -10,19 +10,24 @@ import numpy as np
 import pytest
 
 import seriatim
-from seriatim.aeron import Aeron, CncFile
+from seriatim.aeron import Aeron
 from seriatim.auth._follow_proof import PROTOCOL_VERSION
 from seriatim.config import FOLLOW_STREAM, IPC, RecorderConfig
 from seriatim.engine.events import InstrumentDefined
 from seriatim.errors import ConfigError, FollowRefused, LogRewound, NoAnswer, PositionGone
-from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.bounds import first_after_epoch, journal_end, journal_start
-from seriatim.journal.storage.meta import Meta
-from seriatim.metrics.counters import RECORDER
 from seriatim.recorder.event_log import SequencedEvent
 from seriatim.schemas import Connect, FollowContent, FollowEnd, FollowRequest
 from tests.bus.bus_help import external_driver, free_udp_port, wait_for
-from tests.recorder.recorder_help import RecorderProcess, make_journal, replayed_events, take_until
+from tests.recorder.recorder_help import (
+    RecorderProcess,
+    caught_up,
+    make_journal,
+    recorder_counters,
+    remove_segments,
+    replayed_events,
+    take_until,
+)
 
 KEY = b"between us"
 
@@ -32,16 +37,8 @@ def serving(recorded: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterato
     """The driver of a keyless recorder that serves `recorded` over IPC."""
     log = tmp_path_factory.mktemp("serving") / "log"
     rate = ("--follower-mib-per-s", "500")
-    with external_driver() as folder, RecorderProcess(recorded / "journal", log, folder, *rate) as recorder:
-        recorder.wait_for("caught up")
-        recorder.wait_for("found the media driver")
+    with external_driver() as folder, caught_up(recorded / "journal", log, folder, *rate):
         yield folder
-
-
-def followers(aeron_dir: str) -> int:
-    with CncFile(aeron_dir) as file:
-        counters = [counter for counter in file.counters.find(RECORDER) if counter.label == "followers"]
-    return max(counters, key=lambda counter: counter.registration_id).value
 
 
 def test_events_and_commands_arrive_complete_from_any_position(serving: str, recorded: Path):
@@ -63,7 +60,7 @@ def test_events_and_commands_arrive_complete_from_any_position(serving: str, rec
         assert isinstance(first, SequencedEvent)
         assert isinstance(first.event, InstrumentDefined)
         assert first.event.instrument.symbol == "OAK"
-    wait_for(lambda: followers(aeron_dir) == 0)
+    wait_for(lambda: recorder_counters(aeron_dir)["followers"] == 0)
 
 
 def test_typed_errors_cross_the_wire(serving: str, recorded: Path):
@@ -90,13 +87,8 @@ def test_truncation_is_reported_over_the_wire(copied: Path, aeron_dir: str):
     channel, key_file = f"aeron:udp?endpoint=127.0.0.1:{port}", copied / "key"
     key_file.write_bytes(KEY)
     options = ("--serve", channel, "--key-file", str(key_file))
-    with RecorderProcess(copied / "journal", copied / "log", aeron_dir, *options) as recorder:
-        recorder.wait_for("caught up")
-        recorder.wait_for("found the media driver")
-        with Meta(copied / "journal") as meta:
-            meta.set_first_segment(scan(copied / "journal").segments[-2])
-        for first in scan(copied / "journal").segments[:-2]:
-            segment_path(copied / "journal", first).unlink()
+    with caught_up(copied / "journal", copied / "log", aeron_dir, *options):
+        remove_segments(copied / "journal", kept=2)
         with pytest.raises(PositionGone) as raised:
             seriatim.follow(1, channel=channel, aeron_dir=aeron_dir, key=KEY)
         assert raised.value.seq == journal_start(copied / "journal") > 1
@@ -112,9 +104,7 @@ def test_udp_needs_the_key(recorded: Path, tmp_path: Path, aeron_dir: str):
     key_file.write_bytes(KEY)
     options = ("--serve", channel, "--key-file", str(key_file))
     end = journal_end(recorded / "journal")
-    with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir, *options) as recorder:
-        recorder.wait_for("caught up")
-        recorder.wait_for("found the media driver")
+    with caught_up(recorded / "journal", tmp_path / "log", aeron_dir, *options):
         for key in (b"", KEY + b"!"):
             with pytest.raises(FollowRefused) as refused:
                 seriatim.follow(1, channel=channel, aeron_dir=aeron_dir, key=key)
@@ -192,9 +182,7 @@ def test_a_slow_consumer_blocks_no_other_follower_and_resumes_later(tmp_path: Pa
     journal = tmp_path / "journal"
     make_journal(journal, commands=150_000)
     end = journal_end(journal)
-    with RecorderProcess(journal, tmp_path / "log", aeron_dir, "--follower-mib-per-s", "500") as recorder:
-        recorder.wait_for("caught up")
-        recorder.wait_for("found the media driver")
+    with caught_up(journal, tmp_path / "log", aeron_dir, "--follower-mib-per-s", "500") as recorder:
         with (
             seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as slow,
             seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as fast,
@@ -214,27 +202,27 @@ def test_a_slow_consumer_blocks_no_other_follower_and_resumes_later(tmp_path: Pa
 
 def test_one_follower_is_sent_no_more_than_its_rate(recorded: Path, tmp_path: Path, aeron_dir: str):
     size = replayed_events(recorded / "journal").nbytes
-    with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir, "--follower-mib-per-s", "2") as recorder:
-        recorder.wait_for("caught up")
-        recorder.wait_for("found the media driver")
-        with seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as follow:
-            started_at = time.monotonic()
-            take_until(follow, journal_end(recorded / "journal"))
-            rate = size / (time.monotonic() - started_at)
+    with (
+        caught_up(recorded / "journal", tmp_path / "log", aeron_dir, "--follower-mib-per-s", "2"),
+        seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as follow,
+    ):
+        started_at = time.monotonic()
+        take_until(follow, journal_end(recorded / "journal"))
+        rate = size / (time.monotonic() - started_at)
     assert rate < 1.5 * (2 << 20)
 
 
 def test_followers_resume_when_the_recorder_restarts(recorded: Path, tmp_path: Path, aeron_dir: str):
     all_events, end = replayed_events(recorded / "journal"), journal_end(recorded / "journal")
-    with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir, "--follower-mib-per-s", "2") as recorder:
-        recorder.wait_for("caught up")
-        recorder.wait_for("found the media driver")
-        with seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as follow:
-            before = take_until(follow, 5_000)
-            resume_seq = int(follow.next_seq)
-            for stop in (recorder.stop, recorder.kill):
-                stop()
-                recorder.start()
-            after = take_until(follow, end)
+    with (
+        caught_up(recorded / "journal", tmp_path / "log", aeron_dir, "--follower-mib-per-s", "2") as recorder,
+        seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as follow,
+    ):
+        before = take_until(follow, 5_000)
+        resume_seq = int(follow.next_seq)
+        for stop in (recorder.stop, recorder.kill):
+            stop()
+            recorder.start()
+        after = take_until(follow, end)
     assert np.array_equal(before, all_events[all_events["seq"] <= 5_000])
     assert np.array_equal(after[after["seq"] >= resume_seq], all_events[all_events["seq"] >= resume_seq])

@@ -26,9 +26,8 @@ from seriatim.schemas import Boolean, FollowEnd, Roles, SetNumbers, Side
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, wait_for
-from tests.recorder.recorder_help import RecorderProcess, record_once
-from tests.recorder.test_event_log import flip
-from tests.recorder.test_missed_events import node_config, running
+from tests.files import flip_last
+from tests.recorder.recorder_help import RecorderProcess, record_once, running
 
 HEAD = struct.Struct("<QII")
 
@@ -155,7 +154,7 @@ def test_a_damaged_command_is_never_returned_and_is_rebuilt(tmp_path: Path):
         session = client.session
         venue.stop()
     record_once(journal, log)
-    flip(segment_path(log, 1), b"unmistakable")
+    flip_last(segment_path(log, 1), b"unmistakable")
     with EventLog(log) as events, pytest.raises(EventLogDamaged, match=r"checksum.*restart the recorder"):
         events.told(session, 1)
     _, log_lines = record_once(journal, log)
@@ -198,9 +197,7 @@ def test_a_history_query_without_permission_or_recorder_raises(tmp_path: Path, a
     settings = {"aeron_dir": aeron_dir, "reconnect_s": 1.0}
     rival = ClientConfig(user="rival", key=b"rival's", **settings)
     with (
-        running(
-            node_config(tmp_path, aeron_dir, key=b"venue", users=users), tmp_path / "log", key=b"venue", users=users
-        ),
+        running(tmp_path, aeron_dir, key=b"venue", users=users),
         Client(ClientConfig(user="desk", key=b"desk's", **settings)) as desk,
     ):
         desk.call(order(1))

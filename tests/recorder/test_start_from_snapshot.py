@@ -6,7 +6,6 @@ from pathlib import Path
 
 import numpy as np
 
-from seriatim._common.log import Log
 from seriatim.client import Client
 from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.recorder.event_log import EventLog
@@ -14,6 +13,7 @@ from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all, wait_for
+from tests.files import flip
 from tests.recorder.recorder_help import (
     RecorderProcess,
     logged,
@@ -25,7 +25,6 @@ from tests.recorder.recorder_help import (
 )
 
 HASHES = ("seq", "outcome_hash", "state_hash")
-log = Log("seriatim.test")
 
 
 def test_a_node_starts_from_the_newest_valid_snapshot_and_warns_of_damaged_ones(venue_folder: Path):
@@ -36,9 +35,7 @@ def test_a_node_starts_from_the_newest_valid_snapshot_and_warns_of_damaged_ones(
     state, log_lines = started(journal)
     assert replay_from(log_lines) == snapshot_seqs[0]
     assert not [line for line in log_lines if line["level"] == "warning"]
-    data = bytearray(snapshot_path(journal, newest).read_bytes())
-    data[len(data) // 2] ^= 1
-    snapshot_path(journal, newest).write_bytes(data)
+    flip(snapshot_path(journal, newest), snapshot_path(journal, newest).stat().st_size // 2)
     state, log_lines = started(journal)
     (warning,) = [line for line in log_lines if line["event"] == "snapshot skipped"]
     assert str(snapshot_path(journal, newest)) in warning["error"]

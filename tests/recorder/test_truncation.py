@@ -9,7 +9,7 @@ import pytest
 from seriatim._common.log import Log
 from seriatim.errors import PositionGone
 from seriatim.journal import HistoryTruncated, verify
-from seriatim.journal.format.layout import scan, snapshot_path
+from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.claims import Claim, readers
@@ -21,6 +21,7 @@ from seriatim.recorder.truncation.truncate import truncate
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
+from tests.files import flip
 from tests.recorder.recorder_help import (
     logged,
     record_once,
@@ -42,10 +43,8 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
     assert done.removed > 0
     assert done.first_index == scan(journal).segments[0] <= oldest + 1
     assert verify(journal).whole
-    assert {name: journal_state(journal)[name] for name in HASHES} == {name: initial_state[name] for name in HASHES}
-    assert {name: journal_state(venue_folder / "archive")[name] for name in HASHES} == {
-        n: initial_state[n] for n in HASHES
-    }
+    for state in (journal_state(journal), journal_state(venue_folder / "archive")):
+        assert [state[name] for name in HASHES] == [initial_state[name] for name in HASHES]
     assert f"{journal_start(journal)}" in run_journal("dump", journal, "--count", 1, "--ticks")
     assert json.loads(run_journal("verify", journal, "--json"))["whole"]
     run_journal("info", journal)
@@ -114,10 +113,7 @@ def test_needed_segments_stay_and_the_reason_is_reported(venue_folder: Path, mon
 
 def test_a_flipped_bit_in_the_event_log_prevents_truncation(venue_folder: Path):
     journal = venue_folder / "journal"
-    path = venue_folder / "log" / f"{1:020d}.lmdb"
-    data = bytearray(path.read_bytes())
-    data[40_000] ^= 1
-    path.write_bytes(data)
+    flip(segment_path(venue_folder / "log", 1), 40_000)
     result = truncate(journal, log)
     assert result.removed == 0
     assert "does not cover the blocks to be removed" in result.held_by

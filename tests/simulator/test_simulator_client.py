@@ -18,16 +18,7 @@ TERMS = DefineInstrument(instrument=9, symbol="SIM", tick_size=ONE, lot_size=ONE
 
 
 def order(cl_ord_id: int) -> NewOrder:
-    return NewOrder(
-        cl_ord_id=cl_ord_id,
-        instrument=9,
-        account=1,
-        side=Side.BUY,
-        price=100,
-        quantity=5,
-        ord_type=OrdType.LIMIT,
-        time_in_force=TimeInForce.GOOD_TILL_CANCEL,
-    )
+    return NewOrder(cl_ord_id, 9, Side.BUY, 5, 100, OrdType.LIMIT, TimeInForce.GOOD_TILL_CANCEL, account=1)
 
 
 def quiet_venue() -> SimulatedVenue:

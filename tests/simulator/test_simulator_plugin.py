@@ -1,5 +1,6 @@
 """The pytest plugin's marker: valid arguments take effect, and invalid ones fail the test."""
 
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -7,13 +8,18 @@ from pathlib import Path
 import pytest
 
 HEAD = "import pytest\nmark = pytest.mark.seriatim\n"
+UNUSED_PLUGINS = "anyio", "cacheprovider", "hypothesispytest", "timeout", "xdist", "xdist.looponfail"
+"""They would take most of each run's time."""
 
 
 def run_pytest(directory: Path, source: str, *arguments: str) -> str:
     (directory / "test_it.py").write_text(HEAD + source)
-    command = [sys.executable, "-m", "pytest", "-v", "-p", "no:cacheprovider", *arguments]
-    result = subprocess.run(command, cwd=directory, capture_output=True, text=True, timeout=60, check=False)
-    return result.stdout + result.stderr
+    command = [sys.executable, "-m", "pytest", "-v", *(f"-pno:{name}" for name in UNUSED_PLUGINS), *arguments]
+    environment = {**os.environ, "PYTEST_ADDOPTS": ""}
+    result = subprocess.run(
+        command, cwd=directory, env=environment, capture_output=True, text=True, timeout=60, check=False
+    )
+    return f"{result.stdout}{result.stderr}exit code {result.returncode}"
 
 
 @pytest.mark.parametrize(
@@ -104,3 +110,12 @@ def test_among_others(simulated_venue):
     raise AssertionError("nobody traded")
 """
     assert "2 passed" in run_pytest(tmp_path, source)
+
+
+def test_a_failing_test_prints_its_seed(tmp_path: Path):
+    source = "@mark(seeds=2)\ndef test_it(simulated_venue):\n    assert simulated_venue.seed < 0\n"
+    output, seeded_output = run_pytest(tmp_path, source), run_pytest(tmp_path, source, "--seriatim-seed", "77")
+    for expected in ("2 failed", "; repeat it with --seriatim-seed ", "exit code 1"):
+        assert expected in output
+    for expected in ("1 failed", "seed-77", "exit code 1"):
+        assert expected in seeded_output

@@ -1,9 +1,5 @@
 """`SimulatedVenue`, used as a strategy's test would use it."""
 
-import subprocess
-import sys
-from pathlib import Path
-
 import numpy as np
 import pytest
 
@@ -13,24 +9,16 @@ from seriatim.schemas import Decimal, DefineInstrument, OrdType, Side, TimeInFor
 from seriatim.simulator import SimulatedVenue
 
 ONE = Decimal(mantissa=1, exponent=0)
+TERMS = DefineInstrument(instrument=9, symbol="SIM", tick_size=ONE, lot_size=ONE)
 
 
 def order(cl_ord_id: int, side: Side = Side.BUY) -> NewOrder:
-    return NewOrder(
-        cl_ord_id=cl_ord_id,
-        instrument=9,
-        account=1,
-        side=side,
-        price=100,
-        quantity=5,
-        ord_type=OrdType.LIMIT,
-        time_in_force=TimeInForce.GOOD_TILL_CANCEL,
-    )
+    return NewOrder(cl_ord_id, 9, side, 5, 100, OrdType.LIMIT, TimeInForce.GOOD_TILL_CANCEL, account=1)
 
 
 def test_two_orders_match(simulated_venue: SimulatedVenue):
     buyer, seller = simulated_venue.client(), simulated_venue.client()
-    buyer.call(DefineInstrument(instrument=9, symbol="SIM", tick_size=ONE, lot_size=ONE))
+    buyer.call(TERMS)
     buyer.call(order(1))
     events = seller.call(order(1, Side.SELL))
     state = simulated_venue.check()
@@ -43,7 +31,7 @@ def test_two_orders_match(simulated_venue: SimulatedVenue):
 @pytest.mark.seriatim(seeds=5, faults=("crash", "cut", "twice"), clients=1)
 def test_every_command_gets_a_response_despite_faults(simulated_venue: SimulatedVenue):
     client = simulated_venue.client()
-    client.call(DefineInstrument(instrument=9, symbol="SIM", tick_size=ONE, lot_size=ONE))
+    client.call(TERMS)
     rows = np.zeros(40, COMMAND)
     rows["kind"], rows["cl_ord_id"], rows["side"] = CommandKind.NEW_ORDER, np.arange(1, 41), np.arange(40) % 2 + 1
     rows["price"], rows["quantity"], rows["instrument"] = 100, 1, 9
@@ -64,7 +52,7 @@ def test_every_command_gets_a_response_despite_faults(simulated_venue: Simulated
 def test_a_session_survives_a_long_outage():
     with SimulatedVenue(seed=3, faults=()) as venue:
         client = venue.client()
-        client.call(DefineInstrument(instrument=9, symbol="SIM", tick_size=ONE, lot_size=ONE))
+        client.call(TERMS)
         session, outage_end_ns = client.session, venue.now_ns + 1_000_000_000
         while venue.now_ns < outage_end_ns:
             venue.crash()
@@ -78,7 +66,7 @@ def test_the_same_seed_gives_the_same_run():
     def fingerprint(seed: int) -> tuple[int, int]:
         with SimulatedVenue(seed) as venue:
             client = venue.client()
-            client.submit(DefineInstrument(instrument=9, symbol="SIM", tick_size=ONE, lot_size=ONE))
+            client.submit(TERMS)
             venue.run(2_000)
             return venue.check().state_hash, venue.outcome.trace
 
@@ -89,28 +77,3 @@ def test_the_same_seed_gives_the_same_run():
 def test_an_unknown_fault_is_refused():
     with pytest.raises(ConfigError, match="no fault 'meteor'"):
         SimulatedVenue(faults=("meteor",))
-
-
-def test_a_failing_test_prints_its_seed(tmp_path: Path):
-    (tmp_path / "test_it.py").write_text(
-        """
-import pytest
-
-@pytest.mark.seriatim(seeds=2)
-def test_it(simulated_venue):
-    assert simulated_venue.seed < 0
-"""
-    )
-
-    def run_pytest(*arguments: str) -> str:
-        command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", *arguments]
-        result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=60, check=False)
-        assert result.returncode == 1, result.stdout + result.stderr
-        return result.stdout
-
-    first_output = run_pytest()
-    assert "2 failed" in first_output
-    assert "; repeat it with --seriatim-seed " in first_output
-    seeded_output = run_pytest("--seriatim-seed", "77")
-    assert "1 failed" in seeded_output
-    assert "seed-77" in seeded_output

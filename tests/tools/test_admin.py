@@ -1,10 +1,9 @@
 """`seriatim admin` against a real node, by users with and without the administer role."""
 
 import json
-import sys
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta
+from functools import partial
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -31,9 +30,9 @@ from seriatim.engine import (
 from seriatim.engine.reasons import reject_text
 from seriatim.errors import CommandRejected
 from seriatim.schemas import Decimal, DefineInstrument
-from seriatim.tools.main import main
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import RecorderProcess
+from tests.command_line import error_of, run_main
 
 INSTRUMENT_IDS = count(100)
 
@@ -77,20 +76,14 @@ Admin = Callable[..., str]
 
 
 @pytest.fixture
-def admin(setup: VenueWithUsers, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Admin:
+def admin(setup: VenueWithUsers) -> Admin:
     """Runs an admin command and returns its standard output, or its standard error if it is expected to fail."""
 
     def run(line: str, user: str = "control", code: int = 0) -> str:
-        monkeypatch.setattr(sys, "argv", ["seriatim", "admin", *line.split(), *setup.options(user)])
-        exit_code = 0
-        try:
-            main()
-        except SystemExit as end:
-            exit_code = int(end.code or 0)
-        captured = capsys.readouterr()
-        assert exit_code == code, captured.err
-        assert code or not captured.err
-        return captured.err if code else captured.out
+        completed = run_main("admin", *line.split(), *setup.options(user))
+        assert completed.returncode == code, completed.stderr
+        assert code or not completed.stderr
+        return completed.stderr if code else completed.stdout
 
     return run
 
@@ -131,12 +124,9 @@ def test_a_user_without_the_role_gets_an_error_that_names_it(admin: Admin):
         assert "administer for operator commands" in " ".join(admin(line, user="desk", code=1).split())
 
 
-def test_json_has_the_result_or_the_reject_reason(setup: VenueWithUsers, monkeypatch: pytest.MonkeyPatch, capsys: Any):
+def test_json_has_the_result_or_the_reject_reason(setup: VenueWithUsers):
     def printed(line: str) -> dict[str, Any]:
-        monkeypatch.setattr(sys, "argv", ["seriatim", "admin", *line.split(), "--json", *setup.options()])
-        with suppress(SystemExit):
-            main()
-        return json.loads(capsys.readouterr().out)
+        return json.loads(run_main("admin", *line.split(), "--json", *setup.options()).stdout)
 
     result = printed("instrument define 9 ASH --tick-size 0.5 --lot-size 1")
     assert (result["command"], result["done"], result["seq"] > 0, result["time_ns"] > 0) == (
@@ -153,16 +143,8 @@ def test_json_has_the_result_or_the_reject_reason(setup: VenueWithUsers, monkeyp
     assert refused["text"].endswith(reject_text(RejectReason.INSTRUMENT_EXISTS))
 
 
-def test_a_wrong_key_and_a_missing_node_give_clear_errors(
-    setup: VenueWithUsers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-):
-    def error(*options: object) -> str:
-        monkeypatch.setattr(sys, "argv", ["seriatim", "admin", "halt", "1", *map(str, options)])
-        with pytest.raises(SystemExit) as exit_info:
-            main()
-        assert exit_info.value.code == 1
-        return " ".join(capsys.readouterr().err.split())
-
+def test_a_wrong_key_and_a_missing_node_give_clear_errors(setup: VenueWithUsers, tmp_path: Path):
+    error = partial(error_of, "admin", "halt", 1)
     driver_options = ("--aeron-dir", setup.venue.aeron_dir)
     write_key(tmp_path / "other.key")
     assert "the key is not the node's, or not this user's" in error(
@@ -368,7 +350,7 @@ def test_settings_for_an_unopened_session_are_accepted_with_a_warning(admin: Adm
     assert desk.epoch == 1
 
 
-def test_a_command_for_an_expired_session_warns(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: Any):
+def test_a_command_for_an_expired_session_warns(tmp_path: Path):
     options = ("--segment-mib", "2", "--session-expiry", "1")
     with SupervisedNode(tmp_path / "journal", options=options) as venue:
         with Client(venue.client_config()) as client:
@@ -378,10 +360,7 @@ def test_a_command_for_an_expired_session_warns(tmp_path: Path, monkeypatch: pyt
             return "has expired" in printed(f"session release {session}")
 
         def printed(line: str) -> str:
-            monkeypatch.setattr(sys, "argv", ["seriatim", "admin", *line.split(), "--aeron-dir", venue.aeron_dir])
-            with suppress(SystemExit):
-                main()
-            return capsys.readouterr().out
+            return run_main("admin", *line.split(), "--aeron-dir", venue.aeron_dir).stdout
 
         wait_for(has_expired, 20.0)
         assert json.loads(printed(f"limits set session {session} --none --json"))["session_state"] == "OVER"

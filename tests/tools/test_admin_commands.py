@@ -1,7 +1,6 @@
 """Option parsing and result texts of `seriatim admin`, without a node."""
 
 import signal
-import sys
 from datetime import UTC, datetime
 from decimal import Decimal
 from typing import Any, Self
@@ -39,8 +38,9 @@ from seriatim.errors import NoAnswer, OutcomeUnknown
 from seriatim.tools.admin import execution
 from seriatim.tools.admin.param_types import next_time_ns
 from seriatim.tools.admin.result_text import describe_result
-from seriatim.tools.main import cli, main
+from seriatim.tools.main import cli
 from seriatim.tools.runtime.signals import Terminated
+from tests.command_line import error_of
 
 SESSION, ACCOUNT = RiskScope.SESSION, RiskScope.ACCOUNT
 NOON = datetime(2026, 1, 5, 12, tzinfo=UTC)
@@ -219,15 +219,11 @@ class UnresponsiveClient:
 
 @pytest.mark.parametrize(("error", "code"), [(KeyboardInterrupt(), 130), (Terminated(signal.SIGTERM), 143)])
 def test_an_interrupt_warns_that_the_command_may_have_been_executed(
-    error: BaseException, code: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    error: BaseException, code: int, monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.setattr(UnresponsiveClient, "error", error)
     monkeypatch.setattr(execution, "operator_client", UnresponsiveClient)
-    monkeypatch.setattr(sys, "argv", ["seriatim", "admin", "halt", "1", "--timeout", "2"])
-    with pytest.raises(SystemExit) as exit_info:
-        main()
-    assert exit_info.value.code == code
-    stderr = " ".join(capsys.readouterr().err.split())
+    stderr = error_of("admin", "halt", 1, "--timeout", 2, code=code)
     assert stderr.startswith("seriatim: interrupted: the command may or may not have been executed. Before you retry")
 
 

@@ -2,7 +2,6 @@
 
 import signal
 import subprocess
-import sys
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -13,6 +12,7 @@ import pytest
 from processes import children, driver_folders, wait_for
 
 from seriatim.tools.runtime.scratch import LOCK, scratch_folder
+from tests.command_line import SERIATIM
 
 
 @pytest.fixture
@@ -29,19 +29,7 @@ def temp(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def demo(folder: Path, *options: str) -> Iterator[subprocess.Popen[str]]:
     """Start a one-minute demo in an empty directory."""
     folder.mkdir()
-    command = [
-        sys.executable,
-        "-m",
-        "seriatim",
-        "demo",
-        "--seconds",
-        "60",
-        "--sessions",
-        "1",
-        "--rate",
-        "500",
-        *options,
-    ]
+    command = [*SERIATIM, "demo", "--seconds", "60", "--sessions", "1", "--rate", "500", *options]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, cwd=folder) as process:
         try:
             yield process

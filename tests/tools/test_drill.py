@@ -19,6 +19,7 @@ from seriatim.tools.drill.kill import KillDrillOptions, kill_drill, recovery_ms
 from seriatim.tools.drill.power import power_drill, tracer_library
 from seriatim.tools.drill.trace import DURABLE_WHEN_DONE, RecordKind, TraceRecord, read_trace
 from seriatim.tools.output.labels import field_rows
+from tests.command_line import run_process
 
 ACCEPTED, OUTCOME = 40, 25
 
@@ -86,9 +87,8 @@ def test_no_power_cut_loses_an_acknowledged_command(tmp_path: Path):
 
 @pytest.mark.timeout(600)
 def test_a_node_that_does_not_sync_is_detected(tmp_path: Path):
-    command = [sys.executable, "-m", "seriatim", "drill", "power", "--mutant", "nosync", "--images", "30", "--json"]
-    command += ["--flushes", "0", "--seed", "7"]
-    completed = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False, timeout=590)
+    options = "--mutant", "nosync", "--images", 30, "--flushes", 0, "--seed", 7, "--json"
+    completed = run_process("drill", "power", *options, cwd=tmp_path, timeout=590)
     assert completed.returncode == 1, completed.stderr
     assert completed.stdout, completed.stderr
     verdict = json.loads(completed.stdout)
@@ -108,9 +108,8 @@ def test_no_failed_flush_loses_an_acknowledged_command(tmp_path: Path):
 
 @pytest.mark.timeout(600)
 def test_a_node_that_trusts_the_page_cache_after_a_failed_flush_is_detected(tmp_path: Path):
-    command = [sys.executable, "-m", "seriatim", "drill", "power", "--mutant", "nowriteback", "--json"]
-    command += ["--images", "0", "--flushes", "1", "--seed", "7"]
-    completed = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False, timeout=590)
+    options = "--mutant", "nowriteback", "--images", 0, "--flushes", 1, "--seed", 7, "--json"
+    completed = run_process("drill", "power", *options, cwd=tmp_path, timeout=590)
     assert completed.returncode == 1, completed.stderr
     flush_result = json.loads(completed.stdout)["failed_flushes"]
     assert flush_result["lost"] > 0

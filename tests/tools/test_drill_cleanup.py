@@ -11,6 +11,7 @@ from processes import children, driver_folders, is_alive, wait_for
 
 from seriatim.tools.drill.power import image_directory, power_drill
 from seriatim.tools.runtime.scratch import LOCK, scratch_folder
+from tests.command_line import SERIATIM
 
 EXIT_TIMEOUT_S = 10.0
 NODE_OWNER_SCRIPT = """
@@ -24,7 +25,7 @@ with NodeProcess(Path(sys.argv[1])):
 
 
 def test_a_killed_drill_leaves_nothing(tmp_path: Path):
-    command = [sys.executable, "-m", "seriatim", "drill", "kill", "--times", "50", "--clients", "2", "--rate", "100"]
+    command = [*SERIATIM, "drill", "kill", "--times", "50", "--clients", "2", "--rate", "100"]
     with subprocess.Popen(command, cwd=tmp_path, stderr=subprocess.PIPE) as drill:
         try:
             wait_for(lambda: sum(path.stat().st_size > 0 for path in tmp_path.glob("*/events-*")) == 2)
@@ -54,7 +55,7 @@ def test_a_killed_test_leaves_no_node_and_no_driver(tmp_path: Path):
 
 def test_any_drill_removes_the_images_of_a_power_drill_that_was_killed(tmp_path: Path):
     orphaned = image_directory() / f"seriatim-images-left-{os.getpid()}"
-    command = [sys.executable, "-m", "seriatim", "drill", "marketdata", "--channel", "ipc", "--operations", "1"]
+    command = [*SERIATIM, "drill", "marketdata", "--channel", "ipc", "--operations", "1"]
     try:
         with scratch_folder("seriatim-images-", image_directory()) as in_use:
             orphaned.mkdir()

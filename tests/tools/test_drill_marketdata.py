@@ -5,15 +5,14 @@ from pathlib import Path
 
 import numpy as np
 import pytest
-from click.testing import CliRunner
 
 from seriatim.engine import Engine
 from seriatim.marketdata import Books
 from seriatim.tools.bench import engine_flow
 from seriatim.tools.drill.book_checker import BookChecker, BookSample, digest_of_books, digest_of_engine
 from seriatim.tools.drill.marketdata import CHANNELS, MarketDataDrillOptions, marketdata_drill
-from seriatim.tools.main import cli
 from tests.bus.bus_help import free_udp_port
+from tests.command_line import output_of
 
 OPERATIONS = 6_000
 
@@ -57,8 +56,6 @@ def test_the_command_prints_its_result_and_leaves_nothing(tmp_path: Path, monkey
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
     port = free_udp_port() & ~1
-    arguments = ["drill", "marketdata", "--channel", "udp", "--operations", "2000", "--port", str(port), "--json"]
-    result = CliRunner().invoke(cli, arguments)
-    assert result.exit_code == 0, result.output
-    assert json.loads(result.stdout)["passed"]
+    options = "--channel", "udp", "--operations", 2_000, "--port", port, "--json"
+    assert json.loads(output_of("drill", "marketdata", *options))["passed"]
     assert list(tmp_path.iterdir()) == []

@@ -4,7 +4,6 @@ import json
 import os
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -12,10 +11,9 @@ import pytest
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.client import FixClient
 from seriatim.tools.up import api_key, check_key_listed, fix_options, http_options
+from tests.command_line import SERIATIM
 from tests.gateways.http_venue import HttpClient
 from tests.tools.test_up import free_ports
-
-SERIATIM = sys.executable, "-m", "seriatim"
 
 
 def test_up_listens_on_the_addresses_in_the_settings_files(tmp_path: Path):
@@ -78,15 +76,7 @@ def test_up_warns_of_a_key_that_the_file_does_not_list(tmp_path: Path, capsys: p
 )
 def test_a_gateway_reports_a_setting_that_does_not_apply(tmp_path: Path, gateway: str, text: str, message: str):
     (tmp_path / "gateway.toml").write_text(text)
-    options = (
-        "--config",
-        "gateway.toml",
-        "--listen",
-        "127.0.0.1:0",
-        "--aeron-dir",
-        str(tmp_path / "no-driver"),
-        "--json",
-    )
+    options = "--config", "gateway.toml", "--listen", "127.0.0.1:0", "--aeron-dir", tmp_path / "no-driver", "--json"
     with subprocess.Popen([*SERIATIM, "gateway", gateway, *options], cwd=tmp_path, stderr=subprocess.PIPE) as process:
         try:
             assert process.stderr is not None

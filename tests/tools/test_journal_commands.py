@@ -5,8 +5,7 @@ import os
 import random
 import re
 import shutil
-import subprocess
-import sys
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -19,15 +18,11 @@ from seriatim.schemas import SCHEMA, CancelOrder, Command, DefineInstrument, Ope
 from seriatim.schemas.dynamic import bundled_ir
 from seriatim.tools.journal import command
 from seriatim.tools.journal.decode import command_decoder
+from tests.command_line import output_of, run_main, run_process
 
 STATE_KEYS = ("seq", "outcome_hash", "state_hash", "epoch", "live_orders", "sessions", "last_order_id")
 
-
-def run(*arguments: object) -> str:
-    """Run `seriatim journal …` and return its output."""
-    result = CliRunner().invoke(command, [str(argument) for argument in arguments], catch_exceptions=False)
-    assert result.exit_code == 0, result.output
-    return result.stdout
+run = partial(output_of, "journal")
 
 
 def dumped(folder: Path, *arguments: object) -> list[dict[str, Any]]:
@@ -52,9 +47,8 @@ def test_state_as_text_has_the_same_values(written: Written):
 
 
 def test_state_shows_no_progress_in_a_pipe(written: Written):
-    arguments = [sys.executable, "-m", "seriatim", "journal", "state", str(written.folder), "--json"]
-    completed = subprocess.run(arguments, capture_output=True, text=True, check=True, timeout=60)
-    assert completed.stderr == ""
+    completed = run_process("journal", "state", written.folder, "--json")
+    assert (completed.returncode, completed.stderr) == (0, "")
     assert json.loads(completed.stdout)["state_hash"] == written.state["state_hash"]
 
 
@@ -64,7 +58,7 @@ def test_state_reports_that_a_journal_ends_before_its_commit_position(written: W
     with Meta(short) as meta:
         meta.set_commit(written.state["index"] + 1)
     with pytest.raises(JournalDamaged, match=f"was committed up to {written.state['index'] + 1}: segments are missing"):
-        run("state", short)
+        CliRunner().invoke(command, ["state", str(short)], catch_exceptions=False)
 
 
 def test_info_summarises_the_journal(written: Written):
@@ -119,8 +113,7 @@ def test_dump_reports_where_it_stopped_and_how_to_continue(written: Written):
 @pytest.mark.parametrize("form", [(), ("--json",), ("--count", "3")])
 def test_dump_from_a_seq_past_the_end_of_the_log_is_an_error(written: Written, form: tuple[str, ...]):
     last_seq = written.state["seq"]
-    arguments = [sys.executable, "-m", "seriatim", "journal", "dump", str(written.folder), *form, "--from-seq"]
-    completed = subprocess.run([*arguments, f"{last_seq + 1}"], capture_output=True, text=True, check=False, timeout=60)
+    completed = run_main("journal", "dump", written.folder, *form, "--from-seq", last_seq + 1)
     expected = f"seriatim: there is no seq {last_seq + 1} in {written.folder}: its log ends with seq {last_seq}\n"
     assert (completed.returncode, completed.stdout, completed.stderr) == (1, "", expected)
 
@@ -202,8 +195,7 @@ def test_dump_reports_undecodable_frames_and_continues(tmp_path: Path):
 
 @pytest.mark.parametrize("name", ["state", "info", "dump"])
 def test_a_directory_without_a_journal_gives_one_error_line_and_exit_code_1(name: str, tmp_path: Path):
-    arguments = [sys.executable, "-m", "seriatim", "journal", name, str(tmp_path)]
-    completed = subprocess.run(arguments, capture_output=True, text=True, check=False, timeout=60)
+    completed = run_process("journal", name, tmp_path)
     assert completed.returncode == 1
     assert completed.stdout == ""
     assert completed.stderr.startswith("seriatim: there is no journal in")
@@ -222,8 +214,7 @@ def _command_frame(body: bytes) -> bytes:
 
 @pytest.mark.parametrize("subcommand", ["node", "journal info", "journal state", "admin show"])
 def test_a_path_that_is_not_utf_8_is_an_error_and_creates_nothing(subcommand: str, tmp_path: Path):
-    arguments = [sys.executable, "-m", "seriatim", *subcommand.split(), os.fsencode(tmp_path) + b"/bad\xff"]
-    completed = subprocess.run(arguments, capture_output=True, text=True, check=False, timeout=60)
+    completed = run_process(*subcommand.split(), tmp_path / os.fsdecode(b"bad\xff"))
     assert completed.returncode == 1
     assert re.fullmatch(r"seriatim: the name \S*/bad\\udcff is not UTF-8; rename the directory\n", completed.stderr)
     assert not list(tmp_path.iterdir())

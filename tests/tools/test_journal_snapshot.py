@@ -3,10 +3,10 @@
 import os
 import shutil
 import time
+from functools import partial
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 from seriatim.client import Client
 from seriatim.engine import (
@@ -30,14 +30,16 @@ from seriatim.engine import (
     TradingPhase,
 )
 from seriatim.errors import SnapshotRefused
-from seriatim.journal import JournalReader, Meta
+from seriatim.journal import Meta
 from seriatim.sequencer.replica import Replica
-from seriatim.tools.journal import command
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument
 from tests.bus.test_bus_full_disk import on_a_small_disk
+from tests.command_line import output_of
+from tests.files import flip
+from tests.journal.journal_chain import read_all
 
 STATE_KEYS = ("seq", "outcome_hash", "state_hash", "header_hash", "live_orders", "sessions", "last_order_id")
 
@@ -79,11 +81,6 @@ def scenario_commands(operator: Client, trader: Client, epoch: int):
     yield operator, SetKillSwitch(RiskScope.ACCOUNT, 5)
 
 
-def blocks(folder: Path) -> list[bytes]:
-    with JournalReader(folder) as reader:
-        return [bytes(block.data) for block in reader]
-
-
 def apply_blocks(replica: Replica, block_data: list[bytes]) -> Replica:
     for block in block_data:
         replica.apply(block)
@@ -91,7 +88,7 @@ def apply_blocks(replica: Replica, block_data: list[bytes]) -> Replica:
 
 
 def test_resuming_from_a_snapshot_at_any_block_matches_the_full_replay(full_journal: Path):
-    all_blocks, cluster = blocks(full_journal), b"c" * 16
+    all_blocks, cluster = read_all(full_journal), b"c" * 16
     with apply_blocks(Replica(), all_blocks) as full:
         state, saved_at_the_end = full.state, full.save(cluster)
     assert len(all_blocks) > 30
@@ -120,11 +117,7 @@ def test_state_from_a_snapshot_is_the_state_of_a_full_replay(full_journal: Path,
 
 
 def test_the_commands_print_their_results(full_journal: Path, tmp_path: Path):
-    def run(*arguments: object) -> str:
-        result = CliRunner().invoke(command, [str(argument) for argument in arguments], catch_exceptions=False)
-        assert result.exit_code == 0, result.output
-        return result.stdout
-
+    run = partial(output_of, "journal")
     file = tmp_path / "snapshot"
     state_hash = journal_state(full_journal)["state_hash"]
     assert state_hash in run("snapshot", full_journal, file)
@@ -212,9 +205,7 @@ def test_a_file_that_is_not_a_snapshot_is_not_read_to_its_end(full_journal: Path
 def test_a_damaged_file_is_named(full_journal: Path, tmp_path: Path):
     file = tmp_path / "snapshot"
     write_snapshot(full_journal, file)
-    data = bytearray(file.read_bytes())
-    data[len(data) // 2] ^= 1
-    file.write_bytes(data)
+    flip(file, file.stat().st_size // 2)
     with pytest.raises(SnapshotRefused, match=f"{file} cannot be loaded .*section .*checksum"):
         journal_state(full_journal, snapshot=file)
     with Meta(full_journal) as meta:

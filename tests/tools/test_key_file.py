@@ -1,7 +1,6 @@
 """Key files. One without a key must never be treated as the empty key, which is public."""
 
 import re
-import sys
 from collections.abc import Callable
 from dataclasses import replace
 from inspect import signature
@@ -17,7 +16,7 @@ from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.marketdata import PublisherConfig
 from seriatim.schemas import Roles
-from seriatim.tools.main import main
+from tests.command_line import error_of
 
 
 @pytest.fixture
@@ -31,16 +30,10 @@ def test_without_a_file_the_key_is_empty():
 
 @pytest.mark.parametrize("blank", [b"", b"\n", b"\r\n", b"  \t\n\n"])
 @pytest.mark.parametrize("command", [("node",), ("recorder", "j"), ("journal", "state"), ("journal", "skip", "1")])
-def test_every_command_refuses_a_file_without_a_key(
-    path: Path, command: tuple[str, ...], blank: bytes, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture
-):
+def test_every_command_refuses_a_file_without_a_key(path: Path, command: tuple[str, ...], blank: bytes):
     path.write_bytes(blank)
     folder = str(path.with_name("folder"))
-    monkeypatch.setattr(sys, "argv", ["seriatim", *command, folder, "--key-file", str(path)])
-    with pytest.raises(SystemExit) as exit_info:
-        main()
-    assert exit_info.value.code == 1
-    assert f"{path} holds no key" in capsys.readouterr().err
+    assert f"{path} holds no key" in error_of(*command, folder, "--key-file", path)
     assert not Path(folder).exists()
 
 

@@ -2,8 +2,6 @@
 
 import json
 import re
-import subprocess
-import sys
 import warnings
 from pathlib import Path
 
@@ -14,6 +12,7 @@ from seriatim.engine import COMMAND, CommandKind, Engine
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.schemas import DefineInstrument
 from seriatim.tools.flow import lobster, table, through_the_bus
+from tests.command_line import output_of, run_process
 
 VALID_LINE = "34200.004241176,1,16113575,18,5853300,1\n"
 DAY = f"""\
@@ -198,8 +197,7 @@ def test_executions_of_omitted_orders_are_not_blamed_on_the_engine(tmp_path: Pat
 def test_the_command_reports_the_error_in_one_line(tmp_path: Path):
     path = tmp_path / "orders.csv"
     path.write_text("34200.1,1,7,10,-100,1\n")
-    command = [sys.executable, "-m", "seriatim", "flow", "lobster", str(path)]
-    completed = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    completed = run_process("flow", "lobster", path)
     assert (completed.returncode, completed.stdout) == (1, "")
     reason = "line 1, price: '-100' is not a whole number from 1 to 10^12"
     assert completed.stderr == f"seriatim: {path} is not a LOBSTER message file: {reason}\n"
@@ -209,10 +207,7 @@ def test_the_file_name_does_not_affect_the_result(tmp_path: Path):
     """The name must not become the symbol: `Äpfel` is not a valid one, so every order would be rejected."""
     path = tmp_path / "Äpfel (1).csv"
     rows = commands(path, DAY)
-    command = [sys.executable, "-m", "seriatim", "flow", "lobster", str(path), "--json", "--durability", "relaxed"]
-    completed = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-    assert completed.returncode == 0, completed.stderr
-    result = json.loads(completed.stdout)
+    result = json.loads(output_of("flow", "lobster", path, "--json", "--durability", "relaxed"))
     assert (result["fills"], result["rejects"], result["live_orders"]) == (1, 0, 1)
     engine, rows["session"] = Engine(), 1
     engine.execute_bytes(1, bytes(lobster.TERMS))

@@ -3,7 +3,6 @@
 import json
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
 from click.testing import CliRunner
@@ -11,6 +10,7 @@ from written_journal import Written
 
 from seriatim.engine import BustTrade, NewOrder, Side
 from seriatim.tools.main import cli
+from tests.command_line import SERIATIM
 from tests.marketdata.market_help import market
 
 
@@ -68,7 +68,7 @@ def test_without_a_journal_or_a_publisher_the_error_suggests_both(tmp_path: Path
 def test_a_running_market_is_followed_by_its_journal_and_by_its_publisher(tmp_path: Path):
     with market(tmp_path, None) as venue:
         sources = (str(venue.venue.journal),), ("--aeron-dir", venue.venue.aeron_dir)
-        command = [sys.executable, "-m", "seriatim", "trades"]
+        command = [*SERIATIM, "trades"]
         processes = [subprocess.Popen([*command, *source], stdout=subprocess.PIPE, text=True) for source in sources]
         try:
             assert all("aggressor" in next_line(process) for process in processes)  # both are following

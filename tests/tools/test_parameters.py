@@ -1,15 +1,14 @@
 """Validation of every command's parameters: finite numbers and non-empty paths."""
 
-import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import click
 import pytest
 
-from seriatim.tools.main import cli, main
+from seriatim.tools.main import cli
 from seriatim.tools.options.param_types import Integer, IntegerList, NonEmptyPath, Number
+from tests.command_line import error_of, run_process
 
 
 def parameters(command: click.Command, path: tuple[str, ...] = ()) -> Iterator[tuple[str, click.Parameter]]:
@@ -66,31 +65,17 @@ def test_every_kind_of_parameter_is_covered():
     assert (Number(0, 1)("0.5"), Integer(0)("5")) == (0.5, 5)
 
 
-def error_of(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], *arguments: str) -> str:
-    monkeypatch.setattr(sys, "argv", ["seriatim", *arguments])
-    with pytest.raises(SystemExit) as exit_info:
-        main()
-    assert exit_info.value.code in (1, 2)
-    captured = capsys.readouterr()
-    assert captured.out == ""
-    return captured.err
-
-
-def test_a_benchmark_that_does_not_fit_on_the_disk_does_not_start(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], tmp_path: Path
-):
-    assert "but the journal needs" in error_of(
-        monkeypatch, capsys, "bench", "journal", "read", str(tmp_path), "--mib", "1048576"
-    )
+def test_a_benchmark_that_does_not_fit_on_the_disk_does_not_start(tmp_path: Path):
+    assert "but the journal needs" in error_of("bench", "journal", "read", str(tmp_path), "--mib", "1048576")
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.parametrize("command", [("node", "j"), ("recorder", "j", "l"), ("driver",)])
 def test_parent_pid_without_with_parent_is_refused(
-    command: tuple[str, ...], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], tmp_path: Path
+    command: tuple[str, ...], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ):
     monkeypatch.chdir(tmp_path)
-    error = error_of(monkeypatch, capsys, *command, "--parent-pid", "1")
+    error = error_of(*command, "--parent-pid", "1", code=2)
     assert "--parent-pid requires --with-parent" in error
     assert list(tmp_path.iterdir()) == []
 
@@ -98,10 +83,7 @@ def test_parent_pid_without_with_parent_is_refused(
 def test_a_driver_ends_with_its_parent(tmp_path: Path):
     """The parent is gone before the driver starts: the driver stops at once, gracefully, and removes its directory."""
     aeron_dir = tmp_path / "driver"
-    command = [sys.executable, "-m", "seriatim", "driver", "--aeron-dir", str(aeron_dir), "--json"]
-    completed = subprocess.run(
-        [*command, "--with-parent", "--parent-pid", "1"], capture_output=True, text=True, timeout=60, check=False
-    )
+    completed = run_process("driver", "--aeron-dir", aeron_dir, "--json", "--with-parent", "--parent-pid", 1)
     assert completed.returncode == 0, completed.stderr
     assert "driver started" in completed.stderr
     assert "driver stopped" in completed.stderr

@@ -1,9 +1,9 @@
 """Options and signal handling of `seriatim sim`."""
 
 import json
+import os
 import signal
 import subprocess
-import sys
 from typing import Any
 
 import click
@@ -11,17 +11,15 @@ import pytest
 from click.testing import CliRunner
 from processes import wait_for
 
-from seriatim.errors import SeriatimError
 from seriatim.simulator import FAULTS
 from seriatim.tools.main import cli
 from seriatim.tools.sim import faults_of
+from tests.command_line import SERIATIM, error_of, output_of, run_process
 from tests.idling import Usage
 
 
 def sim(*arguments: object) -> dict[str, Any]:
-    result = CliRunner().invoke(cli, ["sim", "--json", *map(str, arguments)], catch_exceptions=False)
-    assert result.exit_code == 0, result.output
-    return json.loads(result.stdout)
+    return json.loads(output_of("sim", "--json", *arguments))
 
 
 @pytest.mark.parametrize(
@@ -49,13 +47,22 @@ def test_an_invalid_fault_list_is_refused(text: str):
         faults_of(text)
 
 
+@pytest.fixture(scope="module")
+def short_run_ns() -> float:
+    """The processor time of a one-step simulation, from the start of its process to the exit."""
+    before = os.times()
+    assert run_process("sim", "--steps", 1).returncode == 0
+    after = os.times()
+    return 1e9 * (after.children_user + after.children_system - before.children_user - before.children_system)
+
+
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=lambda number: number.name)
 @pytest.mark.parametrize("extra", [[], ["--shrink", "--seeds", "2"]], ids=["run", "shrink"])
-def test_a_signal_ends_a_long_simulation(number: signal.Signals, extra: list[str]):
-    command = [sys.executable, "-m", "seriatim", "sim", "--steps", "100000000", *extra]
+def test_a_signal_ends_a_long_simulation(number: signal.Signals, extra: list[str], short_run_ns: float):
+    command = [*SERIATIM, "sim", "--steps", "100000000", *extra]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         try:
-            wait_for(lambda: Usage.by(process.pid).processor_ns > 3e9)  # longer than all imports
+            wait_for(lambda: Usage.by(process.pid).processor_ns > 2.5 * short_run_ns)  # longer than all imports
             process.send_signal(number)
             output, errors = process.communicate(timeout=10)
             assert (output, errors.strip()) == (b"", b"")
@@ -74,5 +81,5 @@ def test_a_run_with_100_clients_passes_and_101_are_refused():
 def test_an_out_of_range_last_seed_is_refused_before_the_first_one_runs():
     last = 2**64 - 1
     assert sim("--seed", last, "--steps", 10, "--durability", "fsync")["failures"] == 0
-    with pytest.raises(SeriatimError, match="seed of a simulation must be a whole number"):
-        sim("--seed", last, "--seeds", 2, "--steps", 10**9)
+    error = error_of("sim", "--seed", last, "--seeds", 2, "--steps", 10**9)
+    assert "seed of a simulation must be a whole number" in error

@@ -3,8 +3,6 @@
 import os
 import re
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -20,6 +18,7 @@ from seriatim.tools.demo.stats import percentiles_us
 from seriatim.tools.demo.table import render
 from seriatim.tools.main import cli
 from seriatim.tools.output.labels import LABELS, field_rows, size
+from tests.command_line import run_process
 
 COLUMNS = 80
 RAW_KEY = re.compile(r"^ *[a-z]+[_.][a-z0-9_.]+\b(?!lmdb)")
@@ -124,10 +123,7 @@ def test_the_demo_in_a_pipe_prints_its_status_at_once_and_fits_80_columns(tmp_pa
 def run_in_a_pipe(*arguments: str, folder: Path) -> list[str]:
     """The lines that a command prints to a pipe, with no terminal width set."""
     environment = {name: value for name, value in os.environ.items() if name != "COLUMNS"}
-    command = [sys.executable, "-m", "seriatim", *arguments]
-    completed = subprocess.run(
-        command, capture_output=True, text=True, timeout=90, check=False, env=environment, cwd=folder
-    )
+    completed = run_process(*arguments, env=environment, cwd=folder)
     assert completed.returncode == 0, completed.stderr
     return completed.stdout.splitlines()
 

@@ -5,11 +5,12 @@ import pty
 import re
 import select
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+
+from tests.command_line import SERIATIM
 
 TIMEOUT_S = 60.0
 STYLE = re.compile(r"\x1b\[[\d;]*m")
@@ -22,7 +23,7 @@ ERASE_LINE = "\x1b[2K"
 def in_terminal(*arguments: object) -> Iterator[int]:
     """Run a command on a pseudo-terminal and yield the controlling side."""
     controller_fd, terminal_fd = pty.openpty()
-    command = [sys.executable, "-m", "seriatim", *map(str, arguments)]
+    command = [*SERIATIM, *map(str, arguments)]
     environment = {**os.environ, "TERM": "xterm", "COLUMNS": "100"}
     process = subprocess.Popen(
         command, stdin=terminal_fd, stdout=terminal_fd, stderr=terminal_fd, env=environment, start_new_session=True

@@ -2,7 +2,6 @@
 
 import json
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -12,10 +11,11 @@ from seriatim.metrics.counters import counts, percentile_ns
 from seriatim.tools.supervisor.services import RecorderProcess
 from seriatim.tools.testing import NodeProcess
 from tests.bus.bus_help import instrument, order, wait_for
+from tests.command_line import SERIATIM
 
 
 def top(aeron_dir: str, *options: str) -> str:
-    command = [sys.executable, "-m", "seriatim", "top", "--once", "--aeron-dir", aeron_dir, *options]
+    command = [*SERIATIM, "top", "--once", "--aeron-dir", aeron_dir, *options]
     return subprocess.run(command, capture_output=True, text=True, check=True, timeout=60, env={"COLUMNS": "80"}).stdout
 
 

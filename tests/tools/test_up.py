@@ -7,7 +7,6 @@ import signal
 import socket
 import ssl
 import subprocess
-import sys
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -23,6 +22,7 @@ from seriatim.metrics._activity import Activity
 from seriatim.tools.supervisor.process import SupervisedProcess
 from seriatim.tools.up import STOP_TIMEOUT_S, Component, api_key, stop_component, supervise
 from tests.bus.bus_help import wait_for
+from tests.command_line import SERIATIM
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.recorder.recorder_help import make_journal
@@ -40,7 +40,7 @@ def up(
 ) -> Iterator[tuple[subprocess.Popen[str], dict[str, Any]]]:
     options = zip(("--http", "--fix", "--fix-market-data", "--http-market-data"), ports, strict=True)
     addresses = [argument for name, port in options for argument in (name, f"{host}:{port}")]
-    command = [sys.executable, "-m", "seriatim", "up", str(folder), "--aeron-dir", str(aeron_dir), "--json", *addresses]
+    command = [*SERIATIM, "up", str(folder), "--aeron-dir", str(aeron_dir), "--json", *addresses]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout is not None
@@ -67,7 +67,7 @@ def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_pat
         with FixClient("127.0.0.1", ports[1], sender="DESK", target="SERIATIM") as client:
             client.send("D", {11: "1", 55: "OAK", 54: 2, 38: 1, 40: 2, 44: "50.25", 60: "20261224-10:00:00"})
             assert [client.receive()[39] for _ in range(2)] == ["0", "2"]
-        second = [sys.executable, "-m", "seriatim", "up", str(tmp_path / "second"), "--aeron-dir", str(aeron_dir)]
+        second = [*SERIATIM, "up", str(tmp_path / "second"), "--aeron-dir", str(aeron_dir)]
         refused = subprocess.run(second, capture_output=True, text=True, check=False)
         assert refused.returncode == 1
         assert "A second venue needs its own DIRECTORY" in refused.stderr.replace("\n", " ")

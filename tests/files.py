@@ -1,0 +1,23 @@
+"""Helpers for tests that damage files, or check that none has changed."""
+
+from pathlib import Path
+
+
+def file_contents(folder: Path, ignored: str = "lock") -> dict[str, bytes]:
+    """The content of every file below a directory, except those whose names end with `ignored`."""
+    paths = [path for path in folder.rglob("*") if path.is_file() and not path.name.endswith(ignored)]
+    return {str(path.relative_to(folder)): path.read_bytes() for path in paths}
+
+
+def flip(path: Path, offset: int, mask: int = 1) -> None:
+    """Flip bits of one byte, in place."""
+    with path.open("r+b") as file:
+        file.seek(offset)
+        byte = file.read(1)[0]
+        file.seek(offset)
+        file.write(bytes([byte ^ mask]))
+
+
+def flip_last(path: Path, needle: bytes) -> None:
+    """Flip one bit in the last occurrence of `needle`."""
+    flip(path, path.read_bytes().rindex(needle))
