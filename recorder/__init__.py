@@ -1,8 +1,8 @@
 """The recorder: a separate process that replays the journal through a second engine and writes the event log."""
 
-from importlib import import_module
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
+from seriatim._common.deferred import lazy_exports
 from seriatim.sequencer.service.lag import Lag
 
 if TYPE_CHECKING:
@@ -11,12 +11,4 @@ if TYPE_CHECKING:
 __all__ = ["Lag", "Recorder"]
 
 
-def __getattr__(name: str) -> Any:
-    """Load `Recorder` on first use, so that a reader of the event log does not import Aeron."""
-    if name != "Recorder":
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return import_module("seriatim.recorder.recorder").Recorder
-
-
-def __dir__() -> list[str]:
-    return sorted({*globals(), *__all__})
+__getattr__, __dir__ = lazy_exports(globals(), {"Recorder": "seriatim.recorder.recorder"})

@@ -7,7 +7,6 @@ from pathlib import Path
 
 import click
 from click.core import ParameterSource
-from rich.text import Text
 
 from seriatim._common.log import Log
 from seriatim.config import IPC, ClientConfig
@@ -24,7 +23,6 @@ from seriatim.gateways.http.settings import MARKET_LISTEN, HttpConfig
 from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.tools.options.gateway_settings import SettingsFile
 from seriatim.tools.options.shared import FILE, client_options, driver_option, option
-from seriatim.tools.output.tables import console, plain_table, print_line
 from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.runtime.systemd import notify_ready
@@ -140,7 +138,7 @@ def http(
         config = read_http_config(config_file, aeron_dir)
     else:
         secret = new_secret()
-        print_line(f"API key for this run: {secret}")
+        click.echo(f"API key for this run: {secret}")
         venue = ClientConfig(aeron_dir=aeron_dir, ingress=IPC, key_file=key_file, user=user)
         api_key = ApiKey(name="first", hash=hash_of(secret), scopes=frozenset((Scope.TRADE, Scope.OPERATE)))
         config = HttpConfig(venue=venue, keys=(api_key,))
@@ -204,7 +202,7 @@ def key(*, name: str, as_json: bool) -> None:
     if as_json:
         click.echo(json.dumps({"key": secret, "hash": hash_of(secret)}))
         return
-    print_line(f"API key (shown only once): {secret}")
+    click.echo(f"API key (shown only once): {secret}")
     click.echo(f'\n[key.{toml_key(name)}]\nhash = "{hash_of(secret)}"')
 
 
@@ -219,6 +217,10 @@ def status(*, as_json: bool) -> None:
     Example:
       seriatim gateway status
     """
+    from rich.text import Text  # noqa: PLC0415 - rich is slow to import
+
+    from seriatim.tools.output.tables import console, plain_table, print_line  # noqa: PLC0415
+
     gateways = list(running())
     if as_json:
         for gateway in gateways:

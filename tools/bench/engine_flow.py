@@ -24,6 +24,11 @@ OPERATIONS, TRADES, RESTING = 1_000_000, 489_793, 3_805
 TERMS = definition(INSTRUMENT, "SYNTHETIC", tick_exponent=-2)
 """The instrument's definition for a node."""
 
+# Plain integers: with enum members the flow takes twice as long to generate.
+BUY, SELL, LIMIT = int(Side.BUY), int(Side.SELL), int(OrdType.LIMIT)
+NEW_ORDER, CANCEL_ORDER = int(CommandKind.NEW_ORDER), int(CommandKind.CANCEL_ORDER)
+GOOD_TILL_CANCEL, IMMEDIATE_OR_CANCEL = int(TimeInForce.GOOD_TILL_CANCEL), int(TimeInForce.IMMEDIATE_OR_CANCEL)
+
 Progress = Callable[[int], None]
 
 
@@ -34,12 +39,10 @@ class MinimalBook:
         self.drawable: list[int] = []
         self._index: dict[int, int] = {}
         self._leaves: dict[int, int] = {}
-        self._queues: dict[Side, defaultdict[int, deque[int]]] = {
-            side: defaultdict(deque) for side in (Side.BUY, Side.SELL)
-        }
+        self._queues: dict[int, defaultdict[int, deque[int]]] = {side: defaultdict(deque) for side in (BUY, SELL)}
         # Bounds on each side's prices. `_best` is moved to the actual best price lazily.
-        self._best = {Side.BUY: MID_TICKS, Side.SELL: MID_TICKS}
-        self._worst = {Side.BUY: MID_TICKS, Side.SELL: MID_TICKS}
+        self._best = {BUY: MID_TICKS, SELL: MID_TICKS}
+        self._worst = {BUY: MID_TICKS, SELL: MID_TICKS}
 
     def remove(self, order: int) -> None:
         """Remove an order. The last entry of `drawable` moves into its slot."""
@@ -49,21 +52,21 @@ class MinimalBook:
             self._index[last] = index
         del self._leaves[order]
 
-    def enter(self, order: int, side: Side, price: int, quantity: int, *, may_rest: bool) -> None:
+    def enter(self, order: int, side: int, price: int, quantity: int, *, may_rest: bool) -> None:
         """Match an order, and rest its remainder if `may_rest`."""
-        leaves = self._match(Side.SELL if side == Side.BUY else Side.BUY, price, quantity)
+        leaves = self._match(SELL if side == BUY else BUY, price, quantity)
         if not leaves or not may_rest:
             return
         self._leaves[order] = leaves
         self._index[order] = len(self.drawable)
         self.drawable.append(order)
         self._queues[side][price].append(order)
-        better, worse = (max, min) if side == Side.BUY else (min, max)
+        better, worse = (max, min) if side == BUY else (min, max)
         self._best[side] = better(self._best[side], price)
         self._worst[side] = worse(self._worst[side], price)
 
-    def _match(self, resting: Side, limit: int, quantity: int) -> int:
-        step = -1 if resting == Side.BUY else 1
+    def _match(self, resting: int, limit: int, quantity: int) -> int:
+        step = -1 if resting == BUY else 1
         queues, price = self._queues[resting], self._best[resting]
         while quantity and (limit - price) * step >= 0 and (self._worst[resting] - price) * step >= 0:
             queue = queues.get(price)
@@ -97,19 +100,19 @@ def generate(operations: int, progress: Progress) -> NDArray[np.void]:
         if draw < 0.25 and live.drawable:
             cancelled = live.drawable[int(rng.random() * len(live.drawable))]
             live.remove(cancelled)
-            rows.append((CommandKind.CANCEL_ORDER, 0, 0, 0, 0, 0, SESSION, 0, cancelled, 0, 0))
+            rows.append((CANCEL_ORDER, 0, 0, 0, 0, 0, SESSION, 0, cancelled, 0, 0))
             continue
-        side = (Side.BUY, Side.SELL)[int(rng.random() * 2)]
+        side = (BUY, SELL)[int(rng.random() * 2)]
         quantity = 1 + int(rng.random() * 100)
         is_good_till_cancel = draw < 0.95
         aggression_ticks = IMMEDIATE_TICKS
         if is_good_till_cancel:
             aggression_ticks = int(rng.random() * (PASSIVE_TICKS + 1 + THROUGH_TICKS)) - PASSIVE_TICKS
-        price = mid + aggression_ticks if side == Side.BUY else mid - aggression_ticks
+        price = mid + aggression_ticks if side == BUY else mid - aggression_ticks
         order += 1
         live.enter(order, side, price, quantity, may_rest=is_good_till_cancel)
-        time_in_force = TimeInForce.GOOD_TILL_CANCEL if is_good_till_cancel else TimeInForce.IMMEDIATE_OR_CANCEL
-        terms = side, OrdType.LIMIT, time_in_force, INSTRUMENT, 0, SESSION
-        rows.append((CommandKind.NEW_ORDER, *terms, order, 0, price, quantity))
+        time_in_force = GOOD_TILL_CANCEL if is_good_till_cancel else IMMEDIATE_OR_CANCEL
+        terms = side, LIMIT, time_in_force, INSTRUMENT, 0, SESSION
+        rows.append((NEW_ORDER, *terms, order, 0, price, quantity))
     progress(operations)
     return np.array(rows, COMMAND)
