@@ -1,15 +1,20 @@
 """Public market data derived from the log: the publisher, and receivers that build books from its feed."""
 
+from typing import TYPE_CHECKING
+
 from seriatim._aliases import add_aliases
+from seriatim._common.deferred import lazy_exports
 from seriatim.engine import NO_PRICE
 from seriatim.marketdata.books import Books, Gap, Indication, ReceiverState, Statistics
-from seriatim.marketdata.journal_books import JournalBooks
-from seriatim.marketdata.public_log import PublicLog
-from seriatim.marketdata.publisher import Publisher
 from seriatim.marketdata.receiver import Receiver
 from seriatim.marketdata.replica import MarketReplica, Packets
 from seriatim.marketdata.rows import RESTING, UPDATE, UpdateKind
 from seriatim.marketdata.settings import PublisherConfig
+
+if TYPE_CHECKING:
+    from seriatim.marketdata.journal_books import JournalBooks
+    from seriatim.marketdata.public_log import PublicLog
+    from seriatim.marketdata.publisher import Publisher
 
 __all__ = [
     "NO_PRICE",
@@ -30,4 +35,12 @@ __all__ = [
     "UpdateKind",
 ]
 
+__getattr__, __dir__ = lazy_exports(  # a receiver needs neither the journal nor the recorder
+    globals(),
+    {
+        "JournalBooks": "seriatim.marketdata.journal_books",
+        "PublicLog": "seriatim.marketdata.public_log",
+        "Publisher": "seriatim.marketdata.publisher",
+    },
+)
 add_aliases(globals())
