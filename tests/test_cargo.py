@@ -1,5 +1,6 @@
 """Runs the Rust tests from pytest, unoptimized: link-time optimization would cost more time than it saves."""
 
+import os
 import shutil
 import subprocess
 from pathlib import Path
@@ -14,6 +15,9 @@ TIMEOUT_S = 900
 def test_the_tests_of_the_rust_crates_pass():
     if shutil.which("cargo") is None:
         pytest.skip("cargo is not installed")
-    command = ["cargo", "test", "--locked", "--quiet", "--workspace"]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+    command = ["cargo", "test", "--locked", "--quiet", "--workspace", "--tests"]  # there are no doc tests
+    environment = {**os.environ, "CARGO_INCREMENTAL": "0"}  # it slows a first build
+    done = subprocess.run(
+        command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False
+    )
     assert done.returncode == 0, done.stdout + done.stderr

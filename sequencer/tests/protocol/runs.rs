@@ -24,7 +24,12 @@ fn in_runs(node: &mut TestSequencer, connection: u32, message: &[u8]) -> (Vec<Ve
 }
 
 fn message(frames: &[Vec<u8>]) -> Vec<u8> {
-    frames.iter().flat_map(|frame| frame.iter().copied().chain([0; 8]).take(aligned(frame.len()))).collect()
+    let mut message = Vec::new();
+    for frame in frames {
+        message.extend_from_slice(frame);
+        message.resize(aligned(message.len()), 0);
+    }
+    message
 }
 
 /// Returns the session's next command for most kinds, and a frame that ends a run for the others.
