@@ -1,7 +1,9 @@
 """Shared helpers for bus tests: bounded waits, instrument and order builders, node counters and journal readers."""
 
 import shutil
+import signal
 import socket
+import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator
@@ -11,16 +13,21 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 import numpy as np
+from click.testing import CliRunner
 
 from seriatim._common.limits import DRIVER_SETTINGS
 from seriatim.aeron import CncFile, MediaDriver
 from seriatim.client import Client
+from seriatim.config import NodeConfig
 from seriatim.engine import COMMAND, CommandKind
 from seriatim.journal import JournalReader
 from seriatim.schemas import Command, Decimal, DefineInstrument, NewOrder, OrdType, Side, TimeInForce
 from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica, State
+from seriatim.tools.main import cli
+from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.tools.supervisor.process import SupervisedProcess
 
 T = TypeVar("T")
 
@@ -29,14 +36,57 @@ MID_TICKS = 10_000
 
 
 def wait_for(condition: Callable[[], T | None], bound_s: float = 20.0) -> T:
-    """Poll `condition` and return its first truthy value; fail after `bound_s`."""
-    deadline_s = time.monotonic() + bound_s
-    while True:
-        value = condition()
-        if value:
-            return value
-        assert time.monotonic() < deadline_s, f"condition not met within {bound_s} s"
-        time.sleep(0.001)
+    """Poll `condition` and return its first truthy value; fail after `bound_s`. A long wait polls less often."""
+    start_s = time.monotonic()
+    while not (value := condition()):
+        waited_s = time.monotonic() - start_s
+        assert waited_s < bound_s, f"condition not met within {bound_s} s"
+        time.sleep(0.001 if waited_s < 0.5 else 0.01)
+    return value
+
+
+def has_logged(process: SupervisedProcess, *texts: str) -> bool:
+    """Return True if one of the process's recent log lines contains all the texts."""
+    return any(all(text in line for text in texts) for line in list(process.log))
+
+
+def popen(process: SupervisedProcess) -> subprocess.Popen[str]:
+    """Return the child process of the latest start."""
+    assert process.process is not None
+    return process.process
+
+
+@contextmanager
+def suspended(process: SupervisedProcess) -> Iterator[None]:
+    """Suspend a process with SIGSTOP."""
+    popen(process).send_signal(signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        popen(process).send_signal(signal.SIGCONT)
+
+
+def run_command(*arguments: object) -> str:
+    """Run a `seriatim` command in this process, and return its output. It must succeed."""
+    result = CliRunner().invoke(cli, list(map(str, arguments)), catch_exceptions=False)
+    assert result.exit_code == 0, result.output
+    return result.stdout
+
+
+def small_node(journal: Path, aeron_dir: str | None = None, *options: str, **settings: Any) -> SupervisedNode:
+    """Return a node process with small segments, not yet started. Without `aeron_dir` it embeds a media driver."""
+    return SupervisedNode(journal, aeron_dir=aeron_dir, options=(*SMALL_SEGMENTS, *options), **settings)
+
+
+def small_config(journal: Path, aeron_dir: str, **settings: Any) -> NodeConfig:
+    """Return the settings of an in-process node with small segments, on a running media driver."""
+    return NodeConfig(journal=journal, aeron_dir=aeron_dir, own_driver=False, segment_bytes=2 << 20, **settings)
+
+
+def free_port() -> int:
+    """Return a currently unused TCP port on the loopback interface."""
+    with socket.create_server(("127.0.0.1", 0)) as probe:
+        return probe.getsockname()[1]
 
 
 def free_udp_port() -> int:
@@ -108,7 +158,10 @@ def send_all(client: Client, commands: np.ndarray, bound_s: float = 30.0) -> np.
     deadline_s = time.monotonic() + bound_s
     sent, batches = 0, []
     while client.answered < last:
-        sent += client.send(commands[sent : sent + 4_096])
+        taken = client.send(commands[sent : sent + 4_096])
+        sent += taken
+        if not taken:
+            client.wait(0.001)
         batches.append(client.poll())
         assert time.monotonic() < deadline_s, f"command {client.answered + 1} of {last} has no response"
     return np.concatenate(batches)

@@ -22,7 +22,7 @@ from seriatim.sequencer.recovery.overrides import seal
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, numbers_by_session, order, stamped
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, numbers_by_session, order, popen, stamped
 
 POISON_ID = 4_711
 FAULT_ENVIRONMENT = {"SERIATIM_PLANT_PANIC": str(POISON_ID)}
@@ -55,8 +55,7 @@ def crash_on_poison(venue: SupervisedNode, client: Client) -> int:
     first = client.call(order(1))
     for cl_ord_id in (POISON_ID, 2):
         client.submit(order(cl_ord_id))
-    assert venue.process is not None
-    assert venue.process.wait(20) == 1
+    assert popen(venue).wait(20) == 1
     venue.last_log_line()
     failure = next(line for line in venue.log if "node failed" in line)
     seq = int(first["seq"][0]) + 1
@@ -148,7 +147,7 @@ def test_a_forged_or_misplaced_override_is_refused(venue: SupervisedNode, journa
         seq = crash_on_poison(venue, client)
     assert journal_command("skip", seq, journal, "--key-file", key_file).returncode == 0
     valid_override = override_of(journal, seq)
-    assert journal_state(journal, key=KEY)["seq"] > seq
+    assert journal_state(journal, key=KEY)["seq"] >= seq  # the node may have died before it stored the next order
 
     with pytest.raises(OverrideRefused, match="was not made for this journal with this key"):
         journal_state(journal, key=b"another key")
