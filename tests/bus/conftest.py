@@ -7,13 +7,13 @@ import pytest
 
 from seriatim.client import Client
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, instrument
+from tests.bus.bus_help import external_driver, instrument, small_node
 
 
 @pytest.fixture(scope="module")
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SupervisedNode]:
     """A node shared by a module's non-destructive tests, with instrument 1 defined."""
-    with SupervisedNode(tmp_path_factory.mktemp("venue") / "journal", options=SMALL_SEGMENTS) as venue:
+    with small_node(tmp_path_factory.mktemp("venue") / "journal") as venue:
         with Client(venue.client_config()) as client:
             client.call(instrument())
         yield venue

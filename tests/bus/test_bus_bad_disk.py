@@ -1,6 +1,7 @@
 """Disk failures and corrupt journals produce an actionable error, never silent data loss."""
 
 import errno
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -11,8 +12,7 @@ from seriatim.engine import EventKind
 from seriatim.errors import NodeFailed
 from seriatim.journal import JournalDamaged, JournalReader
 from seriatim.journal.format.layout import scan, segment_path
-from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all, stamped
+from tests.bus.bus_help import flow, instrument, order, popen, send_all, small_node, stamped
 
 SHIM = Path(__file__).with_name("failing_disk.c")
 
@@ -32,15 +32,14 @@ def test_a_disk_failure_stops_the_node_and_keeps_acknowledged_commands(
 ):
     trigger = journal.with_name("fail")
     environment = {"LD_PRELOAD": str(shim), "FAIL_WHEN": str(trigger), "FAIL_UNDER": str(journal)}
-    with SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS, environment=environment) as venue:
+    with small_node(journal, aeron_dir, environment=environment) as venue:
         with Client(venue.client_config(timeout_s=20.0)) as client:
             client.call(instrument())
             send_all(client, flow(1, 2_000))
             answered = client.answered
             trigger.write_text(str(number))
             client.submit(order(1_000_000))
-            assert venue.process is not None
-            assert venue.process.wait(20) == 1
+            assert popen(venue).wait(20) == 1
             assert "failed" in venue.last_log_line()
             assert "Check the disk, then restart: the journal is verified at startup" in venue.last_log_line()
             assert [command.number for command in stamped(journal)][:answered] == list(range(1, answered + 1))
@@ -54,16 +53,23 @@ def test_a_disk_failure_stops_the_node_and_keeps_acknowledged_commands(
     assert [command.number for command in stamped(journal)] == list(range(1, answered + 3))
 
 
-@pytest.fixture
-def segments(journal: Path, aeron_dir: str) -> list[int]:
-    """Write a journal over three node starts and return the first block index of each segment."""
+@pytest.fixture(scope="module")
+def written_journal(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) -> Path:
+    """A journal written over three node starts."""
+    journal = tmp_path_factory.mktemp("written") / "journal"
     for start in range(3):
-        with SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
+        with small_node(journal, aeron_dir) as venue:
             with Client(venue.client_config(timeout_s=20.0)) as client:
                 client.call(instrument())
                 send_all(client, flow(start, 200))
             venue.stop()
-    return scan(journal).segments
+    return journal
+
+
+@pytest.fixture
+def segments(written_journal: Path, journal: Path) -> list[int]:
+    """Copy the written journal to `journal`, and return the first block index of each segment."""
+    return scan(shutil.copytree(written_journal, journal)).segments
 
 
 @pytest.mark.parametrize(
@@ -82,10 +88,10 @@ def test_a_node_refuses_to_start_if_a_segment_is_missing(
     segment = segment_path(journal, segments[position])
     moved = journal.with_name("away")
     segment.rename(moved)
-    with pytest.raises(NodeFailed, match=message), SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS):
+    with pytest.raises(NodeFailed, match=message), small_node(journal, aeron_dir):
         pass
     moved.rename(segment)
-    with SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal, aeron_dir) as venue:
         venue.stop()
 
 
@@ -99,7 +105,7 @@ def test_a_node_refuses_to_start_on_a_flipped_bit_and_earlier_blocks_stay_readab
     flipped = bytes([*header[:60], header[60] ^ 4, *header[61:]])
     path.write_bytes(path.read_bytes().replace(header, flipped))  # LMDB may keep an older copy of the page
     with pytest.raises(NodeFailed, match=rf"{path.name}.*Run `seriatim journal verify`"):
-        SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS).__enter__()
+        small_node(journal, aeron_dir).__enter__()
     with JournalReader(journal) as reader:
         for index in range(1, segments[1] + 2):
             block = reader.step()

@@ -5,7 +5,6 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Callable
 from pathlib import Path
 
 import click
@@ -15,40 +14,10 @@ from seriatim.aeron import MediaDriver
 from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.tools.main import COMMANDS as TOP_LEVEL_COMMANDS
-from seriatim.tools.main import cli, main
-from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, send_all, wait_for
+from seriatim.tools.main import cli
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, popen, send_all, small_node, wait_for
+from tests.bus.command_line import ESCAPE, SERIATIM, assert_fails, run, run_subprocess
 from tests.idling import idling
-
-SERIATIM = [sys.executable, "-m", "seriatim"]
-ESCAPE = "\x1b"
-
-
-Run = Callable[..., subprocess.CompletedProcess[str]]
-
-
-def run_subprocess(*arguments: str | Path, bound_s: float = 60.0) -> subprocess.CompletedProcess[str]:
-    """Run the command in a subprocess."""
-    command = [*SERIATIM, *map(str, arguments)]
-    return subprocess.run(command, capture_output=True, text=True, timeout=bound_s, check=False)
-
-
-@pytest.fixture
-def run(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Run:
-    """A function that runs the command in-process, which is faster."""
-
-    def run(*arguments: str | Path) -> subprocess.CompletedProcess[str]:
-        monkeypatch.setattr(sys, "argv", ["seriatim", *map(str, arguments)])
-        capsys.readouterr()
-        code = 0
-        try:
-            main()
-        except SystemExit as exit_request:
-            code = int(exit_request.code or 0)
-        captured = capsys.readouterr()
-        return subprocess.CompletedProcess(arguments, code, captured.out, captured.err)
-
-    return run
 
 
 def every_command(group: click.Group, path: tuple[str, ...] = ()) -> list[tuple[str, ...]]:
@@ -129,19 +98,17 @@ def test_help_and_version_work_in_a_subprocess():
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=lambda number: number.name)
-def test_a_signal_stops_a_node_cleanly_and_prints_its_state(run: Run, number: signal.Signals, journal: Path):
-    venue = SupervisedNode(journal, options=SMALL_SEGMENTS)
-    with venue:
-        assert venue.process is not None
+def test_a_signal_stops_a_node_cleanly_and_prints_its_state(number: signal.Signals, journal: Path):
+    with small_node(journal) as venue:
         with Client(venue.client_config()) as client:
             client.call(instrument())
         assert Path(venue.aeron_dir).is_dir()
-        children = Path(f"/proc/{venue.process.pid}/task/{venue.process.pid}/children")
+        children = Path(f"/proc/{popen(venue).pid}/task/{popen(venue).pid}/children")
         pids = [int(pid) for pid in children.read_text().split()] if children.exists() else []
-        venue.process.send_signal(number)
-        assert venue.process.wait(20) == 0
-        assert venue.process.stdout is not None
-        state = json.loads(venue.process.stdout.read())
+        popen(venue).send_signal(number)
+        assert popen(venue).wait(20) == 0
+        assert popen(venue).stdout is not None
+        state = json.loads(popen(venue).stdout.read())
         assert state["seq"] >= 3
         assert len(state["outcome_hash"]) == 16
         assert not Path(venue.aeron_dir).exists()
@@ -159,48 +126,34 @@ def test_a_standalone_driver_serves_a_node_and_stops_on_a_signal(tmp_path: Path,
     ) as driver:
         assert driver.stderr is not None
         assert json.loads(driver.stderr.readline())["event"] == "driver started"
-        with (
-            SupervisedNode(journal, aeron_dir=directory, options=SMALL_SEGMENTS) as venue,
-            Client(venue.client_config()) as client,
-        ):
+        with small_node(journal, directory) as venue, Client(venue.client_config()) as client:
             assert client.call(instrument())["kind"].tolist() == [EventKind.INSTRUMENT_DEFINED]
         driver.send_signal(signal.SIGTERM)
         assert driver.wait(20) == 0
     assert not Path(directory).exists()
 
 
-def assert_fails(result: subprocess.CompletedProcess[str], *fragments: str) -> None:
-    """Assert that the command failed with a plain error message that contains every fragment."""
-    assert result.returncode in (1, 2), result
-    assert "Traceback" not in result.stderr
-    assert ESCAPE not in result.stderr
-    assert result.stdout == ""
-    for fragment in fragments:
-        assert fragment in result.stderr
-
-
 def test_an_unknown_durability_is_reported(journal: Path):
     assert_fails(run_subprocess("node", journal, "--durability", "quorum"), "quorum", "relaxed", "fsync")
 
 
-def test_a_journal_in_use_by_another_node_is_refused(run: Run, journal: Path):
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue:
-        assert venue.process is not None
+def test_a_journal_in_use_by_another_node_is_refused(journal: Path):
+    with small_node(journal) as venue:
         assert_fails(
             run("node", journal, "--aeron-dir", f"{venue.aeron_dir}-2"),
-            f"process {venue.process.pid} writes to",
+            f"process {popen(venue).pid} writes to",
             "stop it first",
         )
         with Client(venue.client_config()) as client:
             client.call(instrument())
 
 
-def test_a_file_is_refused_as_a_journal(run: Run, tmp_path: Path):
+def test_a_file_is_refused_as_a_journal(tmp_path: Path):
     (tmp_path / "file").write_text("not a folder")
     assert_fails(run("node", tmp_path / "file"), "is a file")
 
 
-def test_a_directory_with_unrelated_files_is_left_untouched(run: Run, tmp_path: Path):
+def test_a_directory_with_unrelated_files_is_left_untouched(tmp_path: Path):
     (tmp_path / "letter.txt").write_text("dear diary")
     assert_fails(run("node", tmp_path), str(tmp_path))
     assert [path.name for path in tmp_path.iterdir()] == ["letter.txt"]
@@ -213,7 +166,7 @@ def test_a_directory_with_unrelated_files_is_left_untouched(run: Run, tmp_path: 
         "aeron:udp?endpoint=192.0.2.1:9301",
     ],
 )
-def test_an_invalid_channel_is_reported(run: Run, journal: Path, tmp_path: Path, channel: str):
+def test_an_invalid_channel_is_reported(journal: Path, tmp_path: Path, channel: str):
     run("keygen", tmp_path / "key")
     allowed = ("--key-file", tmp_path / "key", "--listen-beyond-loopback")
     result = run(
@@ -224,27 +177,27 @@ def test_an_invalid_channel_is_reported(run: Run, journal: Path, tmp_path: Path,
     assert not (tmp_path / "driver").exists()
 
 
-def test_a_missing_external_driver_is_reported(run: Run, journal: Path, tmp_path: Path):
+def test_a_missing_external_driver_is_reported(journal: Path, tmp_path: Path):
     result = run("node", journal, "--segment-mib", "2", "--outside-driver", "--aeron-dir", tmp_path / "nobody")
     assert_fails(result, "no media driver runs in", "nobody", "seriatim driver --aeron-dir")
 
 
-def test_a_second_driver_in_one_directory_is_refused(run: Run, tmp_path: Path):
+def test_a_second_driver_in_one_directory_is_refused(tmp_path: Path):
     with MediaDriver(str(tmp_path / "driver")):
         assert_fails(run("driver", "--aeron-dir", tmp_path / "driver"), "driver")
 
 
-def test_a_missing_key_file_is_reported(run: Run, journal: Path):
+def test_a_missing_key_file_is_reported(journal: Path):
     assert_fails(run("node", journal, "--key-file", "no-such-key"), "no-such-key")
 
 
-def test_a_file_that_is_not_lobster_is_reported(run: Run, tmp_path: Path):
+def test_a_file_that_is_not_lobster_is_reported(tmp_path: Path):
     (tmp_path / "orders.csv").write_text("a,b,c\n")
     assert_fails(run("flow", "lobster", tmp_path / "orders.csv"), "not a LOBSTER message file")
 
 
 @pytest.mark.parametrize("command", ["state", "info", "dump"])
-def test_journal_commands_report_a_missing_journal(run: Run, tmp_path: Path, command: str):
+def test_journal_commands_report_a_missing_journal(tmp_path: Path, command: str):
     assert_fails(run("journal", command, tmp_path / "nowhere"), "nowhere")
 
 
@@ -252,7 +205,7 @@ def test_journal_commands_report_a_missing_journal(run: Run, tmp_path: Path, com
 def written_journal(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The journal of a stopped node."""
     journal = tmp_path_factory.mktemp("written") / "journal"
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal) as venue:
         with Client(venue.client_config()) as client:
             client.call(instrument())
             send_all(client, flow(seed=3, count=2_000))
@@ -260,21 +213,21 @@ def written_journal(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return journal
 
 
-def test_journal_state_replays_and_measures(run: Run, written_journal: Path):
+def test_journal_state_replays_and_measures(written_journal: Path):
     state = json.loads(run("journal", "state", written_journal, "--json").stdout)
     assert state["seq"] >= 2_003
     assert state["messages_per_second"] > 10_000
     assert len(state["state_hash"]) == 16
 
 
-def test_journal_info_describes_the_journal(run: Run, written_journal: Path):
+def test_journal_info_describes_the_journal(written_journal: Path):
     info = json.loads(run("journal", "info", written_journal, "--json").stdout)
     assert info["last_seq"] >= 2_003
     assert info["running"] is False
     assert "segments" in info
 
 
-def test_journal_dump_decodes_what_was_sent(run: Run, written_journal: Path):
+def test_journal_dump_decodes_what_was_sent(written_journal: Path):
     lines = run("journal", "dump", written_journal, "--from-seq", "3", "--count", "2", "--json").stdout.splitlines()
     first, second = map(json.loads, lines)
     assert (first["seq"], second["seq"]) == (3, 4)
@@ -286,14 +239,14 @@ def test_journal_dump_decodes_what_was_sent(run: Run, written_journal: Path):
 @pytest.mark.parametrize(
     "arguments", [("state",), ("info",), ("dump", "--count", "20")], ids=lambda arguments: arguments[0]
 )
-def test_output_in_a_pipe_is_plain_text(run: Run, written_journal: Path, arguments: tuple[str, ...]):
+def test_output_in_a_pipe_is_plain_text(written_journal: Path, arguments: tuple[str, ...]):
     result = run("journal", *arguments, written_journal)
     assert result.returncode == 0
     assert result.stdout
     assert ESCAPE not in result.stdout + result.stderr
 
 
-def test_the_demo_verifies_its_journal_by_replay(run: Run, tmp_path: Path):
+def test_the_demo_verifies_its_journal_by_replay(tmp_path: Path):
     journal = tmp_path / "journal"
     result = run_subprocess("demo", "--seconds", "2", "--rate", "2000", "--journal", journal, "--json")
     assert result.returncode == 0, result.stderr
@@ -308,16 +261,15 @@ def test_the_demo_verifies_its_journal_by_replay(run: Run, tmp_path: Path):
 
 def test_an_idle_node_parks(journal: Path):
     """Measure all threads with default settings and one client. Idle ticks, one per second, serve as the clock."""
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
+    with small_node(journal) as venue, Client(venue.client_config()) as client:
         client.call(instrument())
-        assert venue.process is not None
 
         def wait_for_ticks(count: int) -> None:
             first = counters(venue.aeron_dir)["stamped seq"]
             wait_for(lambda: time.sleep(0.05) or counters(venue.aeron_dir)["stamped seq"] >= first + count)
 
         wait_for_ticks(2)  # skip startup
-        [node] = idling([venue.process.pid], lambda: wait_for_ticks(3))
+        [node] = idling([popen(venue).pid], lambda: wait_for_ticks(3))
     assert node.wake_ups_per_s < 1_000, node  # typically 680: the driver, its client and the agent
     assert node.relative_cpu < 3, node  # typically 1; a spinning thread makes it 30
 
@@ -352,7 +304,7 @@ def test_a_node_exits_when_its_parent_dies_during_startup(journal: Path, tmp_pat
     wait_for(lambda: not Path(f"/proc/{pid}").exists(), bound_s=40)
 
 
-def test_a_directory_that_is_not_a_driver_directory_is_never_deleted(run: Run, tmp_path: Path, journal: Path):
+def test_a_directory_that_is_not_a_driver_directory_is_never_deleted(tmp_path: Path, journal: Path):
     user_directory = tmp_path / "precious"
     user_directory.mkdir()
     (user_directory / "thesis.txt").write_text("mine")
@@ -361,7 +313,7 @@ def test_a_directory_that_is_not_a_driver_directory_is_never_deleted(run: Run, t
     assert (user_directory / "thesis.txt").read_text() == "mine"
 
 
-def test_demo_and_flow_refuse_a_non_empty_journal_directory(run: Run, tmp_path: Path):
+def test_demo_and_flow_refuse_a_non_empty_journal_directory(tmp_path: Path):
     used = tmp_path / "used"
     used.mkdir()
     (used / "something").touch()
@@ -369,7 +321,7 @@ def test_demo_and_flow_refuse_a_non_empty_journal_directory(run: Run, tmp_path: 
     assert_fails(run("flow", "synthetic", "--operations", "1000", "--journal", used), "used", "name a new directory")
 
 
-def test_journal_verify_reports_an_intact_journal(run: Run, written_journal: Path):
+def test_journal_verify_reports_an_intact_journal(written_journal: Path):
     report = json.loads(run("journal", "verify", written_journal, "--json").stdout)
     assert report["whole"] is True
     assert report["blocks"] > 0
@@ -380,12 +332,11 @@ def test_a_node_whose_driver_is_killed_exits_and_logs_the_cause(journal: Path, t
     with subprocess.Popen([*SERIATIM, "driver", "--aeron-dir", directory, "--json"], stderr=subprocess.PIPE) as driver:
         assert driver.stderr is not None
         driver.stderr.readline()
-        venue = SupervisedNode(journal, aeron_dir=directory, options=SMALL_SEGMENTS)
+        venue = small_node(journal, directory)
         venue.start()
         try:
-            assert venue.process is not None
             driver.kill()
-            assert venue.process.wait(30) == 1
+            assert popen(venue).wait(30) == 1
             assert "driver is gone" in venue.last_log_line()
         finally:
             venue.close()

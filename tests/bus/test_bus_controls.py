@@ -35,7 +35,7 @@ from seriatim.engine import (
 from seriatim.journal import JournalReader
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import MID_TICKS, SMALL_SEGMENTS, instrument, order, replayed, send_all, stamped, wait_for
+from tests.bus.bus_help import MID_TICKS, instrument, order, replayed, send_all, small_node, stamped, wait_for
 
 ORDERS_PER_FRAME = 256
 """Number of orders that a mass cancel examines per frame."""
@@ -138,7 +138,7 @@ def test_a_second_mass_cancel_reports_completion_after_an_interrupted_one(journa
 
 
 def test_cancel_on_disconnect_is_reported_to_drop_copy_subscribers(journal: Path):
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal) as venue:
         with Client(venue.client_config()) as observer:
             with Client(venue.client_config()) as trader:
                 trader.call(instrument())

@@ -18,7 +18,6 @@ from seriatim.errors import LogLost, LogonRefused
 from seriatim.schemas import RefusalReason
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import (
-    SMALL_SEGMENTS,
     external_driver,
     flow,
     instrument,
@@ -27,12 +26,14 @@ from tests.bus.bus_help import (
     order,
     replayed,
     send_all,
+    small_node,
     stamped,
     wait_for,
 )
 
 KILLS = 5
 BATCH = 200
+LONG_TIMEOUTS = {"client_liveness_timeout_ns": 60_000_000_000, "publication_unblock_timeout_ns": 70_000_000_000}
 
 
 class Trader:
@@ -52,6 +53,8 @@ class Trader:
             batch = flow(self.seed + len(self.sent), BATCH, first_id=count + 1)
             assert self.client.send(batch) == BATCH
             self.sent.append(batch)
+        else:
+            self.client.wait(0.001)
         self.received.append(self.client.poll())
 
     def finish(self) -> None:
@@ -98,7 +101,7 @@ def random_kills(venue: SupervisedNode, seed: int, kills: int) -> Iterator[threa
 
 
 def test_every_command_has_one_outcome_however_often_the_node_is_killed(journal: Path, aeron_dir: str):
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
+    venue = small_node(journal, aeron_dir)
     with ExitStack() as stack:
         stack.enter_context(venue)
         clients = [stack.enter_context(Client(venue.client_config(timeout_s=2.0))) for _ in range(2)]
@@ -143,8 +146,7 @@ def test_every_command_has_one_outcome_however_often_the_node_is_killed(journal:
 
 
 def test_a_response_sent_before_a_crash_is_sent_again_after_it(journal: Path, aeron_dir: str):
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
-    with venue, Client(venue.client_config(timeout_s=10.0)) as client:
+    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=10.0)) as client:
         client.call(instrument())
         client.submit(order(1))
         client.submit(order(1))
@@ -161,23 +163,23 @@ def test_a_client_detects_a_dead_node_by_its_silence_when_aeron_does_not(
 ):
     """A stream never closes if its publisher is killed mid-message, or if the driver has long timeouts."""
     monkeypatch.setattr("seriatim.client._session_link.NODE_SILENCE_S", 2.0)
-    with external_driver(
-        client_liveness_timeout_ns=60_000_000_000, publication_unblock_timeout_ns=70_000_000_000
-    ) as driver:
-        venue = SupervisedNode(journal, aeron_dir=driver, options=SMALL_SEGMENTS)
-        with venue, Client(venue.client_config(timeout_s=10.0)) as client:
-            client.call(instrument())
-            venue.kill()
-            venue.start()
-            assert client.call(order(1))["kind"].tolist() == [EventKind.ACCEPTED]
-            assert client.epoch == 2
+    with (
+        external_driver(**LONG_TIMEOUTS) as driver,
+        small_node(journal, driver) as venue,
+        Client(venue.client_config(timeout_s=10.0)) as client,
+    ):
+        client.call(instrument())
+        venue.kill()
+        venue.start()
+        assert client.call(order(1))["kind"].tolist() == [EventKind.ACCEPTED]
+        assert client.epoch == 2
 
 
 def test_a_client_with_default_settings_survives_a_node_restart(journal: Path):
     """The default timeout exceeds the failure detection time, even if the driver still considers the node alive."""
     with (
         external_driver(client_liveness_timeout_ns=CLIENT_LIVENESS_NS) as driver,
-        SupervisedNode(journal, aeron_dir=driver, options=SMALL_SEGMENTS) as venue,
+        small_node(journal, driver) as venue,
         Client(venue.client_config()) as client,
     ):
         client.call(instrument())
@@ -191,29 +193,24 @@ def test_a_node_that_rereads_an_old_connections_stream_does_not_stall_the_client
 
     It reads a stale `Connect`, to which it responds, and commands of a logon that it does not know.
     """
-    with external_driver(
-        client_liveness_timeout_ns=60_000_000_000, publication_unblock_timeout_ns=70_000_000_000
-    ) as driver:
-        venue = SupervisedNode(journal, aeron_dir=driver, options=SMALL_SEGMENTS)
-        with venue:
+    with external_driver(**LONG_TIMEOUTS) as driver, small_node(journal, driver) as venue:
+        venue.kill()
+        venue.start()
+        with Client(venue.client_config(timeout_s=5.0)) as client:
+            client.call(instrument())
+            send_all(client, flow(1, 300))
             venue.kill()
             venue.start()
-            with Client(venue.client_config(timeout_s=5.0)) as client:
-                client.call(instrument())
-                send_all(client, flow(1, 300))
-                venue.kill()
-                venue.start()
-                start_s = time.monotonic()
-                assert client.call(order(90_000, price=1))["kind"].tolist() == [EventKind.ACCEPTED]
-                assert time.monotonic() - start_s < 10
-                assert client.epoch == 2
+            start_s = time.monotonic()
+            assert client.call(order(90_000, price=1))["kind"].tolist() == [EventKind.ACCEPTED]
+            assert time.monotonic() - start_s < 10
+            assert client.epoch == 2
 
 
 @pytest.mark.serial
 def test_a_relaxed_node_reports_commands_lost_in_a_crash_and_continues(journal: Path, aeron_dir: str):
     """`relaxed` responds before persisting. Commands lost in a crash are reported, and the session continues."""
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, durability="relaxed", options=SMALL_SEGMENTS)
-    with venue:
+    with small_node(journal, aeron_dir, durability="relaxed") as venue:
         with Client(venue.client_config(timeout_s=10.0)) as client:
             session = client.session
             client.call(instrument())
@@ -254,12 +251,12 @@ def test_a_session_unknown_to_the_new_node_is_refused_at_once(tmp_path: Path):
     """A node on a different journal will never know the session, so the client must not retry."""
     with (
         external_driver() as driver,
-        SupervisedNode(tmp_path / "one", aeron_dir=driver, options=SMALL_SEGMENTS) as first,
+        small_node(tmp_path / "one", driver) as first,
         Client(first.client_config(timeout_s=10.0)) as client,
     ):
         client.call(instrument())
         first.kill()
-        with SupervisedNode(tmp_path / "other", aeron_dir=driver, options=SMALL_SEGMENTS):
+        with small_node(tmp_path / "other", driver):
             start_s = time.monotonic()
             with pytest.raises(LogonRefused, match="knows no such session") as refused:
                 wait_for(lambda: len(client.poll()))
@@ -271,7 +268,7 @@ def test_startup_logs_whether_the_previous_node_was_killed(journal: Path):
     def unclean_stop_warnings() -> int:
         return sum("did not stop in order" in line for line in venue.log)
 
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal) as venue:
         venue.stop()
         venue.start()
         assert unclean_stop_warnings() == 0

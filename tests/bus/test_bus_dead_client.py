@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import Client
-from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, external_driver, free_udp_port, instrument, wait_for
+from seriatim.tools.supervisor.node import UDP_INGRESS
+from tests.bus.bus_help import counters, external_driver, free_udp_port, instrument, small_node, wait_for
 
 DYING = """
 import mmap, os, signal, struct, sys
@@ -40,7 +40,7 @@ def test_a_client_that_dies_during_a_claim_is_disconnected_and_its_orders_are_ca
     udp = UDP_INGRESS.format(port=free_udp_port())
     with (
         external_driver(image_liveness_timeout_ns=2_000_000_000) as driver,
-        SupervisedNode(tmp_path / "journal", aeron_dir=driver, options=(*SMALL_SEGMENTS, "--ingress", udp)) as venue,
+        small_node(tmp_path / "journal", driver, "--ingress", udp) as venue,
     ):
         with Client(venue.client_config()) as client:
             client.call(instrument())

@@ -23,6 +23,7 @@ from tests.bus.bus_help import (
     order,
     replayed,
     send_all,
+    small_node,
     stamped,
     wait_for,
 )
@@ -54,7 +55,7 @@ def test_the_same_commands_have_the_same_outcome_on_every_channel_and_in_every_d
     channel: str, durability: str, journal: Path, expected: Engine
 ):
     ingress = IPC if channel == "ipc" else UDP_INGRESS.format(port=free_udp_port())
-    with SupervisedNode(journal, durability=durability, ingress=ingress, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal, durability=durability, ingress=ingress) as venue:
         events = run_commands(venue)
         state = venue.stop()
     assert state["outcome_hash"] == f"{expected.outcome_hash:016x}"
@@ -82,8 +83,7 @@ def test_a_node_accepts_commands_over_ipc_and_udp_at_once(journal: Path):
 
 
 def test_a_restart_preserves_the_log_sessions_and_books(journal: Path):
-    venue = SupervisedNode(journal, options=SMALL_SEGMENTS)
-    with venue:
+    with small_node(journal) as venue:
         with Client(venue.client_config()) as client:
             session = client.session
             client.call(instrument())
@@ -113,8 +113,7 @@ def test_a_restart_preserves_the_log_sessions_and_books(journal: Path):
 
 
 def test_a_node_that_starts_and_stops_keeps_its_outcome_hash_and_adds_an_epoch(journal: Path):
-    venue = SupervisedNode(journal, options=SMALL_SEGMENTS)
-    with venue:
+    with small_node(journal) as venue:
         with Client(venue.client_config()) as client:
             client.call(instrument())
             client.call(order(1))
@@ -127,8 +126,7 @@ def test_a_node_that_starts_and_stops_keeps_its_outcome_hash_and_adds_an_epoch(j
 
 
 def test_commands_sent_before_a_client_detects_a_dead_node_are_executed_once(journal: Path, aeron_dir: str):
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
-    with venue, Client(venue.client_config(timeout_s=4.0)) as client:
+    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=4.0)) as client:
         client.call(instrument())
         venue.kill()
         assert client.send(flow(seed=9, count=500, first_id=10)) == 500
@@ -146,8 +144,7 @@ def test_commands_sent_before_a_client_detects_a_dead_node_are_executed_once(jou
 
 
 def test_a_call_waits_for_a_restarting_node(journal: Path, aeron_dir: str):
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
-    with venue, Client(venue.client_config(timeout_s=4.0)) as client:
+    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=4.0)) as client:
         client.call(instrument())
         venue.stop()
         with ThreadPoolExecutor() as pool:
@@ -158,8 +155,7 @@ def test_a_call_waits_for_a_restarting_node(journal: Path, aeron_dir: str):
 
 
 def test_a_client_gives_up_on_a_node_that_does_not_restart(journal: Path, aeron_dir: str):
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
-    with venue, Client(venue.client_config(timeout_s=0.2, reconnect_s=0.5)) as client:
+    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=0.2, reconnect_s=0.5)) as client:
         session = client.session
         venue.stop()
         # `OutcomeUnknown` if the client sent the command before it detected that the node had stopped.

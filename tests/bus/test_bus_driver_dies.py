@@ -13,13 +13,13 @@ from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order
+from tests.bus.bus_help import instrument, order, popen, small_node
 
 
 @pytest.fixture
 def disposable_node(journal: Path):
     """A node with an embedded driver, for tests that kill it."""
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal) as venue:
         yield venue
 
 
@@ -39,11 +39,10 @@ def test_a_client_reconnects_after_kills_and_a_pause_and_gives_up_in_time(dispos
         disposable_node.kill()
         disposable_node.start()
         assert client.call(order(1))["kind"].tolist() == [EventKind.ACCEPTED]
-        assert disposable_node.process is not None
-        os.kill(disposable_node.process.pid, signal.SIGSTOP)
+        os.kill(popen(disposable_node).pid, signal.SIGSTOP)
         with pytest.raises(OutcomeUnknown):
             client.call(order(2))
-        os.kill(disposable_node.process.pid, signal.SIGCONT)  # the node exits: its driver has timed out
+        os.kill(popen(disposable_node).pid, signal.SIGCONT)  # the node exits: its driver has timed out
         disposable_node.kill()
         disposable_node.start()
         assert client.outcome(3, timeout_s=30).number == 3

@@ -11,8 +11,7 @@ from seriatim.config import ClientConfig, NodeConfig
 from seriatim.engine import EVENT, DropCopy, EventKind
 from seriatim.schemas import MissedReason, RejectReason, Roles, Side
 from seriatim.sequencer.node import Node
-from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, replayed, wait_for
+from tests.bus.bus_help import instrument, order, replayed, small_config, small_node, wait_for
 
 KEYS = {"": b"venue", "desk": b"desk's", "watch": b"watch's"}
 TEMPLATE = 17
@@ -39,14 +38,7 @@ def is_drop_copy_ack(events: np.ndarray, session: int) -> bool:
 
 @pytest.fixture
 def config(tmp_path: Path, aeron_dir: str) -> NodeConfig:
-    return NodeConfig(
-        journal=tmp_path / "journal",
-        aeron_dir=aeron_dir,
-        own_driver=False,
-        key=KEYS[""],
-        users=USERS,
-        segment_bytes=2 << 20,
-    )
+    return small_config(tmp_path / "journal", aeron_dir, key=KEYS[""], users=USERS)
 
 
 def client(config: NodeConfig, user: str, session: int = 0) -> Client:
@@ -69,19 +61,8 @@ def test_an_observer_receives_a_sessions_events_until_it_unsubscribes(config: No
         assert copies["kind"].tolist() == [EventKind.ACCEPTED, EventKind.FILLED]
         assert set(copies["session"].tolist()) == {desk.session}
         assert copies["number"].tolist() == [0, 0]
-        compared_fields = [
-            "seq",
-            "time_ns",
-            "index",
-            "kind",
-            "order_id",
-            "cl_ord_id",
-            "price",
-            "quantity",
-            "leaves",
-            "side",
-        ]
-        assert copies[compared_fields].tolist() == originals[compared_fields].tolist()
+        compared = ["seq", "time_ns", "index", "kind", "order_id", "cl_ord_id", "price", "quantity", "leaves", "side"]
+        assert copies[compared].tolist() == originals[compared].tolist()
         assert (observer.answered, observer.next_number) == (1, 2)
         assert is_drop_copy_ack(observer.call(DropCopy(desk.session, on=False)), desk.session)
         desk.call(order(2))
@@ -104,11 +85,7 @@ def test_a_drop_copy_needs_the_observe_role_or_the_same_user(config: NodeConfig)
 
 
 def test_a_drop_copy_subscription_survives_a_node_crash(journal: Path):
-    with (
-        SupervisedNode(journal, options=SMALL_SEGMENTS) as venue,
-        Client(venue.client_config()) as desk,
-        Client(venue.client_config()) as observer,
-    ):
+    with small_node(journal) as venue, Client(venue.client_config()) as desk, Client(venue.client_config()) as observer:
         desk.call(instrument())
         observer.call(DropCopy(desk.session))
         venue.kill()

@@ -10,12 +10,12 @@ import pytest
 
 from seriatim._transport import paths
 from seriatim.client import Client
-from seriatim.config import ClientConfig, NodeConfig
+from seriatim.config import ClientConfig
 from seriatim.engine import COMMAND, CommandKind, EventKind
 from seriatim.schemas import MissedReason, OrdType, Side, TimeInForce
 from seriatim.sequencer.node import Node
 from seriatim.tools.supervisor.services import GatewayProcess
-from tests.bus.bus_help import counters, free_udp_port, instrument, order, send_all, wait_for
+from tests.bus.bus_help import counters, free_udp_port, instrument, order, send_all, small_config, wait_for
 
 ORDERS = 60_000
 """The fills of this many orders take 6 MB, more than Aeron's buffer plus the total backlog of all clients."""
@@ -24,8 +24,7 @@ ORDERS = 60_000
 @pytest.fixture
 def config(journal: Path, aeron_dir: str) -> Iterator[ClientConfig]:
     """Client settings for a node with a small backlog limit."""
-    settings = {"durability": "relaxed", "segment_bytes": 2 << 20, "backlog_bytes": 64 << 10}
-    with Node(NodeConfig(journal=journal, aeron_dir=aeron_dir, own_driver=False, **settings)):
+    with Node(small_config(journal, aeron_dir, durability="relaxed", backlog_bytes=64 << 10)):
         yield ClientConfig(aeron_dir=aeron_dir)
 
 

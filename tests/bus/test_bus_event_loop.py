@@ -14,7 +14,7 @@ import pytest
 from seriatim.client import Link, LinkSession
 from seriatim.errors import Disconnected, NoAnswer
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, wait_for
+from tests.bus.bus_help import instrument, order, small_node, wait_for
 
 NON_BLOCKING_S = 0.2
 """Time limit for a non-blocking call: too short to wait for a node, but long enough for a busy machine."""
@@ -64,8 +64,7 @@ def test_an_idle_loop_sleeps(venue: SupervisedNode):
 
 
 def test_no_call_blocks_while_the_node_is_down_and_all_sessions_reconnect(journal: Path, aeron_dir: str):
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
-    with venue, Link(venue.client_config(recorder=""), waits=False) as link:
+    with small_node(journal, aeron_dir) as venue, Link(venue.client_config(recorder=""), waits=False) as link:
         sessions = open_sessions(link, 3)
         sessions[0].submit(instrument())
         venue.kill()

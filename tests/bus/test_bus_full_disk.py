@@ -11,7 +11,17 @@ import pytest
 
 from seriatim.client import Client
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import external_driver, flow, instrument, numbers_by_session, replayed, stamped, wait_for
+from tests.bus.bus_help import (
+    external_driver,
+    flow,
+    has_logged,
+    instrument,
+    numbers_by_session,
+    popen,
+    replayed,
+    stamped,
+    wait_for,
+)
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -22,7 +32,7 @@ from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.errors import LogonRefused, NoAnswer
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import counters, flow, instrument, numbers_by_session, order, replayed, stamped, wait_for
+from tests.bus.bus_help import flow, has_logged, instrument, numbers_by_session, order, replayed, stamped, wait_for
 
 folder = Path(sys.argv[1])
 journal, filler = folder / "journal", folder / "filler"
@@ -33,19 +43,18 @@ def fill_up():
             with contextlib.suppress(OSError):
                 while True: file.write(bytes(size))
 
-def logged(venue, event):
-    return any(f'"event": "{event}"' in line for line in list(venue.log))
-
 with SupervisedNode(journal, options=("--segment-mib", "2")) as venue:
     with Client(venue.client_config(timeout_s=1.0)) as client:
         client.call(instrument())
         fill_up()
         sent = 0
         batch = 0
-        while not logged(venue, "journal full, intake stopped"):
+        while not has_logged(venue, "journal full, intake stopped"):
             if client.next_number - client.answered < 2_000:
                 batch += 1
                 assert client.send(flow(batch, 200, first_id=200 * batch)) == 200
+            else:
+                client.wait(0.01)
             client.poll()
             assert batch < 10_000, "the disk never became full"
 """
@@ -66,7 +75,7 @@ SPACE_FREED = """
             assert "journal is full" in str(error), error
         # Once space is freed, the node resumes by itself and executes all pending commands.
         filler.unlink()
-        wait_for(lambda: logged(venue, "journal has room again, intake open"))
+        wait_for(lambda: has_logged(venue, "journal has room again, intake open"))
         client.wait_all()
         last = client.next_number - 1
         assert client.call(order(9_000_001, price=1))["kind"].tolist() == [EventKind.ACCEPTED]
@@ -96,7 +105,6 @@ NODE_STOPPED = """
 """
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 @pytest.mark.parametrize("ending", [SPACE_FREED, NODE_STOPPED], ids=["space is freed", "the node is stopped"])
 def test_a_full_disk_stops_intake_and_loses_nothing(tmp_path: Path, ending: str):
     result = on_a_small_disk(tmp_path, "-c", SCENARIO + ending, str(tmp_path))
@@ -104,25 +112,23 @@ def test_a_full_disk_stops_intake_and_loses_nothing(tmp_path: Path, ending: str)
 
 
 def test_a_file_size_limit_stops_intake_until_it_is_raised_and_loses_nothing(tmp_path: Path):
-    def has_logged(event: str) -> bool:
-        return any(event in line for line in list(venue.log))
-
     def set_size_limit(size_bytes: int) -> None:
-        assert venue.process is not None
-        resource.prlimit(venue.process.pid, resource.RLIMIT_FSIZE, (size_bytes, resource.RLIM_INFINITY))
+        resource.prlimit(popen(venue).pid, resource.RLIMIT_FSIZE, (size_bytes, resource.RLIM_INFINITY))
 
     with external_driver() as driver, SupervisedNode(tmp_path / "journal", aeron_dir=driver) as venue:
         with Client(venue.client_config()) as client:
             client.call(instrument())
             set_size_limit(1 << 20)  # smaller than a segment
             batch = 0
-            while not has_logged("journal full, intake stopped"):
+            while not has_logged(venue, "journal full, intake stopped"):
                 if client.next_number - client.answered < 20_000:
                     batch += 1
                     assert client.send(flow(batch, 200, first_id=200 * batch)) == 200
+                else:
+                    client.wait(0.01)
                 client.poll()
                 assert batch < 2_000, "the limit was never reached"
-            assert has_logged("File too large; raise the limit on file sizes (prlimit --fsize, LimitFSIZE), and")
+            assert has_logged(venue, "File too large; raise the limit on file sizes (prlimit --fsize, LimitFSIZE), and")
             answered = client.answered
             assert {command.number for command in stamped(venue.journal)} >= set(range(1, answered + 1))
             set_size_limit(resource.RLIM_INFINITY)
@@ -146,18 +152,8 @@ main()
 """
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_a_flow_whose_journal_may_not_grow_reports_the_nodes_log(tmp_path: Path):
-    flow = (
-        "flow",
-        "synthetic",
-        "--operations",
-        "2500000",
-        "--segment-mib",
-        "2",
-        "--journal",
-        str(tmp_path / "journal"),
-    )
+    flow = "flow", "synthetic", "--operations", "2500000", "--segment-mib", "2", "--journal", str(tmp_path / "journal")
     result = on_a_small_disk(tmp_path, "-c", SHORT_TIMEOUT_FLOW, *flow)
     assert (result.returncode, result.stdout) == (1, "")
     stderr = result.stderr
@@ -168,7 +164,6 @@ def test_a_flow_whose_journal_may_not_grow_reports_the_nodes_log(tmp_path: Path)
     assert "No space left on device" in stderr
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 @pytest.mark.parametrize("command", ["node", "demo --journal", "flow synthetic --operations 1 --journal"])
 def test_too_little_disk_space_reports_the_space_needed_and_how_to_reduce_it(tmp_path: Path, command: str):
     result = on_a_small_disk(tmp_path, "-m", "seriatim", *command.split(), str(tmp_path / "journal"))
@@ -180,12 +175,14 @@ def test_too_little_disk_space_reports_the_space_needed_and_how_to_reduce_it(tmp
     )
 
 
-def on_a_small_disk(directory: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    """Run Python with a private 16 MiB file system mounted at `directory`."""
-    mount = 'mount -t tmpfs -o size=16m tmpfs "$1" && shift && exec "$@"'
+def on_a_small_disk(directory: Path, *arguments: str, size_mib: int = 16) -> subprocess.CompletedProcess[str]:
+    """Run Python with a private file system mounted at `directory`. May skip the test."""
+    if os.geteuid() != 0:
+        pytest.skip("mounting needs root")
+    mount = f'mount -t tmpfs -o size={size_mib}m tmpfs "$1" && shift && exec "$@"'
     command = ["unshare", "-m", "sh", "-c", mount, "sh", str(directory), sys.executable, *arguments]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60, env=environment)
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=100, env=environment)
     if "unshare failed" in result.stderr or "mount:" in result.stderr:
         pytest.skip(f"mounting is not permitted here: {result.stderr.strip()}")
     return result
@@ -211,7 +208,6 @@ os._exit(0)
 """
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_a_node_on_a_full_disk_exits_when_its_log_reader_is_gone(tmp_path: Path):
     result = on_a_small_disk(tmp_path, "-c", ORPHANED_NODE, str(tmp_path))
     assert result.returncode == 0, result.stdout + result.stderr

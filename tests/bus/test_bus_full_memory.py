@@ -2,12 +2,12 @@
 
 import os
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[2]
+from tests.bus.test_bus_full_disk import on_a_small_disk
+
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 
 CLIENTS_UNTIL_FULL = """
@@ -86,12 +86,4 @@ def in_small_memory(directory: Path, size_mib: int, *arguments: str) -> subproce
     """Run Python with a private tmpfs mounted under `directory`, passing the mount point as the last argument."""
     memory = directory / "memory"
     memory.mkdir()
-    mount = 'mount -t tmpfs -o size="$1"m tmpfs "$2" && shift 2 && exec "$@"'
-    command = ["unshare", "-m", "sh", "-c", mount, "sh", str(size_mib), str(memory), sys.executable, *arguments]
-    environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    result = subprocess.run(
-        [*command, str(memory)], capture_output=True, text=True, check=False, timeout=90, env=environment
-    )
-    if "unshare failed" in result.stderr or "mount:" in result.stderr:
-        pytest.skip(f"mounting is not permitted here: {result.stderr.strip()}")
-    return result
+    return on_a_small_disk(memory, *arguments, str(memory), size_mib=size_mib)

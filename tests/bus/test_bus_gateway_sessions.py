@@ -12,7 +12,7 @@ from seriatim.engine import EventKind
 from seriatim.errors import ConfigError, LogonRefused
 from seriatim.schemas import RefusalReason, RejectReason, Roles
 from seriatim.sequencer.node import Node
-from tests.bus.bus_help import instrument, order
+from tests.bus.bus_help import instrument, order, small_config
 
 KEYS = {"": b"venue", "desk": b"desk's", "fix": b"gateway's", "control": b"control's"}
 USERS = (
@@ -24,14 +24,7 @@ USERS = (
 
 @pytest.fixture
 def config(tmp_path: Path, aeron_dir: str) -> NodeConfig:
-    return NodeConfig(
-        journal=tmp_path / "journal",
-        aeron_dir=aeron_dir,
-        own_driver=False,
-        key=KEYS[""],
-        users=USERS,
-        segment_bytes=2 << 20,
-    )
+    return small_config(tmp_path / "journal", aeron_dir, key=KEYS[""], users=USERS)
 
 
 def as_user(config: NodeConfig, user: str) -> ClientConfig:

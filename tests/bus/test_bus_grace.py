@@ -7,8 +7,7 @@ from pathlib import Path
 from seriatim.client import Client
 from seriatim.engine import CancelOn, CancelOrder, ConfigureSession, EventKind
 from seriatim.schemas import CancelReason, Side
-from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, external_driver, instrument, order, replayed, wait_for
+from tests.bus.bus_help import counters, external_driver, instrument, order, replayed, small_node, wait_for
 
 LONG, SHORT = (ConfigureSession(CancelOn.DISCONNECT, grace_ns) for grace_ns in (10**13, 10**9))
 """`LONG` lasts hours, so it never expires before the client reconnects, even on a busy machine."""
@@ -32,11 +31,7 @@ os.kill(os.getpid(), signal.SIGKILL)
 
 
 def test_a_killed_clients_orders_stay_live_only_during_the_grace_period(journal: Path):
-    with (
-        external_driver() as driver,
-        SupervisedNode(journal, aeron_dir=driver, options=SMALL_SEGMENTS) as venue,
-        Client(venue.client_config()) as other,
-    ):
+    with external_driver() as driver, small_node(journal, driver) as venue, Client(venue.client_config()) as other:
         other.call(instrument())
         arguments = driver, venue.ingress, venue.key.decode(), str(LONG.grace_ns), str(SHORT.grace_ns)
         result = subprocess.run(
@@ -57,7 +52,7 @@ def test_a_killed_clients_orders_stay_live_only_during_the_grace_period(journal:
 
 
 def test_a_node_restart_counts_as_a_disconnect(journal: Path):
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal) as venue:
         with Client(venue.client_config()) as trader, Client(venue.client_config()) as closed_client:
             trader.call(instrument())
             for client, settings in ((trader, LONG), (closed_client, SHORT)):

@@ -14,7 +14,7 @@ from seriatim.engine import EventKind, NewOrder, SetNumbers, Side, command_body
 from seriatim.schemas import RejectReason
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, replayed, wait_for
+from tests.bus.bus_help import counters, instrument, replayed, small_node, wait_for
 
 KEY = "order 17 of the web page"
 ORDER = NewOrder(17, 1, Side.BUY, 10, 100)
@@ -48,7 +48,7 @@ def start_from_a_snapshot(venue: SupervisedNode) -> None:
 def test_an_order_resent_with_the_same_key_trades_once(
     meanwhile: Callable[[SupervisedNode], None] | None, journal: Path
 ):
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as other:
+    with small_node(journal) as venue, Client(venue.client_config()) as other:
         other.call(instrument())
         with Client(venue.client_config()) as gateway:
             session = gateway.session

@@ -12,8 +12,7 @@ from seriatim.engine import EventKind
 from seriatim.errors import ConfigError, IngressTaken
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.service.channel_lock import address, has_fixed_address
-from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, order, wait_for
+from tests.bus.bus_help import free_udp_port, instrument, order, small_config, small_node, wait_for
 
 KEY = b"a key for channels that are not IPC"
 
@@ -27,18 +26,7 @@ def _log_to_the_standard_output() -> None:
 @pytest.fixture
 def config(tmp_path: Path, aeron_dir: str) -> Callable[..., NodeConfig]:
     """A factory of node settings, each with its own journal on the shared driver."""
-
-    def make(name: str, *ingress: str) -> NodeConfig:
-        return NodeConfig(
-            journal=tmp_path / name,
-            ingress=ingress,
-            aeron_dir=aeron_dir,
-            own_driver=False,
-            segment_bytes=2 << 20,
-            key=KEY,
-        )
-
-    return make
+    return lambda name, *ingress: small_config(tmp_path / name, aeron_dir, ingress=ingress, key=KEY)
 
 
 @pytest.mark.parametrize("same_channel", [IPC, "aeron:ipc?alias=second"])
@@ -69,7 +57,7 @@ def test_nodes_on_different_channels_share_a_driver(config, aeron_dir: str):
 
 
 def test_a_killed_node_restarts_at_once(tmp_path: Path, aeron_dir: str):
-    with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
+    with small_node(tmp_path / "journal", aeron_dir) as venue:
         with Client(venue.client_config()) as client:
             client.call(instrument())
         venue.kill()

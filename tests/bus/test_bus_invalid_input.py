@@ -3,7 +3,6 @@
 import random
 import struct
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack
 
 import pytest
 
@@ -38,14 +37,24 @@ def open_raw(venue: SupervisedNode) -> Iterator[Callable[[], RawConnection]]:
         yield factory
 
 
+@pytest.fixture
+def raw(open_raw: Callable[[], RawConnection]) -> RawConnection:
+    return open_raw()
+
+
+@pytest.fixture
+def opened(raw: RawConnection) -> SessionOpened:
+    """A session that is logged on over `raw`."""
+    return raw.log_on()
+
+
 @pytest.fixture(autouse=True)
 def _other_clients_are_served(venue: SupervisedNode, client: Client) -> Iterator[None]:
     """Check that a well-behaved client is served before and after each test."""
     assert client.call(order(1, price=1))["kind"].tolist() == [EventKind.ACCEPTED]
     yield
     assert client.call(order(2, price=1))["kind"].tolist() == [EventKind.ACCEPTED]
-    assert venue.process is not None
-    assert venue.process.poll() is None
+    assert venue.is_running
 
 
 def counter_increased(venue: SupervisedNode, label: str, by: int) -> Callable[[], bool]:
@@ -62,9 +71,9 @@ def test_random_bytes_are_counted_and_dropped(venue: SupervisedNode, open_raw):
     wait_for(bad_frames_counted)
 
 
-def test_a_command_frame_truncated_at_any_length_is_a_bad_frame(venue: SupervisedNode, open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_a_command_frame_truncated_at_any_length_is_a_bad_frame(
+    venue: SupervisedNode, raw: RawConnection, opened: SessionOpened
+):
     complete = frame(opened, 1, order(1, price=1).encode())
     bad_frames_counted = counter_increased(venue, "bad frames", by=len(complete) - 1)
     for length in range(1, len(complete)):
@@ -74,18 +83,14 @@ def test_a_command_frame_truncated_at_any_length_is_a_bad_frame(venue: Supervise
     assert raw.receive(Accepted).cl_ord_id == 1
 
 
-def test_bodies_truncated_at_any_length_are_rejected_by_the_engine(open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_bodies_truncated_at_any_length_are_rejected_by_the_engine(raw: RawConnection, opened: SessionOpened):
     body = order(1, price=1).encode()
     for number, length in enumerate(range(len(body)), 1):
         raw.send(frame(opened, number, body[:length]))
         assert raw.receive(Rejected).reason == RejectReason.MALFORMED
 
 
-def test_an_oversized_message_is_a_bad_frame(venue: SupervisedNode, open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_an_oversized_message_is_a_bad_frame(venue: SupervisedNode, raw: RawConnection, opened: SessionOpened):
     bad_frames_counted = counter_increased(venue, "bad frames", by=2)
     raw.send(bytes(70_000))
     raw.send(frame(opened, 1, bytes(1_000_000)))
@@ -94,9 +99,7 @@ def test_an_oversized_message_is_a_bad_frame(venue: SupervisedNode, open_raw):
     assert raw.receive(Accepted).cl_ord_id == 1
 
 
-def test_a_body_above_the_limit_is_refused_as_too_long(open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_a_body_above_the_limit_is_refused_as_too_long(raw: RawConnection, opened: SessionOpened):
     raw.send(frame(opened, 1, bytes(16 * 1024 + 1)))
     assert raw.refusal().reason == RefusalReason.TOO_LONG
     raw.send(frame(opened, 1, bytes(16 * 1024)))
@@ -104,9 +107,7 @@ def test_a_body_above_the_limit_is_refused_as_too_long(open_raw):
 
 
 @pytest.mark.parametrize("length", [1, 2**16, 2**31 - 1, 2**31, 2**32 - 1])
-def test_a_wrong_body_length_is_refused(open_raw, length: int):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_a_wrong_body_length_is_refused(raw: RawConnection, opened: SessionOpened, length: int):
     body = order(1, price=1).encode()
     raw.send(frame(opened, 1, body, body_length=len(body) + length if length == 1 else length))
     assert raw.refusal().reason in (RefusalReason.BAD_FRAME, RefusalReason.TOO_LONG)
@@ -120,10 +121,8 @@ def test_a_wrong_body_length_is_refused(open_raw, length: int):
     ids=str,
 )
 def test_a_wrong_block_length_template_or_schema_is_a_bad_frame(
-    venue: SupervisedNode, open_raw, offset: int, value: int
+    venue: SupervisedNode, raw: RawConnection, opened: SessionOpened, offset: int, value: int
 ):
-    raw = open_raw()
-    opened = raw.log_on()
     body = order(1, price=1).encode()
     corrupt = bytearray(frame(opened, 1, body))
     struct.pack_into("<H", corrupt, offset, value)
@@ -134,9 +133,7 @@ def test_a_wrong_block_length_template_or_schema_is_a_bad_frame(
     assert raw.receive(Accepted).cl_ord_id == 1
 
 
-def test_a_newer_version_with_a_longer_block_is_read_as_sbe_prescribes(open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_a_newer_version_with_a_longer_block_is_read_as_sbe_prescribes(raw: RawConnection, opened: SessionOpened):
     body = order(1, price=1).encode()
     complete = bytearray(frame(opened, 1, body))
     struct.pack_into("<H", complete, 0, 32 + 8)
@@ -185,9 +182,8 @@ HOSTILE_CHANNELS = [
 
 @pytest.mark.parametrize("channel", HOSTILE_CHANNELS, ids=lambda channel: repr(channel[:40]))
 def test_a_hostile_channel_in_a_connect_is_refused_and_the_next_one_is_served(
-    venue: SupervisedNode, open_raw, channel: bytes
+    venue: SupervisedNode, raw: RawConnection, channel: bytes
 ):
-    raw = open_raw()
     refusals_counted = counter_increased(venue, "refused", by=1)
     fields = raw.connect_message("")[:-2]
     raw.send(fields + struct.pack("<H", len(channel)) + channel)
@@ -196,8 +192,7 @@ def test_a_hostile_channel_in_a_connect_is_refused_and_the_next_one_is_served(
     raw.send(raw.logon_message())
 
 
-def test_a_connect_whose_channel_is_longer_than_the_message_is_a_bad_frame(venue: SupervisedNode, open_raw):
-    raw = open_raw()
+def test_a_connect_whose_channel_is_longer_than_the_message_is_a_bad_frame(venue: SupervisedNode, raw: RawConnection):
     bad_frames_counted = counter_increased(venue, "bad frames", by=3)
     raw.send(raw.connect_message("")[:-2] + b"\xff\xffaeron:ipc")
     raw.send(raw.connect_message("")[:-2])
@@ -205,16 +200,14 @@ def test_a_connect_whose_channel_is_longer_than_the_message_is_a_bad_frame(venue
     wait_for(bad_frames_counted)
 
 
-def test_a_client_of_another_protocol_version_is_refused(venue: SupervisedNode, open_raw):
-    raw = open_raw()
+def test_a_client_of_another_protocol_version_is_refused(venue: SupervisedNode, raw: RawConnection):
     refusals_counted = counter_increased(venue, "refused", by=1)
     raw.send(raw.connect_message(version=PROTOCOL_VERSION + 1))
     wait_for(refusals_counted)
     raw.connect()
 
 
-def test_back_to_back_connects_get_a_response(open_raw):
-    raw = open_raw()
+def test_back_to_back_connects_get_a_response(raw: RawConnection):
     raw.send(raw.connect_message(version=PROTOCOL_VERSION + 1))
     raw.connect()
     # The last `Connect` wins, even after one that requested a different response stream.
@@ -224,8 +217,7 @@ def test_back_to_back_connects_get_a_response(open_raw):
     raw.receive(SessionOpened)
 
 
-def test_a_flood_of_connects_leaves_one_response_stream(venue: SupervisedNode, open_raw):
-    raw = open_raw()
+def test_a_flood_of_connects_leaves_one_response_stream(venue: SupervisedNode, raw: RawConnection):
     for _ in range(300):
         raw.send(raw.connect_message())
     raw.connect()
@@ -239,8 +231,7 @@ def test_a_flood_of_connects_leaves_one_response_stream(venue: SupervisedNode, o
     wait_for(lambda: streams() <= 1)
 
 
-def test_a_logon_with_garbage_is_refused(venue: SupervisedNode, open_raw):
-    raw = open_raw()
+def test_a_logon_with_garbage_is_refused(venue: SupervisedNode, raw: RawConnection):
     raw.connect()
     for session in (0, 1, 2**32 - 1):
         message = bytearray(raw.logon_message(session))
@@ -279,9 +270,9 @@ def test_frames_of_another_session_are_refused_and_do_not_disturb_it(open_raw):
     assert owner.receive(Accepted).cl_ord_id == 1
 
 
-def test_a_command_number_gap_is_refused_once_and_consumes_no_number(venue: SupervisedNode, open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_a_command_number_gap_is_refused_once_and_consumes_no_number(
+    venue: SupervisedNode, raw: RawConnection, opened: SessionOpened
+):
     refusals_counted = counter_increased(venue, "refused", by=10)
     for number in range(5, 15):
         raw.send(frame(opened, number, order(number, price=1).encode()))
@@ -293,9 +284,7 @@ def test_a_command_number_gap_is_refused_once_and_consumes_no_number(venue: Supe
     assert not any(isinstance(message, Refused) for message in raw.inbox)
 
 
-def test_duplicate_command_numbers_get_their_outcome_and_are_executed_once(open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_duplicate_command_numbers_get_their_outcome_and_are_executed_once(raw: RawConnection, opened: SessionOpened):
     body = order(1, price=1).encode()
     raw.send(frame(opened, 1, body))
     accepted = raw.receive(Accepted)
@@ -312,9 +301,7 @@ def test_duplicate_command_numbers_get_their_outcome_and_are_executed_once(open_
     assert (refusal.reason, refusal.expected) == (RefusalReason.OUTCOME_FORGOTTEN, 3)
 
 
-def test_a_wrong_checksum_is_refused_and_the_number_stays_free(open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_a_wrong_checksum_is_refused_and_the_number_stays_free(raw: RawConnection, opened: SessionOpened):
     body = order(1, price=1).encode()
     raw.send(frame(opened, 1, body, crc=0))
     assert raw.refusal().reason == RefusalReason.BAD_CRC
@@ -323,17 +310,13 @@ def test_a_wrong_checksum_is_refused_and_the_number_stays_free(open_raw):
 
 
 @pytest.mark.parametrize(("number", "acked"), [(0, 0), (2**64 - 1, 0), (2**63, 2**64 - 1), (2, 2**64 - 1)])
-def test_extreme_numbers_are_refused(open_raw, number: int, acked: int):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_extreme_numbers_are_refused(raw: RawConnection, opened: SessionOpened, number: int, acked: int):
     raw.send(frame(opened, number, order(1).encode(), acked_through=acked))
     assert raw.refusal().expected == 1
 
 
 @pytest.mark.parametrize("acked", [1, 2**64 - 1])
-def test_acknowledging_a_command_before_its_response_is_refused(open_raw, acked: int):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_acknowledging_a_command_before_its_response_is_refused(raw: RawConnection, opened: SessionOpened, acked: int):
     body = order(1, price=1).encode()
     raw.send(frame(opened, 1, body, acked_through=acked))
     assert raw.refusal().reason == RefusalReason.BAD_FRAME
@@ -341,9 +324,9 @@ def test_acknowledging_a_command_before_its_response_is_refused(open_raw, acked:
     assert raw.receive(Accepted).cl_ord_id == 1
 
 
-def test_node_to_client_messages_are_not_accepted_as_commands(venue: SupervisedNode, open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_node_to_client_messages_are_not_accepted_as_commands(
+    venue: SupervisedNode, raw: RawConnection, opened: SessionOpened
+):
     bad_frames_counted = counter_increased(venue, "bad frames", by=1)
     raw.send(opened.encode())
     wait_for(bad_frames_counted)
@@ -352,9 +335,9 @@ def test_node_to_client_messages_are_not_accepted_as_commands(venue: SupervisedN
         assert raw.receive(Rejected).reason in (RejectReason.MALFORMED, RejectReason.UNKNOWN_COMMAND)
 
 
-def test_a_heartbeat_from_a_client_is_a_bad_frame_and_its_session_continues(venue: SupervisedNode, open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_a_heartbeat_from_a_client_is_a_bad_frame_and_its_session_continues(
+    venue: SupervisedNode, raw: RawConnection, opened: SessionOpened
+):
     bad_frames_counted = counter_increased(venue, "bad frames", by=1)
     raw.send(Heartbeat(time=0, seq=0).encode())
     wait_for(bad_frames_counted)
@@ -362,9 +345,7 @@ def test_a_heartbeat_from_a_client_is_a_bad_frame_and_its_session_continues(venu
     assert raw.receive(Accepted).cl_ord_id == 1
 
 
-def test_commands_after_a_logoff_are_refused(open_raw):
-    raw = open_raw()
-    opened = raw.log_on()
+def test_commands_after_a_logoff_are_refused(raw: RawConnection, opened: SessionOpened):
     raw.send(frame(opened, 1, Logoff().encode()))
     raw.receive(SessionClosed)
     raw.send(frame(opened, 2, order(1).encode()))
@@ -374,28 +355,27 @@ def test_commands_after_a_logoff_are_refused(open_raw):
 def test_mutated_frames_never_stop_the_node(venue: SupervisedNode, open_raw):
     """Seeded fuzzing: batches of valid messages with random bytes changed, over several connections."""
     rng = random.Random(SEED)
-    with ExitStack():
-        raws = [open_raw() for _ in range(3)]
-        logons = [raw.log_on() for raw in raws]
-        before = counters(venue.aeron_dir)
-        for _ in range(3_000):
-            index = rng.randrange(3)
-            raw, opened = raws[index], logons[index]
-            number = rng.choice((0, 1, 2, 3, rng.randrange(2**64)))
-            parts = [
-                frame(opened, number, order(rng.randrange(2**64), price=rng.choice((0, 1, -1, 5))).encode()),
-                raw.logon_message(rng.choice((0, opened.session, 2**32 - 1))),
-                Connect(
-                    correlation_id=1,
-                    response_stream=raw.stream,
-                    protocol_version=PROTOCOL_VERSION,
-                    response_channel="aeron:ipc",
-                ).encode(),
-            ]
-            message = bytearray(b"".join(rng.choices(parts, weights=(8, 1, 1), k=rng.randrange(1, 4))))
-            for _ in range(rng.randrange(0, 4)):
-                message[rng.randrange(len(message))] = rng.randrange(256)
-            raw.send(bytes(message))
-            raw.poll()
+    raws = [open_raw() for _ in range(3)]
+    logons = [raw.log_on() for raw in raws]
+    before = counters(venue.aeron_dir)
+    for _ in range(3_000):
+        index = rng.randrange(3)
+        raw, opened = raws[index], logons[index]
+        number = rng.choice((0, 1, 2, 3, rng.randrange(2**64)))
+        parts = [
+            frame(opened, number, order(rng.randrange(2**64), price=rng.choice((0, 1, -1, 5))).encode()),
+            raw.logon_message(rng.choice((0, opened.session, 2**32 - 1))),
+            Connect(
+                correlation_id=1,
+                response_stream=raw.stream,
+                protocol_version=PROTOCOL_VERSION,
+                response_channel="aeron:ipc",
+            ).encode(),
+        ]
+        message = bytearray(b"".join(rng.choices(parts, weights=(8, 1, 1), k=rng.randrange(1, 4))))
+        for _ in range(rng.randrange(0, 4)):
+            message[rng.randrange(len(message))] = rng.randrange(256)
+        raw.send(bytes(message))
+        raw.poll()
     wait_for(lambda: counters(venue.aeron_dir)["bad frames"] > before["bad frames"] + 100)
     assert counters(venue.aeron_dir)["refused"] > before["refused"]

@@ -7,14 +7,12 @@ import numpy as np
 import pytest
 
 from seriatim._transport.connection import LoggedOn
-from seriatim.aeron import CncFile
 from seriatim.client import Client, Link, LinkSession
 from seriatim.engine import COMMAND, CancelOn, CommandKind, ConfigureSession, DropCopy, EventKind
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, SessionEnded
 from seriatim.schemas import Logoff, OrdType, RefusalReason, Side, TimeInForce
-from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all, wait_for
+from tests.bus.bus_help import counters, flow, instrument, order, send_all, small_node, wait_for
 
 SESSION_COUNT = 300
 
@@ -23,12 +21,6 @@ SESSION_COUNT = 300
 def link(venue: SupervisedNode) -> Iterator[Link]:
     with Link(venue.client_config()) as link:
         yield link
-
-
-def connections(aeron_dir: str) -> int:
-    """Return the node's connection count."""
-    with CncFile(aeron_dir) as file:
-        return next(counter.value for counter in file.counters.find(COUNTER_TYPE_ID) if counter.label == "connections")
 
 
 def read_all(link: Link, sessions: list[LinkSession], count: int) -> dict[int, list[np.ndarray]]:
@@ -62,7 +54,7 @@ def test_many_sessions_log_on_at_once_over_one_connection(venue: SupervisedNode,
     received = read_all(link, sessions, SESSION_COUNT)
     assert all(len(events) == 1 and events[0]["number"] == 1 for events in received.values())
     assert all(session.answered == 1 for session in sessions)
-    wait_for(lambda: connections(venue.aeron_dir) == 1)
+    wait_for(lambda: counters(venue.aeron_dir)["connections"] == 1)
 
 
 def test_a_flooding_session_does_not_starve_another(link: Link):
@@ -118,8 +110,7 @@ def test_a_refused_logon_reports_its_reason_and_does_not_affect_other_sessions(l
 
 
 def test_all_sessions_log_on_again_after_a_node_crash(journal: Path, aeron_dir: str):
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
-    with venue, Link(venue.client_config(recorder="")) as link:
+    with small_node(journal, aeron_dir) as venue, Link(venue.client_config(recorder="")) as link:
         maker, taker, *others = link.sessions(20)
         maker.call(instrument())
         maker.call(order(1, price=9))
@@ -199,8 +190,7 @@ def test_a_logoff_ends_only_its_session_which_can_log_on_again(link: Link):
 
 
 def test_a_session_that_cannot_reconnect_raises_on_its_next_call_and_the_others_resume(journal: Path, aeron_dir: str):
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
-    with venue, Link(venue.client_config(recorder="")) as link:
+    with small_node(journal, aeron_dir) as venue, Link(venue.client_config(recorder="")) as link:
         taken_over, other_session = link.sessions(2)
         other_session.call(instrument())
         venue.kill()

@@ -19,8 +19,8 @@ from seriatim.schemas.dynamic import bundled_ir
 from seriatim.tools.drill.coverage import packed_blocks
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all
+from seriatim.tools.supervisor.node import UDP_INGRESS
+from tests.bus.bus_help import flow, instrument, order, send_all, small_node
 
 
 def run(journal: Path, aeron_dir: str, *options: str) -> tuple[dict[str, object], list[int]]:
@@ -28,7 +28,7 @@ def run(journal: Path, aeron_dir: str, *options: str) -> tuple[dict[str, object]
 
     Return the node's final state, and the response's kind and reason.
     """
-    with SupervisedNode(journal, aeron_dir=aeron_dir, options=(*SMALL_SEGMENTS, *options)) as venue:
+    with small_node(journal, aeron_dir, *options) as venue:
         with Client(venue.client_config(timeout_s=20.0)) as client:
             client.call(instrument())
             response = client.call(order(0))
@@ -50,7 +50,7 @@ def test_a_newer_logic_version_applies_from_a_restart_and_history_keeps_the_old_
 
 def test_startup_logs_a_logic_version_upgrade_once_with_its_consequences(journal: Path, aeron_dir: str):
     def logged_upgrades(*options: str) -> list[dict[str, Any]]:
-        with SupervisedNode(journal, aeron_dir=aeron_dir, options=(*SMALL_SEGMENTS, *options)) as venue:
+        with small_node(journal, aeron_dir, *options) as venue:
             lines = [json.loads(line) for line in venue.log]
             venue.stop()
         return [line for line in lines if line["event"].startswith("logic version raised")]
@@ -99,7 +99,7 @@ def test_a_log_with_an_unknown_logic_version_is_refused(journal: Path, aeron_dir
 
 def raised_formats(journal: Path, aeron_dir: str, *options: str) -> list[tuple[int, int]]:
     """Make a node write large blocks, and return the (from, to) format upgrades that it logged."""
-    with SupervisedNode(journal, aeron_dir=aeron_dir, options=(*SMALL_SEGMENTS, *options)) as venue:
+    with small_node(journal, aeron_dir, *options) as venue:
         lines = [json.loads(line) for line in venue.log if "journal format raised" in line]
         with Client(venue.client_config(timeout_s=20.0)) as client:
             client.call(instrument())

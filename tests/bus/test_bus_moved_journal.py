@@ -12,7 +12,7 @@ from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.errors import LogonRefused
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, replayed, wait_for
+from tests.bus.bus_help import instrument, order, replayed, small_node, wait_for
 
 NOTICED_WITHIN_S = 1.0
 
@@ -25,7 +25,7 @@ def logged_error(venue: SupervisedNode, event: str, times: int = 1) -> str:
 
 def test_a_moved_journal_stops_intake_within_a_second_until_it_is_moved_back(tmp_path: Path):
     journal, new_path = tmp_path / "journal", tmp_path / "elsewhere"
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal) as venue:
         with Client(venue.client_config()) as client:
             client.call(instrument())
             detection_times_s = []

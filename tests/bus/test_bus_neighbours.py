@@ -20,20 +20,25 @@ from seriatim.tools.bench.neighbours import (
     started,
 )
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters
+from tests.bus.bus_help import counters, external_driver, small_node
 
 pytestmark = pytest.mark.serial
 
 BOUND_S = 5.0
+LIVENESS_NS = 2_000_000_000
+"""The driver's client liveness timeout. Each test waits this long for the end of a killed neighbour."""
 SECONDS = 4.0
-"""Longer than this driver's client liveness timeout of 3.5 s."""
+"""Longer than this driver's client liveness timeout."""
 
 
 @pytest.fixture(scope="module")
-def shared_node(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) -> Iterator[SupervisedNode]:
+def shared_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SupervisedNode]:
     """A node shared with each kind of noisy neighbour."""
     directory: Path = tmp_path_factory.mktemp("crowded")
-    with SupervisedNode(directory / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
+    with (
+        external_driver(client_liveness_timeout_ns=LIVENESS_NS) as aeron_dir,
+        small_node(directory / "journal", aeron_dir) as venue,
+    ):
         with Client(venue.client_config()) as client:
             define_instruments(client)
         yield venue

@@ -16,8 +16,8 @@ from seriatim.client import Client
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.sequencer.node import Node, conductor
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
+from tests.bus.command_line import SERIATIM
 
-SERIATIM = [sys.executable, "-m", "seriatim"]
 FORKING = """
 import os, sys
 from pathlib import Path

@@ -24,7 +24,7 @@ from seriatim.schemas import AssignedKind, OptionalSide, RefusalReason, RejectRe
 from seriatim.sequencer.node import Node
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, small_config
 
 ACCOUNT, GROUP, IOC = AssignedKind.ACCOUNT, AssignedKind.SELF_TRADE_GROUP, TimeInForce.IMMEDIATE_OR_CANCEL
 DESK = '[desk]\nkey-file = "desk.key"\nroles = ["trade"]\n'
@@ -38,14 +38,7 @@ USERS = (
 
 @pytest.fixture
 def config(tmp_path: Path, aeron_dir: str) -> NodeConfig:
-    return NodeConfig(
-        journal=tmp_path / "journal",
-        aeron_dir=aeron_dir,
-        own_driver=False,
-        key=KEYS[""],
-        users=USERS,
-        segment_bytes=2 << 20,
-    )
+    return small_config(tmp_path / "journal", aeron_dir, key=KEYS[""], users=USERS)
 
 
 def client(config: NodeConfig, user: str, session: int = 0) -> Client:

@@ -3,8 +3,7 @@
 import os
 import signal
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
@@ -13,14 +12,7 @@ import pytest
 from seriatim.client import Client
 from seriatim.config import IPC
 from seriatim.engine import EventKind
-from seriatim.errors import (
-    Disconnected,
-    LogonRefused,
-    OutcomeForgotten,
-    OutcomeUnknown,
-    SeriatimError,
-    SessionExpired,
-)
+from seriatim.errors import Disconnected, LogonRefused, OutcomeForgotten, OutcomeUnknown, SeriatimError, SessionExpired
 from seriatim.journal import JournalReader
 from seriatim.schemas import (
     CloseSession,
@@ -42,8 +34,11 @@ from tests.bus.bus_help import (
     instrument,
     numbers_by_session,
     order,
+    popen,
     replayed,
+    small_node,
     stamped,
+    suspended,
     wait_for,
 )
 from tests.bus.raw_connection import frame, raw_connections
@@ -82,17 +77,6 @@ def test_an_acknowledged_outcome_is_forgotten_and_an_unused_number_is_a_value_er
     assert client.call(order(3, price=41))["number"].tolist() == [3]
 
 
-@contextmanager
-def suspended(venue: SupervisedNode) -> Iterator[None]:
-    """Suspend the node's process with SIGSTOP."""
-    assert venue.process is not None
-    os.kill(venue.process.pid, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        os.kill(venue.process.pid, signal.SIGCONT)
-
-
 def test_a_command_without_a_response_is_unknown_until_its_outcome_is_queried(venue: SupervisedNode):
     with Client(venue.client_config(timeout_s=0.3)) as client:
         client.call(order(1, price=42))
@@ -108,11 +92,9 @@ def test_a_command_without_a_response_is_unknown_until_its_outcome_is_queried(ve
 
 
 def test_commands_stay_unknown_while_the_node_is_down(journal: Path, aeron_dir: str):
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
-    with venue, Client(venue.client_config(timeout_s=0.3, reconnect_s=0.5)) as client:
+    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=0.3, reconnect_s=0.5)) as client:
         client.call(instrument())
-        assert venue.process is not None
-        os.kill(venue.process.pid, signal.SIGSTOP)
+        os.kill(popen(venue).pid, signal.SIGSTOP)
         client.submit(order(1))
         venue.kill()
         with pytest.raises(OutcomeUnknown, match=r"2 to 2 .* no node took session"):
@@ -147,7 +129,7 @@ def test_the_last_client_to_claim_a_session_wins_and_the_other_stays_disconnecte
     channel: str, journal: Path, aeron_dir: str
 ):
     ingress = IPC if channel == "ipc" else UDP_INGRESS.format(port=free_udp_port())
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, ingress=ingress, options=SMALL_SEGMENTS)
+    venue = small_node(journal, aeron_dir, ingress=ingress)
     results: dict[str, BaseException | None] = {}
     has_traded = {"first": threading.Event(), "second": threading.Event()}
 
@@ -189,7 +171,7 @@ def test_a_client_replaced_without_notice_does_not_reclaim_the_session_after_a_c
     channel: str, loser_first: bool, journal: Path, aeron_dir: str
 ):
     ingress = IPC if channel == "ipc" else UDP_INGRESS.format(port=free_udp_port())
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, ingress=ingress, options=SMALL_SEGMENTS)
+    venue = small_node(journal, aeron_dir, ingress=ingress)
 
     def assert_replaced(client: Client) -> None:
         for operation in (client.poll, lambda: client.call(order(9))):
@@ -245,7 +227,7 @@ def test_an_idle_session_expires_and_a_later_logon_reports_it(journal: Path):
 
 
 def test_a_session_id_lost_in_a_relaxed_crash_is_not_reused(journal: Path, aeron_dir: str):
-    venue = SupervisedNode(journal, aeron_dir=aeron_dir, durability="relaxed", options=SMALL_SEGMENTS)
+    venue = small_node(journal, aeron_dir, durability="relaxed")
     session_ids: list[int] = []
     lost = 0
     with venue:

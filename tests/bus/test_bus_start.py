@@ -17,8 +17,8 @@ from seriatim.errors import ConfigError
 from seriatim.journal import JournalReader, JournalWriter
 from seriatim.sequencer.node import Node
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS
-from tests.bus.test_bus_command_line import SERIATIM, assert_fails, run_subprocess
+from tests.bus.bus_help import SMALL_SEGMENTS, popen, small_config, small_node
+from tests.bus.command_line import SERIATIM, assert_fails, run, run_subprocess
 
 
 def test_a_refused_start_leaves_no_journal(journal: Path, tmp_path: Path, aeron_dir: str):
@@ -26,26 +26,24 @@ def test_a_refused_start_leaves_no_journal(journal: Path, tmp_path: Path, aeron_
     unrelated.mkdir()
     (unrelated / "thesis.txt").touch()
     own_directory = ("--aeron-dir", str(tmp_path / "driver"))
-    assert_fails(run_subprocess("node", journal, "--aeron-dir", unrelated), "unrelated", "choose a new directory")
-    assert_fails(run_subprocess("node", journal, "--aeron-dir", ""), "--aeron-dir", "is empty")
-    assert_fails(run_subprocess("driver", "--aeron-dir", ""), "--aeron-dir", "is empty")
+    assert_fails(run("node", journal, "--aeron-dir", unrelated), "unrelated", "choose a new directory")
+    assert_fails(run("node", journal, "--aeron-dir", ""), "--aeron-dir", "is empty")
+    assert_fails(run("driver", "--aeron-dir", ""), "--aeron-dir", "is empty")
     assert_fails(run_subprocess("node", journal, "--aeron-dir", "bad\udcff"), "--aeron-dir", "is not UTF-8")
-    assert_fails(run_subprocess("node", journal, "--outside-driver", *own_directory), "no media driver runs in")
-    assert_fails(run_subprocess("node", journal, "--aeron-dir", aeron_dir), "a media driver is running in")
+    assert_fails(run("node", journal, "--outside-driver", *own_directory), "no media driver runs in")
+    assert_fails(run("node", journal, "--aeron-dir", aeron_dir), "a media driver is running in")
     duplicate_ingress = ("--ingress", "aeron:ipc", "--ingress", "aeron:ipc")
     assert_fails(
-        run_subprocess("node", journal, *own_directory, *duplicate_ingress),
-        "channel 'aeron:ipc' is given twice; specify it once",
+        run("node", journal, *own_directory, *duplicate_ingress), "channel 'aeron:ipc' is given twice; specify it once"
     )
     equivalent_ingress = ("--ingress", "aeron:ipc?term-length=64k", "--ingress", "aeron:ipc")
     assert_fails(
-        run_subprocess("node", journal, *own_directory, *equivalent_ingress),
+        run("node", journal, *own_directory, *equivalent_ingress),
         "'aeron:ipc' is given twice, also as 'aeron:ipc?term-length=64k'",
     )
-    with SupervisedNode(tmp_path / "first", aeron_dir=aeron_dir, options=SMALL_SEGMENTS):
+    with small_node(tmp_path / "first", aeron_dir):
         assert_fails(
-            run_subprocess("node", journal, "--outside-driver", "--aeron-dir", aeron_dir),
-            "receives commands on aeron:ipc",
+            run("node", journal, "--outside-driver", "--aeron-dir", aeron_dir), "receives commands on aeron:ipc"
         )
     assert not journal.exists()
     assert not (tmp_path / "driver").exists()
@@ -54,9 +52,8 @@ def test_a_refused_start_leaves_no_journal(journal: Path, tmp_path: Path, aeron_
 def test_a_second_node_on_a_journal_reports_it_in_use_whatever_its_driver_options(
     journal: Path, tmp_path: Path, aeron_dir: str
 ):
-    with SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as first:
-        assert first.process is not None
-        message = f"process {first.process.pid} writes to {journal}; stop it first"
+    with small_node(journal, aeron_dir) as first:
+        message = f"process {popen(first).pid} writes to {journal}; stop it first"
         unused_directory, used_directory = ("--aeron-dir", str(tmp_path / "none")), ("--aeron-dir", aeron_dir)
         for driver in (
             used_directory,
@@ -64,7 +61,7 @@ def test_a_second_node_on_a_journal_reports_it_in_use_whatever_its_driver_option
             ("--outside-driver", *used_directory),
             ("--outside-driver", *unused_directory),
         ):
-            second = run_subprocess("node", journal, *driver)
+            second = run("node", journal, *driver)
             assert_fails(second, message)
             assert "driver" not in second.stderr
         assert not (tmp_path / "none").exists()
@@ -72,10 +69,9 @@ def test_a_second_node_on_a_journal_reports_it_in_use_whatever_its_driver_option
 
 
 def test_a_second_node_in_a_driver_directory_reports_the_running_node_and_how_to_connect(journal: Path, tmp_path: Path):
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as first:
-        assert first.process is not None
+    with small_node(journal) as first:
         second = Node(NodeConfig(journal=tmp_path / "second", aeron_dir=first.aeron_dir))
-        with pytest.raises(DriverActiveError, match=rf"a node \(process {first.process.pid}\) runs in") as refused:
+        with pytest.raises(DriverActiveError, match=rf"a node \(process {popen(first).pid}\) runs in") as refused:
             second.start()
         assert all(hint in str(refused.value) for hint in ("Client() without a Node", "--aeron-dir", "aeron_dir=…"))
         assert not (tmp_path / "second").exists()
@@ -92,20 +88,15 @@ def test_the_smallest_segment_holds_the_largest_block(
             append(*arguments, **keywords)
 
     monkeypatch.setattr(JournalWriter, "append", append_with_lock)
-    config = NodeConfig(
-        journal=journal, durability="relaxed", aeron_dir=aeron_dir, own_driver=False, segment_bytes=2 << 20
-    )
-    with (
-        Node(config),
-        Client(ClientConfig(aeron_dir=aeron_dir)) as client,
-        disk_lock,
-    ):  # blocks fill while the disk is held
+    config = small_config(journal, aeron_dir, durability="relaxed")
+    # Blocks fill while the disk is held.
+    with Node(config), Client(ClientConfig(aeron_dir=aeron_dir)) as client, disk_lock:
         for _ in range(2_000):
             client.submit(bytes(8) + rng.randbytes(4_344))  # 237 of these fill an incompressible block
         client.wait_all()
     with JournalReader(journal) as reader:
         assert max(len(block) for block in reader) > (1 << 20) - 200
-    smaller = run_subprocess("node", tmp_path / "other", "--segment-mib", "1")
+    smaller = run("node", tmp_path / "other", "--segment-mib", "1")
     assert smaller.returncode == 2
     assert "1 is not in the range 2<=x<=65536" in smaller.stderr
     with pytest.raises(ConfigError, match="segment_bytes is 1048576; it must be a whole number of at least 2097152"):
@@ -133,8 +124,7 @@ def test_the_text_log_of_a_node_has_short_lines(journal: Path, tmp_path: Path):
 
 def memory_bytes(venue: SupervisedNode) -> tuple[int, int]:
     """Return the node's mapped and resident memory."""
-    assert venue.process is not None
-    mapped, resident = Path(f"/proc/{venue.process.pid}/statm").read_text().split()[:2]
+    mapped, resident = Path(f"/proc/{popen(venue).pid}/statm").read_text().split()[:2]
     return int(mapped) * resource.getpagesize(), int(resident) * resource.getpagesize()
 
 
@@ -146,13 +136,13 @@ def test_a_node_preallocates_order_capacity_at_startup(journal: Path, aeron_dir:
             resident_bytes.append(memory_bytes(venue)[1])
             venue.stop()
     assert resident_bytes[1] - resident_bytes[0] > 0.9 * 64 * 1_000_000
-    assert_fails(run_subprocess("node", journal, "--room-orders", "-1"), "--room-orders")
+    assert_fails(run("node", journal, "--room-orders", "-1"), "--room-orders")
     with pytest.raises(ConfigError, match=r"room_orders is -1; it must be a whole number from 0 to"):
         NodeConfig(journal=journal, room_orders=-1)
 
 
 def test_a_node_without_memory_for_its_order_capacity_reports_it_and_exits(journal: Path, tmp_path: Path):
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal) as venue:
         limit = memory_bytes(venue)[0]  # enough for the default capacity
         venue.stop()
     command = [*SERIATIM, "node", str(journal), "--aeron-dir", str(tmp_path / "driver"), *SMALL_SEGMENTS]
@@ -160,5 +150,5 @@ def test_a_node_without_memory_for_its_order_capacity_reports_it_and_exits(journ
     refused = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
     assert_fails(refused, "cannot allocate 4194304 live orders", "--room-orders")
     assert not (tmp_path / "driver").exists()
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal) as venue:
         venue.stop()

@@ -20,7 +20,7 @@ SEGMENT_BYTES = 2 << 20
 PAGES = min(PAGES_MAX, SEGMENT_BYTES // RESERVED_BYTES_PER_BLOCK)
 
 
-def small_node(journal: Path, aeron_dir: str) -> Node:
+def embedded_node(journal: Path, aeron_dir: str) -> Node:
     return Node(NodeConfig(journal=journal, aeron_dir=aeron_dir, own_driver=False, segment_bytes=SEGMENT_BYTES))
 
 
@@ -32,7 +32,7 @@ def test_a_reader_misses_no_order_while_pages_are_reused_and_a_replay_agrees(jou
         return reader.next_index - 1
 
     count = 3 * PAGES + 9
-    node = small_node(journal, aeron_dir)
+    node = embedded_node(journal, aeron_dir)
     node.start()
     with JournalReader(journal) as reader, Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         client.call(instrument())
@@ -51,7 +51,7 @@ def test_a_reader_misses_no_order_while_pages_are_reused_and_a_replay_agrees(jou
 
 
 def test_a_modified_tail_is_not_moved_to_a_segment(journal: Path, aeron_dir: str):
-    node = small_node(journal, aeron_dir)
+    node = embedded_node(journal, aeron_dir)
     node.start()
     with Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         client.call(instrument())
@@ -65,7 +65,7 @@ def test_a_modified_tail_is_not_moved_to_a_segment(journal: Path, aeron_dir: str
 
 def test_large_blocks_are_moved_to_a_segment_before_all_pages_are_used(journal: Path, aeron_dir: str):
     tail_lengths, padding = [], bytes(3_000)
-    with small_node(journal, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+    with embedded_node(journal, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         for number in range(1, PAGES):
             client.call(bytes(order(number)) + padding)
             first, last = END.unpack((journal / TAIL_END_NAME).read_bytes())
@@ -77,7 +77,7 @@ def test_large_blocks_are_moved_to_a_segment_before_all_pages_are_used(journal: 
 
 
 def test_no_order_waits_for_a_page_to_be_read_from_the_disk(journal: Path, aeron_dir: str):
-    with small_node(journal, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+    with embedded_node(journal, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         client.call(instrument())
         client.call(order(1))
         with (journal / TAIL_NAME).open("rb") as tail:

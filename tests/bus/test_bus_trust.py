@@ -17,7 +17,7 @@ from seriatim.errors import ConfigError, LogonRefused
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.service.response_channel import response_channel_for
 from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, free_udp_port, instrument, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, free_udp_port, instrument, small_config, small_node, wait_for
 from tests.bus.raw_connection import RawConnection
 
 KEY = b"forty-two"
@@ -90,7 +90,7 @@ def test_a_key_file_is_random_private_and_never_overwritten(tmp_path: Path):
 
 def test_a_udp_client_without_the_key_gets_no_session(journal: Path):
     channel = UDP_INGRESS.format(port=free_udp_port())
-    with SupervisedNode(journal, ingress=channel, options=SMALL_SEGMENTS) as venue:
+    with small_node(journal, ingress=channel) as venue:
         for key in (b"", venue.key[:-1]):
             with pytest.raises(LogonRefused, match="key"):
                 Client(venue.client_config(key=key)).connect()
@@ -117,7 +117,7 @@ def test_a_logon_with_a_wrong_key_is_logged(tmp_path: Path, aeron_dir: str):
 
 
 def test_a_node_refuses_remote_response_channels_from_an_unauthenticated_peer(tmp_path: Path, aeron_dir: str):
-    config = NodeConfig(journal=tmp_path / "journal", aeron_dir=aeron_dir, own_driver=False, segment_bytes=2 << 20)
+    config = small_config(tmp_path / "journal", aeron_dir)
     with Node(config), Aeron(aeron_dir, name="raw connection") as aeron:
         raw = RawConnection(aeron)
         before = counters(aeron_dir)["refused"]
@@ -132,13 +132,7 @@ def test_a_node_refuses_remote_response_channels_from_an_unauthenticated_peer(tm
 
 def test_a_node_responds_beyond_loopback_when_allowed(tmp_path: Path, aeron_dir: str):
     channel = f"aeron:udp?endpoint=224.0.1.1:{free_udp_port() | 1}|interface=127.0.0.1"
-    config = NodeConfig(
-        journal=tmp_path / "journal",
-        aeron_dir=aeron_dir,
-        own_driver=False,
-        segment_bytes=2 << 20,
-        listen_beyond_loopback=True,
-    )
+    config = small_config(tmp_path / "journal", aeron_dir, listen_beyond_loopback=True)
     with Node(config), Aeron(aeron_dir, name="raw connection") as aeron:
         raw = RawConnection(aeron)
         responses = aeron.add_subscription(channel, raw.stream)

@@ -11,12 +11,12 @@ import pytest
 from seriatim._transport import connection
 from seriatim.aeron import Aeron, Counter
 from seriatim.client import Client
-from seriatim.config import ClientConfig, NodeConfig
+from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
 from seriatim.schemas import Side
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.node import conductor as node
-from tests.bus.bus_help import instrument, order
+from tests.bus.bus_help import instrument, order, small_config
 
 PARK_MAX_S = 20.0
 """Maximum park time of the node in these tests; the default is 1 ms."""
@@ -32,16 +32,8 @@ def parking_node(
     journal: Path, aeron_dir: str, durability: str = "fsync", park_max_s: float = PARK_MAX_S
 ) -> Iterator[ClientConfig]:
     """Run a node that parks for a long time when idle, and yield its client settings."""
-    config = NodeConfig(
-        journal=journal,
-        aeron_dir=aeron_dir,
-        own_driver=False,
-        durability=durability,
-        park_max_ns=round(park_max_s * 1e9),
-        tick_interval_ns=60_000_000_000,  # a tick would end a long park
-        segment_bytes=2 << 20,
-    )
-    with Node(config):
+    timing = {"park_max_ns": round(park_max_s * 1e9), "tick_interval_ns": 60_000_000_000}  # a tick would end a park
+    with Node(small_config(journal, aeron_dir, durability=durability, **timing)):
         yield ClientConfig(aeron_dir=aeron_dir)
 
 
