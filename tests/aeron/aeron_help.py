@@ -1,26 +1,12 @@
-"""Helpers: bounded waits, and running a program in a subprocess."""
+"""Helpers: offering and receiving with a time limit, and running a program in a subprocess."""
 
 import os
 import subprocess
 import sys
-import time
 from collections.abc import Callable
-from typing import TypeVar
 
 from seriatim.aeron import OfferedMany, OfferResult, Subscription
-
-T = TypeVar("T")
-
-
-def wait_for(condition: Callable[[], T | None], bound_s: float = 10.0) -> T:
-    """The first true value of `condition`; fails after `bound_s`."""
-    deadline_s = time.monotonic() + bound_s
-    while True:
-        value = condition()
-        if value:
-            return value
-        assert time.monotonic() < deadline_s, f"timed out after {bound_s} s"
-        time.sleep(0.0005)
+from tests.bus.bus_help import wait_for
 
 
 def offer_until_sent(offer: Callable[[], int]) -> int:

@@ -5,7 +5,8 @@ from itertools import count
 
 import pytest
 
-from seriatim.aeron import Aeron, MediaDriver
+from seriatim.aeron import Aeron, MediaDriver, Publication, Subscription
+from tests.bus.bus_help import wait_for
 
 _streams = count(1001)
 
@@ -35,3 +36,18 @@ def aeron(driver: MediaDriver) -> Iterator[Aeron]:
 def stream_id() -> int:
     """A stream that no other test uses."""
     return next(_streams)
+
+
+@pytest.fixture
+def publication(request: pytest.FixtureRequest, aeron: Aeron, stream_id: int) -> Iterator[Publication]:
+    """The sending end of an IPC stream: exclusive, unless an indirect parameter names another method of `Aeron`."""
+    with getattr(aeron, getattr(request, "param", "add_exclusive_publication"))("aeron:ipc", stream_id) as publication:
+        yield publication
+
+
+@pytest.fixture
+def subscription(aeron: Aeron, stream_id: int, publication: Publication) -> Iterator[Subscription]:
+    """The receiving end, connected."""
+    with aeron.add_subscription("aeron:ipc", stream_id) as subscription:
+        wait_for(lambda: publication.is_connected and subscription.is_connected)
+        yield subscription

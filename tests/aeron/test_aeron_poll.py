@@ -24,20 +24,6 @@ from seriatim.aeron import (
 IPC = "aeron:ipc"
 
 
-@pytest.fixture
-def publication(aeron: Aeron, stream_id: int) -> ExclusivePublication:
-    """The sending end."""
-    return aeron.add_exclusive_publication(IPC, stream_id)
-
-
-@pytest.fixture
-def subscription(aeron: Aeron, stream_id: int, publication: ExclusivePublication) -> Subscription:
-    """The receiving end, connected."""
-    subscription = aeron.add_subscription(IPC, stream_id)
-    wait_for(lambda: publication.is_connected and subscription.is_connected)
-    return subscription
-
-
 def test_a_header_locates_its_fragment(publication: ExclusivePublication, subscription: Subscription) -> None:
     publication.offer(b"first")
     publication.offer(b"second")
