@@ -27,9 +27,11 @@ def pytest_configure() -> None:
 
     They must receive SIGHUP and SIGINT even if the tests run under nohup: exec keeps an ignored signal, but resets a
     handler. Thousands of them are started, so their bytecode is cached (under `build` if it must not be written beside
-    the source), and NumPy starts no BLAS threads, which spin for 0.1 s in each.
+    the source), and NumPy starts no BLAS threads, which spin for 0.1 s in each. No JVM runs long enough to repay its
+    optimizing compiler.
     """
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    os.environ["JAVA_TOOL_OPTIONS"] = f"-XX:TieredStopAtLevel=1 {os.environ.get('JAVA_TOOL_OPTIONS', '')}"
     if os.environ.pop("PYTHONDONTWRITEBYTECODE", None):
         os.environ.setdefault("PYTHONPYCACHEPREFIX", str(Path(__file__).parents[1] / "build" / "bytecode"))
     for number in (signal.SIGHUP, signal.SIGINT):

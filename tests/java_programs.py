@@ -1,26 +1,36 @@
 """Compiles the tests' Java programs against jars from Maven."""
 
+import fcntl
+import hashlib
+import os
 import shutil
 import subprocess
 from pathlib import Path
 
 import pytest
 
+BUILD = Path(__file__).parents[1] / "build" / "java"
 
-def class_path(folder: Path, out: Path) -> str:
-    """Compile the programs in `folder`, which has a pom.xml, into `out`, and return the class path. Skips the test if
-    the JDK, Maven or the jars are missing.
+
+def class_path(folder: Path) -> str:
+    """Return the class path of the programs in `folder`, which has a pom.xml. Each version of them is compiled once for
+    all workers and runs. Skips the test if the JDK, Maven or the jars are missing.
     """
     for tool in ("java", "javac", "mvn"):
         if shutil.which(tool) is None:
             pytest.skip(f"needs a JDK and Maven; there is no {tool} here")
-    listed = out / "class-path"
-    goal = ["dependency:build-classpath", f"-Dmdep.outputFile={listed}"]
-    command = ["mvn", "-q", "-B", "-f", str(folder / "pom.xml"), *goal]
-    maven = subprocess.run(command, capture_output=True, text=True, timeout=110, check=False)
-    if maven.returncode:
-        pytest.skip(f"Maven cannot get the jars: {(maven.stdout + maven.stderr).strip()[:300]}")
-    jars = listed.read_text().strip()
-    sources = [str(source) for source in folder.glob("*.java")]
-    subprocess.run(["javac", "-cp", jars, "-d", str(out), *sources], check=True, timeout=60)
-    return f"{out}:{jars}"
+    pom, sources = folder / "pom.xml", sorted(folder.glob("*.java"))
+    inputs = os.fsencode(os.path.realpath(shutil.which("javac") or "")), *map(Path.read_bytes, (pom, *sources))
+    out = BUILD / hashlib.sha256(b"".join(inputs)).hexdigest()[:16]
+    out.mkdir(parents=True, exist_ok=True)
+    listed, compiled = out / "class-path", out / "compiled"
+    with (out / "lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (compiled.exists() and all(map(os.path.exists, listed.read_text().split(":")))):
+            command = ["mvn", "-q", "-B", "-f", pom, "dependency:build-classpath", f"-Dmdep.outputFile={listed}"]
+            maven = subprocess.run(command, capture_output=True, text=True, timeout=110, check=False)
+            if maven.returncode:
+                pytest.skip(f"Maven cannot get the jars: {(maven.stdout + maven.stderr).strip()[:300]}")
+            subprocess.run(["javac", "-cp", listed.read_text(), "-d", out, *sources], check=True, timeout=60)
+            compiled.touch()
+        return f"{out}:{listed.read_text()}"

@@ -4,6 +4,7 @@ import json
 import re
 import shutil
 import subprocess
+import time
 import urllib.request
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -15,12 +16,11 @@ import pytest
 
 from seriatim.gateways.fix.client import FixClient
 from seriatim.tools.supervisor.process import SupervisedProcess
-from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess
-from tests.bus.bus_help import order, wait_for
+from seriatim.tools.supervisor.services import GatewayProcess
+from tests.bus.bus_help import free_port, order, wait_for
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import http_venue
-from tests.gateways.quickfix_help import free_port
-from tests.sinks.postgres_server import BIN, PostgresServer
+from tests.sinks.postgres_server import PostgresServer
 
 DEPLOY = Path(__file__).parents[2] / "deploy"
 ALERTS, DASHBOARD = DEPLOY / "prometheus/alerts.yml", DEPLOY / "grafana/seriatim.json"
@@ -35,16 +35,12 @@ def metric_names(text: str) -> set[str]:
 @pytest.fixture(scope="module")
 def trading(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Callable[[], None]]]:
     """A complete venue: the address of its metrics, and a function that sends a few orders."""
-    if BIN is None:
-        pytest.skip("there is no PostgreSQL server on this machine")
     folder, address = tmp_path_factory.mktemp("venue"), f"127.0.0.1:{free_port()}"
     with http_venue(folder) as (deployment, web), ExitStack() as stack:
-        node = deployment.node
-        assert node.venue is not None
-        aeron_dir = node.venue.aeron_dir
+        node, aeron_dir = deployment.node, deployment.aeron_dir
         server, fix = stack.enter_context(PostgresServer()), GatewayProcess(aeron_dir)
         for process in (
-            PublisherProcess(node.journal, folder / "public", aeron_dir),
+            deployment.publisher(),
             fix,
             SupervisedProcess(
                 ("sink", "postgres", str(folder / "log"), "--to", server.address, "--aeron-dir", aeron_dir),
@@ -71,9 +67,7 @@ def get(address: str, path: str) -> str:
         return response.read().decode()
 
 
-def test_a_running_venue_exports_every_metric_of_the_dashboard_and_the_alerts(
-    trading: tuple[str, Callable[[], None]],
-):
+def test_a_running_venue_exports_every_metric_of_the_dashboard_and_the_alerts(trading: tuple[str, Callable[[], None]]):
     required = metric_names(ALERTS.read_text()) | metric_names(DASHBOARD.read_text())
     assert len(required) > 20
     wait_for(lambda: not required - metric_names(get(trading[0], "/metrics")))
@@ -95,6 +89,7 @@ def test_every_dashboard_query_returns_data(trading: tuple[str, Callable[[], Non
         return any(float(series["value"][1]) >= 0 for series in response["data"]["result"])
 
     def all_have_data() -> bool:
+        time.sleep(0.1)  # Prometheus scrapes once a second
         trade()
         queries.difference_update([query for query in queries if has_data(query)])
         return not queries

@@ -15,14 +15,8 @@ from websockets.sync.client import connect
 
 CHROMIUM = which("chromium")
 OPTIONS = (
-    *(
-        "--headless=new",
-        "--no-sandbox",
-        "--disable-gpu",
-        "--hide-scrollbars",
-        "--no-first-run",
-        "--remote-debugging-port=0",
-    ),
+    *("--headless=new", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--no-first-run", "--no-startup-window"),
+    *("--remote-debugging-port=0", "--disable-extensions"),
     *("--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-proxy-server"),
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",  # keeps it from contacting its vendor
 )
@@ -30,11 +24,11 @@ TIMEOUT_S = 30.0
 
 
 class Browser:
-    """One page in its own browser, whose profile is in `folder`."""
+    """A browser with one page, whose profile is in `folder`."""
 
     def __init__(self, folder: Path) -> None:
         assert CHROMIUM is not None
-        command = [CHROMIUM, *OPTIONS, f"--user-data-dir={folder}", "about:blank"]
+        command = [CHROMIUM, *OPTIONS, f"--user-data-dir={folder}"]
         self._stack = ExitStack()
         self._process = subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
         self._numbers = count(1)
@@ -46,11 +40,21 @@ class Browser:
         assert self._process.stderr is not None
         matches = (re.search(r"ws://127\.0\.0\.1:\S+", line) for line in self._process.stderr)
         self._socket = self._stack.enter_context(connect(next(filter(None, matches))[0], max_size=None, proxy=None))
-        target = self.call("Target.createTarget", url="about:blank")["targetId"]
-        self._session = {"sessionId": self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]}
+        self._open_page()
+        return self
+
+    def _open_page(self) -> None:
+        self._target = self.call("Target.createTarget", url="about:blank")["targetId"]
+        session = self.call("Target.attachToTarget", targetId=self._target, flatten=True)["sessionId"]
+        self._session, self.problems = {"sessionId": session}, []
         for domain in ("Page", "Runtime", "Log"):
             self.call(f"{domain}.enable")
-        return self
+
+    def replace_page(self) -> None:
+        """Replace the page with a blank one, which has its own session storage and the default screen size."""
+        previous, self._session = self._target, {}
+        self.call("Target.closeTarget", targetId=previous)
+        self._open_page()
 
     def __exit__(self, *_: object) -> None:
         self._stack.close()

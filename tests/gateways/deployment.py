@@ -1,17 +1,21 @@
-"""A node, a recorder and a FIX gateway for tests."""
+"""A node, a recorder and a gateway for tests."""
 
+import json
 import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 from seriatim.client import administer
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Decimal, DefineInstrument
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
 from seriatim.tools.testing import NodeProcess
+from seriatim.tools.testing.node_process import OPTIONS
+from tests.bus.bus_help import run_command
 
 CENT, ONE = Decimal(mantissa=1, exponent=-2), Decimal(mantissa=1, exponent=0)
 TIME = "20261224-10:00:00"
@@ -22,6 +26,32 @@ class Deployment:
 
     def __init__(self, node: NodeProcess, gateway: GatewayProcess, recorder: RecorderProcess) -> None:
         self.node, self.gateway, self.recorder = node, gateway, recorder
+        assert node.venue is not None
+        self.aeron_dir = node.venue.aeron_dir
+
+    @contextmanager
+    def another_gateway(self, *options: str, protocol: str = "fix") -> Iterator["Deployment"]:
+        """Start another gateway, and yield the venue as seen through it."""
+        with GatewayProcess(self.aeron_dir, *options, protocol=protocol) as gateway:
+            yield Deployment(self.node, gateway, self.recorder)
+
+    def publisher(self) -> PublisherProcess:
+        """Return a market data publisher, not yet started."""
+        return PublisherProcess(self.node.journal, self.node.folder / "public", self.aeron_dir)
+
+    def crash_gateway(self) -> None:
+        """Kill the gateway and start it again."""
+        self.gateway.kill()
+        self.gateway.start()
+
+    def status(self) -> dict[str, Any]:
+        """Return the FIX gateway's entry in `seriatim gateway status`."""
+        gateways = map(json.loads, run_command("gateway", "status", "--json").splitlines())
+        return next(gateway for gateway in gateways if gateway["ports"] == [self.gateway.port])
+
+    def client_status(self, name: str) -> dict[str, str]:
+        """Return a client's part of `status`."""
+        return self.status()["clients"].get(name, {"state": "unknown", "why": ""})
 
     def client(self, sender: str = "DESK", **settings: object) -> FixClient:
         return FixClient("127.0.0.1", self.gateway.port, sender=sender, target="SERIATIM", **settings)
@@ -32,14 +62,17 @@ class Deployment:
 
 
 @contextmanager
-def fix_venue(folder: Path, *options: str) -> Iterator[Deployment]:
-    """Start a venue with the instrument OAK. `options` are passed to the gateway."""
-    with NodeProcess(folder) as node:
+def deployed(
+    folder: Path, *options: str, logic_version: int | None = None, protocol: str = "fix"
+) -> Iterator[Deployment]:
+    """Start a venue with the instrument OAK. `options` are passed to the gateway, by default a FIX gateway."""
+    pinned = () if logic_version is None else ("--logic-version", str(logic_version))
+    with NodeProcess(folder, options=(*OPTIONS, *pinned)) as node:
         assert node.venue is not None
         aeron_dir = node.venue.aeron_dir
         with (
             RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir) as recorder,
-            GatewayProcess(aeron_dir, *options) as gateway,
+            GatewayProcess(aeron_dir, *options, protocol=protocol) as gateway,
         ):
             deployment = Deployment(node, gateway, recorder)
             deployment.define(1, "OAK")

@@ -8,6 +8,7 @@ fraction to delay twice as long, and the fraction to replace with a TCP reset.
 """
 
 import heapq
+import io
 import random
 import select
 import socket
@@ -81,18 +82,19 @@ def main() -> None:
     faults: dict[int, Fault] = {}
     delayed: list[tuple[float, int, socket.socket, bytes]] = []
     rng, count = random.Random(1), 0
+    control = io.FileIO(sys.stdin.fileno())  # a buffer would hide lines from `select`
     print("ready", flush=True)
     while True:
         timeout_s = max(delayed[0][0] - time.monotonic(), 0.0) if delayed else None
-        ready, _, _ = select.select([sys.stdin, *sockets], [], [], timeout_s)
-        if sys.stdin in ready:
-            line = sys.stdin.readline()
+        ready, _, _ = select.select([control, *sockets], [], [], timeout_s)
+        if control in ready:
+            line = control.readline().decode()
             if not line:
                 return
             port, *fault = line.split()
             faults[int(port)] = Fault(*map(float, fault))
         for raw_socket in ready:
-            if raw_socket is sys.stdin:
+            if raw_socket is control:
                 continue
             packet, address = raw_socket.recvfrom(PACKET_BYTES_MAX)
             if address[2] == socket.PACKET_OUTGOING:

@@ -1,12 +1,16 @@
 """FIX initiators built on unmodified QuickFIX and QuickFIX/J, each with a file store."""
 
+import atexit
 import os
+import socket
 import subprocess
 import threading
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Sequence
+from functools import cache
 from pathlib import Path
 from typing import Self
+from zipfile import ZipFile
 
 import quickfix as fix
 
@@ -43,8 +47,8 @@ class Firm(ABC):
         self.configuration.write_text(settings(default, [session]))
 
     @classmethod
-    def prepared(cls, folder: Path) -> type[Self]:  # noqa: ARG003
-        """Build the engine in an empty directory if necessary, and return the class. May skip the test."""
+    def prepared(cls) -> type[Self]:
+        """Build and start the engine if necessary, and return the class. May skip the test."""
         return cls
 
     @abstractmethod
@@ -185,45 +189,58 @@ class RecordingApplication(fix.Application):
         self.firm.inbound.append(parse(message.toString()))
 
 
-class QuickFixJ(Firm):
-    """QuickFIX/J in a subprocess, with its bundled dictionaries."""
+def quickfixj_class_path() -> str:
+    """Return the compiled `quickfixj/Firm.java` and its jars. May skip the test."""
+    return java_programs.class_path(Path(__file__).with_name("quickfixj"))
 
-    class_path = ""
-    """The compiled `quickfixj/Firm.java` and its jars."""
+
+def extract_dictionaries(folder: Path) -> None:
+    """Write QuickFIX/J's bundled dictionaries to a directory. May skip the test."""
+    with ZipFile(next(jar for jar in quickfixj_class_path().split(":") if "quickfixj-core" in jar)) as jar:
+        jar.extractall(folder, ["FIX42.xml", "FIX44.xml", "FIX50SP2.xml", "FIXT11.xml"])
+
+
+@cache
+def quickfixj_port() -> int:
+    """Start the JVM that runs all of this process's QuickFIX/J firms, and return its control port."""
+    command = ["java", "-Xmx256m", "-cp", quickfixj_class_path(), "Firm"]
+    jvm = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    atexit.register(jvm.communicate, timeout=BOUND_S)
+    assert jvm.stdout is not None
+    return int(jvm.stdout.readline())
+
+
+class QuickFixJ(Firm):
+    """QuickFIX/J in a shared JVM, with its bundled dictionaries."""
 
     @classmethod
-    def prepared(cls, folder: Path) -> type[Self]:
-        cls.class_path = java_programs.class_path(Path(__file__).with_name("quickfixj"), folder)
+    def prepared(cls) -> type[Self]:
+        quickfixj_port()
         return cls
 
     def dictionary(self, version: str) -> dict[str, object]:  # noqa: ARG002
         return {"UseDataDictionary": "Y"}
 
     def start(self, next_out: int = 0, next_in: int = 0) -> None:
-        command = ["java", "-XX:TieredStopAtLevel=1", "-Xmx128m", "-cp", self.class_path, "Firm"]
-        command += [str(self.configuration), str(next_out), str(next_in)]
-        with (self.configuration.parent / "errors").open("w") as errors:
-            pipe = subprocess.PIPE
-            self._process = subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=errors, encoding="utf-8")
-        self._listener = threading.Thread(target=self._listen, args=(self._process,), daemon=True)
+        self._control = socket.create_connection(("127.0.0.1", quickfixj_port()))
+        self._control.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        self._write_line(f"{self.configuration}\t{next_out}\t{next_in}")
+        self._listener = threading.Thread(target=self._listen, daemon=True)
         self._listener.start()
 
-    def _listen(self, process: subprocess.Popen[str]) -> None:
-        assert process.stdout is not None
-        for line in process.stdout:
-            if line[0] in "<>":
-                (self.inbound if line[0] == "<" else self.outbound).append(parse(line[1:-1]))
-            else:
-                self.is_logged_on = line == "on\n"
+    def _listen(self) -> None:
+        with self._control.makefile(encoding="utf-8") as lines:
+            for line in lines:
+                if line[0] in "<>":
+                    (self.inbound if line[0] == "<" else self.outbound).append(parse(line[1:-1]))
+                else:
+                    self.is_logged_on = line == "on\n"
 
     def close(self) -> None:
-        assert self._process.stdin is not None
-        self._process.stdin.close()
-        try:
-            self._process.wait(BOUND_S)
-        finally:
-            self._process.kill()
-            self._listener.join()
+        with self._control:
+            self._control.shutdown(socket.SHUT_WR)
+            self._listener.join(BOUND_S)
+        assert not self._listener.is_alive(), "the initiator has not stopped"
 
     def renumber(self, next_out: int = 0, next_in: int = 0) -> None:
         self._write_line(f"numbers {next_out} {next_in}")
@@ -233,6 +250,4 @@ class QuickFixJ(Firm):
         self._write_line("\t".join("\x01".join(f"{tag}={value}" for tag, value in part) for part in parts))
 
     def _write_line(self, line: str) -> None:
-        assert self._process.stdin is not None
-        self._process.stdin.write(f"{line}\n")
-        self._process.stdin.flush()
+        self._control.sendall(f"{line}\n".encode())

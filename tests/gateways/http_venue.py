@@ -12,10 +12,7 @@ from typing import Any
 
 from seriatim.engine import LOGIC_VERSION
 from seriatim.gateways.http.keys import hash_of
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
-from seriatim.tools.testing import NodeProcess
-from seriatim.tools.testing.node_process import OPTIONS
-from tests.gateways.deployment import Deployment
+from tests.gateways.deployment import Deployment, deployed
 
 KEYS = {"alice": "srt_alice", "bob": "srt_bob", "viewer": "srt_viewer", "slow": "srt_slow", "few": "srt_few"}
 KEY_SETTINGS = {"viewer": 'scopes = ["read"]', "slow": "requests-per-second = 5", "few": "orders-per-second = 5"}
@@ -71,13 +68,6 @@ def http_venue(
     folder: Path, extra: str = "", logic_version: int = LOGIC_VERSION
 ) -> Iterator[tuple[Deployment, HttpClient]]:
     """Start a venue that trades OAK, with an HTTP gateway."""
-    with NodeProcess(folder, options=(*OPTIONS, "--logic-version", str(logic_version))) as node:
-        assert node.venue is not None
-        aeron_dir = node.venue.aeron_dir
-        with (
-            RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir) as recorder,
-            GatewayProcess(aeron_dir, "--config", str(write_http_config(folder, extra)), protocol="http") as gateway,
-        ):
-            deployment = Deployment(node, gateway, recorder)
-            deployment.define(1, "OAK")
-            yield deployment, HttpClient(gateway.port)
+    config = "--config", str(write_http_config(folder, extra))
+    with deployed(folder, *config, logic_version=logic_version, protocol="http") as deployment:
+        yield deployment, HttpClient(deployment.gateway.port)

@@ -3,7 +3,7 @@
 import json
 import socket
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -11,9 +11,21 @@ from typing import Any
 from websockets.sync.client import ClientConnection, connect
 
 from seriatim.tools.supervisor.services import PublisherProcess
+from tests.bus.bus_help import free_port
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
-from tests.gateways.quickfix_help import free_port
+
+
+@contextmanager
+def open_socket(port: int, path: str, who: str, buffer_bytes: int = 0) -> Iterator[ClientConnection]:
+    """Open a WebSocket with a client's key, and optionally with a small receive buffer."""
+    headers = {"Authorization": f"Bearer {KEYS.get(who, who)}"} if who else {}
+    with socket.socket() as connection:
+        if buffer_bytes:
+            connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, buffer_bytes)
+        connection.connect(("127.0.0.1", port))
+        with connect(f"ws://127.0.0.1:{port}{path}", sock=connection, additional_headers=headers, proxy=None) as client:
+            yield client
 
 
 @dataclass
@@ -59,17 +71,9 @@ class MarketVenue:
     def __init__(self, deployment: Deployment, web: HttpClient, publisher: PublisherProcess, port: int) -> None:
         self.deployment, self.web, self.publisher, self.port = deployment, web, publisher, port
 
-    @contextmanager
-    def socket(self, who: str = "viewer", *, buffer_bytes: int = 0) -> Iterator[ClientConnection]:
+    def socket(self, who: str = "viewer") -> AbstractContextManager[ClientConnection]:
         """Open a WebSocket with a client's key, without subscribing."""
-        headers = {"Authorization": f"Bearer {KEYS.get(who, who)}"} if who else {}
-        with socket.socket() as connection:
-            if buffer_bytes:
-                connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, buffer_bytes)
-            connection.connect(("127.0.0.1", self.port))
-            address = f"ws://127.0.0.1:{self.port}/"
-            with connect(address, sock=connection, additional_headers=headers, proxy=None) as client:
-                yield client
+        return open_socket(self.port, "/", who)
 
     @contextmanager
     def subscriber(self, **request: Any) -> Iterator[Subscriber]:
@@ -83,7 +87,8 @@ class MarketVenue:
 def market(folder: Path) -> Iterator[MarketVenue]:
     """Start a venue with an HTTP gateway and a publisher."""
     port = free_port()
-    with http_venue(folder, f'market-listen = "127.0.0.1:{port}"') as (deployment, web):
-        assert deployment.node.venue is not None
-        with PublisherProcess(deployment.node.journal, folder / "public", deployment.node.venue.aeron_dir) as publisher:
-            yield MarketVenue(deployment, web, publisher, port)
+    with (
+        http_venue(folder, f'market-listen = "127.0.0.1:{port}"') as (deployment, web),
+        deployment.publisher() as publisher,
+    ):
+        yield MarketVenue(deployment, web, publisher, port)

@@ -1,12 +1,13 @@
 """Runs QuickFIX's acceptor as a subprocess, and writes QuickFIX configuration files."""
 
 import os
-import socket
 import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+
+from tests.bus.bus_help import free_port
 
 HERE = Path(__file__).parent
 VERSIONS = {"FIX.4.2": {}, "FIX.4.4": {}, "FIXT.1.1": {"DefaultApplVerID": "FIX.5.0SP2"}}
@@ -22,13 +23,6 @@ def settings(default: dict[str, object], sessions: list[dict[str, object]]) -> s
 def lines(values: dict[str, object]) -> list[str]:
     """Format settings, one per line."""
     return [f"{name}={value}" for name, value in values.items()]
-
-
-def free_port() -> int:
-    """Return a currently unused TCP port on the loopback interface."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
 
 
 def compile_loopback_library(folder: Path) -> Path:

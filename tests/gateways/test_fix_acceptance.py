@@ -18,7 +18,7 @@ import pytest
 from seriatim.client import administer
 from seriatim.gateways.fix.message import SOH, Message, pop_message
 from seriatim.schemas import SetPhase, TradingPhase
-from tests.gateways.deployment import fix_venue
+from tests.gateways.deployment import deployed
 
 FOLDER = Path(os.environ.get("SERIATIM_FIX_CASES", Path(__file__).parents[3] / "shared/data/fix-acceptance"))
 VERSIONS = "fix42", "fix44", "fix50sp2"
@@ -154,7 +154,7 @@ def outcomes(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
     (folder / "fix.toml").write_text("\n".join(["comp-id = 'ISLD'", *names]))
     with (
         ThreadPoolExecutor(len(selected)) as pool,
-        fix_venue(folder, "--config", str(folder / "fix.toml")) as deployment,
+        deployed(folder, "--config", str(folder / "fix.toml")) as deployment,
     ):
         for number, symbol in enumerate(["INTC", "CDG", "IVP", "MSFT"], 2):
             deployment.define(number, symbol)

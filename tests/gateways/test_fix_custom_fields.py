@@ -1,7 +1,6 @@
 """Custom fields in FIX 5.0 SP2, added to QuickFIX/J's dictionaries."""
 
 from pathlib import Path
-from zipfile import ZipFile
 
 import pytest
 
@@ -9,9 +8,9 @@ from seriatim.gateways.fix.client import FixClient
 
 pytest.importorskip("quickfix")
 
-from tests.gateways.deployment import fix_venue, order
-from tests.gateways.firms import QuickFixJ
-from tests.gateways.quickfix_help import free_port
+from tests.bus.bus_help import free_port
+from tests.gateways.deployment import deployed, order
+from tests.gateways.firms import QuickFixJ, extract_dictionaries
 
 CUSTOM_FIELD_XML = {
     '<message name="NewOrderSingle" msgtype="D" msgcat="app">': '<field name="DeskNote" required="N"/>',
@@ -26,22 +25,19 @@ transport-dictionary = "FIXT11.xml"
 """
 
 
-def test_a_firm_can_use_custom_fields_in_5_0_sp2(tmp_path: Path, tmp_path_factory: pytest.TempPathFactory):
-    engine = QuickFixJ.prepared(tmp_path_factory.mktemp("engine"))
-    core = next(jar for jar in engine.class_path.split(":") if "quickfixj-core" in jar)
-    with ZipFile(core) as jar:
-        jar.extract("FIXT11.xml", tmp_path)
-        text = jar.read("FIX50SP2.xml").decode()
+def test_a_firm_can_use_custom_fields_in_5_0_sp2(tmp_path: Path):
+    extract_dictionaries(tmp_path)
+    text = (tmp_path / "FIX50SP2.xml").read_text()
     for line, added in CUSTOM_FIELD_XML.items():
         assert text.count(line) == 1
         text = text.replace(line, line + added)
     (tmp_path / "FIX50SP2.xml").write_text(text)
     (tmp_path / "fix.toml").write_text(CONFIG)
     market_port = free_port()
-    with fix_venue(
+    with deployed(
         tmp_path, "--config", str(tmp_path / "fix.toml"), "--market-data", f"127.0.0.1:{market_port}"
     ) as deployment:
-        with engine(tmp_path, deployment.gateway.port, "DESK", "FIXT.1.1") as firm:
+        with QuickFixJ(tmp_path, deployment.gateway.port, "DESK", "FIXT.1.1") as firm:
             firm.send("D", {**order("1", 1, 10, "50.25"), 5001: "ask Jane first"})
             assert firm.wait(lambda message: message.get(11) == "1")[39] == "0"
             assert firm.rejects() == []

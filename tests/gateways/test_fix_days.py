@@ -9,7 +9,7 @@ import pytest
 pytest.importorskip("quickfix")
 
 from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import fix_venue, order
+from tests.gateways.deployment import deployed, order
 from tests.gateways.firms import Firm, QuickFixJ, QuickFixThreaded
 
 OPENS_IN = timedelta(seconds=25)
@@ -25,12 +25,12 @@ def time_of(moment: datetime) -> str:
 
 @pytest.mark.parametrize("kind", [QuickFixThreaded, QuickFixJ])
 def test_both_sides_reset_sequence_numbers_although_their_days_start_at_different_times(
-    kind: type[Firm], tmp_path: Path, tmp_path_factory: pytest.TempPathFactory
+    kind: type[Firm], tmp_path: Path
 ):
-    engine = kind.prepared(tmp_path_factory.mktemp("engine"))
+    engine = kind.prepared()
     opening = datetime.now(UTC).replace(microsecond=0) + OPENS_IN
     (tmp_path / "fix.toml").write_text(f"[hours]\nopen = {time_of(opening)}")
-    with fix_venue(tmp_path, "--config", str(tmp_path / "fix.toml")) as deployment, ExitStack() as stack:
+    with deployed(tmp_path, "--config", str(tmp_path / "fix.toml")) as deployment, ExitStack() as stack:
         firms: list[Firm] = []
         for name, begin in ("EARLY", opening - SKEW), ("PUNCTUAL", opening), ("LATE", opening + SKEW):
             hours = {"StartTime": time_of(begin), "EndTime": time_of(begin - timedelta(seconds=1))}

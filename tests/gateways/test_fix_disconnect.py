@@ -2,6 +2,7 @@
 disconnect.
 """
 
+import time
 from itertools import cycle
 from pathlib import Path
 
@@ -9,9 +10,8 @@ import pytest
 
 from seriatim.errors import FixLogonRefused
 from seriatim.gateways.fix.client import FixClient
-from seriatim.tools.supervisor.services import GatewayProcess
 from tests.bus.bus_help import counters, wait_for
-from tests.gateways.deployment import Deployment, fix_venue, log_on, order
+from tests.gateways.deployment import deployed, log_on, order
 
 CLIENTS = """
 [client.HASTY]
@@ -20,11 +20,6 @@ cancel-on-disconnect = "1s"
 cancel-on-disconnect = "10min"
 [client.PLAIN]
 """
-
-
-def aeron_dir_of(deployment: Deployment) -> str:
-    assert deployment.node.venue is not None
-    return deployment.node.venue.aeron_dir
 
 
 def status(client: FixClient) -> str:
@@ -40,13 +35,10 @@ def test_orders_are_cancelled_unless_the_client_reconnects_within_its_grace_peri
     config = tmp_path / "fix.toml"
     config.write_text(CLIENTS)
     options = "--config", str(config)
-    with (
-        fix_venue(tmp_path, *options) as deployment,
-        GatewayProcess(aeron_dir_of(deployment), *options) as second_gateway,
-    ):
+    with deployed(tmp_path, *options) as deployment, deployment.another_gateway(*options) as second:
 
         def live_orders() -> int:
-            return counters(aeron_dir_of(deployment))["live orders"]
+            return counters(deployment.aeron_dir)["live orders"]
 
         clients = {name: deployment.client(name) for name in ("HASTY", "PATIENT", "PLAIN")}
         for client in clients.values():
@@ -58,7 +50,7 @@ def test_orders_are_cancelled_unless_the_client_reconnects_within_its_grace_peri
 
         def resumed_client(name: str) -> FixClient:
             numbers = {"next_out": clients[name].next_out, "next_in": clients[name].next_in}
-            return FixClient("127.0.0.1", second_gateway.port, sender=name, target="SERIATIM", reset=False, **numbers)
+            return second.client(name, reset=False, **numbers)
 
         for name, state in (("PATIENT", "0"), ("PLAIN", "0"), ("HASTY", "4")):
             client = resumed_client(name)
@@ -75,17 +67,15 @@ def test_only_an_accepted_logon_stops_the_grace_period(tmp_path: Path):
     config = tmp_path / "fix.toml"
     config.write_text('[client.LOST]\ncancel-on-disconnect = "6s"\n[client.BACK]\ncancel-on-disconnect = "6s"')
     options = "--config", str(config)
-    with (
-        fix_venue(tmp_path, *options) as deployment,
-        GatewayProcess(aeron_dir_of(deployment), *options) as second_gateway,
-    ):
-        ports = cycle([deployment.gateway.port, second_gateway.port])
+    with deployed(tmp_path, *options) as deployment, deployment.another_gateway(*options) as second:
+        gateways = cycle([deployment, second])
         invalid = cycle([{"reset": False}, {"reset": False}, {"logon": {9999: "unknown"}}])
 
         def is_cancelled_after_a_refused_logon() -> bool:
+            time.sleep(0.1)  # still dozens of logons per grace period
             with pytest.raises(FixLogonRefused):
-                FixClient("127.0.0.1", next(ports), sender="LOST", target="SERIATIM", **next(invalid)).log_on()
-            return counters(aeron_dir_of(deployment))["live orders"] < 2
+                next(gateways).client("LOST", **next(invalid)).log_on()
+            return counters(deployment.aeron_dir)["live orders"] < 2
 
         for name in ("BACK", "LOST"):
             with deployment.client(name) as client:

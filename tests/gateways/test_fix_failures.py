@@ -1,10 +1,8 @@
 """Gateway shutdown, invalid logons, and failures of a disk, the node or the recorder."""
 
 import resource
-import signal
 import socket
 import time
-from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -14,36 +12,19 @@ from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import encode, text_of
 from seriatim.tools.supervisor.services import GatewayProcess
-from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import TIME, Deployment, fix_venue, order
-from tests.gateways.quickfix_help import free_port
-
-
-@pytest.fixture(scope="module")
-def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
-    with fix_venue(tmp_path_factory.mktemp("failures")) as deployment:
-        yield deployment
-
-
-def another_gateway(deployment: Deployment, *options: str) -> GatewayProcess:
-    assert deployment.node.venue is not None
-    return GatewayProcess(deployment.node.venue.aeron_dir, *options)
-
-
-def has_logged(gateway: GatewayProcess, *texts: str) -> bool:
-    return any(all(text in line for text in texts) for line in list(gateway.log))
+from tests.bus.bus_help import free_port, has_logged, popen, suspended, wait_for
+from tests.gateways.deployment import TIME, Deployment, order
 
 
 def test_a_gateway_that_stops_logs_out_the_clients_of_both_ports(deployment: Deployment):
     market_port = free_port()
-    with another_gateway(deployment, "--market-data", f"127.0.0.1:{market_port}") as gateway:
+    with GatewayProcess(deployment.aeron_dir, "--market-data", f"127.0.0.1:{market_port}") as gateway:
         ports = gateway.port, market_port
         clients = [FixClient("127.0.0.1", port, sender="STOPPED", target="SERIATIM") for port in ports]
         for client in clients:
             client.log_on()
-        assert gateway.process is not None
-        gateway.process.terminate()
-        assert gateway.process.wait(30) == 0, "it must exit although no client responds"
+        popen(gateway).terminate()
+        assert popen(gateway).wait(30) == 0, "it must exit although no client responds"
         for client in clients:
             with pytest.raises(Disconnected, match="logged out: The gateway is shutting down"):
                 client.receive()
@@ -76,19 +57,18 @@ def test_trading_continues_while_the_message_log_cannot_be_written(deployment: D
     limit_bytes = 1 << 30  # larger than any other file that the gateway writes
     with messages.open("wb") as file:
         file.truncate(limit_bytes - 10)
-    with another_gateway(deployment, "--config", str(config)) as gateway:
-        assert gateway.process is not None
-        limits = resource.prlimit(gateway.process.pid, resource.RLIMIT_FSIZE)
-        resource.prlimit(gateway.process.pid, resource.RLIMIT_FSIZE, (limit_bytes, limits[1]))
+    with GatewayProcess(deployment.aeron_dir, "--config", str(config)) as gateway:
+        limits = resource.prlimit(popen(gateway).pid, resource.RLIMIT_FSIZE)
+        resource.prlimit(popen(gateway).pid, resource.RLIMIT_FSIZE, (limit_bytes, limits[1]))
         with FixClient("127.0.0.1", gateway.port, sender="LOGGED", target="SERIATIM") as client:
             wait_for(lambda: has_logged(gateway, "the message log cannot be written"))
             client.send("D", order("during", 1, 1, "1"))
             assert client.receive()[39] == "0"
-            resource.prlimit(gateway.process.pid, resource.RLIMIT_FSIZE, limits)
+            resource.prlimit(popen(gateway).pid, resource.RLIMIT_FSIZE, limits)
             client.send("D", order("after", 1, 1, "1"))
             client.receive()
-        gateway.process.terminate()
-        assert gateway.process.wait(30) == 0
+        popen(gateway).terminate()
+        assert popen(gateway).wait(30) == 0
     with messages.open("rb") as file:
         file.seek(limit_bytes - 10)
         torn, gap, *lines = file.read().decode().splitlines()
@@ -110,20 +90,16 @@ def test_unknown_symbols_do_not_delay_a_session(deployment: Deployment):
 
 
 def test_a_cancel_after_unknown_symbols_does_not_wait_for_a_hung_recorder(deployment: Deployment):
-    assert deployment.recorder.process is not None
     with deployment.client("HURRIED") as client:
         client.send("D", order("live", 1, 1, "1"))
         client.receive()
-        deployment.recorder.process.send_signal(signal.SIGSTOP)
-        try:
+        with suspended(deployment.recorder):
             started_at = time.monotonic()
             for number in range(20):
                 client.send("D", order(str(number), 1, 1, "1", "NONE"))
                 assert client.receive()[103] == "1"
             client.send("F", {11: "off", 41: "live", 55: "OAK", 54: 1, 60: TIME})
             assert (client.receive()[39], time.monotonic() - started_at < 10) == ("4", True)
-        finally:
-            deployment.recorder.process.send_signal(signal.SIGCONT)
 
 
 def test_quickfix_stays_logged_on_while_the_node_is_down(deployment: Deployment, tmp_path: Path):

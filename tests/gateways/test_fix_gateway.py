@@ -1,23 +1,15 @@
 """A real gateway, node and recorder: FIX sessions and their reports survive the failure of each."""
 
-import signal
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from seriatim.errors import Disconnected, FixLogonRefused, NoAnswer
 from seriatim.gateways.fix.client import FixClient
-from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import TIME, Deployment, fix_venue, log_on, order
+from tests.bus.bus_help import has_logged, suspended, wait_for
+from tests.gateways.deployment import TIME, Deployment, log_on, order
 
 BUY_FILL_FIELDS = ["bid-1", "F", "1", "50.25", "4", "4", "6", "50.25"]
-
-
-@pytest.fixture(scope="module")
-def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
-    with fix_venue(tmp_path_factory.mktemp("fix")) as deployment:
-        yield deployment
 
 
 def receive(client: FixClient, count: int) -> list[str]:
@@ -30,8 +22,8 @@ def stable_fields(message: object) -> str:
     return "|".join(f"{tag}={message.get(tag)}" for tag in tags if message.get(tag))
 
 
-def test_both_sides_of_a_trade_get_execution_reports(shared: Deployment):
-    with shared.client("BUYER") as buyer, shared.client("SELLER", version="FIX.4.2") as seller:
+def test_both_sides_of_a_trade_get_execution_reports(deployment: Deployment):
+    with deployment.client("BUYER") as buyer, deployment.client("SELLER", version="FIX.4.2") as seller:
         buyer.send("D", order("bid-1", 1, 10, "50.25"))
         assert (buyer.receive()[39], buyer.next_in) == ("0", 3)
         seller.send("D", {**order("ask-1", 2, 4, "50.25"), 21: 1})
@@ -45,9 +37,9 @@ def test_both_sides_of_a_trade_get_execution_reports(shared: Deployment):
         assert buyer.receive()[39] == "4"
 
 
-def test_a_newly_defined_instrument_is_tradable_immediately(shared: Deployment):
-    with shared.client("EARLY") as client:
-        shared.define(2, "ELM")
+def test_a_newly_defined_instrument_is_tradable_immediately(deployment: Deployment):
+    with deployment.client("EARLY") as client:
+        deployment.define(2, "ELM")
         client.send("D", order("1", 1, 10, "1", "ELM"))
         assert client.receive()[39] == "0"
         client.send("D", order("2", 1, 10, "1", "ASH"))
@@ -55,9 +47,9 @@ def test_a_newly_defined_instrument_is_tradable_immediately(shared: Deployment):
         assert (refused[39], refused[103], refused[58]) == ("8", "1", "unknown Symbol (55)")
 
 
-def test_sub_ids_and_location_ids_identify_separate_sessions(shared: Deployment):
+def test_sub_ids_and_location_ids_identify_separate_sessions(deployment: Deployment):
     desks = {50: "BONDS", 57: "X", 142: "LONDON"}, {50: "BONDS", 142: "PARIS/3"}, {}
-    clients = [shared.client("HOUSE", header=desk) for desk in desks]
+    clients = [deployment.client("HOUSE", header=desk) for desk in desks]
     for number, client in enumerate(clients):
         client.log_on()
         for _ in range(number):
@@ -71,10 +63,10 @@ def test_sub_ids_and_location_ids_identify_separate_sessions(shared: Deployment)
         client.log_out()
 
 
-def test_a_duplicate_logon_is_refused(shared: Deployment):
-    with shared.client("TWICE") as first:
+def test_a_duplicate_logon_is_refused(deployment: Deployment):
+    with deployment.client("TWICE") as first:
         with pytest.raises(Disconnected):
-            shared.client("TWICE").log_on()
+            deployment.client("TWICE").log_on()
         first.send("D", order("1", 1, 1, "1"))
         assert first.receive()[39] == "0"
 
@@ -89,37 +81,36 @@ def test_a_duplicate_logon_is_refused(shared: Deployment):
         ("FIX.5.0SP1", "DefaultApplVerID (1137) must be 9"),
     ],
 )
-def test_an_unsupported_version_is_refused_with_a_reason(shared: Deployment, version: str, why: str):
+def test_an_unsupported_version_is_refused_with_a_reason(deployment: Deployment, version: str, why: str):
     with pytest.raises(FixLogonRefused) as refused:
-        shared.client("OLD", version=version).log_on()
-    wait_for(lambda: any(why in line for line in [refused.value.text, *list(shared.gateway.log)]))
+        deployment.client("OLD", version=version).log_on()
+    wait_for(lambda: any(why in line for line in [refused.value.text, *list(deployment.gateway.log)]))
 
 
-def test_a_poss_dup_order_from_before_the_sequence_reset_is_rejected(shared: Deployment):
-    with shared.client("LATE") as client:
+def test_a_poss_dup_order_from_before_the_sequence_reset_is_rejected(deployment: Deployment):
+    with deployment.client("LATE") as client:
         client.send("D", {**order("yesterday's", 1, 5, "1"), 43: "Y", 122: "20201223-10:00:00"})
         rejected = client.receive()
         assert (rejected[35], rejected[379]) == ("j", "yesterday's")
         assert "predates the sequence reset" in rejected[58]
 
 
-def test_a_client_can_reconnect_immediately_after_disconnecting(shared: Deployment):
+def test_a_client_can_reconnect_immediately_after_disconnecting(deployment: Deployment):
     for _ in range(20):
-        client = shared.client("RESTLESS")
+        client = deployment.client("RESTLESS")
         client.log_on()
         client.send("D", order("1", 1, 1, "1"))
         client.log_out(timeout_s=0)
 
 
-def test_a_restarted_gateway_resends_identical_reports(shared: Deployment):
-    client = shared.client("FIRM")
+def test_a_restarted_gateway_resends_identical_reports(deployment: Deployment):
+    client = deployment.client("FIRM")
     client.log_on()
     for number in range(20):
         client.send("D", order(f"order {number}", 1 + number % 2, 5, "7"))
     before = receive(client, 40)
-    shared.gateway.kill()
-    shared.gateway.start()
-    reconnected = shared.client("FIRM", reset=False, next_out=client.next_out, next_in=1)
+    deployment.crash_gateway()
+    reconnected = deployment.client("FIRM", reset=False, next_out=client.next_out, next_in=1)
     log_on(reconnected)
     assert receive(reconnected, 40) == before
     reconnected.send("D", order("one more", 1, 5, "7"))
@@ -127,69 +118,65 @@ def test_a_restarted_gateway_resends_identical_reports(shared: Deployment):
     reconnected.log_out()
 
 
-def test_a_client_stays_connected_while_its_resend_waits_for_the_recorder(shared: Deployment):
-    with shared.client("WAITING", heartbeat_s=1) as client:
+def test_a_client_stays_connected_while_its_resend_waits_for_the_recorder(deployment: Deployment):
+    with deployment.client("WAITING", heartbeat_s=1) as client:
         for number in range(4_000):  # more than the gateway keeps in memory
             client.send("D", order(str(number), 1, 1, "1"))
         for _ in range(4_000):
             client.receive()
-        assert shared.recorder.process is not None
-        shared.recorder.process.send_signal(signal.SIGSTOP)
-        try:
+        with suspended(deployment.recorder):
             client.next_in = 3
             client.send("2", {7: 3, 16: 0})
             with pytest.raises(NoAnswer):
                 client.receive(timeout_s=4)
-        finally:
-            shared.recorder.process.send_signal(signal.SIGCONT)
         assert [client.receive(timeout_s=20)[11] for _ in range(3_999)] == [str(number) for number in range(1, 4_000)]
 
 
-def test_clients_stay_connected_while_the_node_is_down(shared: Deployment):
-    with shared.client("PATIENT") as client:
+def test_clients_stay_connected_while_the_node_is_down(deployment: Deployment):
+    with deployment.client("PATIENT") as client:
         client.send("D", order("before", 1, 5, "3"))
         assert client.receive()[11] == "before"
-        shared.node.kill()
+        deployment.node.kill()
         client.send("D", order("meanwhile", 1, 5, "3"))
-        shared.node.start()
+        deployment.node.start()
         assert (client.receive(timeout_s=30)[11], client.next_in) == ("meanwhile", 4)
         client.send("2", {7: 1, 16: 0})
         client.next_in = 2
         assert [client.receive()[11] for _ in range(2)] == ["before", "meanwhile"]
 
 
-def test_a_logon_during_a_node_outage_completes_afterwards_and_survives_the_next_one(shared: Deployment):
-    clients = [shared.client(f"EARLY-{number}", timeout_s=30.0) for number in range(8)]
-    shared.gateway.log.clear()
-    shared.node.kill()
-    wait_for(lambda: any("the venue is gone" in line for line in list(shared.gateway.log)))
+def test_a_logon_during_a_node_outage_completes_afterwards_and_survives_the_next_one(deployment: Deployment):
+    clients = [deployment.client(f"EARLY-{number}", timeout_s=30.0) for number in range(8)]
+    deployment.gateway.log.clear()
+    deployment.node.kill()
+    wait_for(lambda: has_logged(deployment.gateway, "the venue is gone"))
     with ThreadPoolExecutor(len(clients)) as pool:
         logons = [pool.submit(client.log_on) for client in clients]
-        shared.node.start()
+        deployment.node.start()
         for logon in logons:
             logon.result()
-    shared.node.kill()
-    shared.node.start()
+    deployment.node.kill()
+    deployment.node.start()
     for client in clients:
         client.send("D", order("1", 1, 1, "1"))
         assert client.receive(timeout_s=30)[39] == "0"
         client.log_out()
 
 
-def test_a_client_can_log_on_again_after_its_logon_timed_out(shared: Deployment):
-    shared.node.pause()
+def test_a_client_can_log_on_again_after_its_logon_timed_out(deployment: Deployment):
+    deployment.node.pause()
     try:
         with pytest.raises(NoAnswer):
-            shared.client("HASTY", timeout_s=0.5).log_on()
+            deployment.client("HASTY", timeout_s=0.5).log_on()
     finally:
-        shared.node.resume()
-    reconnected = shared.client("HASTY")
+        deployment.node.resume()
+    reconnected = deployment.client("HASTY")
     log_on(reconnected)
     reconnected.log_out()
 
 
-def test_a_poss_resend_order_is_entered_once(shared: Deployment):
-    with shared.client("CAREFUL") as client:
+def test_a_poss_resend_order_is_entered_once(deployment: Deployment):
+    with deployment.client("CAREFUL") as client:
         client.send("D", order("once", 1, 5, "2"))
         client.send("D", {**order("once", 1, 5, "2"), 97: "Y"})
         first, second = client.receive(), client.receive()

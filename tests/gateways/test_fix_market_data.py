@@ -1,9 +1,6 @@
 """FIX market data from a real gateway, read by QuickFIX, QuickFIX/J and `FixClient` while others trade."""
 
-import json
 import ssl
-import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -20,10 +17,10 @@ from seriatim.gateways.fix.message import Message
 from seriatim.schemas import DefineInstrument
 from seriatim.tools.supervisor.services import PublisherProcess
 from seriatim.tools.testing import NodeProcess
-from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import CENT, ONE, TIME, Deployment, fix_venue, order, self_signed
-from tests.gateways.firms import SPECS, Firm, QuickFix, QuickFixJ
-from tests.gateways.quickfix_help import VERSIONS, free_port
+from tests.bus.bus_help import free_port, wait_for
+from tests.gateways.deployment import CENT, ONE, TIME, Deployment, deployed, order, self_signed
+from tests.gateways.firms import SPECS, Firm, QuickFix
+from tests.gateways.quickfix_help import VERSIONS
 
 REQUEST = {262: "book", 263: 1, 264: 0, 265: 1}
 ENTRY_TYPE_GROUPS = [(267, {269: kind}) for kind in (0, 1, 2)]
@@ -43,22 +40,17 @@ class MarketDataVenue:
 @contextmanager
 def market(folder: Path, *options: str) -> Iterator[MarketDataVenue]:
     port = free_port()
-    with fix_venue(folder, "--market-data", f"127.0.0.1:{port}", *options) as deployment:
-        assert deployment.node.venue is not None
-        with PublisherProcess(deployment.node.journal, folder / "public", deployment.node.venue.aeron_dir) as publisher:
-            yield MarketDataVenue(deployment, publisher, port)
+    with (
+        deployed(folder, "--market-data", f"127.0.0.1:{port}", *options) as deployment,
+        deployment.publisher() as publisher,
+    ):
+        yield MarketDataVenue(deployment, publisher, port)
 
 
 @pytest.fixture(scope="module")
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketDataVenue]:
     with market(tmp_path_factory.mktemp("venue")) as market_venue:
         yield market_venue
-
-
-@pytest.fixture(scope="module", params=[QuickFix, QuickFixJ])
-def engine(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> type[Firm]:
-    """Each FIX engine in turn."""
-    return request.param.prepared(tmp_path_factory.mktemp("engine"))
 
 
 def request(name: str, kind: int = 1) -> list[tuple[int, object]]:
@@ -211,13 +203,9 @@ def test_a_slow_consumer_converges_on_the_same_book(venue: MarketDataVenue):
 
 def test_gateway_status_lists_market_data_sessions(venue: MarketDataVenue):
     def state() -> str:
-        command = [sys.executable, "-m", "seriatim", "gateway", "status", "--json"]
-        result = subprocess.run(command, capture_output=True, text=True, check=True)
-        gateway = next(
-            status for status in map(json.loads, result.stdout.splitlines()) if venue.port in status["market_data"]
-        )
-        return gateway["clients"].get("FIX.4.4:SEEN->SERIATIM market data", {"state": "unknown"})["state"]
+        return venue.deployment.client_status("FIX.4.4:SEEN->SERIATIM market data")["state"]
 
+    assert venue.port in venue.deployment.status()["market_data"]
     with venue.client("SEEN"):
         wait_for(lambda: state() == "logged on")
     wait_for(lambda: state() == "gone")
@@ -232,7 +220,7 @@ def test_market_data_from_another_venue_disconnects_the_subscribers(tmp_path: Pa
         client.send("V", request("book"))
         assert client.receive().kind == "W"
         venue.publisher.kill()
-        aeron_dir = venue.deployment.node.venue.aeron_dir
+        aeron_dir = venue.deployment.aeron_dir
         with PublisherProcess(journal, tmp_path / "other public", aeron_dir):
             with pytest.raises(Disconnected, match="another venue"):
                 read_until_disconnected(client)

@@ -1,12 +1,8 @@
 """Operating a FIX gateway: configuration, status, message log and metrics."""
 
-import json
 import ssl
-import subprocess
-import sys
 import threading
 import time
-from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -17,28 +13,16 @@ from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.metrics._activity import Activity
 from seriatim.tools.metrics import CounterCollector
-from tests.gateways.deployment import Deployment, fix_venue, log_on, order, self_signed
-from tests.gateways.quickfix_help import free_port
+from tests.bus.bus_help import free_port, wait_for
+from tests.gateways.deployment import Deployment, deployed, log_on, order, self_signed
 
 ORDERS = 200
 
 
 def status(deployment: Deployment, client: str) -> str:
     """Return a client's state and reason from `seriatim gateway status`."""
-    result = subprocess.run(
-        [sys.executable, "-m", "seriatim", "gateway", "status", "--json"], capture_output=True, text=True, check=True
-    )
-    gateways = map(json.loads, result.stdout.splitlines())
-    clients = next(gateway["clients"] for gateway in gateways if gateway["ports"] == [deployment.gateway.port])
-    entry = clients.get(f"FIX.4.4:{client}->SERIATIM", {"state": "unknown", "why": ""})
+    entry = deployment.client_status(f"FIX.4.4:{client}->SERIATIM")
     return f"{entry['state']} {entry['why']}"
-
-
-def wait_for(condition: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + 20
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
 
 
 def test_status_and_message_log_show_logons_refusals_and_throttled_orders(tmp_path: Path):
@@ -50,7 +34,7 @@ def test_status_and_message_log_show_logons_refusals_and_throttled_orders(tmp_pa
         [client.SLOW]
         messages-per-second = 10
     """)
-    with fix_venue(tmp_path, "--config", str(config)) as deployment:
+    with deployed(tmp_path, "--config", str(config)) as deployment:
         with pytest.raises(Disconnected):
             deployment.client("DESK", password="wrong-one").log_on()
         with deployment.client("SLOW") as slow, deployment.client("DESK", password="opensesame"):
@@ -82,11 +66,9 @@ def test_status_and_message_log_show_logons_refusals_and_throttled_orders(tmp_pa
 
 
 def test_metrics_record_the_latency_of_each_request(tmp_path: Path):
-    with fix_venue(tmp_path) as deployment, deployment.client() as client:
-        assert deployment.node.venue is not None
-        aeron_dir = deployment.node.venue.aeron_dir
-        registry, activity = CollectorRegistry(), Activity(aeron_dir)
-        registry.register(CounterCollector(aeron_dir))
+    with deployed(tmp_path) as deployment, deployment.client() as client:
+        registry, activity = CollectorRegistry(), Activity(deployment.aeron_dir)
+        registry.register(CounterCollector(deployment.aeron_dir))
 
         def sample(stage: str, suffix: str) -> float | None:
             return registry.get_sample_value(f"seriatim_fix_stage_seconds_{suffix}", {"stage": stage, "name": gateway})
@@ -118,20 +100,19 @@ def test_metrics_record_the_latency_of_each_request(tmp_path: Path):
 def test_a_configured_user_is_refused_if_the_venue_has_no_key_file(tmp_path: Path):
     config = tmp_path / "fix.toml"
     config.write_text("[client.DESK]\nuser = 'alice'")
-    with fix_venue(tmp_path, "--config", str(config)) as deployment:
+    with deployed(tmp_path, "--config", str(config)) as deployment:
         with pytest.raises(Disconnected):
             deployment.client("DESK").log_on()
         wait_for(lambda: "no key-file, which users require" in status(deployment, "DESK"))
 
 
 def test_status_shows_a_client_that_waits_for_a_recorder(tmp_path: Path):
-    with fix_venue(tmp_path) as deployment:
+    with deployed(tmp_path) as deployment:
         with deployment.client("DESK") as client:
             client.send("D", order("1", 1, 1, "1"))
             client.receive()
         deployment.recorder.kill()
-        deployment.gateway.kill()
-        deployment.gateway.start()
+        deployment.crash_gateway()
         waiting = deployment.client("DESK", reset=False, next_out=10, next_in=10)
         thread = threading.Thread(target=lambda: log_on(waiting))
         thread.start()
@@ -146,7 +127,7 @@ def test_mutual_tls_requires_a_client_certificate(tmp_path: Path):
         self_signed(tmp_path, name)
     config = tmp_path / "fix.toml"
     config.write_text("[tls]\ncertificate = 'venue.pem'\nkey = 'venue.key'\nauthorities = 'firm.pem'")
-    with fix_venue(tmp_path, "--config", str(config)) as deployment:
+    with deployed(tmp_path, "--config", str(config)) as deployment:
         context = ssl.create_default_context(cafile=tmp_path / "venue.pem")
         with pytest.raises(Disconnected):
             deployment.client(tls=context).log_on()
@@ -164,7 +145,7 @@ def test_sequence_numbers_reset_each_trading_day(tmp_path: Path):
     config = tmp_path / "fix.toml"
     config.write_text(f"[hours]\nopen = {opening:%H:%M:%S}")
     port = free_port()
-    with fix_venue(tmp_path, "--config", str(config), "--market-data", f"127.0.0.1:{port}") as deployment:
+    with deployed(tmp_path, "--config", str(config), "--market-data", f"127.0.0.1:{port}") as deployment:
         client, watcher = deployment.client(reset=False), FixClient("127.0.0.1", port, sender="DATA", target="SERIATIM")
         client.log_on()
         watcher.log_on()

@@ -5,15 +5,12 @@ import socket
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
-from zipfile import ZipFile
 
 import pytest
 
 from seriatim.gateways.fix.message import SOH, pop_message
 from seriatim.gateways.fix.quickfix_dictionary import dictionary_text
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
-from seriatim.tools.testing.node_process import OPTIONS, NodeProcess
-from tests.gateways.deployment import TIME, Deployment, fix_venue, order
+from tests.gateways.deployment import TIME, Deployment, deployed, order
 
 TABLE = Path(__file__).parents[2] / "gateways/fix/src/trading/field_rules/table.rs"
 REQUESTS = {"D", "F", "G", "H", "q", "AF", "x", "e"}
@@ -33,12 +30,7 @@ def test_the_table_names_each_field_as_quickfix_does():
 
 
 def test_the_table_has_every_field_that_the_full_dictionaries_allow_in_a_request(tmp_path: Path):
-    pytest.importorskip("quickfix")
-    from tests.gateways.firms import QuickFixJ  # noqa: PLC0415
-
-    jars = QuickFixJ.prepared(tmp_path).class_path.split(":")
-    with ZipFile(next(jar for jar in jars if "quickfixj-core" in jar)) as jar:
-        jar.extractall(tmp_path, ["FIX42.xml", "FIX44.xml", "FIX50SP2.xml", "FIXT11.xml"])
+    pytest.importorskip("tests.gateways.firms").extract_dictionaries(tmp_path)
     for name, transport in [("FIX42.xml", None), ("FIX44.xml", None), ("FIX50SP2.xml", tmp_path / "FIXT11.xml")]:
         lines = [line.split() for line in dictionary_text(tmp_path / name, transport).splitlines()]
         blocks = [line[3:] for line in lines if line[0] == "message" and line[1] in REQUESTS]
@@ -48,17 +40,10 @@ def test_the_table_has_every_field_that_the_full_dictionaries_allow_in_a_request
         assert tags - table_fields().keys() == set(), name
 
 
-@pytest.fixture(params=[(), ("--logic-version", "6")], ids=["current", "logic version 6"])
+@pytest.fixture(params=[None, 6], ids=["current", "logic version 6"])
 def deployment(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Deployment]:
-    with NodeProcess(tmp_path, options=(*OPTIONS, *request.param)) as node:
-        assert node.venue is not None
-        with (
-            RecorderProcess(node.journal, tmp_path / "log", aeron_dir=node.venue.aeron_dir) as recorder,
-            GatewayProcess(node.venue.aeron_dir) as gateway,
-        ):
-            deployment = Deployment(node, gateway, recorder)
-            deployment.define(1, "OAK")
-            yield deployment
+    with deployed(tmp_path, logic_version=request.param) as deployment:
+        yield deployment
 
 
 def encoded(number: int, text: str) -> bytes:
@@ -96,7 +81,7 @@ def test_requests_in_one_write_act_on_the_orders_that_they_name(deployment: Depl
 
 def test_an_order_from_before_a_reset_is_not_matched_to_a_reused_id(tmp_path: Path):
     immediate = {**order("1", 1, 10, "50"), 59: 3}
-    with fix_venue(tmp_path) as deployment:
+    with deployed(tmp_path) as deployment:
         with deployment.client() as client:
             client.send("D", immediate)
             assert [client.receive(30)[39] for _ in range(2)] == ["0", "4"]

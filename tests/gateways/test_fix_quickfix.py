@@ -1,7 +1,7 @@
 """Unmodified QuickFIX engines trade through a real gateway, in scenarios that their users report from other venues."""
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from datetime import UTC, datetime
@@ -10,6 +10,8 @@ from typing import Any
 
 import pytest
 
+from tests.gateways.deployment import Deployment
+
 pytest.importorskip("quickfix")
 
 from seriatim.errors import NoAnswer
@@ -17,24 +19,16 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.tools.supervisor.services import GatewayProcess
 from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import fix_venue, log_on
-from tests.gateways.firms import Firm, QuickFix, QuickFixJ
+from tests.gateways.deployment import log_on
+from tests.gateways.firms import Firm, QuickFix
 
 BUY, SELL = 1, 2
 OpenFirm = Callable[..., Firm]
 
 
-@pytest.fixture(scope="module")
-def gateway(tmp_path_factory: pytest.TempPathFactory) -> Iterator[GatewayProcess]:
-    """A gateway with a node, a recorder and the instrument OAK."""
-    with fix_venue(tmp_path_factory.mktemp("venue")) as deployment:
-        yield deployment.gateway
-
-
-@pytest.fixture(scope="module", params=[QuickFix, QuickFixJ])
-def engine(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> type[Firm]:
-    """Each FIX engine in turn."""
-    return request.param.prepared(tmp_path_factory.mktemp("engine"))
+@pytest.fixture
+def gateway(deployment: Deployment) -> GatewayProcess:
+    return deployment.gateway
 
 
 @pytest.fixture
@@ -70,10 +64,7 @@ def original_fields(report: Message) -> list[tuple[int, str]]:
 
 
 def test_firms_trade_replace_and_cancel(open_firm: OpenFirm):
-    with (
-        open_firm("BUYER", "FIX.4.2") as buyer,
-        open_firm("SELLER", "FIX.4.4") as seller,
-    ):
+    with open_firm("BUYER", "FIX.4.2") as buyer, open_firm("SELLER", "FIX.4.4") as seller:
         buyer.send("D", order("bid", BUY))
         buyer.wait(is_report("bid", "0"))
         seller.send("D", order("ask", SELL, 4))
@@ -92,10 +83,7 @@ def test_firms_trade_replace_and_cancel(open_firm: OpenFirm):
 
 def test_each_order_has_one_outcome_although_the_gateway_is_killed_midway(open_firm: OpenFirm, gateway: GatewayProcess):
     count = 300
-    with (
-        open_firm("MAKER", "FIX.4.4") as maker,
-        open_firm("TAKER", "FIX.4.2") as taker,
-    ):
+    with open_firm("MAKER", "FIX.4.4") as maker, open_firm("TAKER", "FIX.4.2") as taker:
         for number in range(count):
             if number == count // 3:
                 gateway.kill()

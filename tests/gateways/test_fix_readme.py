@@ -7,7 +7,7 @@ from pathlib import Path
 import quickfix
 
 from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import TIME, fix_venue
+from tests.gateways.deployment import TIME, deployed
 from tests.gateways.firms import BOUND_S, QuickFix
 
 README = Path(__file__).parents[2] / "README.md"
@@ -16,7 +16,7 @@ README = Path(__file__).parents[2] / "README.md"
 def test_quickfix_trades_with_the_configuration_that_readme_shows(tmp_path: Path):
     ini_block = re.search(r"^```ini\n(.*?)^```$", README.read_text(), re.DOTALL | re.MULTILINE)
     assert ini_block is not None
-    with fix_venue(tmp_path) as deployment:
+    with deployed(tmp_path) as deployment:
         firm = QuickFix(tmp_path, deployment.gateway.port, "DESK")
         configuration = ini_block[1].replace("9878", str(deployment.gateway.port)).replace("=fix-", f"={tmp_path}/fix-")
         firm.configuration.write_text(configuration)

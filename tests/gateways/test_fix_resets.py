@@ -1,19 +1,12 @@
 """Unconfirmed execution reports are carried over a sequence reset, even across a gateway restart."""
 
-from collections.abc import Iterator
-
 import pytest
 
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
-from tests.gateways.deployment import Deployment, fix_venue, log_on, order
-
-
-@pytest.fixture(scope="module")
-def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
-    with fix_venue(tmp_path_factory.mktemp("resets")) as deployment:
-        yield deployment
+from tests.bus.bus_help import popen
+from tests.gateways.deployment import Deployment, log_on, order
 
 
 def carried_over_reports(client: FixClient) -> list[Message]:
@@ -34,9 +27,8 @@ def test_a_fill_while_logged_out_is_delivered_once_after_a_reset(deployment: Dep
         seller.send("D", order("sell", 2, 5, "50"))
         seller.receive()
         sell_fill = seller.receive()
-    assert deployment.gateway.process is not None
-    deployment.gateway.process.terminate()
-    deployment.gateway.process.wait(30)
+    popen(deployment.gateway).terminate()
+    popen(deployment.gateway).wait(30)
     deployment.gateway.start()
     buyer = deployment.client("AWAY")
     (fill,) = carried_over_reports(buyer)
@@ -67,11 +59,10 @@ def test_the_logout_of_a_gateway_that_stops_confirms_the_reports(deployment: Dep
     client.log_on()
     client.send("D", order("1", 1, 1, "1"))
     client.receive()
-    assert deployment.gateway.process is not None
-    deployment.gateway.process.terminate()
+    popen(deployment.gateway).terminate()
     with pytest.raises(Disconnected, match="logged out: The gateway is shutting down"):
         client.receive()
-    deployment.gateway.process.wait(30)
+    popen(deployment.gateway).wait(30)
     deployment.gateway.start()
     client = deployment.client("ORDERLY")
     assert carried_over_reports(client) == []

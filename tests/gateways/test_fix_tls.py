@@ -10,19 +10,13 @@ import pytest
 
 pytest.importorskip("quickfix")
 
-from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import fix_venue, order, self_signed
-from tests.gateways.firms import Firm, QuickFix, QuickFixJ
+from tests.bus.bus_help import has_logged, wait_for
+from tests.gateways.deployment import Deployment, order, self_signed
+from tests.gateways.firms import Firm, QuickFixJ
 
 PAGE = (Path(__file__).parents[2] / "docs/guides/fix.md").read_text()
 CLIENT_CERTIFICATE_SETTINGS = "Client", "SocketKeyStore", "KeyStore"
 """Prefixes of the settings for the client certificate."""
-
-
-@pytest.fixture(scope="module", params=[QuickFix, QuickFixJ])
-def engine(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> type[Firm]:
-    """Each FIX engine in turn."""
-    return request.param.prepared(tmp_path_factory.mktemp("engine"))
 
 
 def documented_settings(engine: type[Firm], folder: Path) -> dict[str, object]:
@@ -47,7 +41,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
-def test_a_firm_trades_over_tls(engine: type[Firm], folder: Path, tmp_path: Path):
+def test_a_firm_trades_over_tls(engine: type[Firm], folder: Path, tmp_path: Path, deployment: Deployment):
     (folder / "open.toml").write_text("[tls]\ncertificate = 'venue.pem'\nkey = 'venue.key'")
     settings = {
         name: value
@@ -55,24 +49,26 @@ def test_a_firm_trades_over_tls(engine: type[Firm], folder: Path, tmp_path: Path
         if not name.startswith(CLIENT_CERTIFICATE_SETTINGS)
     }
     with (
-        fix_venue(tmp_path, "--config", str(folder / "open.toml")) as deployment,
-        engine(tmp_path, deployment.gateway.port, "DESK", **settings) as firm,
+        deployment.another_gateway("--config", str(folder / "open.toml")) as secure,
+        engine(tmp_path, secure.gateway.port, f"ANY-{engine.__name__}", **settings) as firm,
     ):
         firm.send("D", order("1", 1, 10, "50.25"))
         assert firm.wait(lambda message: message.kind == "8")[39] == "0"
 
 
-def test_only_a_firm_with_a_trusted_certificate_can_log_on(engine: type[Firm], folder: Path, tmp_path: Path):
+def test_only_a_firm_with_a_trusted_certificate_can_log_on(
+    engine: type[Firm], folder: Path, tmp_path: Path, deployment: Deployment
+):
     (folder / "closed.toml").write_text("[tls]\ncertificate = 'venue.pem'\nkey = 'venue.key'\nauthorities = 'desk.pem'")
     settings = documented_settings(engine, folder)
-    with fix_venue(tmp_path, "--config", str(folder / "closed.toml")) as deployment:
-        with engine(tmp_path, deployment.gateway.port, "DESK", **settings) as firm:
+    with deployment.another_gateway("--config", str(folder / "closed.toml")) as secure:
+        with engine(tmp_path, secure.gateway.port, f"TRUSTED-{engine.__name__}", **settings) as firm:
             firm.send("D", order("1", 1, 10, "50.25"))
             assert firm.wait(lambda message: message.kind == "8")[39] == "0"
         anonymous = {
             name: value for name, value in settings.items() if not name.startswith(CLIENT_CERTIFICATE_SETTINGS)
         }
-        with closing(engine(tmp_path, deployment.gateway.port, "NAMELESS", **anonymous)) as firm:
+        with closing(engine(tmp_path, secure.gateway.port, "NAMELESS", **anonymous)) as firm:
             firm.start()
-            wait_for(lambda: any("peer sent no certificates" in line for line in list(deployment.gateway.log)))
+            wait_for(lambda: has_logged(secure.gateway, "peer sent no certificates"))
             assert not firm.is_logged_on

@@ -24,7 +24,7 @@ from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, N
 from seriatim.schemas import Connect, Logoff, RefusalReason
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, order, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, order, popen, wait_for
 from tests.gateways.deployment import self_signed
 from tests.tools.known_users import with_known_users
 
@@ -94,9 +94,8 @@ def test_a_client_keeps_its_udp_logon_until_a_slow_gateway_has_logged_it_on(
         assert client.path == "udp"
         client.call(ConfigureSession(CancelOn.DISCONNECT))
         client.call(order(1, price=1))
-        assert gateway.process is not None
-        gateway.process.send_signal(signal.SIGSTOP)
-        threading.Timer(2.0, gateway.process.send_signal, [signal.SIGCONT]).start()
+        popen(gateway).send_signal(signal.SIGSTOP)
+        threading.Timer(2.0, popen(gateway).send_signal, [signal.SIGCONT]).start()
         monkeypatch.setattr(path_link, "UDP_SILENCE_S", 0.0)
         wait_for(lambda: len(client.poll()) == 0 and client.path == "grpc")
         assert client.call(CancelOrder(1)).columns()["kind"].tolist() == ["CANCELLED"]

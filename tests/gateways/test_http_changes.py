@@ -1,49 +1,33 @@
 """PATCH and DELETE act on the order that they name, also on a node that is held at logic version 6."""
 
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import pytest
 
 from seriatim import administer
 from seriatim.engine import LOGIC_VERSION, BustTrade, NewOrder, Side
 from tests.gateways.deployment import Deployment
-from tests.gateways.http_venue import HttpClient, http_venue
+from tests.gateways.http_venue import HttpClient
+
+in_both_versions = pytest.mark.parametrize("http", [6, LOGIC_VERSION], indirect=True)
+needs_version_6 = pytest.mark.parametrize("http", [6], indirect=True)
+needs_current_logic = pytest.mark.parametrize("http", [LOGIC_VERSION], indirect=True)
 
 
-@pytest.fixture(scope="module", params=[6, LOGIC_VERSION])
-def venue(
-    tmp_path_factory: pytest.TempPathFactory, request: pytest.FixtureRequest
-) -> Iterator[tuple[Deployment, HttpClient]]:
-    with http_venue(tmp_path_factory.mktemp("web"), logic_version=request.param) as venue_and_client:
-        yield venue_and_client
-
-
-@pytest.fixture
-def web(venue: tuple[Deployment, HttpClient]) -> HttpClient:
-    venue[1].request("DELETE", "/orders")
-    return venue[1]
-
-
-needs_current_logic = pytest.mark.parametrize("venue", [LOGIC_VERSION], indirect=True)
-
-
-def test_a_request_for_an_ended_order_leaves_new_orders_alone_after_a_restart(
-    venue: tuple[Deployment, HttpClient], web: HttpClient
-):
+@in_both_versions
+def test_a_request_for_an_ended_order_leaves_new_orders_alone_after_a_restart(http: Deployment, web: HttpClient):
     for _ in range(5):
         assert web.order("buy", 1, "99.005").status == 409
     old = f"/orders/{web.order('buy', 1, '99.00').body['id']}"
     assert web.request("DELETE", old).status == 200
-    venue[0].gateway.kill()
-    venue[0].gateway.start()
+    http.crash_gateway()
     new = [web.order("sell", 10, "101.00").body for _ in range(15)]
     assert web.request("PATCH", old, {"price": "99.00", "quantity": 500}).status == 404
     assert web.request("DELETE", old).status == 404
     assert web.request("GET", "/orders").body == new
 
 
+@in_both_versions
 def test_a_cancel_that_races_a_change_cancels_the_order(web: HttpClient):
     with ThreadPoolExecutor(4) as pool:
         for _ in range(25):
@@ -75,10 +59,10 @@ def test_a_stop_order_gets_a_new_stop_price(web: HttpClient):
 
 
 @needs_current_logic
-def test_a_new_quantity_does_not_count_a_busted_trade(venue: tuple[Deployment, HttpClient], web: HttpClient):
+def test_a_new_quantity_does_not_count_a_busted_trade(http: Deployment, web: HttpClient):
     path = f"/orders/{web.order('buy', 10, '50.00').body['id']}"
     web.order("sell", 4, "50.00", who="bob")
-    with venue[0].node.client() as operator:
+    with http.node.client() as operator:
         administer(operator, BustTrade(web.request("GET", "/executions").body[-1]["trade_id"]))
     for change, lots in [({"price": 49}, "6"), ({"quantity": 8}, "8"), ({"quantity": 3}, "3")]:
         order = web.request("PATCH", path, change).body
@@ -87,7 +71,7 @@ def test_a_new_quantity_does_not_count_a_busted_trade(venue: tuple[Deployment, H
     assert (bust["busted"], bust["liquidity"]) == (True, "maker")
 
 
-@pytest.mark.parametrize("venue", [6], indirect=True)
+@needs_version_6
 def test_a_change_needs_price_and_quantity_under_logic_version_6(web: HttpClient):
     order = web.order("buy", 5, "50.00").body
     path = f"/orders/{order['id']}"
@@ -97,13 +81,13 @@ def test_a_change_needs_price_and_quantity_under_logic_version_6(web: HttpClient
     assert (changed["price"], changed["quantity"]) == ("49.00", "4")
 
 
-def test_a_symbol_of_several_instruments_belongs_to_the_lowest_id(tmp_path: Path):
-    with http_venue(tmp_path, logic_version=6) as (deployment, web):
-        for number in (9, 5, 7):
-            deployment.define(number, "ELM")
-        assert [listing["symbol"] for listing in web.request("GET", "/instruments").body] == ["ELM", "OAK"]
-        order = {"instrument": "ELM", "side": "buy", "quantity": 1, "price": 1}
-        assert [web.request("POST", "/orders", body).status for body in (order, order, [order])] == [201] * 3
-        with deployment.node.client() as other:
-            assert other.call(NewOrder(1, 5, Side.SELL, 2, 100))["leaves"][-1] == 0
-        assert web.request("DELETE", "/orders?instrument=ELM").body == {"orders": 1}
+@needs_version_6
+def test_a_symbol_of_several_instruments_belongs_to_the_lowest_id(http: Deployment, web: HttpClient):
+    for number in (9, 5, 7):
+        http.define(number, "ELM")
+    assert [listing["symbol"] for listing in web.request("GET", "/instruments").body] == ["ELM", "OAK"]
+    order = {"instrument": "ELM", "side": "buy", "quantity": 1, "price": 1}
+    assert [web.request("POST", "/orders", body).status for body in (order, order, [order])] == [201] * 3
+    with http.node.client() as other:
+        assert other.call(NewOrder(1, 5, Side.SELL, 2, 100))["leaves"][-1] == 0
+    assert web.request("DELETE", "/orders?instrument=ELM").body == {"orders": 1}

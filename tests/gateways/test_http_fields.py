@@ -1,14 +1,13 @@
 """Orders and executions show the client's id and all of their terms, also after a restart."""
 
 import json
-from pathlib import Path
-
-from websockets.sync.client import connect
 
 from seriatim import administer
 from seriatim.engine import SetPhase
 from seriatim.schemas import TradingPhase
-from tests.gateways.http_venue import KEYS, http_venue
+from tests.gateways.deployment import Deployment
+from tests.gateways.http_venue import HttpClient
+from tests.gateways.market_venue import open_socket
 
 ORDER = {"instrument": "OAK", "side": "buy", "quantity": "9", "price": "10.00"}
 TERMS = [
@@ -19,32 +18,29 @@ TERMS = [
 ]
 
 
-def test_an_order_shows_all_of_its_terms_and_its_client_order_id(tmp_path: Path):
-    with http_venue(tmp_path) as (deployment, web):
-        placed = [web.request("POST", "/orders", {**ORDER, **terms}).body for terms in TERMS]
-        for order, terms in zip(placed, TERMS, strict=True):
-            assert order.items() >= {**ORDER, **terms}.items()
-            assert "client_order_id" not in order
-        unusual_id = '"\\\n\0é😀'.ljust(255, "😀")
-        list_response = web.request(
-            "POST", "/orders", [ORDER, {**ORDER, "client_order_id": "b"}], headers={"Idempotency-Key": "a"}
-        )
-        with_ids = [
-            *(result["order"] for result in list_response.body),
-            web.request("POST", "/orders", ORDER, headers={"Idempotency-Key": "clé"}).body,
-            web.request("POST", "/orders", {**ORDER, "client_order_id": "c"}, headers={"Idempotency-Key": "d"}).body,
-            web.request("POST", "/orders", {**ORDER, "client_order_id": unusual_id}).body,
-        ]
-        assert [order["client_order_id"] for order in with_ids] == ["a", "b", "clé", "c", unusual_id]
-        deployment.gateway.kill()
-        deployment.gateway.start()
-        assert [web.request("GET", f"/orders/{order['id']}").body for order in placed + with_ids] == placed + with_ids
+def test_an_order_shows_all_of_its_terms_and_its_client_order_id(http: Deployment, web: HttpClient):
+    placed = [web.request("POST", "/orders", {**ORDER, **terms}).body for terms in TERMS]
+    for order, terms in zip(placed, TERMS, strict=True):
+        assert order.items() >= {**ORDER, **terms}.items()
+        assert "client_order_id" not in order
+    unusual_id = '"\\\n\0é😀'.ljust(255, "😀")
+    list_response = web.request(
+        "POST", "/orders", [ORDER, {**ORDER, "client_order_id": "b"}], headers={"Idempotency-Key": "a"}
+    )
+    with_ids = [
+        *(result["order"] for result in list_response.body),
+        web.request("POST", "/orders", ORDER, headers={"Idempotency-Key": "clé"}).body,
+        web.request("POST", "/orders", {**ORDER, "client_order_id": "c"}, headers={"Idempotency-Key": "d"}).body,
+        web.request("POST", "/orders", {**ORDER, "client_order_id": unusual_id}).body,
+    ]
+    assert [order["client_order_id"] for order in with_ids] == ["a", "b", "clé", "c", unusual_id]
+    http.crash_gateway()
+    assert [web.request("GET", f"/orders/{order['id']}").body for order in placed + with_ids] == placed + with_ids
 
 
-def test_an_execution_names_its_order_and_its_liquidity(tmp_path: Path):
-    with http_venue(tmp_path) as (deployment, web), deployment.node.client() as operator:
-        headers = {"Authorization": f"Bearer {KEYS['alice']}"}
-        with connect(f"ws://127.0.0.1:{web.port}/stream", additional_headers=headers, proxy=None) as stream:
+def test_an_execution_names_its_order_and_its_liquidity(http: Deployment, web: HttpClient):
+    with http.node.client() as operator:
+        with open_socket(web.port, "/stream", "alice") as stream:
             stream.recv(20)
             web.order("buy", 1, "10.00", client_order_id="rests")
             assert json.loads(stream.recv(20))["orders"][0]["client_order_id"] == "rests"
@@ -55,8 +51,7 @@ def test_an_execution_names_its_order_and_its_liquidity(tmp_path: Path):
         web.order("sell", 1, "10.00", who="bob")
         web.order("buy", 1, "10.00", client_order_id="uncrosses")
         administer(operator, SetPhase(TradingPhase.CONTINUOUS))
-        deployment.gateway.kill()
-        deployment.gateway.start()
+        http.crash_gateway()
         executions = [
             (execution["client_order_id"], execution["liquidity"])
             for execution in web.request("GET", "/executions").body

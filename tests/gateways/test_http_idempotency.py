@@ -2,7 +2,6 @@
 
 import hashlib
 import uuid
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
@@ -21,18 +20,6 @@ DIFFERENT_REQUESTS = [[A, B, C], [A], A, [B, A], [A, C], [C, B], [OFF_TICK, B], 
 """Requests that differ from [A, B]."""
 
 
-@pytest.fixture(scope="module")
-def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Deployment, HttpClient]]:
-    with http_venue(tmp_path_factory.mktemp("web")) as venue_and_client:
-        yield venue_and_client
-
-
-@pytest.fixture
-def web(venue: tuple[Deployment, HttpClient]) -> HttpClient:
-    venue[1].request("DELETE", "/orders")
-    return venue[1]
-
-
 def post(web: HttpClient, body: Any, key: str) -> Response:
     return web.request("POST", "/orders", body, headers={"Idempotency-Key": key})
 
@@ -41,12 +28,11 @@ def live(web: HttpClient) -> list[str]:
     return [order["quantity"] for order in web.request("GET", "/orders").body]
 
 
-def test_another_list_under_a_used_key_is_refused_entirely(venue: tuple[Deployment, HttpClient], web: HttpClient):
+def test_another_list_under_a_used_key_is_refused_entirely(http: Deployment, web: HttpClient):
     first = post(web, [A, B], "pair").body
     for restarts in (False, True):
         if restarts:
-            venue[0].gateway.kill()
-            venue[0].gateway.start()
+            http.crash_gateway()
         for other in [*DIFFERENT_REQUESTS, [A, {**B, "client_order_id": "b"}]]:
             response = post(web, other, "pair")
             assert (response.status, response.body["error"]) == (422, "key_reused"), other
@@ -104,7 +90,7 @@ def send_in_old_encoding(client: Client, lots: int, key: str) -> int:
 @pytest.mark.parametrize("logic_version", [6, LOGIC_VERSION])
 def test_a_request_that_an_older_gateway_has_sent_is_not_executed_again(tmp_path: Path, logic_version: int):
     with http_venue(tmp_path, logic_version=logic_version) as (deployment, web):
-        with Client(ClientConfig(aeron_dir=deployment.node.venue.aeron_dir), name="http alice") as client:
+        with Client(ClientConfig(aeron_dir=deployment.aeron_dir), name="http alice") as client:
             sent = [(3, "single"), (1, "pair"), (2, "pair\x001"), (2, "invalid first\x001")]
             single, *pair, second = (send_in_old_encoding(client, lots, key) for lots, key in sent)
         for _ in range(2):  # the first order of a key goes through the application, the second takes the fast path

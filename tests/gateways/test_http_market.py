@@ -26,11 +26,10 @@ from seriatim.gateways.http.schema import Interval
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
-from tests.bus.bus_help import wait_for
+from tests.bus.bus_help import free_port, popen, wait_for
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, http_venue
 from tests.gateways.market_venue import InstrumentState, MarketVenue, Subscriber, market
-from tests.gateways.quickfix_help import free_port
 
 DROP_TIMEOUT_S = 20.0
 
@@ -278,8 +277,7 @@ def test_books_are_cleared_while_there_is_no_publisher(tmp_path: Path):
             while client.known["OAK"].phase != "continuous":
                 client.receive()
             assert client.known["OAK"].bids
-            assert venue.deployment.gateway.process is not None
-            venue.deployment.gateway.process.terminate()
+            popen(venue.deployment.gateway).terminate()
             assert closed_with(client) == (1013, "come_again")
 
 

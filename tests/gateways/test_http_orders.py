@@ -20,21 +20,6 @@ from tests.gateways.http_venue import KEYS, HttpClient, http_venue, write_http_c
 IDEMPOTENCY_KEY = {"Idempotency-Key": "order 17"}
 
 
-@pytest.fixture(scope="module")
-def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Deployment, HttpClient]]:
-    with http_venue(tmp_path_factory.mktemp("web")) as venue_and_client:
-        yield venue_and_client
-
-
-@pytest.fixture
-def web(venue: tuple[Deployment, HttpClient]) -> Iterator[HttpClient]:
-    """A client of the venue. The book is emptied after each test."""
-    web = venue[1]
-    yield web
-    for who in ("alice", "bob"):
-        web.request("DELETE", "/orders", who=who)
-
-
 def test_an_order_rests_trades_and_is_cancelled(web: HttpClient):
     resting = web.order("buy", 5, "100.50")
     assert (resting.status, resting.body["status"], resting.body["left"]) == (201, "open", "5")
@@ -48,10 +33,9 @@ def test_an_order_rests_trades_and_is_cancelled(web: HttpClient):
     assert web.request("DELETE", order).status == 404
 
 
-def test_a_newly_defined_instrument_can_be_traded(venue: tuple[Deployment, HttpClient]):
-    deployment, web = venue
+def test_a_newly_defined_instrument_can_be_traded(http: Deployment, web: HttpClient):
     assert web.request("GET", "/instruments").body == [{"symbol": "OAK", "tick_size": "0.01", "lot_size": "1"}]
-    deployment.define(2, "ASH")
+    http.define(2, "ASH")
     assert web.order("buy", 1, "50.00", instrument="ASH").status == 201
     assert [listing["symbol"] for listing in web.request("GET", "/instruments").body] == ["ASH", "OAK"]
 
@@ -59,11 +43,9 @@ def test_a_newly_defined_instrument_can_be_traded(venue: tuple[Deployment, HttpC
 def test_a_second_gateway_sees_an_order_in_a_new_instrument(tmp_path: Path):
     with (
         http_venue(tmp_path) as (deployment, web),
-        GatewayProcess(
-            deployment.node.venue.aeron_dir, "--config", str(tmp_path / "http.toml"), protocol="http"
-        ) as other,
+        deployment.another_gateway("--config", str(tmp_path / "http.toml"), protocol="http") as other,
     ):
-        other_web = HttpClient(other.port)
+        other_web = HttpClient(other.gateway.port)
         assert other_web.request("GET", "/orders").body == []
         deployment.define(2, "ASH")
         order = web.order("buy", 2, "50.00", instrument="ASH").body
@@ -274,34 +256,6 @@ def test_an_oversized_body_is_refused_and_a_slow_one_blocks_no_other_client(web:
         assert slow.recv(100).startswith(b"HTTP/1.1 408")
 
 
-def test_killing_gateway_and_node_loses_and_duplicates_nothing(tmp_path: Path):
-    with http_venue(tmp_path) as (deployment, web):
-        first = web.order("buy", 4, "98.00", headers=IDEMPOTENCY_KEY)
-        assert web.request("GET", "/ready", who="").status == 200
-        web.order("sell", 1, "98.00", who="bob")
-        deployment.gateway.kill()
-        deployment.gateway.start()
-        assert web.order("buy", 4, "98.00", headers=IDEMPOTENCY_KEY).body == first.body
-        assert [execution["quantity"] for execution in web.request("GET", "/executions").body] == ["1"]
-        assert web.request("GET", f"/orders/{first.body['id']}").body["left"] == "3"
-        deployment.node.kill()
-        deadline = time.monotonic() + 30
-        while (unreachable := web.order("buy", 1, "97.00")).status == 504 and time.monotonic() < deadline:
-            pass
-        assert (unreachable.status, unreachable.body["error"], unreachable.headers["retry-after"]) == (
-            503,
-            "venue_away",
-            "1",
-        )
-        assert web.request("GET", "/ready", who="").status == 503
-        assert web.request("POST", "/orders", [{"instrument": "OAK", "side": "buy", "quantity": 1}]).status == 503
-        deployment.node.start()
-        while web.order("buy", 4, "98.00", headers=IDEMPOTENCY_KEY).body != first.body:
-            assert time.monotonic() < deadline
-            time.sleep(0.1)
-        assert web.request("DELETE", f"/orders/{first.body['id']}").body["filled"] == "1"
-
-
 def test_the_request_rate_of_a_key_is_limited(web: HttpClient):
     responses = [web.request("GET", "/orders", who="slow") for _ in range(20)]
     refused = [response for response in responses if response.status == 429]
@@ -341,34 +295,65 @@ def test_no_rate_limit_keeps_a_client_from_cancelling(web: HttpClient, who: str)
     assert {web.request("DELETE", "/orders", who=who).status for _ in range(20)} == {200}
 
 
-def test_the_outcome_of_a_timed_out_request_can_be_queried(tmp_path: Path):
-    with http_venue(tmp_path) as (deployment, web):
-        assert web.order("buy", 1, "94.00").status == 201
-        deployment.node.pause()
-        late = web.order("buy", 2, "94.00", client_order_id="late")
-        assert (late.status, late.body["error"]) == (504, "outcome_unknown")
-        deployment.node.kill()
-        deployment.node.start()
-        (path,) = re.findall(r"GET (/outcomes/\d+)", late.body["message"])
-        deadline = time.monotonic() + 30
-        while (settled := web.request("GET", path)).status in (503, 504) and time.monotonic() < deadline:
-            time.sleep(0.1)
-        assert (settled.status, settled.body["executed"]) == (200, True)
-        order = web.request("GET", f"/orders/{settled.body['order_id']}").body
-        assert (order["quantity"], order["client_order_id"]) == ("2", "late")
-        assert web.request("GET", "/outcomes/1000000").status == 404
+@pytest.fixture(scope="module")
+def crashing(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Deployment, HttpClient]]:
+    """A venue for the tests that kill its processes. Each starts them again, and only one makes a trade."""
+    with http_venue(tmp_path_factory.mktemp("crashing")) as venue_and_client:
+        yield venue_and_client
 
 
-def test_a_missing_recorder_is_reported_and_the_gateway_recovers(tmp_path: Path):
-    with http_venue(tmp_path) as (deployment, web):
-        assert web.order("buy", 1, "50.00").status == 201
-        deployment.recorder.kill()
-        refused = web.order("buy", 1, "50.00", instrument="ELM")
-        assert (refused.status, refused.body["error"]) == (503, "venue_away")
-        assert "recorder" in refused.body["message"]
-        assert web.order("buy", 1, "50.00").status == 201
-        deployment.recorder.start()
-        assert web.order("buy", 1, "50.00", instrument="ELM").status == 404
+def test_killing_gateway_and_node_loses_and_duplicates_nothing(crashing: tuple[Deployment, HttpClient]):
+    deployment, web = crashing
+    first = web.order("buy", 4, "98.00", headers=IDEMPOTENCY_KEY)
+    assert web.request("GET", "/ready", who="").status == 200
+    web.order("sell", 1, "98.00", who="bob")
+    deployment.crash_gateway()
+    assert web.order("buy", 4, "98.00", headers=IDEMPOTENCY_KEY).body == first.body
+    assert [execution["quantity"] for execution in web.request("GET", "/executions").body] == ["1"]
+    assert web.request("GET", f"/orders/{first.body['id']}").body["left"] == "3"
+    deployment.node.kill()
+    deadline = time.monotonic() + 30
+    while (unreachable := web.order("buy", 1, "97.00")).status == 504 and time.monotonic() < deadline:
+        pass
+    assert (unreachable.status, unreachable.body["error"]) == (503, "venue_away")
+    assert unreachable.headers["retry-after"] == "1"
+    assert web.request("GET", "/ready", who="").status == 503
+    assert web.request("POST", "/orders", [{"instrument": "OAK", "side": "buy", "quantity": 1}]).status == 503
+    deployment.node.start()
+    while web.order("buy", 4, "98.00", headers=IDEMPOTENCY_KEY).body != first.body:
+        assert time.monotonic() < deadline
+        time.sleep(0.1)
+    assert web.request("DELETE", f"/orders/{first.body['id']}").body["filled"] == "1"
+
+
+def test_the_outcome_of_a_timed_out_request_can_be_queried(crashing: tuple[Deployment, HttpClient]):
+    deployment, web = crashing
+    assert web.order("buy", 1, "94.00").status == 201
+    deployment.node.pause()
+    late = web.order("buy", 2, "94.00", client_order_id="late")
+    assert (late.status, late.body["error"]) == (504, "outcome_unknown")
+    deployment.node.kill()
+    deployment.node.start()
+    (path,) = re.findall(r"GET (/outcomes/\d+)", late.body["message"])
+    deadline = time.monotonic() + 30
+    while (settled := web.request("GET", path)).status in (503, 504) and time.monotonic() < deadline:
+        time.sleep(0.1)
+    assert (settled.status, settled.body["executed"]) == (200, True)
+    order = web.request("GET", f"/orders/{settled.body['order_id']}").body
+    assert (order["quantity"], order["client_order_id"]) == ("2", "late")
+    assert web.request("GET", "/outcomes/1000000").status == 404
+
+
+def test_a_missing_recorder_is_reported_and_the_gateway_recovers(crashing: tuple[Deployment, HttpClient]):
+    deployment, web = crashing
+    assert web.order("buy", 1, "50.00").status == 201
+    deployment.recorder.kill()
+    refused = web.order("buy", 1, "50.00", instrument="ELM")
+    assert (refused.status, refused.body["error"]) == (503, "venue_away")
+    assert "recorder" in refused.body["message"]
+    assert web.order("buy", 1, "50.00").status == 201
+    deployment.recorder.start()
+    assert web.order("buy", 1, "50.00", instrument="ELM").status == 404
 
 
 def test_a_relaxed_node_is_refused(tmp_path: Path):

@@ -18,15 +18,31 @@ from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import MarketVenue, market
 from tests.tools.test_up import children, free_ports, up
 
-needs_browser = pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
 ORDERS = "[...document.querySelectorAll('#orders tbody tr')].map((row) => row.innerText).join()"
 
 
-@pytest.fixture
-def browser(tmp_path: Path) -> Iterator[Browser]:
-    with Browser(tmp_path / "profile") as browser:
+@pytest.fixture(scope="module")
+def shared_browser(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Browser]:
+    if CHROMIUM is None:
+        pytest.skip("chromium is not installed")
+    with Browser(tmp_path_factory.mktemp("profile")) as browser:
         yield browser
-        assert browser.problems == []
+
+
+@pytest.fixture
+def browser(shared_browser: Browser) -> Iterator[Browser]:
+    yield shared_browser
+    problems = shared_browser.problems
+    shared_browser.replace_page()
+    assert problems == []
+
+
+@pytest.fixture(scope="module")
+def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
+    """A venue whose only instrument is OAK."""
+    with market(tmp_path_factory.mktemp("venue")) as venue:
+        wait_for(lambda: venue.web.request("GET", "/instruments/OAK/book").status == 200)
+        yield venue
 
 
 def log_in(browser: Browser, port: int, key: str) -> None:
@@ -43,7 +59,6 @@ def enter(browser: Browser, price: str, quantity: str) -> None:
     browser.press("Enter", 13, "\r")
 
 
-@needs_browser
 @pytest.mark.timeout(300)
 def test_the_page_trades_with_a_fix_client_and_survives_a_node_restart(tmp_path: Path, browser: Browser):
     ports = free_ports(4)
@@ -76,7 +91,6 @@ def test_the_page_trades_with_a_fix_client_and_survives_a_node_restart(tmp_path:
             browser.until("document.querySelector('#state').innerText === 'Connected'")
 
 
-@needs_browser
 def test_symbols_are_escaped_and_the_page_fits_a_phone(tmp_path: Path, browser: Browser):
     with http_venue(tmp_path) as (deployment, web):
         deployment.define(2, "<b>ELM</b>")
@@ -88,7 +102,6 @@ def test_symbols_are_escaped_and_the_page_fits_a_phone(tmp_path: Path, browser: 
         assert browser.run("document.documentElement.scrollWidth") == 390
 
 
-@needs_browser
 def test_a_new_instrument_can_be_chosen_without_a_reload(tmp_path: Path, browser: Browser):
     with http_venue(tmp_path) as (deployment, web):
         log_in(browser, web.port, KEYS["viewer"])
@@ -109,47 +122,41 @@ def trade(venue: MarketVenue, count: int, price: str = "50.25") -> None:
     wait_for(lambda: len(venue.web.request("GET", "/instruments/OAK/trades").body) == count_before + count)
 
 
-@needs_browser
-def test_the_chart_shows_earlier_and_live_trades(tmp_path: Path, browser: Browser):
+def test_the_chart_shows_earlier_and_live_trades(browser: Browser, venue: MarketVenue):
     def await_last_bar() -> None:
         """Wait until the page's last bar matches the gateway's."""
         last = venue.web.request("GET", f"/instruments/OAK/bars?interval={interval}").body["bars"][-1]
         browser.until(f"document.querySelector('#bar').innerText.endsWith('C 50.25  V {last['volume']}')")
 
-    with market(tmp_path) as venue:
-        wait_for(lambda: venue.web.request("GET", "/instruments/OAK/book").status == 200)
-        trade(venue, 90)  # the stream begins with the last 50
-        log_in(browser, venue.web.port, KEYS["viewer"])
-        select = "document.querySelector('#interval')"
-        assert browser.run(f"[...{select}.options].map(({{ value }}) => Number(value))") == list(Interval)
-        for interval in Interval:
-            browser.run(f"{select}.value = {interval}, {select}.onchange()")
-            await_last_bar()
-            trade(venue, 3)
-            await_last_bar()
+    trade(venue, 90)  # the stream begins with the last 50
+    log_in(browser, venue.web.port, KEYS["viewer"])
+    select = "document.querySelector('#interval')"
+    assert browser.run(f"[...{select}.options].map(({{ value }}) => Number(value))") == list(Interval)
+    for interval in Interval:
+        browser.run(f"{select}.value = {interval}, {select}.onchange()")
+        await_last_bar()
+        trade(venue, 3)
+        await_last_bar()
 
 
-@needs_browser
-def test_at_any_width_trades_are_not_clipped_and_panels_fill_the_page(tmp_path: Path, browser: Browser):
+def test_at_any_width_trades_are_not_clipped_and_panels_fill_the_page(browser: Browser, venue: MarketVenue):
     def boxes(selector: str) -> list[dict[str, float]]:
         """Return the bounding boxes of the matching elements."""
         elements = f"[...document.querySelectorAll('{selector}')]"
         return browser.run(f"{elements}.map((each) => each.getBoundingClientRect().toJSON())")
 
-    with market(tmp_path) as venue:
-        wait_for(lambda: venue.web.request("GET", "/instruments/OAK/book").status == 200)
-        trade(venue, 1, "12900.25")
-        for who in ("alice", "viewer"):  # with and without the scope `trade`
-            log_in(browser, venue.web.port, KEYS[who])
-            browser.until("document.querySelector('#trades tbody').innerText.includes('12,900.25')")
-            for width in (1400, 1000, 500, 390):
-                size = {"width": width, "height": 900, "deviceScaleFactor": 1}
-                browser.call("Emulation.setDeviceMetricsOverride", **size, mobile=False)
-                [panel], [time] = boxes("#trades"), boxes("#trades .time")
-                assert time["right"] <= panel["right"], (who, width)
-                total_area, *parts = (box["width"] * box["height"] for box in boxes("#trading, #trading > section"))
-                assert sum(parts) > 0.98 * total_area, (who, width)
-            browser.run("sessionStorage.clear()")
+    trade(venue, 1, "12900.25")
+    for who in ("alice", "viewer"):  # with and without the scope `trade`
+        log_in(browser, venue.web.port, KEYS[who])
+        browser.until("document.querySelector('#trades tbody').innerText.includes('12,900.25')")
+        for width in (1400, 1000, 500, 390):
+            size = {"width": width, "height": 900, "deviceScaleFactor": 1}
+            browser.call("Emulation.setDeviceMetricsOverride", **size, mobile=False)
+            [panel], times = boxes("#trades"), boxes("#trades .time")
+            assert max(time["right"] for time in times) <= panel["right"], (who, width)
+            total_area, *parts = (box["width"] * box["height"] for box in boxes("#trading, #trading > section"))
+            assert sum(parts) > 0.98 * total_area, (who, width)
+        browser.run("sessionStorage.clear()")
 
 
 def head(web: HttpClient, path: str) -> Message:
@@ -157,12 +164,10 @@ def head(web: HttpClient, path: str) -> Message:
         return response.headers
 
 
-def test_the_page_has_security_headers_and_is_cacheable(tmp_path: Path):
-    with http_venue(tmp_path) as (_, web):
-        assert "default-src 'none'" in head(web, "/")["content-security-policy"]
-        assert {head(web, f"/page/{path.name}")["x-content-type-options"] for path in PAGE_DIR.iterdir()} == {"nosniff"}
-        cached = web.request(
-            "GET", "/page/main.js", who="", headers={"If-None-Match": head(web, "/page/main.js")["etag"]}
-        )
-        assert (cached.status, cached.body) == (304, None)
-        assert web.request("GET", "/page/..%2fkeys.py", who="").status == 404
+def test_the_page_has_security_headers_and_is_cacheable(venue: MarketVenue):
+    web = venue.web
+    assert "default-src 'none'" in head(web, "/")["content-security-policy"]
+    assert {head(web, f"/page/{path.name}")["x-content-type-options"] for path in PAGE_DIR.iterdir()} == {"nosniff"}
+    cached = web.request("GET", "/page/main.js", who="", headers={"If-None-Match": head(web, "/page/main.js")["etag"]})
+    assert (cached.status, cached.body) == (304, None)
+    assert web.request("GET", "/page/..%2fkeys.py", who="").status == 404

@@ -1,35 +1,22 @@
 """The private WebSocket for a client's orders and executions."""
 
 import json
-import socket
-from collections.abc import Iterator
-from contextlib import contextmanager, suppress
-from pathlib import Path
+from contextlib import AbstractContextManager, suppress
 from typing import Any
 
 import pytest
 from websockets.exceptions import ConnectionClosed
-from websockets.sync.client import ClientConnection, connect
+from websockets.sync.client import ClientConnection
 
-from tests.gateways.http_venue import KEYS, HttpClient, http_venue
-
-
-@pytest.fixture(scope="module")
-def web(tmp_path_factory: pytest.TempPathFactory) -> Iterator[HttpClient]:
-    with http_venue(tmp_path_factory.mktemp("web")) as (_, web):
-        yield web
+from tests.gateways.deployment import Deployment
+from tests.gateways.http_venue import KEYS, HttpClient
+from tests.gateways.market_venue import open_socket
 
 
-@contextmanager
-def stream(web: HttpClient, query: str = "", who: str = "alice", buffer_bytes: int = 0) -> Iterator[ClientConnection]:
-    headers = {"Authorization": f"Bearer {KEYS[who]}"} if who else {}
-    with socket.socket() as connection:
-        if buffer_bytes:
-            connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, buffer_bytes)
-        connection.connect(("127.0.0.1", web.port))
-        address = f"ws://127.0.0.1:{web.port}/stream{query}"
-        with connect(address, sock=connection, additional_headers=headers, proxy=None) as client:
-            yield client
+def stream(
+    web: HttpClient, query: str = "", who: str = "alice", buffer_bytes: int = 0
+) -> AbstractContextManager[ClientConnection]:
+    return open_socket(web.port, f"/stream{query}", who, buffer_bytes)
 
 
 def receive(client: ClientConnection) -> dict[str, Any]:
@@ -80,6 +67,31 @@ def test_an_unknown_parameter_is_refused(web: HttpClient):
         receive(client)
 
 
+def test_a_client_reconnects_after_a_crash_of_the_gateway_and_misses_nothing(http: Deployment, web: HttpClient):
+    web.order("buy", 5, "50.00")
+    with stream(web) as client:
+        last = receive(client)["number"]
+        http.gateway.kill()
+        with pytest.raises(ConnectionClosed):
+            receive(client)
+    http.gateway.start()
+    web.order("sell", 2, "50.00", who="bob")
+    with stream(web, f"?after={last}") as client:
+        received = receive(client)
+        while not received["executions"]:
+            received = receive(client)
+        assert received["executions"][0]["quantity"] == "2"
+
+
+@pytest.mark.parametrize(("query", "first"), [("?after=1&after=2", {}), ("", {"after": 1})])
+def test_an_instruction_that_the_stream_would_ignore_is_refused(web: HttpClient, query: str, first: dict[str, int]):
+    with stream(web, query, who="") as client:
+        with suppress(ConnectionClosed):
+            client.send(json.dumps({"key": KEYS["alice"], **first}))
+        with pytest.raises(ConnectionClosed, match="invalid_request"):
+            receive(client)
+
+
 def test_a_slow_consumer_is_asked_to_reconnect_and_blocks_no_other_client(web: HttpClient):
     order = {"instrument": "OAK", "side": "buy", "quantity": 1, "price": "40.00", "time_in_force": "ioc"}
     with stream(web, buffer_bytes=1 << 16) as slow_consumer:  # its library reads a few messages ahead, and no more
@@ -93,29 +105,3 @@ def test_a_slow_consumer_is_asked_to_reconnect_and_blocks_no_other_client(web: H
         assert received[-1] < last
         assert closed.value.rcvd is not None
         assert closed.value.rcvd.code == 1013
-
-
-def test_a_client_reconnects_after_a_crash_of_the_gateway_and_misses_nothing(tmp_path: Path):
-    with http_venue(tmp_path) as (deployment, web):
-        web.order("buy", 5, "50.00")
-        with stream(web) as client:
-            last = receive(client)["number"]
-            deployment.gateway.kill()
-            with pytest.raises(ConnectionClosed):
-                receive(client)
-        deployment.gateway.start()
-        web.order("sell", 2, "50.00", who="bob")
-        with stream(web, f"?after={last}") as client:
-            received = receive(client)
-            while not received["executions"]:
-                received = receive(client)
-            assert received["executions"][0]["quantity"] == "2"
-
-
-@pytest.mark.parametrize(("query", "first"), [("?after=1&after=2", {}), ("", {"after": 1})])
-def test_an_instruction_that_the_stream_would_ignore_is_refused(web: HttpClient, query: str, first: dict[str, int]):
-    with stream(web, query, who="") as client:
-        with suppress(ConnectionClosed):
-            client.send(json.dumps({"key": KEYS["alice"], **first}))
-        with pytest.raises(ConnectionClosed, match="invalid_request"):
-            receive(client)

@@ -1,8 +1,6 @@
 """The status and limits of a user or a tenant apply on every route to the venue."""
 
 import json
-import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
@@ -22,10 +20,9 @@ from seriatim.errors import Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
 from seriatim.schemas import RefusalReason
-from seriatim.tools.supervisor.process import SupervisedProcess
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from seriatim.tools.testing import NodeProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, has_logged, instrument, run_command, wait_for
 from tests.gateways.deployment import log_on, order
 from tests.gateways.http_venue import KEYS, HttpClient
 
@@ -36,10 +33,6 @@ FIX_CLIENTS = '[client.FIRM]\nuser = "firm"\n[client.GONE]\nuser = "gone"\n[clie
 
 def key(name: str, who: str, user: str = "") -> str:
     return f'[key.{name}]\nhash = "{hash_of(KEYS[who])}"\n' + (f'user = "{user}"\n' if user else "")
-
-
-def has_logged(process: SupervisedProcess, *texts: str) -> bool:
-    return any(all(word in line for word in texts) for line in list(process.log))
 
 
 @dataclass
@@ -59,16 +52,8 @@ class Exchange:
         return self.node.client(user=user, key_file=self.folder / f"{user or 'venue'}.key", timeout_s=30.0, **settings)
 
     def fix(self, sender: str, desk: str = "") -> FixClient:
-        header = {50: desk} if desk else {}
-        return FixClient(
-            "127.0.0.1",
-            self.fix_gateway.port,
-            sender=sender,
-            target="SERIATIM",
-            version="FIXT.1.1",
-            header=header,
-            logon={1137: "9"},
-        )
+        settings = {"version": "FIXT.1.1", "header": {50: desk} if desk else {}, "logon": {1137: "9"}}
+        return FixClient("127.0.0.1", self.fix_gateway.port, sender=sender, target="SERIATIM", **settings)
 
     def do(self, command: object) -> None:
         with self.client() as operator:
@@ -77,8 +62,7 @@ class Exchange:
     def admin(self, *arguments: str) -> str:
         assert self.node.venue is not None
         target = (str(self.node.journal),) if arguments[0] == "show" else ("--aeron-dir", self.node.venue.aeron_dir)
-        command = [sys.executable, "-m", "seriatim", "admin", *arguments, *target, "--key-file", "venue.key"]
-        return subprocess.run(command, cwd=self.folder, capture_output=True, text=True, check=True, timeout=60).stdout
+        return run_command("admin", *arguments, *target, "--key-file", self.folder / "venue.key")
 
     def restart_http(self, *keys: str) -> None:
         (self.folder / "http.toml").write_text(GATEWAY_VENUE + "".join(keys))

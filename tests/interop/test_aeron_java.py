@@ -4,10 +4,8 @@ Needs a JDK and Maven; Maven fetches the jar named in pom.xml unless it is cache
 """
 
 import contextlib
-import socket
 import subprocess
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 import numpy as np
@@ -15,6 +13,7 @@ import pytest
 
 from seriatim.aeron import Aeron, ExclusivePublication, FragmentAssembler, MediaDriver, Subscription
 from tests import java_programs
+from tests.bus.bus_help import free_udp_port, wait_for
 
 HERE = Path(__file__).parent
 OPENS = [
@@ -27,9 +26,9 @@ TIMEOUT_S = 40.0
 
 
 @pytest.fixture(scope="session")
-def class_path(tmp_path_factory: pytest.TempPathFactory) -> str:
+def class_path() -> str:
     """Our Java programs, compiled against the Aeron jar."""
-    return java_programs.class_path(HERE, tmp_path_factory.mktemp("java"))
+    return java_programs.class_path(HERE)
 
 
 @contextlib.contextmanager
@@ -51,21 +50,6 @@ def java(class_path: str, program: str, *arguments: str) -> Iterator[subprocess.
         process.stdout.close()
 
 
-def free_endpoint() -> str:
-    """Return a free UDP address."""
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        probe.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{probe.getsockname()[1]}"
-
-
-def wait_for(condition: Callable[[], bool]) -> None:
-    """Wait for a condition, with a timeout."""
-    deadline_s = time.monotonic() + TIMEOUT_S
-    while not condition():
-        assert time.monotonic() < deadline_s, f"timed out after {TIMEOUT_S} s"
-        time.sleep(0.0005)
-
-
 def exchange(publication: ExclusivePublication, subscription: Subscription) -> None:
     """Send all messages and check that they are echoed unchanged, including fragmented ones."""
     received: list[bytes] = []
@@ -74,12 +58,12 @@ def exchange(publication: ExclusivePublication, subscription: Subscription) -> N
 
     def step() -> bool:
         nonlocal sent
-        if sent < len(MESSAGES) and publication.offer(MESSAGES[sent]) >= 0:
+        while sent < len(MESSAGES) and publication.offer(MESSAGES[sent]) >= 0:
             sent += 1
-        subscription.poll(assembler, 20)
+        subscription.poll(assembler, len(MESSAGES))
         return len(received) == len(MESSAGES)
 
-    wait_for(step)
+    wait_for(step, TIMEOUT_S)
     assert received == MESSAGES
 
 
@@ -115,6 +99,6 @@ def test_a_java_client_exchanges_messages_through_the_java_driver(class_path: st
 
 
 def test_the_two_drivers_interoperate_over_udp(class_path: str, java_dir: str) -> None:
-    outbound, inbound = (f"aeron:udp?endpoint={free_endpoint()}|term-length=512k" for _ in range(2))
+    outbound, inbound = (f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}|term-length=512k" for _ in range(2))
     with MediaDriver() as driver, Aeron(driver) as aeron:
         echo(class_path, java_dir, aeron, outbound, inbound)

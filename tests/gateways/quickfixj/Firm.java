@@ -1,6 +1,9 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import quickfix.Application;
 import quickfix.DefaultMessageFactory;
@@ -15,14 +18,40 @@ import quickfix.SessionSettings;
 import quickfix.SocketInitiator;
 
 /**
- * An unmodified QuickFIX/J initiator, driven by lines on standard input. `numbers OUT IN` sets the next sequence
- * numbers (0 keeps one). Any other line is a message in tab-separated parts: header, body, and group entries, each
- * led by its count field. Prints `on`, `off`, and each message after `<` (inbound) or `>` (outbound).
+ * Unmodified QuickFIX/J initiators, one per connection to the port that this program prints. It ends with its input.
+ *
+ * A connection's first line has the configuration file and the next sequence numbers, separated by tabs. `numbers OUT
+ * IN` sets them later (0 keeps one). Any other line is a message in tab-separated parts: header, body, and group
+ * entries, each led by its count field. Replies `on`, `off`, and each message after `<` (inbound) or `>` (outbound).
  */
 public final class Firm implements Application {
-    private static final PrintStream OUT = new PrintStream(System.out, true, StandardCharsets.UTF_8);
+    private final PrintStream replies;
+
+    private Firm(PrintStream replies) {
+        this.replies = replies;
+    }
 
     public static void main(String[] arguments) throws Exception {
+        ServerSocket server = new ServerSocket(0, 0, InetAddress.getByName("127.0.0.1"));
+        System.out.println(server.getLocalPort());
+        new Thread(() -> accept(server)).start();
+        System.in.read();
+        System.exit(0);
+    }
+
+    private static void accept(ServerSocket server) {
+        try (Socket connection = server.accept()) {
+            new Thread(() -> accept(server)).start();
+            connection.setTcpNoDelay(true);
+            Firm firm = new Firm(new PrintStream(connection.getOutputStream(), true, StandardCharsets.UTF_8));
+            firm.run(new BufferedReader(new InputStreamReader(connection.getInputStream(), StandardCharsets.UTF_8)));
+        } catch (Exception error) {
+            error.printStackTrace();
+        }
+    }
+
+    private void run(BufferedReader lines) throws Exception {
+        String[] arguments = lines.readLine().split("\t");
         SessionSettings settings = new SessionSettings(arguments[0]);
         SessionID id = settings.sectionIterator().next();
         FileStoreFactory stores = new FileStoreFactory(settings);
@@ -32,9 +61,8 @@ public final class Firm implements Application {
         store.setNextTargetMsgSeqNum(in > 0 ? in : store.getNextTargetMsgSeqNum());
         ((java.io.Closeable) store).close();
         SocketInitiator initiator =
-            new SocketInitiator(new Firm(), stores, settings, new FileLogFactory(settings), new DefaultMessageFactory());
+            new SocketInitiator(this, stores, settings, new FileLogFactory(settings), new DefaultMessageFactory());
         initiator.start();
-        BufferedReader lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         for (String line = lines.readLine(); line != null; line = lines.readLine()) {
             act(line, Session.lookupSession(id));
         }
@@ -79,31 +107,31 @@ public final class Firm implements Application {
 
     @Override
     public void onLogon(SessionID id) {
-        OUT.println("on");
+        replies.println("on");
     }
 
     @Override
     public void onLogout(SessionID id) {
-        OUT.println("off");
+        replies.println("off");
     }
 
     @Override
     public void toAdmin(Message message, SessionID id) {
-        OUT.println(">" + message);
+        replies.println(">" + message);
     }
 
     @Override
     public void toApp(Message message, SessionID id) {
-        OUT.println(">" + message);
+        replies.println(">" + message);
     }
 
     @Override
     public void fromAdmin(Message message, SessionID id) {
-        OUT.println("<" + message);
+        replies.println("<" + message);
     }
 
     @Override
     public void fromApp(Message message, SessionID id) {
-        OUT.println("<" + message);
+        replies.println("<" + message);
     }
 }
