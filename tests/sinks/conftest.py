@@ -1,14 +1,14 @@
-"""The event log that the tests of all sinks share."""
+"""The event log and the PostgreSQL server that the tests of all sinks share."""
 
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 from seriatim.client import administer
-from seriatim.tools.main import cli
 from seriatim.tools.testing import NodeProcess
-from tests.bus.bus_help import flow, instrument, send_all
+from tests.bus.bus_help import flow, instrument, run_command, send_all
+from tests.sinks.postgres_server import PostgresServer
 
 SYMBOLS = "OAK", "007", "..", "=1+1", "a/b%2F*", '"]}'
 """Valid symbols that need escaping in paths, keys or queries."""
@@ -23,6 +23,12 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> Path:
             administer(client, instrument(number, symbol))
         send_all(client, flow(seed=1, count=2_000, instruments=len(SYMBOLS)))
         send_all(client, flow(seed=2, count=2_000, first_id=2_001, instruments=len(SYMBOLS)))
-    recorded = CliRunner().invoke(cli, ["recorder", str(node.journal), str(folder / "log"), "--once"])
-    assert recorded.exit_code == 0, recorded.output
+    run_command("recorder", node.journal, folder / "log", "--once")
     return folder / "log"
+
+
+@pytest.fixture(scope="session")
+def postgres() -> Iterator[PostgresServer]:
+    """A server on which each test creates a database with a name of its own."""
+    with PostgresServer() as server:
+        yield server

@@ -12,14 +12,19 @@ from pathlib import Path
 from typing import Any, Self
 
 import psycopg
+import pytest
 
 BIN = next(iter(sorted(glob("/usr/lib/postgresql/*/bin"), reverse=True)), None)
 
 
 class PostgresServer:
-    """A context manager that listens on `host`. `kill` followed by `start` simulates a crash."""
+    """A context manager that listens on `host`. `kill` followed by `start` simulates a crash. Skips the test if
+    PostgreSQL is not installed.
+    """
 
     def __init__(self, host: str = "127.0.0.1") -> None:
+        if BIN is None:
+            pytest.skip("there is no PostgreSQL server on this machine")
         self._host = host
         self._scratch = tempfile.TemporaryDirectory(prefix="seriatim-postgres-")  # pytest's are private to its user
         self.folder = Path(self._scratch.name)
@@ -34,16 +39,7 @@ class PostgresServer:
     def __enter__(self) -> Self:
         if self._user:
             shutil.chown(self.folder, "postgres")
-        initdb = [
-            f"{BIN}/initdb",
-            "--username",
-            "postgres",
-            "--auth",
-            "trust",
-            "--no-sync",
-            "-D",
-            str(self.folder / "data"),
-        ]
+        initdb = [f"{BIN}/initdb", "--username", "postgres", "--auth", "trust", "--no-sync", "-D", self.folder / "data"]
         subprocess.run(initdb, check=True, capture_output=True, cwd="/", **self._user)
         with open(self.folder / "data/pg_hba.conf", "a") as rules:
             rules.write("host all all samenet trust\n")

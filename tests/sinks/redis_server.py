@@ -4,21 +4,25 @@ import shutil
 import socket
 import subprocess
 import tempfile
-import time
 from pathlib import Path
 from typing import Self
 
+import pytest
 from redis import Redis
+
+from tests.bus.bus_help import wait_for
 
 PROGRAM = shutil.which("redis-server")
 
 
 class RedisServer:
     """A context manager that listens on `host`. `options` go to `redis-server`. `kill` followed by `start` simulates a
-    crash.
+    crash. Skips the test if Redis is not installed.
     """
 
     def __init__(self, *options: str, host: str = "127.0.0.1") -> None:
+        if PROGRAM is None:
+            pytest.skip("there is no Redis server on this machine")
         self._host = host
         self._scratch = tempfile.TemporaryDirectory(prefix="seriatim-redis-")
         self.folder = Path(self._scratch.name)
@@ -36,10 +40,7 @@ class RedisServer:
         assert PROGRAM is not None
         location_options = ("--bind", self._host, "--port", str(self.port), "--dir", str(self.folder))
         self.process = subprocess.Popen([PROGRAM, *location_options, *self._options], stdout=subprocess.DEVNULL)
-        deadline = time.monotonic() + 30
-        while not self._is_ready():
-            assert time.monotonic() < deadline
-            time.sleep(0.02)
+        wait_for(self._is_ready, 30)
 
     def _is_ready(self) -> bool:
         with socket.socket() as probe:

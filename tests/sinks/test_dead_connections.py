@@ -15,8 +15,8 @@ from tests.bus.bus_help import instrument, order, wait_for
 from tests.gateways.faulty_link import Fault
 from tests.gateways.networks import DESK, Machines, inside, machines
 from tests.sinks.crashes import SinkProcess
-from tests.sinks.postgres_server import BIN, PostgresServer
-from tests.sinks.redis_server import PROGRAM, RedisServer
+from tests.sinks.postgres_server import PostgresServer
+from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import PostgresReader, RedisReader, StoreReader
 
 DETECTION_S = 60.0
@@ -45,16 +45,12 @@ def remote_server(network: Machines, make: Callable[[], AbstractContextManager[T
 
 @pytest.fixture
 def postgres(network: Machines) -> Iterator[PostgresServer]:
-    if BIN is None:
-        pytest.skip("there is no PostgreSQL server on this machine")
     with remote_server(network, lambda: PostgresServer(DESK)) as server:
         yield server
 
 
 @pytest.fixture
 def redis(network: Machines) -> Iterator[RedisServer]:
-    if PROGRAM is None:
-        pytest.skip("there is no Redis server on this machine")
     with remote_server(network, lambda: RedisServer(host=DESK)) as server:
         yield server
 

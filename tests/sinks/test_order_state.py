@@ -16,8 +16,8 @@ from seriatim.sinks.redis import RedisStore
 from tests.bus.bus_help import instrument, wait_for
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import HttpClient, http_venue
-from tests.sinks.postgres_server import BIN, PostgresServer
-from tests.sinks.redis_server import PROGRAM, RedisServer
+from tests.sinks.postgres_server import PostgresServer
+from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import events_of
 from tests.sinks.test_parquet import split_batches
 
@@ -103,14 +103,6 @@ def traded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Workload,
         yield workload, folder / "log"
 
 
-@pytest.fixture(scope="module")
-def postgres() -> Iterator[PostgresServer]:
-    if BIN is None:
-        pytest.skip("there is no PostgreSQL server on this machine")
-    with PostgresServer() as server:
-        yield server
-
-
 @pytest.mark.parametrize("batches", [1, 20, 10_000])
 def test_postgres_agrees_with_the_gateway(traded: tuple[Workload, Path], postgres: PostgresServer, batches: int):
     (workload, log), name = traded, f"in_{batches}"
@@ -131,7 +123,6 @@ def test_postgres_agrees_with_the_gateway(traded: tuple[Workload, Path], postgre
     assert query_terms(from_table) == workload.all_orders()
 
 
-@pytest.mark.skipif(PROGRAM is None, reason="there is no Redis server on this machine")
 @pytest.mark.parametrize("batches", [1, 20, 10_000])
 def test_redis_agrees_with_the_gateway(traded: tuple[Workload, Path], batches: int):
     workload, log = traded

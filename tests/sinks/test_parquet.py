@@ -1,8 +1,6 @@
 """The Parquet sink: file layout, exact decimals, and atomicity under crashes and concurrent readers."""
 
 import os
-import subprocess
-import sys
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -18,10 +16,10 @@ from seriatim.recorder.event_log import Events
 from seriatim.sinks import parquet
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import Checkpoint, StoreUnavailable
+from tests.bus.test_bus_full_disk import on_a_small_disk
 from tests.sinks.conftest import SYMBOLS
 from tests.sinks.store_readers import ParquetReader, events_of, expected_contents, write
 
-ROOT = Path(__file__).parents[2]
 BEGINNING = Checkpoint(1, 0)
 
 
@@ -132,11 +130,8 @@ assert ParquetReader(disk / "tables").contents() == expected_contents(log)
 """
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_the_sink_recovers_from_a_full_disk_without_loss(log: Path, tmp_path: Path):
-    mount = 'mount -t tmpfs -o size=4m tmpfs "$1" && exec "$2" -c "$3" "$1" "$4"'
-    command = ["unshare", "-m", "sh", "-c", mount, "sh", str(tmp_path), sys.executable, FULL_DISK_PROGRAM, str(log)]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=100, check=False)
+    done = on_a_small_disk(tmp_path, "-c", FULL_DISK_PROGRAM, str(tmp_path), str(log), size_mib=4)
     assert done.returncode == 0, done.stderr
 
 

@@ -1,6 +1,5 @@
 """The PostgreSQL sink: migrations, order quantities and overlapping connections."""
 
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
 
@@ -14,7 +13,7 @@ from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.postgres_schema import MIGRATIONS
 from seriatim.sinks.store import Checkpoint
 from tests.bus.bus_help import wait_for
-from tests.sinks.postgres_server import BIN, PostgresServer
+from tests.sinks.postgres_server import PostgresServer
 
 WAITING = "SELECT true FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
 
@@ -33,28 +32,20 @@ OLD_ORDERS = """
 limit; and a closed order.
 """
 
-pytestmark = pytest.mark.skipif(BIN is None, reason="there is no PostgreSQL server on this machine")
 
-
-@pytest.fixture(scope="module")
-def server() -> Iterator[PostgresServer]:
-    with PostgresServer() as server:
-        yield server
-
-
-def test_a_sink_resumes_after_the_batch_that_its_previous_connection_is_still_committing(server: PostgresServer):
-    address = server.database("committing")
+def test_a_sink_resumes_after_the_batch_that_its_previous_connection_is_still_committing(postgres: PostgresServer):
+    address = postgres.database("committing")
     with ThreadPoolExecutor() as pool, PostgresStore(address, "a journal") as predecessor:
         with predecessor._connection.transaction():
             predecessor._advance_checkpoint(Checkpoint(7, 0))
             opening = pool.submit(PostgresStore, address, "a journal")
-            wait_for(lambda: opening.done() or server.fetch_all(WAITING, "postgres"))
+            wait_for(lambda: opening.done() or postgres.fetch_all(WAITING, "postgres"))
         with opening.result() as successor:
             assert successor.checkpoint == Checkpoint(7, 0)
 
 
-def test_the_migration_corrects_rows_of_the_first_schema(server: PostgresServer):
-    address = server.database("old")
+def test_the_migration_corrects_rows_of_the_first_schema(postgres: PostgresServer):
+    address = postgres.database("old")
     with psycopg.connect(address) as connection:
         connection.execute("CREATE SCHEMA seriatim; CREATE TABLE seriatim.version AS SELECT 1 AS version")
         connection.execute(MIGRATIONS[0].encode())
@@ -64,20 +55,20 @@ def test_the_migration_corrects_rows_of_the_first_schema(server: PostgresServer)
         with PostgresStore(address, "a journal") as store:
             assert store.checkpoint == Checkpoint(7, 0)
     prices = "SELECT order_id, price, stop_price FROM seriatim.open_orders ORDER BY 1"
-    assert server.fetch_all(prices, "old") == [(1, 100, None), (2, None, 101), (3, None, None), (4, 102, None)]
-    assert server.fetch_all("SELECT * FROM mine ORDER BY 1", "old") == [(1, 40), (2, 50), (3, 50), (4, 50)]
-    assert server.fetch_all("SELECT quantity FROM seriatim.orders WHERE order_id = 5", "old") == [(7,)]
+    assert postgres.fetch_all(prices, "old") == [(1, 100, None), (2, None, 101), (3, None, None), (4, 102, None)]
+    assert postgres.fetch_all("SELECT * FROM mine ORDER BY 1", "old") == [(1, 40), (2, 50), (3, 50), (4, 50)]
+    assert postgres.fetch_all("SELECT quantity FROM seriatim.orders WHERE order_id = 5", "old") == [(7,)]
 
 
 @pytest.mark.parametrize("batches", [1, 4])
-def test_the_quantity_of_a_reduced_order_is_filled_plus_leaves(server: PostgresServer, batches: int):
+def test_the_quantity_of_a_reduced_order_is_filled_plus_leaves(postgres: PostgresServer, batches: int):
     engine, name = Engine(), f"reduced_{batches}"
     engine.apply(0, Instrument(1, "OAK", tick_size=Decimal("0.01"), lot_size=Decimal(1)))
     commands = [NewOrder(1, 1, Side.BUY, 9, 100), NewOrder(2, 1, Side.SELL, 2, 100), ReduceOrder(1, 3)]
     rows = engine.apply_array(np.concatenate([command_row(1, command) for command in commands]))
     rows["seq"] = rows["number"] + 1
-    with PostgresStore(server.database(name), "a journal") as store:
+    with PostgresStore(postgres.database(name), "a journal") as store:
         for part in np.array_split(rows, batches):
             store.write(Events(part, NO_EVENTS.terms))
     sizes = "SELECT quantity, filled, left_to_trade FROM seriatim.orders WHERE order_id = 1"
-    assert server.fetch_all(sizes, name) == [(6, 2, 4)]
+    assert postgres.fetch_all(sizes, name) == [(6, 2, 4)]

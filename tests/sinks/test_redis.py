@@ -9,7 +9,7 @@ from seriatim.errors import ConfigError
 from seriatim.sinks.redis import RedisStore
 from seriatim.sinks.store import StoreUnavailable
 from seriatim.tools.main import cli
-from tests.bus.bus_help import wait_for
+from tests.bus.bus_help import free_port, wait_for
 from tests.gateways.deployment import self_signed
 from tests.sinks.conftest import SYMBOLS
 from tests.sinks.redis_server import PROGRAM, RedisServer
@@ -111,8 +111,7 @@ def test_the_password_comes_from_the_address_or_the_environment(monkeypatch: pyt
 def test_tls_requires_a_trusted_certificate(tmp_path: Path):
     self_signed(tmp_path, "redis")
     files = ("--tls-cert-file", f"{tmp_path}/redis.pem", "--tls-key-file", f"{tmp_path}/redis.key")
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        port = probe.getsockname()[1]
+    port = free_port()
     with RedisServer("--tls-port", str(port), *files, "--tls-auth-clients", "no"):
         with pytest.raises(StoreUnavailable, match="certificate"):
             open_store(f"rediss://127.0.0.1:{port}")

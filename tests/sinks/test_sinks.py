@@ -6,21 +6,19 @@ from itertools import count
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
 
 from seriatim.client import administer
 from seriatim.engine import BustTrade, EventKind, ReduceOrder, ReplaceOrder
 from seriatim.errors import ConfigError
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log import EventLog
-from seriatim.tools.main import cli
 from seriatim.tools.supervisor.process import SupervisedProcess
 from seriatim.tools.supervisor.services import RecorderProcess
 from seriatim.tools.testing import NodeProcess
 from tests.bus.bus_help import flow, instrument, order, send_all, wait_for
 from tests.sinks.crashes import run_crash_test
-from tests.sinks.postgres_server import BIN, PostgresServer
-from tests.sinks.redis_server import PROGRAM, RedisServer
+from tests.sinks.postgres_server import PostgresServer
+from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import (
     ParquetReader,
     PostgresReader,
@@ -35,17 +33,7 @@ NUMBERS = count(1)
 
 
 @pytest.fixture(scope="module")
-def postgres() -> Iterator[PostgresServer]:
-    if BIN is None:
-        pytest.skip("there is no PostgreSQL server on this machine")
-    with PostgresServer() as server:
-        yield server
-
-
-@pytest.fixture(scope="module")
 def redis() -> Iterator[RedisServer]:
-    if PROGRAM is None:
-        pytest.skip("there is no Redis server on this machine")
     with RedisServer() as server:
         yield server
 
@@ -60,9 +48,12 @@ def store(request: pytest.FixtureRequest, tmp_path: Path) -> StoreReader:
     return ParquetReader(tmp_path / "tables")
 
 
-def test_the_whole_log_is_written_and_a_second_run_adds_nothing(tmp_path: Path, store: StoreReader):
-    log = tmp_path / "log"
-    with NodeProcess(tmp_path) as node, RecorderProcess(node.journal, log):
+@pytest.fixture(scope="module")
+def traded(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A directory with the journal and the event log of two traders, a bust, a reduction and a replacement."""
+    folder = tmp_path_factory.mktemp("traded")
+    log = folder / "log"
+    with NodeProcess(folder) as node, RecorderProcess(node.journal, log):
         with node.client() as client, node.client() as other:
             client.call(instrument())
             responses = send_all(client, flow(seed=3, count=3_000))
@@ -76,21 +67,21 @@ def test_the_whole_log_is_written_and_a_second_run_adds_nothing(tmp_path: Path, 
             last_seq = int(administer(other, instrument())["seq"][0])
         with EventLog(log) as events:
             wait_for(lambda: events.next_seq > last_seq)
+    return folder
+
+
+def test_the_whole_log_is_written_and_a_second_run_adds_nothing(traded: Path, store: StoreReader):
+    expected = expected_contents(traded / "log")
     for _ in range(2):
-        write(log, store)
-        assert store.contents() == expected_contents(log)
-    assert sum(store.contents().left.values()) == quantity_in_book(node.journal)
+        write(traded / "log", store)
+        assert store.contents() == expected
+    assert sum(store.contents().left.values()) == quantity_in_book(traded / "journal")
 
 
-def test_a_store_refuses_another_journal(tmp_path: Path, store: StoreReader):
-    for name in ("one", "other"):
-        with NodeProcess(tmp_path / name) as node, node.client() as client:
-            client.call(instrument())
-        command = ["recorder", str(tmp_path / name / "journal"), str(tmp_path / name / "log"), "--once"]
-        assert CliRunner().invoke(cli, command).exit_code == 0
-    write(tmp_path / "one" / "log", store)
+def test_a_store_refuses_another_journal(log: Path, traded: Path, store: StoreReader):
+    write(log, store)
     with pytest.raises(ConfigError, match="another journal"):
-        write(tmp_path / "other" / "log", store)
+        write(traded / "log", store)
 
 
 def test_each_sink_publishes_its_own_metrics(tmp_path: Path, log: Path, postgres: PostgresServer, redis: RedisServer):
@@ -114,8 +105,6 @@ def test_each_sink_publishes_its_own_metrics(tmp_path: Path, log: Path, postgres
 
 @pytest.mark.timeout(400)
 def test_nothing_is_lost_or_duplicated_when_every_component_crashes(tmp_path: Path):
-    if BIN is None or PROGRAM is None:
-        pytest.skip("this needs servers of PostgreSQL and Redis")
     result = run_crash_test(tmp_path, seed=17, seconds=20)
     assert not result["faults"], result
     assert result["executions"] > 100
