@@ -34,6 +34,13 @@ SLOW_COMMANDS = {"bench", "sim", "drill", "demo", "flow", "up", "sink"}
 ENDLESS = "while True:", ").objects():", "ended=lambda: False"
 """Markers of examples that run until they are interrupted."""
 
+END_WHEN_BUSY = """
+import os, signal
+signal.signal(signal.SIGPROF, lambda *_: os._exit(0))
+signal.setitimer(signal.ITIMER_PROF, 3)
+"""
+"""Ends an endless example after three seconds of processor time: by then a busy loop has made thousands of rounds."""
+
 BUILD_PROGRAMS = {"make", "cargo", "cd", "pip", "git", "pytest", "source", "install", "python", "python3"}
 """Programs that build, test or change the machine. They are skipped here; CI runs them."""
 
@@ -127,7 +134,7 @@ class Reader:
             return
         if any(loop in block.text for loop in ENDLESS):
             with suppress(subprocess.TimeoutExpired):  # still running counts as success
-                self._run_to_completion([sys.executable, "-c", block.text], ENDLESS_S)
+                self._run_to_completion([sys.executable, "-c", END_WHEN_BUSY + block.text], ENDLESS_S)
             return
         printed = self._run_to_completion([sys.executable, "-c", block.text])
         if block.prints is not None:
@@ -178,12 +185,7 @@ class Reader:
         fcntl.flock(self.ports_lock, fcntl.LOCK_EX)
         with (self.folder / "server-output").open("w") as output:
             server = subprocess.Popen(
-                words,
-                cwd=self.folder,
-                env=self.environment,
-                stdout=output,
-                stderr=subprocess.PIPE,
-                text=True,
+                words, cwd=self.folder, env=self.environment, stdout=output, stderr=subprocess.PIPE, text=True
             )
         self.servers.append(server)
         if words[1] in SILENT_SERVERS:
