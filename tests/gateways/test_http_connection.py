@@ -69,7 +69,7 @@ def test_pipelined_requests_get_their_responses_in_order(web: HttpClient):
     assert [status for status, _, _ in responses] == [201, 200, 201, 201, 200, 201]
     placed = [body["price"] for _, _, body in responses if isinstance(body, dict)]
     assert placed == ["2.00", "2.01", "2.02", "2.03"]
-    assert [live_order["price"] for live_order in responses[4][2]][-3:] == placed[:3]
+    assert [live_order.get("price") for live_order in responses[4][2]][-3:] == placed[:3]
 
 
 @pytest.mark.parametrize("size", [1, 7, 100, 170])
@@ -208,7 +208,7 @@ def test_a_client_that_disconnects_before_the_response_has_placed_its_order(web:
     with socket.create_connection(("127.0.0.1", web.port), 20) as client:
         client.sendall(order("6.00"))
     exchange(web, [order("6.01")], 1)
-    assert {"6.00", "6.01"} <= {live_order["price"] for live_order in web.request("GET", "/orders").body}
+    assert {"6.00", "6.01"} <= {live_order.get("price") for live_order in web.request("GET", "/orders").body}
 
 
 def test_orders_reset_the_idle_timeout(web: HttpClient):
