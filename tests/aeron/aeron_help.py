@@ -39,7 +39,8 @@ def receive(subscription: Subscription, count: int) -> list[bytes]:
     received: list[bytes] = []
 
     def has_received_all() -> bool:
-        subscription.poll(lambda fragment, _: received.append(bytes(fragment)))
+        while subscription.poll(lambda fragment, _: received.append(bytes(fragment))):
+            pass
         return len(received) >= count
 
     wait_for(has_received_all)

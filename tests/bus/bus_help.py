@@ -3,14 +3,14 @@
 import shutil
 import signal
 import socket
+import struct
 import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 import numpy as np
 from click.testing import CliRunner
@@ -21,7 +21,7 @@ from seriatim.client import Client
 from seriatim.config import NodeConfig
 from seriatim.engine import COMMAND, CommandKind
 from seriatim.journal import JournalReader
-from seriatim.schemas import Command, Decimal, DefineInstrument, NewOrder, OrdType, Side, TimeInForce
+from seriatim.schemas import Decimal, DefineInstrument, NewOrder, OrdType, Side, TimeInForce
 from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica, State
@@ -33,6 +33,8 @@ T = TypeVar("T")
 
 SMALL_SEGMENTS = ("--segment-mib", "2")
 MID_TICKS = 10_000
+COMMAND_HEADER = struct.Struct("<8xQ8xI12x")
+"""The number and session of a `Command`. Its decoder takes seconds for a journal that fills a small disk."""
 
 
 def wait_for(condition: Callable[[], T | None], bound_s: float = 20.0) -> T:
@@ -41,7 +43,7 @@ def wait_for(condition: Callable[[], T | None], bound_s: float = 20.0) -> T:
     while not (value := condition()):
         waited_s = time.monotonic() - start_s
         assert waited_s < bound_s, f"condition not met within {bound_s} s"
-        time.sleep(0.001 if waited_s < 0.5 else 0.01)
+        time.sleep(0.001 if waited_s < 1 else 0.005)
     return value
 
 
@@ -183,8 +185,7 @@ def replayed(journal: Path) -> State:
         return replica.state
 
 
-@dataclass(frozen=True, slots=True)
-class StampedCommand:
+class StampedCommand(NamedTuple):
     """A session's command as stored in the journal."""
 
     seq: int
@@ -199,11 +200,10 @@ def stamped(journal: Path) -> list[StampedCommand]:
     with JournalReader(journal) as reader:
         for block in reader:
             for frame in block.frames():
-                body = bytes(frame.body)
-                header = Command.wrap(body)
-                if header.session:
+                number, session = COMMAND_HEADER.unpack_from(frame.body)
+                if session:
                     commands.append(
-                        StampedCommand(frame.seq, header.session, header.number, body[header.encoded_length :])
+                        StampedCommand(frame.seq, session, number, bytes(frame.body[COMMAND_HEADER.size :]))
                     )
     return commands
 
