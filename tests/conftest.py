@@ -5,12 +5,13 @@ reports.
 import gc
 import os
 import signal
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from pathlib import Path
 
 import pytest
 
 from seriatim.tools.supervisor.node import SupervisedNode
+from tests.bus.bus_help import external_driver
 
 LONGEST = (
     "tests/test_cargo.py",
@@ -26,9 +27,11 @@ def pytest_configure() -> None:
 
     They must receive SIGHUP and SIGINT even if the tests run under nohup: exec keeps an ignored signal, but resets a
     handler. Thousands of them are started, so their bytecode is cached (under `build` if it must not be written beside
-    the source), and NumPy starts no BLAS threads, which spin for 0.1 s in each.
+    the source), and NumPy starts no BLAS threads, which spin for 0.1 s in each. No JVM runs long enough to repay its
+    optimizing compiler.
     """
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+    os.environ["JAVA_TOOL_OPTIONS"] = f"-XX:TieredStopAtLevel=1 {os.environ.get('JAVA_TOOL_OPTIONS', '')}"
     if os.environ.pop("PYTHONDONTWRITEBYTECODE", None):
         os.environ.setdefault("PYTHONPYCACHEPREFIX", str(Path(__file__).parents[1] / "build" / "bytecode"))
     for number in (signal.SIGHUP, signal.SIGINT):
@@ -42,6 +45,12 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items.sort(key=lambda item: ranks.get(item.nodeid.partition("::")[0], len(LONGEST)))
 
 
+def pytest_collection_finish() -> None:
+    """Hide the modules and test items from the garbage collector, which would scan them again and again."""
+    gc.collect()
+    gc.freeze()
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
@@ -49,3 +58,10 @@ def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.Tes
         nodes = [found for found in gc.get_objects() if issubclass(type(found), SupervisedNode) and found.log]
         report.sections += [(f"log of the node at {node.journal}", node.log_tail()) for node in nodes]
     return report
+
+
+@pytest.fixture(scope="module")
+def aeron_dir() -> Iterator[str]:
+    """The directory of a media driver that outlives the nodes and services of a test module."""
+    with external_driver() as folder:
+        yield folder
