@@ -40,8 +40,8 @@ def run(program: str, folder: Path) -> str:
         "NO_FAKE_STAT": "1",
     }
     command = [sys.executable, "-c", PRELUDE + program, str(offset), str(folder)]
-    done = subprocess.run(
+    result = subprocess.run(
         command, env={**os.environ, **environment}, capture_output=True, text=True, check=False, timeout=100
     )
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout + done.stderr
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout + result.stderr

@@ -26,8 +26,8 @@ def run_main(*arguments: object) -> subprocess.CompletedProcess[str]:
     with patch("sys.argv", command), handler, redirect_stdout(stdout), redirect_stderr(stderr):
         try:
             main()
-        except SystemExit as end:
-            code = int(end.code or 0)
+        except SystemExit as exit_request:
+            code = int(exit_request.code or 0)
     return subprocess.CompletedProcess(command, code, stdout.getvalue(), stderr.getvalue())
 
 

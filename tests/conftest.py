@@ -55,7 +55,7 @@ def pytest_collection_finish() -> None:
 def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
     if report.failed:
-        nodes = [found for found in gc.get_objects() if issubclass(type(found), SupervisedNode) and found.log]
+        nodes = [node for node in gc.get_objects() if issubclass(type(node), SupervisedNode) and node.log]
         report.sections += [(f"log of the node at {node.journal}", node.log_tail()) for node in nodes]
     return report
 

@@ -48,9 +48,9 @@ def idling(pids: list[int], until: Callable[[], object]) -> list[Idling]:
     """Measure each process until `until` returns, which should take a few seconds."""
     with sleeper() as reference:
         watched = [*pids, reference]
-        begun_at, before = time.monotonic(), [Usage.by(pid) for pid in watched]
+        started_at, before = time.monotonic(), [Usage.by(pid) for pid in watched]
         until()
-        after, took_s = [Usage.by(pid) for pid in watched], time.monotonic() - begun_at
+        after, took_s = [Usage.by(pid) for pid in watched], time.monotonic() - started_at
     spent_ns = [now.processor_ns - then.processor_ns for now, then in zip(after, before, strict=True)]
     wake_ups = [now.wake_ups - then.wake_ups for now, then in zip(after, before, strict=True)]
     return [Idling(wake_ups[index] / took_s, spent_ns[index] / spent_ns[-1]) for index in range(len(pids))]

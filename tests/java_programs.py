@@ -23,14 +23,14 @@ def class_path(folder: Path) -> str:
     inputs = os.fsencode(os.path.realpath(shutil.which("javac") or "")), *map(Path.read_bytes, (pom, *sources))
     out = BUILD / hashlib.sha256(b"".join(inputs)).hexdigest()[:16]
     out.mkdir(parents=True, exist_ok=True)
-    listed, compiled = out / "class-path", out / "compiled"
+    jar_list, done_marker = out / "class-path", out / "compiled"
     with (out / "lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not (compiled.exists() and all(map(os.path.exists, listed.read_text().split(":")))):
-            command = ["mvn", "-q", "-B", "-f", pom, "dependency:build-classpath", f"-Dmdep.outputFile={listed}"]
+        if not (done_marker.exists() and all(map(os.path.exists, jar_list.read_text().split(":")))):
+            command = ["mvn", "-q", "-B", "-f", pom, "dependency:build-classpath", f"-Dmdep.outputFile={jar_list}"]
             maven = subprocess.run(command, capture_output=True, text=True, timeout=110, check=False)
             if maven.returncode:
                 pytest.skip(f"Maven cannot get the jars: {(maven.stdout + maven.stderr).strip()[:300]}")
-            subprocess.run(["javac", "-cp", listed.read_text(), "-d", out, *sources], check=True, timeout=60)
-            compiled.touch()
-        return f"{out}:{listed.read_text()}"
+            subprocess.run(["javac", "-cp", jar_list.read_text(), "-d", out, *sources], check=True, timeout=60)
+            done_marker.touch()
+        return f"{out}:{jar_list.read_text()}"

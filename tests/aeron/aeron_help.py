@@ -23,7 +23,7 @@ def offer_until_sent(offer: Callable[[], int]) -> int:
 
 
 def offer_all(offer: Callable[[int], OfferedMany], count: int) -> None:
-    """Offer from the given index on, until `count` messages are sent."""
+    """Call `offer` with the index of the first unsent message, until `count` messages are sent."""
     sent_count = 0
 
     def try_offer() -> bool:
@@ -48,7 +48,7 @@ def receive(subscription: Subscription, count: int) -> list[bytes]:
 
 
 def run_program(source: str, bound_s: float = 30.0, **environment: str) -> subprocess.CompletedProcess[str]:
-    """Run Python source in a subprocess, with development checks; it must end within `bound_s`."""
+    """Run Python source in a subprocess, with faulthandler and resource warnings; it must end within `bound_s`."""
     return subprocess.run(
         [sys.executable, "-X", "faulthandler", "-W", "default::ResourceWarning", "-c", source],
         capture_output=True,

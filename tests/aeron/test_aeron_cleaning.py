@@ -12,10 +12,13 @@ MESSAGE = b"\xff" * 40_000
 
 
 def test_exactly_the_consumed_bytes_are_zeroed(driver: MediaDriver, aeron: Aeron, stream_id: int) -> None:
-    with aeron.add_exclusive_publication(IPC, stream_id) as sender, aeron.add_subscription(IPC, stream_id) as reader:
-        ends = [offer_until_sent(lambda: sender.offer(MESSAGE)) for _ in range(4)]
-        log = Path(driver.dir, "publications", f"{sender.registration_id}.logbuffer")
-        written = log.read_bytes()[: ends[-1]]
+    with (
+        aeron.add_exclusive_publication(IPC, stream_id) as publication,
+        aeron.add_subscription(IPC, stream_id) as subscription,
+    ):
+        ends = [offer_until_sent(lambda: publication.offer(MESSAGE)) for _ in range(4)]
+        log_buffer = Path(driver.dir, "publications", f"{publication.registration_id}.logbuffer")
+        written = log_buffer.read_bytes()[: ends[-1]]
         for end in ends:
-            assert wait_for(lambda: reader.poll(lambda *_: None, 1)) == 1
-            wait_for(lambda end=end: log.read_bytes()[: ends[-1]] == bytes(end) + written[end:])
+            assert wait_for(lambda: subscription.poll(lambda *_: None, 1)) == 1
+            wait_for(lambda end=end: log_buffer.read_bytes()[: ends[-1]] == bytes(end) + written[end:])

@@ -1,4 +1,4 @@
-"""Drivers and clients survive a step of the wall clock, by which Aeron judges liveness."""
+"""Drivers and clients survive a step of the wall clock, which Aeron uses for its liveness checks."""
 
 from pathlib import Path
 

@@ -67,7 +67,7 @@ def test_a_refused_registration_raises_a_typed_error_with_the_drivers_message(
         aeron.add_exclusive_publication(channel, 10)
 
 
-def test_an_address_in_use_is_a_channel_endpoint_error_and_lands_in_the_error_log(
+def test_an_address_in_use_is_a_channel_endpoint_error_and_is_in_the_error_log(
     driver: MediaDriver, aeron: Aeron
 ) -> None:
     with aeron.add_subscription("aeron:udp?endpoint=127.0.0.1:0", 10) as first:

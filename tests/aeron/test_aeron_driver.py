@@ -78,7 +78,7 @@ def test_a_setting_that_does_not_exist_is_refused() -> None:
         MediaDriver(term_lenght_bytes=65536)  # pyright: ignore[reportCallIssue]
 
 
-IDLE = """
+IDLE_PROGRAM = """
 from seriatim.aeron import *
 with MediaDriver() as driver, Aeron(driver) as aeron:
     subscription = aeron.add_subscription("aeron:ipc", 10)
@@ -88,7 +88,9 @@ with MediaDriver() as driver, Aeron(driver) as aeron:
 
 
 def test_an_idle_driver_and_client_park() -> None:
-    with subprocess.Popen([sys.executable, "-c", IDLE], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+    with subprocess.Popen(
+        [sys.executable, "-c", IDLE_PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    ) as process:
         assert process.stdout is not None
         process.stdout.readline()
         [idle] = idling([process.pid], lambda: time.sleep(2))

@@ -65,6 +65,7 @@ USES = """
         lambda: image.reject("no"),
     ]
 """
+"""Program text that opens a stream and lists, in `uses`, one call of every kind on it."""
 
 
 def check(body: str, *, code: int = 0, bound_s: float = 30, stderr: str = "") -> str:
@@ -205,7 +206,7 @@ wait_for(lambda: rounds[0] > 1000)
 """)
 
 
-def test_closing_while_other_threads_are_inside_is_safe() -> None:
+def test_closing_while_other_threads_are_in_a_call_is_safe() -> None:
     check("""
 with MediaDriver(ipc_term_length_bytes=65536) as driver:
     for attempt in range(20):
@@ -283,7 +284,7 @@ print(sorted(received))
     assert output == "[b'from the child', b'from the parent']\n"
 
 
-def test_an_invoked_client_and_driver_work_without_threads_of_their_own() -> None:
+def test_a_client_and_a_driver_in_invoker_mode_work_without_threads_of_their_own() -> None:
     check("""
 driver = MediaDriver(threading_mode=ThreadingMode.INVOKER)
 running = True

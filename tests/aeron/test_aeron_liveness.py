@@ -59,13 +59,13 @@ def test_a_driver_without_a_lock_is_detected_by_its_heartbeat(tmp_path: Path) ->
 
 
 PAUSE_S = 3.5
-QUICK_DRIVER = """
+SHORT_TIMEOUT_DRIVER_PROGRAM = """
 import sys, time
 from seriatim.aeron import MediaDriver
 with MediaDriver(sys.argv[1], client_liveness_timeout_ns=2_000_000_000, timer_interval_ns=100_000_000):
     time.sleep(60)
 """
-CLIENT = """
+CLIENT_PROGRAM = """
 import sys
 from seriatim.aeron import *
 with Aeron(sys.argv[1], driver_timeout_ms=2_000) as aeron:
@@ -81,12 +81,12 @@ def test_driver_and_client_survive_a_paused_machine(tmp_path: Path, first: str) 
     """The pause exceeds both liveness timeouts, as when a virtual machine is migrated."""
     directory = str(tmp_path / "aeron")
     with ExitStack() as stack:
-        driver = subprocess.Popen([sys.executable, "-c", QUICK_DRIVER, directory])
+        driver = subprocess.Popen([sys.executable, "-c", SHORT_TIMEOUT_DRIVER_PROGRAM, directory])
         stack.callback(driver.wait)
         stack.callback(driver.kill)
         wait_for(lambda: is_driver_active(directory))
         client = stack.enter_context(
-            subprocess.Popen([sys.executable, "-c", CLIENT, directory], stdin=PIPE, stdout=PIPE, text=True)
+            subprocess.Popen([sys.executable, "-c", CLIENT_PROGRAM, directory], stdin=PIPE, stdout=PIPE, text=True)
         )
         assert client.stdout.readline() == "ready\n"
         processes = [driver, client] if first == "driver" else [client, driver]

@@ -38,7 +38,7 @@ class Stream:
 
 @pytest.fixture(params=["publication", "exclusive_publication"])
 def kind(request: pytest.FixtureRequest) -> str:
-    """Shared or exclusive."""
+    """Each kind of publication: concurrent or exclusive."""
     return request.param
 
 

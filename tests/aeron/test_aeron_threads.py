@@ -24,13 +24,13 @@ with (
     def come_and_go():
         while time.monotonic() < end_s:
             other.add_exclusive_publication("aeron:ipc?term-length=64k", 1).close()
-    def ask():
+    def list_images():
         while time.monotonic() < end_s:
             images = subscription.images
             results.append((subscription.is_connected, subscription.image_count > 0, len(images) > 0))
             for image in images:
                 image.close()
-    threads = [threading.Thread(target=work) for work in (fill, come_and_go, ask)]
+    threads = [threading.Thread(target=work) for work in (fill, come_and_go, list_images)]
     for thread in threads:
         thread.start()
     batch, received = MessageBatch(16 << 20, 1 << 20), 0

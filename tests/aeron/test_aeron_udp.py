@@ -142,7 +142,7 @@ def test_an_exception_in_an_image_handler_propagates_from_the_poll(aeron: Aeron,
         publication.close()
 
 
-def test_a_rejected_image_goes_away(aeron: Aeron, stream_id: int) -> None:
+def test_a_rejected_image_disconnects_its_publication(aeron: Aeron, stream_id: int) -> None:
     with aeron.add_subscription(Channel.udp(ANY_PORT), stream_id) as subscription:
         publication = aeron.add_publication(wait_for(lambda: subscription.resolved_channel), stream_id)
         offer_until_sent(lambda: publication.offer(b"x"))

@@ -34,7 +34,9 @@ T = TypeVar("T")
 SMALL_SEGMENTS = ("--segment-mib", "2")
 MID_TICKS = 10_000
 COMMAND_HEADER = struct.Struct("<8xQ8xI12x")
-"""The number and session of a `Command`. Its decoder takes seconds for a journal that fills a small disk."""
+"""The number and session of a `Command`. The generated decoder would take seconds for a journal that fills a test
+disk.
+"""
 
 
 def wait_for(condition: Callable[[], T | None], bound_s: float = 20.0) -> T:

@@ -24,19 +24,19 @@ with Node(config), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         stamped_ns = int(client.call(order(number))["time_ns"][0])
         return stamped_ns / 1e9, before_s, time.monotonic()
 
-    def speeds(begun, ended):
+    def rate_bounds(first, last):
         # Returns a lower and an upper bound on the rate of the node's clock.
-        elapsed_s = ended[0] - begun[0]
-        return elapsed_s / (ended[2] - begun[1]), elapsed_s / (ended[1] - begun[2])
+        elapsed_s = last[0] - first[0]
+        return elapsed_s / (last[2] - first[1]), elapsed_s / (last[1] - first[2])
 
     for step_s in (15, -15):
         set_clock(step_s)
         wait_for(lambda: abs(counters(aeron_dir)["wall clock ahead ns"] / 1e9 - step_s) < 1)
-        begun = stamp()
-        wait_for(lambda: time.monotonic() > begun[2] + 1)
+        first = stamp()
+        wait_for(lambda: time.monotonic() > first[2] + 1)
         slowest, fastest = 0, 1
         while fastest - slowest > 0.02:  # the bounds tighten over time
-            slowest, fastest = speeds(begun, stamp())
+            slowest, fastest = rate_bounds(first, stamp())
         expected = 1 + step_s / 15 / 12
         assert slowest < expected + 0.001 and fastest > expected - 0.001, (slowest, fastest)
 """

@@ -13,14 +13,14 @@ from seriatim.tools.supervisor.node import SupervisedNode
 
 CORES = os.sched_getaffinity(0)
 CORE = max(CORES)
-several_cores = pytest.mark.skipif(len(CORES) < 2, reason="needs at least two cores")
+needs_two_cores = pytest.mark.skipif(len(CORES) < 2, reason="needs at least two cores")
 
 
 def threads(pid: int) -> set[int]:
     return {int(path.name) for path in Path(f"/proc/{pid}/task").iterdir()}
 
 
-@several_cores
+@needs_two_cores
 def test_only_the_agent_runs_on_the_pinned_core_and_the_callers_affinity_is_unchanged(journal: Path):
     before = threads(os.getpid())
     with Node(NodeConfig(journal=journal, aeron_dir=fresh_aeron_dir(), core=CORE)):
@@ -32,7 +32,7 @@ def test_only_the_agent_runs_on_the_pinned_core_and_the_callers_affinity_is_unch
         assert os.sched_getaffinity(0) == CORES
 
 
-@several_cores
+@needs_two_cores
 def test_the_core_option_pins_one_thread(journal: Path):
     with SupervisedNode(journal, options=("--core", str(CORE))) as venue:
         assert [os.sched_getaffinity(thread) for thread in threads(venue.process.pid)].count({CORE}) == 1

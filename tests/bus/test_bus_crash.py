@@ -70,7 +70,7 @@ class Trader:
         """Return the last event of each of the session's own commands, in arrival order."""
         events = np.concatenate(self.received)
         own = events[(events["session"] == self.client.session) & (events["number"] >= self.first_number)]
-        return own[own["flags"] & 1 == 1]
+        return own[own["flags"] & 1 == 1]  # EventFlags.LAST
 
 
 @contextmanager

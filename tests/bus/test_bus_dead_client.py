@@ -13,7 +13,7 @@ from seriatim.client import Client
 from seriatim.tools.supervisor.node import UDP_INGRESS
 from tests.bus.bus_help import counters, external_driver, free_udp_port, instrument, small_node, wait_for
 
-DYING = """
+DYING_PROGRAM = """
 import mmap, os, signal, struct, sys
 from pathlib import Path
 from seriatim.client import Client
@@ -46,7 +46,7 @@ def test_a_client_that_dies_during_a_claim_is_disconnected_and_its_orders_are_ca
             client.call(instrument())
         ingress = udp if over == "udp" else venue.ingress
         result = subprocess.run(
-            [sys.executable, "-c", DYING, driver, ingress, venue.key.decode()], timeout=60, check=False
+            [sys.executable, "-c", DYING_PROGRAM, driver, ingress, venue.key.decode()], timeout=60, check=False
         )
         assert result.returncode == -9
         assert counters(driver)["live orders"] == 1

@@ -14,7 +14,7 @@ from seriatim.sequencer.node import Node
 from tests.bus.bus_help import instrument, order, replayed, small_config, small_node, wait_for
 
 KEYS = {"": b"venue", "desk": b"desk's", "watch": b"watch's"}
-TEMPLATE = 17
+DROP_COPY_TEMPLATE_ID = 17
 USERS = (User("desk", KEYS["desk"], Roles.TRADE), User("watch", KEYS["watch"], Roles.OBSERVE))
 
 
@@ -33,7 +33,7 @@ def poll_events(client: Client, count: int) -> np.ndarray:
 
 def is_drop_copy_ack(events: np.ndarray, session: int) -> bool:
     row = events[0]
-    return (row["kind"], row["template_id"], row["account"]) == (EventKind.ADMINISTERED, TEMPLATE, session)
+    return (row["kind"], row["template_id"], row["account"]) == (EventKind.ADMINISTERED, DROP_COPY_TEMPLATE_ID, session)
 
 
 @pytest.fixture

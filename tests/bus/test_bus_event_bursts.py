@@ -28,7 +28,7 @@ def config(journal: Path, aeron_dir: str) -> Iterator[ClientConfig]:
         yield ClientConfig(aeron_dir=aeron_dir)
 
 
-def resting(count: int) -> np.ndarray:
+def sell_orders(count: int) -> np.ndarray:
     """Build `count` sell orders of one lot each."""
     orders = np.zeros(count, COMMAND)
     orders["kind"], orders["ord_type"], orders["time_in_force"] = CommandKind.NEW_ORDER, OrdType.LIMIT, TimeInForce.DAY
@@ -43,7 +43,7 @@ def enter(client: Client, orders: np.ndarray) -> None:
         send_all(client, batch)
 
 
-def fills(client: Client, count: int) -> np.ndarray:
+def poll_fills(client: Client, count: int) -> np.ndarray:
     """Poll until `count` fills or an `EVENTS_MISSED` event have arrived, and return all events."""
     batches, remaining = [client.poll()], count
     while remaining > 0:
@@ -56,11 +56,11 @@ def fills(client: Client, count: int) -> np.ndarray:
 def test_both_parties_receive_every_fill_of_an_order_that_matches_thousands(config: ClientConfig):
     with Client(config) as maker, Client(config) as taker, Client(config) as other:
         other.call(instrument())
-        enter(maker, resting(ORDERS))
+        enter(maker, sell_orders(ORDERS))
         number = taker.submit(order(1, Side.BUY, 100, ORDERS))
         for client, expected_number in ((taker, number), (maker, 0)):
             assert len(other.call(order(client.session, price=1))) == 1, "other clients are still served"
-            received = fills(client, ORDERS)
+            received = poll_fills(client, ORDERS)
             filled = received[received["kind"] == EventKind.FILLED]
             assert filled["index"].tolist() == list(range(1, ORDERS + 1))
             assert set(filled["number"].tolist()) == {expected_number}
@@ -70,12 +70,12 @@ def test_both_parties_receive_every_fill_of_an_order_that_matches_thousands(conf
 def test_a_slow_consumer_is_cut_off_and_learns_how_many_events_it_missed(config: ClientConfig):
     with Client(config) as maker, Client(config) as taker:
         taker.call(instrument())
-        enter(maker, resting(ORDERS))
-        buys = resting(ORDERS)
+        enter(maker, sell_orders(ORDERS))
+        buys = sell_orders(ORDERS)
         buys["side"] = Side.BUY
         enter(taker, buys)
         wait_for(lambda: counters(config.aeron_dir)["connections cut"] == 1)
-        received = fills(maker, ORDERS)
+        received = poll_fills(maker, ORDERS)
         missed = received[received["kind"] == EventKind.EVENTS_MISSED]
         assert (missed["reason"].tolist(), missed["session"].tolist()) == ([MissedReason.NO_RECORDER], [maker.session])
         assert int(missed["quantity"][0]) + int((received["kind"] == EventKind.FILLED).sum()) == ORDERS
@@ -84,18 +84,18 @@ def test_a_slow_consumer_is_cut_off_and_learns_how_many_events_it_missed(config:
 
 def test_a_slow_grpc_consumer_is_cut_off_too(config: ClientConfig, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(paths, "UDP_PATIENCE_S", 0.01)
-    unreachable, fills_max = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}", 3 * ORDERS
+    unreachable, fill_count = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}", 3 * ORDERS
     with ExitStack() as stack:
         gateway = stack.enter_context(GatewayProcess(config.aeron_dir, protocol="grpc"))
         remote = replace(config, ingress=unreachable, fallback=f"127.0.0.1:{gateway.port}")
         maker, taker = stack.enter_context(Client(remote)), stack.enter_context(Client(config))
         taker.call(instrument())
-        enter(maker, resting(fills_max))
-        buys = resting(fills_max)
+        enter(maker, sell_orders(fill_count))
+        buys = sell_orders(fill_count)
         buys["side"] = Side.BUY
         enter(taker, buys)
         wait_for(lambda: counters(config.aeron_dir)["connections cut"] == 1)
-        received = fills(maker, fills_max)
+        received = poll_fills(maker, fill_count)
         missed = received[received["kind"] == EventKind.EVENTS_MISSED]
-        assert int(missed["quantity"].sum()) + int((received["kind"] == EventKind.FILLED).sum()) == fills_max
-        assert len(maker.call(order(fills_max + 1, Side.SELL, 1_000))) == 1, "the session continues"
+        assert int(missed["quantity"].sum()) + int((received["kind"] == EventKind.FILLED).sum()) == fill_count
+        assert len(maker.call(order(fill_count + 1, Side.SELL, 1_000))) == 1, "the session continues"

@@ -208,7 +208,7 @@ os._exit(0)
 """
 
 
-def test_a_node_on_a_full_disk_exits_when_its_log_reader_is_gone(tmp_path: Path):
+def test_a_node_on_a_full_disk_exits_when_its_parent_and_stderr_reader_are_gone(tmp_path: Path):
     result = on_a_small_disk(tmp_path, "-c", ORPHANED_NODE, str(tmp_path))
     assert result.returncode == 0, result.stdout + result.stderr
     pid, aeron_dir = result.stdout.split()

@@ -9,10 +9,10 @@ from seriatim.engine import CancelOn, CancelOrder, ConfigureSession, EventKind
 from seriatim.schemas import CancelReason, Side
 from tests.bus.bus_help import counters, external_driver, instrument, order, replayed, small_node, wait_for
 
-LONG, SHORT = (ConfigureSession(CancelOn.DISCONNECT, grace_ns) for grace_ns in (10**13, 10**9))
-"""`LONG` lasts hours, so it never expires before the client reconnects, even on a busy machine."""
+LONG_GRACE, SHORT_GRACE = (ConfigureSession(CancelOn.DISCONNECT, grace_ns) for grace_ns in (10**13, 10**9))
+"""`LONG_GRACE` lasts hours, so it never expires before the client reconnects, even on a busy machine."""
 
-KILLED = """
+KILLED_PROGRAM = """
 import os, signal, sys
 from seriatim.client import Client
 from seriatim.config import ClientConfig
@@ -33,9 +33,9 @@ os.kill(os.getpid(), signal.SIGKILL)
 def test_a_killed_clients_orders_stay_live_only_during_the_grace_period(journal: Path):
     with external_driver() as driver, small_node(journal, driver) as venue, Client(venue.client_config()) as other:
         other.call(instrument())
-        arguments = driver, venue.ingress, venue.key.decode(), str(LONG.grace_ns), str(SHORT.grace_ns)
+        arguments = driver, venue.ingress, venue.key.decode(), str(LONG_GRACE.grace_ns), str(SHORT_GRACE.grace_ns)
         result = subprocess.run(
-            [sys.executable, "-c", KILLED, *arguments], stdout=subprocess.PIPE, timeout=60, check=False
+            [sys.executable, "-c", KILLED_PROGRAM, *arguments], stdout=subprocess.PIPE, timeout=60, check=False
         )
         assert result.returncode == -9
         long_session, short_session = map(int, result.stdout.split())
@@ -55,7 +55,7 @@ def test_a_node_restart_counts_as_a_disconnect(journal: Path):
     with small_node(journal) as venue:
         with Client(venue.client_config()) as trader, Client(venue.client_config()) as closed_client:
             trader.call(instrument())
-            for client, settings in ((trader, LONG), (closed_client, SHORT)):
+            for client, settings in ((trader, LONG_GRACE), (closed_client, SHORT_GRACE)):
                 client.call(settings)
                 client.call(order(1))
             venue.kill()

@@ -18,7 +18,7 @@ from tests.bus.bus_help import counters, instrument, replayed, small_node, wait_
 
 KEY = "order 17 of the web page"
 ORDER = NewOrder(17, 1, Side.BUY, 10, 100)
-DYING = """
+DYING_PROGRAM = """
 import os, signal, sys
 from seriatim.client import Client
 from seriatim.config import ClientConfig
@@ -53,7 +53,7 @@ def test_an_order_resent_with_the_same_key_trades_once(
         with Client(venue.client_config()) as gateway:
             session = gateway.session
         arguments = (venue.aeron_dir, venue.ingress, venue.key.decode(), str(session), KEY)
-        result = subprocess.run([sys.executable, "-c", DYING, *arguments], timeout=60, check=False)
+        result = subprocess.run([sys.executable, "-c", DYING_PROGRAM, *arguments], timeout=60, check=False)
         assert result.returncode == -9
         wait_for(lambda: counters(venue.aeron_dir)["live orders"] == 1)
         filled = other.call(NewOrder(1, 1, Side.SELL, 10, 100))[1]

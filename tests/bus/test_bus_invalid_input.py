@@ -224,11 +224,11 @@ def test_a_flood_of_connects_leaves_one_response_stream(venue: SupervisedNode, r
     raw.send(raw.logon_message())
     wait_for(lambda: counters(venue.aeron_dir)["connections"] > 0)
 
-    def streams() -> int:
+    def response_stream_count() -> int:
         with CncFile(venue.aeron_dir) as file:
             return sum(f" {raw.stream} " in f"{counter.label} " for counter in file.counters if counter.type_id == 1)
 
-    wait_for(lambda: streams() <= 1)
+    wait_for(lambda: response_stream_count() <= 1)
 
 
 def test_a_logon_with_garbage_is_refused(venue: SupervisedNode, raw: RawConnection):

@@ -23,7 +23,7 @@ from seriatim.tools.supervisor.node import UDP_INGRESS
 from tests.bus.bus_help import flow, instrument, order, send_all, small_node
 
 
-def run(journal: Path, aeron_dir: str, *options: str) -> tuple[dict[str, object], list[int]]:
+def probe_logic(journal: Path, aeron_dir: str, *options: str) -> tuple[dict[str, object], list[int]]:
     """Send an order whose result depends on the logic version.
 
     Return the node's final state, and the response's kind and reason.
@@ -36,10 +36,10 @@ def run(journal: Path, aeron_dir: str, *options: str) -> tuple[dict[str, object]
 
 
 def test_a_newer_logic_version_applies_from_a_restart_and_history_keeps_the_old_one(journal: Path, aeron_dir: str):
-    state, response = run(journal, aeron_dir, "--logic-version", "1")
+    state, response = probe_logic(journal, aeron_dir, "--logic-version", "1")
     assert response == [EventKind.ACCEPTED, 0]
     assert state["logic_version"] == 1
-    state, response = run(journal, aeron_dir)
+    state, response = probe_logic(journal, aeron_dir)
     assert response == [EventKind.REJECTED, RejectReason.INVALID_CL_ORD_ID]
     assert state["logic_version"] == LOGIC_VERSION
     replayed_state = journal_state(journal)
@@ -64,16 +64,16 @@ def test_startup_logs_a_logic_version_upgrade_once_with_its_consequences(journal
 
 
 def test_the_logic_version_never_decreases(journal: Path, aeron_dir: str):
-    run(journal, aeron_dir)
+    probe_logic(journal, aeron_dir)
     with pytest.raises(NodeFailed, match=f"{LOGIC_VERSION} already, and cannot go back to version 1"):
-        run(journal, aeron_dir, "--logic-version", "1")
+        probe_logic(journal, aeron_dir, "--logic-version", "1")
     with pytest.raises(NodeFailed, match=f"{LOGIC_VERSION + 1} is unknown; this release knows 1 to {LOGIC_VERSION}"):
-        run(journal, aeron_dir, "--logic-version", str(LOGIC_VERSION + 1))
+        probe_logic(journal, aeron_dir, "--logic-version", str(LOGIC_VERSION + 1))
 
 
 def test_a_log_with_an_unknown_logic_version_is_refused(journal: Path, aeron_dir: str):
     """Append the epoch that a release with logic version 99 would write."""
-    run(journal, aeron_dir)
+    probe_logic(journal, aeron_dir)
     state = journal_state(journal)
     body = OpenEpoch(epoch=2, logic_version=99, durability=Durability.FSYNC, first_session=1, session_expiry=0).encode()
     header = Command(number=0, acked_through=0, session=0, session_epoch=0, crc=0, body_length=len(body))
@@ -94,7 +94,7 @@ def test_a_log_with_an_unknown_logic_version_is_refused(journal: Path, aeron_dir
     with JournalReader(journal) as reader:
         assert sum(1 for _ in reader) == block.index
     with pytest.raises(NodeFailed, match="with the release that wrote it, or a newer one"):
-        run(journal, aeron_dir)
+        probe_logic(journal, aeron_dir)
 
 
 def raised_formats(journal: Path, aeron_dir: str, *options: str) -> list[tuple[int, int]]:
@@ -130,7 +130,7 @@ def compression_formats(journal: Path) -> set[int]:
 
 def test_a_node_pinned_to_format_2_compresses_in_that_format_and_the_next_node_upgrades(journal: Path, aeron_dir: str):
     pinned = ("--logic-version", str(LOGIC_VERSION))
-    run(journal, aeron_dir, *pinned)
+    probe_logic(journal, aeron_dir, *pinned)
     with Meta(journal) as meta:
         meta.raise_format(2)
     assert (raised_formats(journal, aeron_dir, *pinned), compression_formats(journal)) == ([], {2})
@@ -144,9 +144,9 @@ def test_a_new_journal_has_the_newest_format_and_logs_no_upgrade(journal: Path, 
 
 
 def test_a_refused_start_leaves_the_format_unchanged(journal: Path, aeron_dir: str):
-    run(journal, aeron_dir, "--logic-version", "1")
+    probe_logic(journal, aeron_dir, "--logic-version", "1")
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as bound_socket:
         bound_socket.bind(("127.0.0.1", 0))
         with pytest.raises(NodeFailed, match="in use"):
-            run(journal, aeron_dir, "--ingress", UDP_INGRESS.format(port=bound_socket.getsockname()[1]))
+            probe_logic(journal, aeron_dir, "--ingress", UDP_INGRESS.format(port=bound_socket.getsockname()[1]))
     assert journal_info(journal).format_version == 1

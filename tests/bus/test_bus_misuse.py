@@ -17,7 +17,7 @@ from seriatim.errors import ConcurrentUse, ConfigError
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import flow, order
 
-FORKING = """
+FORKING_PROGRAM = """
 import os, sys
 from seriatim.client import Client
 from seriatim.config import ClientConfig
@@ -78,7 +78,7 @@ def test_a_client_in_a_call_cannot_be_closed_by_another_thread(venue: Supervised
 
 
 def test_a_forked_child_cannot_use_or_damage_its_parents_client(venue: SupervisedNode):
-    command = [sys.executable, "-c", FORKING, venue.aeron_dir]
+    command = [sys.executable, "-c", FORKING_PROGRAM, venue.aeron_dir]
     result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False, cwd=os.getcwd())
     assert result.returncode == 0, result.stderr
 

@@ -27,8 +27,8 @@ pytestmark = pytest.mark.serial
 BOUND_S = 5.0
 LIVENESS_NS = 2_000_000_000
 """The driver's client liveness timeout. Each test waits this long for the end of a killed neighbour."""
-SECONDS = 4.0
-"""Longer than this driver's client liveness timeout."""
+LOAD_S = 4.0
+"""The duration of each load; longer than the driver's client liveness timeout."""
 
 
 @pytest.fixture(scope="module")
@@ -48,7 +48,7 @@ def shared_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Supervised
 def test_every_order_gets_a_timely_response_beside_a_noisy_neighbour(kind: Neighbour, shared_node: SupervisedNode):
     with Client(shared_node.client_config(timeout_s=30.0)) as client:
         with started(kind, shared_node.aeron_dir) as process:
-            result = load(client, 1, SECONDS, trading())
+            result = load(client, 1, LOAD_S, trading())
             assert process.poll() is None or kind.then is not None or kind.runs == "connecting"
         assert result.commands == client.answered == client.next_number - 1
         assert result.commands > 1
@@ -62,7 +62,7 @@ def test_two_flooding_clients_do_not_starve_a_third(shared_node: SupervisedNode)
     with Client(shared_node.client_config(timeout_s=30.0)) as client:
         with started(flood, shared_node.aeron_dir), started(flood, shared_node.aeron_dir):
             before = counters(shared_node.aeron_dir)["commands"]
-            result = load(client, 1, SECONDS, trading())
+            result = load(client, 1, LOAD_S, trading())
             flood_commands = counters(shared_node.aeron_dir)["commands"] - before - result.commands
         assert result.latencies_ns.max() < BOUND_S * 1e9
         assert flood_commands > result.commands, "the neighbours did flood"

@@ -18,7 +18,7 @@ from seriatim.sequencer.node import Node, conductor
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
 from tests.bus.command_line import SERIATIM
 
-FORKING = """
+FORKING_PROGRAM = """
 import os, sys
 from pathlib import Path
 from seriatim.config import NodeConfig
@@ -93,7 +93,7 @@ def test_a_node_that_fails_after_starting_its_threads_releases_everything(
 
 
 def test_a_forked_child_that_exits_the_with_block_does_not_stop_the_node(journal: Path, tmp_path: Path):
-    command = [sys.executable, "-c", FORKING, str(journal), str(tmp_path / "driver")]
+    command = [sys.executable, "-c", FORKING_PROGRAM, str(journal), str(tmp_path / "driver")]
     result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
     assert result.returncode == 0, result.stderr
     assert int(result.stdout.split()[-1]) >= 1

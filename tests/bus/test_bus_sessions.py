@@ -61,7 +61,7 @@ def test_querying_a_command_in_flight_waits_for_it_and_keeps_other_events(client
     outcome = client.outcome(1_000)
     assert outcome.executed
     events = np.concatenate((client.poll(), client.wait_all()))
-    own = events[(events["number"] > 0) & (events["flags"] & 1 == 1)]
+    own = events[(events["number"] > 0) & (events["flags"] & 1 == 1)]  # EventFlags.LAST
     assert own["number"].tolist() == list(range(1, 1_001))
 
 

@@ -89,7 +89,7 @@ def test_the_smallest_segment_holds_the_largest_block(
 
     monkeypatch.setattr(JournalWriter, "append", append_with_lock)
     config = small_config(journal, aeron_dir, durability="relaxed")
-    # Blocks fill while the disk is held.
+    # Blocks grow to their maximum size while `disk_lock` stalls the writer.
     with Node(config), Client(ClientConfig(aeron_dir=aeron_dir)) as client, disk_lock:
         for _ in range(2_000):
             client.submit(bytes(8) + rng.randbytes(4_344))  # 237 of these fill an incompressible block

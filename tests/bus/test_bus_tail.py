@@ -70,9 +70,8 @@ def test_large_blocks_are_moved_to_a_segment_before_all_pages_are_used(journal: 
             client.call(bytes(order(number)) + padding)
             first, last = END.unpack((journal / TAIL_END_NAME).read_bytes())
             tail_lengths.append(last + 1 - first)
-    assert (
-        0.8 * BYTES_MAX < max(tail_lengths) * len(padding) < 1.5 * BYTES_MAX
-    )  # a few are small blocks of the node itself
+    # The bounds are loose because the tail also holds a few small blocks of the node itself.
+    assert 0.8 * BYTES_MAX < max(tail_lengths) * len(padding) < 1.5 * BYTES_MAX
     assert sum(1 for _ in stamped(journal)) == PAGES - 1
 
 

@@ -77,8 +77,8 @@ def test_a_running_venue_exports_every_metric_of_the_dashboard_and_the_alerts(tr
 def test_every_dashboard_query_returns_data(trading: tuple[str, Callable[[], None]], tmp_path: Path):
     """Refusals are exempt: the workload causes none."""
     assert PROMETHEUS is not None
-    venue, trade = trading
-    config = {"scrape_interval": "1s"}, [{"job_name": "seriatim", "static_configs": [{"targets": [venue]}]}]
+    metrics_address, trade = trading
+    config = {"scrape_interval": "1s"}, [{"job_name": "seriatim", "static_configs": [{"targets": [metrics_address]}]}]
     (tmp_path / "prometheus.yml").write_text(json.dumps(dict(zip(("global", "scrape_configs"), config, strict=True))))
     address = f"127.0.0.1:{free_port()}"
     queries = {target["expr"] for panel in json.loads(DASHBOARD.read_text())["panels"] for target in panel["targets"]}

@@ -44,7 +44,7 @@ class DifferentialChecker:
 
     def _compare_books(self) -> str | None:
         for instrument in INSTRUMENTS:
-            actual, expected = (view(engine, instrument) for engine in (self.subject, self.reference))
+            actual, expected = (book_state(engine, instrument) for engine in (self.subject, self.reference))
             if actual != expected:
                 return f"instrument {instrument}: {actual}\n   not: {expected}"
         for session in SESSIONS:
@@ -92,7 +92,7 @@ def sections_of(snapshot: bytes) -> dict[str, bytes]:
     return sections
 
 
-def view(engine: Any, instrument: int) -> list[Any]:
+def book_state(engine: Any, instrument: int) -> list[Any]:
     """Return a book's observable state: indicative price, levels, the best queues, and one queue position."""
     levels = [book(engine, side, instrument) for side in (1, 2)]
     best = [(side, level[0][0]) for side, level in zip((1, 2), levels, strict=True) if level]

@@ -37,7 +37,8 @@ from seriatim.schemas import AssignedKind, SessionEnd
 
 SECOND = 1_000_000_000
 MILLISECOND = 1_000_000
-HUGE = [0, -1, 10**12, 10**12 + 1, 2**63 - 1, -(2**63) + 1]
+EXTREMES = [0, -1, 10**12, 10**12 + 1, 2**63 - 1, -(2**63) + 1]
+"""Boundary values and invalid values for a price, a quantity or a time."""
 
 
 class Chooser(Protocol):
@@ -54,7 +55,7 @@ class Chooser(Protocol):
 
 @dataclass(frozen=True)
 class Opened:
-    """Assigns the session to a user."""
+    """The start of a logon, which assigns the session to a user."""
 
     user: str
 
@@ -142,7 +143,7 @@ def apply_ownership(engine: Any, step: Step) -> None:
 
 
 def numbered(command: Any, repetition: int) -> Any:
-    """Return the command for its n-th repetition within a step."""
+    """Return the command with the id (and symbol) of its n-th repetition within a step."""
     if repetition and isinstance(command, NewOrder):
         return replace(command, cl_ord_id=(command.cl_ord_id + 100 + repetition) % 2**64)
     if repetition and isinstance(command, Instrument):
@@ -156,11 +157,11 @@ def mostly(c: Chooser, usual: Sequence[Any], hostile: Sequence[Any]) -> Any:
 
 
 def price(c: Chooser) -> int:
-    return mostly(c, [100, 99, 101, 98, 102, 97, 103], HUGE)
+    return mostly(c, [100, 99, 101, 98, 102, 97, 103], EXTREMES)
 
 
 def quantity(c: Chooser) -> int:
-    return mostly(c, [1, 2, 3, 5, 8], [*HUGE, 1000, 1001])
+    return mostly(c, [1, 2, 3, 5, 8], [*EXTREMES, 1000, 1001])
 
 
 def maybe(c: Chooser, draw: Callable[[Chooser], int], odds: int) -> int | None:
@@ -206,12 +207,12 @@ def rich_order(c: Chooser) -> NewOrder:
         time_in_force=mostly(c, [1, 1, 0, 6, 6, 3, 4], [2, 5, 255]),
         self_trade_group=c.among([0, 0, 0, 3]),
         self_trade_prevention=mostly(c, [0, 1, 2, 3, 4, 4], [5, 255]),
-        display_quantity=maybe(c, lambda c: mostly(c, [1, 2], HUGE), 4),
-        minimum_quantity=maybe(c, lambda c: mostly(c, [1, 3], HUGE), 15),
+        display_quantity=maybe(c, lambda c: mostly(c, [1, 2], EXTREMES), 4),
+        minimum_quantity=maybe(c, lambda c: mostly(c, [1, 3], EXTREMES), 15),
         post_only=c.number(0, 9) == 9,
     )
     if order.display_quantity:
-        order = replace(order, quantity=mostly(c, [5, 8, 13], HUGE), time_in_force=c.among([1, 0, 6]))
+        order = replace(order, quantity=mostly(c, [5, 8, 13], EXTREMES), time_in_force=c.among([1, 0, 6]))
     return order
 
 
@@ -230,12 +231,12 @@ def rules(c: Chooser) -> SetInstrumentRules:
     """Draw rules that are mostly wide enough for orders to trade."""
     return SetInstrumentRules(
         instrument=instrument(c),
-        band_low=maybe(c, lambda c: mostly(c, [97, 98], HUGE), 4),
-        band_high=maybe(c, lambda c: mostly(c, [103, 102], HUGE), 4),
-        collar=maybe(c, lambda c: mostly(c, [3, 2, 4, 1], HUGE), 3),
+        band_low=maybe(c, lambda c: mostly(c, [97, 98], EXTREMES), 4),
+        band_high=maybe(c, lambda c: mostly(c, [103, 102], EXTREMES), 4),
+        collar=maybe(c, lambda c: mostly(c, [3, 2, 4, 1], EXTREMES), 3),
         reference_price=maybe(c, price, 2),
-        order_quantity_max=maybe(c, lambda c: mostly(c, [13, 7], HUGE), 5),
-        order_value_max=maybe(c, lambda c: mostly(c, [2_000, 800], HUGE), 5),
+        order_quantity_max=maybe(c, lambda c: mostly(c, [13, 7], EXTREMES), 5),
+        order_value_max=maybe(c, lambda c: mostly(c, [2_000, 800], EXTREMES), 5),
     )
 
 
@@ -244,10 +245,10 @@ def limits(c: Chooser) -> SetLimits:
     has_rate_limit = c.number(0, 4) == 4
     return SetLimits(
         **scope(c),
-        order_quantity_max=maybe(c, lambda c: mostly(c, [13, 7], HUGE), 5),
-        order_value_max=maybe(c, lambda c: mostly(c, [2_000, 800], HUGE), 5),
-        position_max=maybe(c, lambda c: mostly(c, [40, 20, 10], HUGE), 3),
-        rate_interval_ns=mostly(c, [MILLISECOND, SECOND], HUGE) if has_rate_limit else 0,
+        order_quantity_max=maybe(c, lambda c: mostly(c, [13, 7], EXTREMES), 5),
+        order_value_max=maybe(c, lambda c: mostly(c, [2_000, 800], EXTREMES), 5),
+        position_max=maybe(c, lambda c: mostly(c, [40, 20, 10], EXTREMES), 3),
+        rate_interval_ns=mostly(c, [MILLISECOND, SECOND], EXTREMES) if has_rate_limit else 0,
         messages_max=mostly(c, [5, 10, 20], [None, 0]) if has_rate_limit else None,
         open_orders_max=maybe(c, lambda c: c.among([8, 4, 0]), 4),
         cancel_on=0 if c.number(0, 2) else mostly(c, [1, 2, 3], [4, 255]),
@@ -258,11 +259,13 @@ def session_config(c: Chooser) -> ConfigureSession:
     """Draw a session configuration; half of those with cancel-on-disconnect have a grace period."""
     cancel_on = mostly(c, [0, 1, 2, 3, 1, 5, 7], [4, 255])
     has_grace = c.number(0, 1) if cancel_on & 1 else mostly(c, [0], [1])
-    return ConfigureSession(cancel_on, mostly(c, [1, 5, MILLISECOND, SECOND, 20 * SECOND], HUGE) if has_grace else None)
+    return ConfigureSession(
+        cancel_on, mostly(c, [1, 5, MILLISECOND, SECOND, 20 * SECOND], EXTREMES) if has_grace else None
+    )
 
 
 def position(c: Chooser) -> SetPosition:
-    return SetPosition(**scope(c), instrument=instrument(c), position=mostly(c, [0, 3, -3], [10**15 + 1, *HUGE]))
+    return SetPosition(**scope(c), instrument=instrument(c), position=mostly(c, [0, 3, -3], [10**15 + 1, *EXTREMES]))
 
 
 def definition(c: Chooser) -> Instrument:
@@ -279,11 +282,11 @@ def replacement(c: Chooser) -> ReplaceOrder:
     """Draw a replace that mostly keeps the client order id."""
     old = client_id(c)
     return ReplaceOrder(
-        client_id(c) if c.number(0, 3) == 3 else old, old, price(c), mostly(c, [5, 1, 2, 3, 8, 13], HUGE)
+        client_id(c) if c.number(0, 3) == 3 else old, old, price(c), mostly(c, [5, 1, 2, 3, 8, 13], EXTREMES)
     )
 
 
-def reference(c: Chooser) -> dict[str, Any]:
+def order_reference(c: Chooser) -> dict[str, Any]:
     """Draw an order's identification by either id or both, sometimes with an expected instrument or side."""
     order_id = mostly(c, range(1, c.among([6, 20, 60])), [2**64 - 1])
     ids = c.among([(order_id, 0), (order_id, 0), (0, client_id(c)), (order_id, client_id(c))])
@@ -293,7 +296,7 @@ def reference(c: Chooser) -> dict[str, Any]:
 
 def checked_replacement(c: Chooser) -> ReplaceOrder:
     """Draw a replace that omits some values and has a few expected terms."""
-    order_ref = reference(c)
+    order_ref = order_reference(c)
     return ReplaceOrder(
         **order_ref,
         cl_ord_id=maybe(c, client_id, 3) if order_ref["order_id"] else None,
@@ -302,10 +305,10 @@ def checked_replacement(c: Chooser) -> ReplaceOrder:
         stop_price=maybe(c, lambda c: c.among([0, price(c), price(c)]), 5),
         ord_type=maybe(c, lambda c: mostly(c, [2, 2, 3, 4], [1, 9, 255]), 5),
         time_in_force=maybe(c, lambda c: mostly(c, [1, 0, 6], [3, 9, 255]), 8),
-        account=maybe(c, lambda c: mostly(c, [0, 5, 6], HUGE), 8),
-        display_quantity=maybe(c, lambda c: mostly(c, [0, 1, 2], HUGE), 8),
-        expire_time_ns=maybe(c, lambda c: mostly(c, [0], HUGE), 8),
-        self_trade_group=maybe(c, lambda c: mostly(c, [0, 3], HUGE), 8),
+        account=maybe(c, lambda c: mostly(c, [0, 5, 6], EXTREMES), 8),
+        display_quantity=maybe(c, lambda c: mostly(c, [0, 1, 2], EXTREMES), 8),
+        expire_time_ns=maybe(c, lambda c: mostly(c, [0], EXTREMES), 8),
+        self_trade_group=maybe(c, lambda c: mostly(c, [0, 3], EXTREMES), 8),
         post_only=maybe(c, lambda c: c.among([False, True]), 8),
         self_trade_prevention=maybe(c, lambda c: mostly(c, [0, 0, 1, 4], [9, 255]), 8),
     )
@@ -317,17 +320,19 @@ ORDERS: list[tuple[int, Callable[[Chooser], Command]]] = [
     (8, market_order),
     (16, stop_order),
     (10, lambda c: CancelOrder(client_id(c))),
-    (8, lambda c: ReduceOrder(client_id(c), mostly(c, [1, 2, 3], HUGE))),
+    (8, lambda c: ReduceOrder(client_id(c), mostly(c, [1, 2, 3], EXTREMES))),
     (24, replacement),
-    (5, lambda c: CancelOrder(**reference(c))),
+    (5, lambda c: CancelOrder(**order_reference(c))),
     (16, checked_replacement),
     (1, lambda c: MassCancel(instrument_or_all(c), mostly(c, [0, 1, 2], [3]), maybe(c, lambda c: c.among([5, 0]), 3))),
 ]
-CONTROLS: list[tuple[int, Callable[[Chooser], Command]]] = [
+ADMIN_COMMANDS: list[tuple[int, Callable[[Chooser], Command]]] = [
     (16, lambda c: SetPhase(phase(c), instrument_or_all(c))),
     (
         4,
-        lambda c: SchedulePhase(instrument(c), phase(c), c.among(HUGE), mostly(c, [0, SECOND, 3 * SECOND], [1, *HUGE])),
+        lambda c: SchedulePhase(
+            instrument(c), phase(c), c.among(EXTREMES), mostly(c, [0, SECOND, 3 * SECOND], [1, *EXTREMES])
+        ),
     ),
     (9, lambda c: SetHalt(instrument_or_all(c), c.among([False, False, True]))),
     (1, lambda c: ClearSchedule(instrument(c))),
@@ -341,13 +346,13 @@ CONTROLS: list[tuple[int, Callable[[Chooser], Command]]] = [
     (1, definition),
 ]
 ORDER_MAKERS = [make for weight, make in ORDERS for _ in range(weight)]
-CONTROL_MAKERS = [make for weight, make in CONTROLS for _ in range(weight)]
+ADMIN_MAKERS = [make for weight, make in ADMIN_COMMANDS for _ in range(weight)]
 ADMIN_RATIOS = [30, 8, 3]
 """Values of `admin_ratio`: one in this many commands is administrative."""
 
 
 def command(c: Chooser, admin_ratio: int) -> Command:
-    return c.among(CONTROL_MAKERS if c.number(1, admin_ratio) == admin_ratio else ORDER_MAKERS)(c)
+    return c.among(ADMIN_MAKERS if c.number(1, admin_ratio) == admin_ratio else ORDER_MAKERS)(c)
 
 
 def step(c: Chooser, admin_ratio: int) -> Step:

@@ -73,7 +73,9 @@ def report_difference(steps: list[Step], orders_max: int, target: Path) -> None:
 
 
 def soak(steps_max: int, seed: int, session: int, target: Path) -> int:
-    """Run sessions with consecutive seeds, and return the exit status."""
+    """Run `steps_max` steps in rounds of `session` steps, each with new engines and the next seed. Return the exit
+    status.
+    """
     started_at = reported_at = time.monotonic()
     done = 0
     while done < steps_max:

@@ -31,7 +31,7 @@ class Browser:
         command = [CHROMIUM, *OPTIONS, f"--user-data-dir={folder}"]
         self._stack = ExitStack()
         self._process = subprocess.Popen(command, stderr=subprocess.PIPE, text=True)
-        self._numbers = count(1)
+        self._command_ids = count(1)
         self._session: dict[str, str] = {}
         self.problems: list[str] = []
         """Exceptions and console errors of the page."""
@@ -63,7 +63,7 @@ class Browser:
 
     def call(self, method: str, **parameters: Any) -> dict[str, Any]:
         """Send a DevTools command and return its result."""
-        command_id = next(self._numbers)
+        command_id = next(self._command_ids)
         self._socket.send(json.dumps({"id": command_id, "method": method, "params": parameters, **self._session}))
         while (message := json.loads(self._socket.recv(TIMEOUT_S))).get("id") != command_id:
             self._on_event(message)

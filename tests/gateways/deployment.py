@@ -19,6 +19,7 @@ from tests.bus.bus_help import run_command
 
 CENT, ONE = Decimal(mantissa=1, exponent=-2), Decimal(mantissa=1, exponent=0)
 TIME = "20261224-10:00:00"
+"""TransactTime (60) of every order."""
 
 
 class Deployment:

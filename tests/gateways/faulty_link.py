@@ -20,14 +20,16 @@ from typing import NamedTuple
 SOL_PACKET, PACKET_VNET_HDR = 263, 15
 OFFLOAD_BYTES, ETHERNET_BYTES = 10, 14
 """Sizes of the headers before the IP header: virtio's (checksum and segmentation offload), then Ethernet's."""
-IP = OFFLOAD_BYTES + ETHERNET_BYTES
+IP_OFFSET = OFFLOAD_BYTES + ETHERNET_BYTES
 TCP, UDP = 6, 17
 ALL_UDP = 0
 PACKET_BYTES_MAX = 1 << 17
 
 
 class Fault(NamedTuple):
-    """The faults to inject into packets."""
+    """The faults to inject: the fraction of packets to drop (`lost`), a delay, the fraction to reorder by delaying them
+    twice as long (`swapped`), and the fraction to replace with a TCP reset.
+    """
 
     lost: float = 0.0
     delay_s: float = 0.0
@@ -46,25 +48,25 @@ def open_raw_socket(interface: str) -> socket.socket:
 
 def ports_of(packet: bytes) -> tuple[int, ...]:
     """Return both ports of a TCP packet, ALL_UDP for a UDP packet, and nothing for any other."""
-    if packet[IP - 2 : IP] != b"\x08\x00" or packet[IP + 9] not in (TCP, UDP):
+    if packet[IP_OFFSET - 2 : IP_OFFSET] != b"\x08\x00" or packet[IP_OFFSET + 9] not in (TCP, UDP):
         return ()
-    return (ALL_UDP,) if packet[IP + 9] == UDP else struct.unpack_from("!HH", packet, tcp_start(packet))
+    return (ALL_UDP,) if packet[IP_OFFSET + 9] == UDP else struct.unpack_from("!HH", packet, tcp_start(packet))
 
 
 def tcp_start(packet: bytes) -> int:
     """Return the offset of the TCP header."""
-    return IP + 4 * (packet[IP] & 15)
+    return IP_OFFSET + 4 * (packet[IP_OFFSET] & 15)
 
 
 def reset_of(packet: bytes) -> bytes:
     """Turn a TCP packet into a reset of its connection."""
-    addresses, tcp = packet[IP + 12 : IP + 20], tcp_start(packet)
+    addresses, tcp = packet[IP_OFFSET + 12 : IP_OFFSET + 20], tcp_start(packet)
     header = packet[tcp : tcp + 12] + struct.pack("!BBHHH", 5 << 4, 0x14, 0, 0, 0)
     total = checksum(addresses + struct.pack("!HH", TCP, len(header)) + header)
     header = header[:16] + struct.pack("!H", total) + header[18:]
     ip_header = struct.pack("!BBHHHBBH", 0x45, 0, 20 + len(header), 0, 0x4000, 64, TCP, 0) + addresses
     ip_header = ip_header[:10] + struct.pack("!H", checksum(ip_header)) + ip_header[12:]
-    return bytes(OFFLOAD_BYTES) + packet[OFFLOAD_BYTES:IP] + ip_header + header
+    return bytes(OFFLOAD_BYTES) + packet[OFFLOAD_BYTES:IP_OFFSET] + ip_header + header
 
 
 def checksum(data: bytes) -> int:

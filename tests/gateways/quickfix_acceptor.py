@@ -22,7 +22,8 @@ class MockVenue(fix.Application):
     def __init__(self) -> None:
         super().__init__()
         self.reports = 0
-        self.late: list[fix.Message] = []
+        self.deferred_orders: list[fix.Message] = []
+        """The LATER orders that are not filled yet."""
 
     def onCreate(self, session: fix.SessionID) -> None:  # noqa: N802 - QuickFIX calls these
         """Nothing to prepare."""
@@ -33,8 +34,8 @@ class MockVenue(fix.Application):
     def onLogout(self, session: fix.SessionID) -> None:  # noqa: N802
         """Enable logons again, and fill the LATER orders."""
         fix.Session.lookupSession(session).logon()
-        while self.late:
-            self.report(self.late.pop(), session, [("F", "2")])
+        while self.deferred_orders:
+            self.report(self.deferred_orders.pop(), session, [("F", "2")])
 
     def toAdmin(self, message: fix.Message, session: fix.SessionID) -> None:  # noqa: N802
         """Send the message unchanged."""
@@ -54,7 +55,7 @@ class MockVenue(fix.Application):
         if symbol == "BYE":
             fix.Session.lookupSession(session).logout("the day is over")
         if symbol == "LATER":
-            self.late.append(fix.Message(message))
+            self.deferred_orders.append(fix.Message(message))
         if symbol == "FORGET" and not is_poss_dup:
             fix.Session.lookupSession(session).setNextTargetMsgSeqNum(int(header_field(message, 34)) - 2)
         reports = {"BAD": [("8", "8")], "FILL": [("0", "0"), ("F", "1"), ("F", "2")]}

@@ -21,13 +21,13 @@ RESTING = 1 << 40
 """The id of the resting order."""
 
 
-def report(**what: Any) -> None:
+def report(**fields: Any) -> None:
     """Print one line of JSON."""
-    print(json.dumps(what), flush=True)
+    print(json.dumps(fields), flush=True)
 
 
 def rows(events: np.ndarray) -> list[list[int]]:
-    """Return the identifying fields of each event from the log."""
+    """Return the identifying fields of each logged event; outcomes and notices of missed events are left out."""
     received = events[~np.isin(events["kind"], [EventKind.OUTCOME, EventKind.EVENTS_MISSED])]
     return [[int(event[name]) for name in ("seq", "index", "kind", "order_id", "leaves")] for event in received]
 
@@ -46,12 +46,12 @@ def main() -> None:
             if client.path != path:
                 path = client.path
                 report(path=path)
-            order = client.next_number
-            side = (Side.BUY, Side.SELL)[order % 2]
-            if order % 10:
-                client.submit(NewOrder(order, 1, side, quantity=1, price=10_000))
+            cl_ord_id = client.next_number
+            side = (Side.BUY, Side.SELL)[cl_ord_id % 2]
+            if cl_ord_id % 10:
+                client.submit(NewOrder(cl_ord_id, 1, side, quantity=1, price=10_000))
             else:
-                received += rows(client.call(NewOrder(order, 1, side, quantity=1, price=10_000)))
+                received += rows(client.call(NewOrder(cl_ord_id, 1, side, quantity=1, price=10_000)))
             while True:
                 events = client.poll()  # unread events are eventually dropped
                 missed += int((events["kind"] == EventKind.EVENTS_MISSED).sum())

@@ -78,8 +78,8 @@ def assert_same(books: Books, engine: Engine) -> None:
 
 
 def wait_for_old_streams(aeron_dir: str) -> None:
-    """Wait until the driver has released the streams of killed publishers. A receiver opened earlier would follow their
-    last messages.
+    """Wait until the driver has released the streams of killed publishers. A receiver opened earlier would receive
+    their last messages.
     """
     streams = {str(MARKET_STREAM), str(SNAPSHOT_STREAM)}
 

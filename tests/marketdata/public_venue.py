@@ -39,7 +39,7 @@ class PublicVenue:
         self.engine, self.market, self.books = Engine(), MarketReplica(7), Books()
         self.phases: set[TradingPhase] = set()
         self._sessions: dict[int, tuple[int, int]] = dict.fromkeys(SESSIONS, (0, 0))
-        """By id: its epoch, and the number of its latest command."""
+        """By session id: the session's epoch, and the number of its latest command."""
         self._index, self._hash, self._now_ns, self._previous_ns = 1, NO_HASH, 0, 0
         open_epoch = OpenEpoch(
             epoch=1,

@@ -201,6 +201,7 @@ def replay_from(log_lines: list[dict]) -> int:
 
 
 def logged(log_folder: Path, from_seq: int = 1) -> np.ndarray:
+    """All events in an event log, from `from_seq` on."""
     with EventLog(log_folder) as events:
         return np.concatenate([batch.rows for batch in events.range(from_seq, events.next_seq)])
 

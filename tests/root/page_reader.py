@@ -24,6 +24,7 @@ ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
 PRINTS = re.compile(r"\s*prints ((?:`[^`]+`(?:,? and |, )?)+)")
 EXAMPLE_TIMEOUT_S, STOP_TIMEOUT_S, ENDLESS_S = 60, 60, 10
+"""Timeouts for an example and for stopping a server, and the longest time that an endless example runs."""
 SERVERS = {"node", "driver", "recorder", "marketdata", "gateway", "book", "trades"}
 SILENT_SERVERS = {"book", "trades"}
 """Servers that log no start message."""

@@ -48,7 +48,7 @@ from tests.sinks.store_readers import (
 
 TRADERS = "alice", "bob"
 ORDERS_PER_BATCH = 50
-FINAL = frozenset([201, 409])
+FINAL_STATUSES = frozenset([201, 409])
 """HTTP statuses that settle an order. Any other means that the outcome is unknown or that nothing was done."""
 RETRY_S = 0.1
 KILL_INTERVAL_S_MAX = 1.0
@@ -56,6 +56,7 @@ KILL_INTERVAL_S_MAX = 1.0
 VICTIMS_PER_ROUND = 1, 1, 2, 3
 """The number of victims per round is drawn from these."""
 FINISH_S = 120.0
+"""The timeout of each wait at the end of a run."""
 
 Execution = tuple[int, int, Decimal, int]
 """Trade, order, price and quantity."""
@@ -118,7 +119,7 @@ class Trader(threading.Thread):
     def _send(self, orders: list[dict[str, Any]], key: str) -> None:
         while True:
             outcomes = self._request("POST", "/orders", orders, {"Idempotency-Key": key})
-            if all(outcome["status"] in FINAL for outcome in outcomes):
+            if all(outcome["status"] in FINAL_STATUSES for outcome in outcomes):
                 self.orders += [outcome["order"]["id"] for outcome in outcomes if outcome["status"] == 201]
                 return
             self._wait()

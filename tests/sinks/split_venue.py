@@ -21,7 +21,7 @@ from tests.gateways.http_venue import HttpClient, write_http_config
 from tests.gateways.networks import DESK, VENUE, Cable, inside
 
 INGRESS, RECORDER = (f"aeron:udp?endpoint={VENUE}:{port}" for port in (9301, 9302))
-CUT, BAD, RESET = Fault(lost=1.0), Fault(lost=0.2, delay_s=0.01, swapped=0.2), Fault(reset=1.0)
+CUT, DEGRADED, RESET = Fault(lost=1.0), Fault(lost=0.2, delay_s=0.01, swapped=0.2), Fault(reset=1.0)
 OUTAGES_S = 0.1, 0.5, 2.0, 6.0
 
 
@@ -52,7 +52,7 @@ class FaultyRoute:
 
     def __init__(self, cable: Cable, port: int, seed: int) -> None:
         self._cable, self._port, self._random = cable, port, random.Random(seed)
-        self._faults = (CUT, BAD) if port == ALL_UDP else (CUT, BAD, RESET)
+        self._faults = (CUT, DEGRADED) if port == ALL_UDP else (CUT, DEGRADED, RESET)
 
     def kill(self) -> None:
         self._cable.inject(self._port, self._random.choice(self._faults))

@@ -59,7 +59,7 @@ class Book:
 
     def queue(self, instrument: str, side: str) -> list[Order]:
         """Return one side of a book in priority order."""
-        orders = [each for each in self._orders if (each.terms.instrument, each.terms.side) == (instrument, side)]
+        orders = [order for order in self._orders if (order.terms.instrument, order.terms.side) == (instrument, side)]
         return sorted(orders, key=lambda order: -order.terms.price if side == "buy" else order.terms.price)
 
     def refusal(self, terms: Terms, filled: int = 0) -> str | None:

@@ -72,7 +72,7 @@ class Choices(random.Random):
         return replace(terms, **changes)
 
     def invalid(self, terms: Terms) -> Terms:
-        """The same terms with a price between two ticks, or no quantity."""
+        """The same terms with a price between two ticks, or a quantity of 0."""
         return replace(terms, **self.choice(({"price": terms.price + Decimal("0.001")}, {"quantity": 0})))
 
     def other(self, terms: Terms) -> Terms:

@@ -48,7 +48,10 @@ class Expected:
 
     def matches(self, message: Message) -> bool:
         """Return True if the message matches one of the patterns."""
-        return any(all(has(message, *field_pattern) for field_pattern in pattern.items()) for pattern in self.patterns)
+        return any(
+            all(field_matches(message, *field_pattern) for field_pattern in pattern.items())
+            for pattern in self.patterns
+        )
 
     def __str__(self) -> str:
         texts = ("|".join(f"{tag}={text_of(value)}" for tag, value in pattern.items()) for pattern in self.patterns)
@@ -62,7 +65,7 @@ def text_of(wanted: Value) -> str:
     return "/".join(sorted(wanted)) if isinstance(wanted, set) else str(wanted)
 
 
-def has(message: Message, tag: int, wanted: Value) -> bool:
+def field_matches(message: Message, tag: int, wanted: Value) -> bool:
     """Return True if a message matches one field of a pattern."""
     value = message.get(tag)
     match wanted:

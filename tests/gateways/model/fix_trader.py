@@ -42,7 +42,7 @@ class FixTrader:
         self._is_logged_on, self._is_reset = False, False
         self._ids: list[str] = []
         self._reused: set[str] = set()
-        self._copies: list[Request] = []
+        self._resendable: list[Request] = []
         """The accepted orders, as they would be sent again."""
         self._seen: set[tuple[tuple[int, str], ...]] = set()
 
@@ -62,7 +62,7 @@ class FixTrader:
             chain.append(self._execute(request))
             if len(orders) > count:
                 order, last_id = orders[-1], request.cl_ord_id
-                self._copies.append(replace(request, poss_resend=True, copy_of=order))
+                self._resendable.append(replace(request, poss_resend=True, copy_of=order))
                 chain += map(self._execute, self._late_cancels(order))
             elif order and request.kind == REPLACE:  # a sender chains its ids as if every replace succeeded
                 last_id = request.cl_ord_id if choices.uses("stale-ids") else order.cl_ord_id
@@ -101,7 +101,7 @@ class FixTrader:
 
     def _new_order(self) -> Request:
         choices, terms = self._choices, self._choices.new_terms()
-        copies = [request for request in self._copies[-IDS_REUSED:] if request.cl_ord_id not in self._reused]
+        copies = [request for request in self._resendable[-IDS_REUSED:] if request.cl_ord_id not in self._reused]
         if copies and choices.uses("poss-resend", 0.08):
             return choices.choice(copies)
         if choices.uses("refusals", 0.1):
@@ -132,10 +132,12 @@ class FixTrader:
 
     def _late_cancels(self, order: Order) -> list[Request]:
         """Return a cancel by OrderID of the previous order with this ClOrdID, which random choice rarely produces."""
-        ended = [earlier for earlier in self._model.orders if earlier.cl_ord_id == order.cl_ord_id and earlier.order_id]
-        if not (ended and self._choices.has("order-ids")):
+        predecessors = [
+            earlier for earlier in self._model.orders if earlier.cl_ord_id == order.cl_ord_id and earlier.order_id
+        ]
+        if not (predecessors and self._choices.has("order-ids")):
             return []
-        old, orig_cl_ord_id = ended[-1], "" if self._version == "FIX.5.0SP2" else order.cl_ord_id
+        old, orig_cl_ord_id = predecessors[-1], "" if self._version == "FIX.5.0SP2" else order.cl_ord_id
         return [Request(CANCEL, old.terms, f"late{old.order_id}", orig_cl_ord_id, old.order_id)]
 
     def _id(self, reuse_probability: float) -> str:

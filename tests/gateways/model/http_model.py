@@ -14,8 +14,9 @@ from tests.gateways.model.book import Book, Order, Terms
 
 @dataclass(frozen=True)
 class Request:
-    """POST has `terms` and perhaps ids of the client. The others name an `order`, which may be another trader's, or
-    else all orders. PATCH has `changes`."""
+    """An HTTP request. POST has `terms`, and optionally an idempotency `key` and a `client_order_id`. The other methods
+    apply to `order`, which may be another trader's, or without it to all orders. PATCH has `changes`.
+    """
 
     method: str
     order: Order | None = None

@@ -17,6 +17,7 @@ from tests.gateways.model.http_model import HttpModel, Request, contains, serial
 
 Response = tuple[int, Any]
 QUOTES = 60
+"""The number of orders that `start_over` places."""
 NOT_EXECUTED, UNKNOWN = 503, 504
 SUMMARY_FIELDS = "id", "status", "instrument", "side", "price", "quantity", "filled", "error", "orders"
 
@@ -27,7 +28,7 @@ class HttpTrader:
     def __init__(self, name: str, port: int, book: Book, choices: Choices, history: History) -> None:
         self._name, self._port, self._choices, self._history = name, port, choices, history
         self._book, self._model = book, HttpModel(book)
-        self._keys = 0
+        self._key_count = 0
         self._executions_read = self._last_execution = 0
 
     def trade(self) -> None:
@@ -46,7 +47,7 @@ class HttpTrader:
         request = Request("POST", terms=self._choices.new_terms(), key=self._new_key())
         with self._connect([request]):
             interrupt()
-        self._check(request, self._repeat(request))
+        self._check(request, self._retry(request))
 
     def misprice(self) -> None:
         """Send a series of orders between two ticks, like a bot with a rounding error."""
@@ -92,7 +93,7 @@ class HttpTrader:
                 connection.sendall(self._encode(request))
             responses = [next(responses_of(connection)) for connection in connections]
         race = [pair for pair in zip(requests, responses, strict=True) if self._was_executed(*pair, "races")]
-        race.append((Request("GET", order), self._repeat(Request("GET", order))))
+        race.append((Request("GET", order), self._retry(Request("GET", order))))
         self._was_executed(*race[-1])
         serial = serial_order(*zip(*race, strict=True))
         if serial is None:
@@ -119,8 +120,8 @@ class HttpTrader:
         )
 
     def _new_key(self) -> str:
-        self._keys += 1
-        return f"k{self._keys}"
+        self._key_count += 1
+        return f"k{self._key_count}"
 
     def _request_about(self, order: Order) -> Request:
         choices = self._choices
@@ -181,7 +182,7 @@ class HttpTrader:
         fills, deadline = self._model.executions[self._executions_read :], time.monotonic() + TIMEOUT_S
         expected = [{"order_id": order.order_id, "price": price, "quantity": str(lots)} for order, price, lots in fills]
         while True:
-            _, actual = self._repeat(f"/executions?after={self._last_execution}")
+            _, actual = self._retry(f"/executions?after={self._last_execution}")
             if len(actual) >= len(expected) or time.monotonic() >= deadline:
                 break
             time.sleep(RETRY_S)
@@ -198,7 +199,7 @@ class HttpTrader:
         self._executions_read += len(fills)
         self._last_execution = max((execution["number"] for execution in actual), default=self._last_execution)
 
-    def _repeat(self, request: Request | str) -> Response:
+    def _retry(self, request: Request | str) -> Response:
         """Retry an idempotent request until it has a definite response."""
         deadline = time.monotonic() + TIMEOUT_S
         while time.monotonic() < deadline:
@@ -223,8 +224,8 @@ class HttpTrader:
     def _line(self, request: Request, response: Response) -> str:
         status, body = response
         fields = body if isinstance(body, dict) else {"orders": len(body)}
-        brief = " ".join(f"{name}={fields[name]}" for name in SUMMARY_FIELDS if name in fields)
-        return " ".join(filter(None, [self._name, *parts(request), request.key, f"-> {status} {brief}"]))
+        summary = " ".join(f"{name}={fields[name]}" for name in SUMMARY_FIELDS if name in fields)
+        return " ".join(filter(None, [self._name, *parts(request), request.key, f"-> {status} {summary}"]))
 
 
 def parts(request: Request) -> tuple[str, str]:
