@@ -83,8 +83,8 @@ def test_omitted_fields_of_a_replace_keep_their_values(harness: EngineHarness):
 @pytest.mark.parametrize("name", OTHER_TERMS)
 def test_a_replace_that_expects_other_terms_is_rejected(harness: EngineHarness, name: str):
     harness.buy(1, 10, 100, **TERMS)
-    wrong = TERMS | {name: OTHER_TERMS[name]}
-    assert harness.do(ReplaceOrder(2, 1, 99, 10, **wrong), ME) == ["rejected: TERMS_MISMATCH"]
+    mismatched = TERMS | {name: OTHER_TERMS[name]}
+    assert harness.do(ReplaceOrder(2, 1, 99, 10, **mismatched), ME) == ["rejected: TERMS_MISMATCH"]
     assert harness.do(ReplaceOrder(2, 1, 99, 10, **TERMS), ME) == ["1 replaced, 10 @ 99, priority lost"]
 
 

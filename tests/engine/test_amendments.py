@@ -41,8 +41,8 @@ def test_a_replace_keeps_priority_only_at_the_same_price_without_more_quantity(e
     engine.apply(ME, limit(2, BUY, 10, price))
     replaced = engine.apply(ME, ReplaceOrder(3, 1, price, quantity))
     assert replaced == [Replaced(1, 3, 1, price, quantity, quantity, ME, 1, kept)]
-    first = makers_of(engine.apply(OTHER, limit(1, SELL, 1, price)))
-    assert first == ([3] if kept else [2])
+    makers = makers_of(engine.apply(OTHER, limit(1, SELL, 1, price)))
+    assert makers == ([3] if kept else [2])
 
 
 def test_a_replace_quantity_includes_the_filled_quantity(engine):

@@ -25,8 +25,10 @@ def engine_with_timers() -> Engine:
     """Return an engine with expiries and phase changes spread over the duration of the flow."""
     engine = new_engine()
     for number in range(1, 200):
-        expires = {"time_in_force": TimeInForce.GOOD_TILL_DATE, "expire_time_ns": number * 7_700}
-        engine.apply(OTHER, NewOrder(10**6 + number, 1 + number % 2, BUY if number % 3 else SELL, 5, 100, **expires))
+        expiry_fields = {"time_in_force": TimeInForce.GOOD_TILL_DATE, "expire_time_ns": number * 7_700}
+        engine.apply(
+            OTHER, NewOrder(10**6 + number, 1 + number % 2, BUY if number % 3 else SELL, 5, 100, **expiry_fields)
+        )
     for number, phase in enumerate((TradingPhase.OPENING_AUCTION, TradingPhase.CONTINUOUS) * 5, 1):
         engine.apply(ME, SchedulePhase(1, phase, number * 100_003))
     return engine

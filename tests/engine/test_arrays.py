@@ -36,6 +36,7 @@ def new_engine() -> Engine:
 
 
 def terms(_id):
+    """The instrument lookup for `events_of`, which these tests must not need."""
     raise AssertionError("no instrument is defined by a row")
 
 

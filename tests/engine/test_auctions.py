@@ -305,12 +305,12 @@ def test_a_closing_auction_trades_before_day_orders_are_cancelled(harness):
     ]
 
 
-SIDE = st.lists(st.tuples(st.integers(95, 105), st.integers(1, 9)), min_size=1, max_size=8)
+BOOK_SIDE = st.lists(st.tuples(st.integers(95, 105), st.integers(1, 9)), min_size=1, max_size=8)
 
 
 @pytest.mark.parametrize("kind", ENGINES, ids=lambda kind: kind.__name__)
 @settings(max_examples=100, deadline=None)
-@given(bids=SIDE, asks=SIDE)
+@given(bids=BOOK_SIDE, asks=BOOK_SIDE)
 def test_the_price_maximises_volume_and_better_priced_orders_fill_completely(kind, bids, asks):
     harness = EngineHarness(kind())
     harness.define(1)

@@ -139,6 +139,7 @@ def message_of(template: int, block: int, fields: bytes, schema: int = 5301) -> 
 
 
 TEMPLATES = {10: 35, 11: 8, 12: 16, 13: 32, 14: 5, 60: 38}
+"""The block length of each template id."""
 MALFORMED_MESSAGES = st.sampled_from(sorted(TEMPLATES)).flatmap(
     lambda template: st.builds(
         message_of,
@@ -170,8 +171,8 @@ def random_flow(
     for cl_ord_id in range(1, count + 1):
         session, kind = int(rng.integers(1, 4)), rng.random()
         earlier = max(1, cl_ord_id - int(rng.integers(1, 120)))
-        far = 10 ** int(rng.integers(3, 12)) if rng.random() < 0.03 else 0
-        price, quantity = 1_000 + int(rng.integers(-6, 7)) + far, int(rng.integers(1, 12))
+        far_offset = 10 ** int(rng.integers(3, 12)) if rng.random() < 0.03 else 0
+        price, quantity = 1_000 + int(rng.integers(-6, 7)) + far_offset, int(rng.integers(1, 12))
         if kind < 0.6:
             terms = int(rng.integers(1, 3)), int(rng.integers(1, 3)), quantity, price
             flow.append((session, NewOrder(cl_ord_id, *terms, time_in_force=int(rng.choice([1, 1, 1, 3, 4])))))

@@ -32,6 +32,7 @@ class HypothesisChooser:
 SESSIONS = st.sampled_from(ADMIN_RATIOS).flatmap(
     lambda admin_ratio: st.lists(st.composite(lambda draw: step(HypothesisChooser(draw), admin_ratio))(), max_size=60)
 )
+"""Random trading sessions: lists of steps."""
 
 
 @settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
@@ -50,20 +51,35 @@ def test_the_engines_agree_on_long_sessions():
             assert checker.step(step(chooser, ADMIN_RATIOS[seed % 3])) is None, (seed, index)
 
 
-LENGTHS = {10: 35, 11: 8, 12: 16, 13: 32, 14: 9, 15: 73, 16: 9, 17: 5, 60: 38, 61: 52, 62: 5, 63: 21, 64: 4, 65: 8}
-LENGTHS |= {66: 46, 67: 17, 68: 6, 69: 5, 110: 21, 111: 89}
+BLOCK_LENGTHS = {
+    10: 35,
+    11: 8,
+    12: 16,
+    13: 32,
+    14: 9,
+    15: 73,
+    16: 9,
+    17: 5,
+    60: 38,
+    61: 52,
+    62: 5,
+    63: 21,
+    64: 4,
+    65: 8,
+}
+BLOCK_LENGTHS |= {66: 46, 67: 17, 68: 6, 69: 5, 110: 21, 111: 89}
 
 
 def message(template: int, block: int, fields: bytes) -> bytes:
     return struct.pack("<HHHH", block, template, 5301, 2) + fields
 
 
-BODIES = st.sampled_from(sorted(LENGTHS)).flatmap(
+BODIES = st.sampled_from(sorted(BLOCK_LENGTHS)).flatmap(
     lambda template: st.builds(
         message,
         st.just(template),
-        st.one_of(st.just(LENGTHS[template]), st.integers(0, 90)),
-        st.binary(min_size=LENGTHS[template], max_size=LENGTHS[template] + 8),
+        st.one_of(st.just(BLOCK_LENGTHS[template]), st.integers(0, 90)),
+        st.binary(min_size=BLOCK_LENGTHS[template], max_size=BLOCK_LENGTHS[template] + 8),
     )
 )
 

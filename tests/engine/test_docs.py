@@ -17,16 +17,18 @@ def test_the_engines_docstring_example_runs():
 
 
 ROOT = Path(__file__).parents[2]
-RULES = (ROOT / "docs/concepts/matching.md").read_text()
-LIMITS = (ROOT / "docs/reference/engine-limits.md").read_text()
-FILES = (ROOT / "docs/internals/source-tree.md").read_text()
-CONTRIBUTING = (ROOT / "docs/internals/contributing.md").read_text()
-NAMED = sorted(set(re.findall(r"`([\w/]+\.(?:rs|py))`", RULES + LIMITS + FILES + CONTRIBUTING)))
+MATCHING_PAGE = (ROOT / "docs/concepts/matching.md").read_text()
+LIMITS_PAGE = (ROOT / "docs/reference/engine-limits.md").read_text()
+SOURCE_TREE_PAGE = (ROOT / "docs/internals/source-tree.md").read_text()
+CONTRIBUTING_PAGE = (ROOT / "docs/internals/contributing.md").read_text()
+MENTIONED_FILES = sorted(
+    set(re.findall(r"`([\w/]+\.(?:rs|py))`", MATCHING_PAGE + LIMITS_PAGE + SOURCE_TREE_PAGE + CONTRIBUTING_PAGE))
+)
 
 
 def test_every_file_that_the_manual_names_exists():
-    assert len(NAMED) > 40
-    for name in NAMED:
+    assert len(MENTIONED_FILES) > 40
+    for name in MENTIONED_FILES:
         paths = [ROOT / name, ROOT / "engine/src" / name, ROOT / "engine/reference" / name]
         assert any(path.is_file() for path in paths), name
 
@@ -36,7 +38,7 @@ def test_the_manual_lists_every_limit_with_its_value():
     limits: dict[str, int] = {}
     for name, value in re.findall(r"^pub const (\w+): \w+ = (.*);$", source, re.MULTILINE):
         limits[name] = int(eval(value.replace("/", "//"), {}, limits))
-    table = LIMITS[LIMITS.index("## Limits\n") : LIMITS.index("## Logic versions")]
+    table = LIMITS_PAGE[LIMITS_PAGE.index("## Limits\n") : LIMITS_PAGE.index("## Logic versions")]
     rows = re.findall(r"^\| `(\w+)` \| ([\d,]+) \| .+ \| .+ \|$", table, re.MULTILINE)
     assert {name: int(value.replace(",", "")) for name, value in rows} == limits
     reasons = set(re.findall(r"`((?:Invalid|Unknown|TooMany)\w+|\w+Full)`", table))
@@ -44,6 +46,6 @@ def test_the_manual_lists_every_limit_with_its_value():
 
 
 def test_the_source_tree_page_lists_every_module_of_the_native_engine():
-    parts = {path.name for path in (ROOT / "engine/src").glob("*.rs")} - {"lib.rs"}
-    missing = {part for part in parts if part not in FILES}
+    modules = {path.name for path in (ROOT / "engine/src").glob("*.rs")} - {"lib.rs"}
+    missing = {name for name in modules if name not in SOURCE_TREE_PAGE}
     assert missing == set()

@@ -38,11 +38,11 @@ from seriatim.engine import (
 from tests.engine.harness import FOK, GTD, IOC, ME, SECOND
 
 R = RejectReason
-GOOD = NewOrder(5, 1, Side.BUY, 10, 100)
-STOP = replace(GOOD, ord_type=OrdType.STOP, price=None, stop_price=100)
+VALID = NewOrder(5, 1, Side.BUY, 10, 100)
+STOP = replace(VALID, ord_type=OrdType.STOP, price=None, stop_price=100)
 STOP_LIMIT = replace(STOP, ord_type=OrdType.STOP_LIMIT, price=100)
-MARKET = replace(GOOD, ord_type=OrdType.MARKET, price=None)
-DATED = replace(GOOD, time_in_force=GTD, expire_time_ns=10)
+MARKET = replace(VALID, ord_type=OrdType.MARKET, price=None)
+GTD_ORDER = replace(VALID, time_in_force=GTD, expire_time_ns=10)
 LIMITS = SetLimits(RiskScope.SESSION, ME)
 CLOSED, HALT = TradingPhase.CLOSED, TradingPhase.HALT
 
@@ -65,9 +65,9 @@ class Case:
     before: list[Command] = field(default_factory=list)
 
 
-def cases_of(reason: RejectReason, good: Command, *changes: dict) -> list[Case]:
+def cases_of(reason: RejectReason, valid: Command, *changes: dict) -> list[Case]:
     """Return one case for each change to a valid command."""
-    return [Case(reason, replace(good, **change)) for change in changes]
+    return [Case(reason, replace(valid, **change)) for change in changes]
 
 
 def truncated(command: Command, by: int = 1) -> bytes:
@@ -83,9 +83,9 @@ def with_byte(command: Command, at: int, value: int) -> bytes:
     return bytes(body)
 
 
-EXTENDED = replace(GOOD, self_trade_group=1)
+EXTENDED = replace(VALID, self_trade_group=1)
 CASES = [
-    *(Case(R.MALFORMED, truncated(command)) for command in (GOOD, EXTENDED, CancelOrder(5), ReduceOrder(5, 1))),
+    *(Case(R.MALFORMED, truncated(command)) for command in (VALID, EXTENDED, CancelOrder(5), ReduceOrder(5, 1))),
     *(Case(R.MALFORMED, truncated(command)) for command in (ReplaceOrder(5, 5, 1, 1), SetPhase(4, 1))),
     *(Case(R.MALFORMED, truncated(command)) for command in (SetInstrumentRules(instrument=1), SchedulePhase(1, 4, 1))),
     *(Case(R.MALFORMED, truncated(command)) for command in (ClearSchedule(1), SetHalt(1), BustTrade(1), LIMITS)),
@@ -103,70 +103,72 @@ CASES = [
     Case(R.UNKNOWN_INSTRUMENT, SchedulePhase(77, 0, 0)),
     Case(R.UNKNOWN_INSTRUMENT, ClearSchedule(77)),
     Case(R.UNKNOWN_INSTRUMENT, SetPosition(0, 0, 77, 0)),
-    *cases_of(R.UNKNOWN_INSTRUMENT, GOOD, {"instrument": 77}, {"instrument": 2**32 - 1}),
-    *cases_of(R.INVALID_SIDE, GOOD, {"side": 0}, {"side": 3}),
+    *cases_of(R.UNKNOWN_INSTRUMENT, VALID, {"instrument": 77}, {"instrument": 2**32 - 1}),
+    *cases_of(R.INVALID_SIDE, VALID, {"side": 0}, {"side": 3}),
     Case(R.INVALID_SIDE, MassCancel(side=3)),
-    *cases_of(R.INVALID_ORD_TYPE, GOOD, {"ord_type": 0}, {"ord_type": 5}, {"ord_type": 255}),
-    *cases_of(R.INVALID_TIME_IN_FORCE, GOOD, *({"time_in_force": value} for value in (2, 5, 7, 255))),
-    *cases_of(R.INVALID_PRICE, GOOD, *({"price": value} for value in (None, 0, -1, 10**12 + 1))),
+    *cases_of(R.INVALID_ORD_TYPE, VALID, {"ord_type": 0}, {"ord_type": 5}, {"ord_type": 255}),
+    *cases_of(R.INVALID_TIME_IN_FORCE, VALID, *({"time_in_force": value} for value in (2, 5, 7, 255))),
+    *cases_of(R.INVALID_PRICE, VALID, *({"price": value} for value in (None, 0, -1, 10**12 + 1))),
     *cases_of(R.INVALID_PRICE, STOP_LIMIT, {"price": None}, {"price": 0}),
     *cases_of(R.INVALID_PRICE, STOP, {"price": 100}),
     *cases_of(R.INVALID_PRICE, MARKET, {"price": 100}),
-    *cases_of(R.INVALID_QUANTITY, GOOD, *({"quantity": value} for value in (0, -1, 10**12 + 1))),
-    Case(R.DUPLICATE_CL_ORD_ID, GOOD, [GOOD]),
-    Case(R.DUPLICATE_CL_ORD_ID, ReplaceOrder(6, 5, 1, 1), [GOOD, replace(GOOD, cl_ord_id=6)]),
+    *cases_of(R.INVALID_QUANTITY, VALID, *({"quantity": value} for value in (0, -1, 10**12 + 1))),
+    Case(R.DUPLICATE_CL_ORD_ID, VALID, [VALID]),
+    Case(R.DUPLICATE_CL_ORD_ID, ReplaceOrder(6, 5, 1, 1), [VALID, replace(VALID, cl_ord_id=6)]),
     *(Case(R.UNKNOWN_ORDER, command) for command in (CancelOrder(5), ReduceOrder(5, 0), ReplaceOrder(5, 5, 0, 0))),
-    Case(R.QUANTITY_NOT_ABOVE_FILLED, ReplaceOrder(5, 5, 1, 3), [GOOD, NewOrder(6, 1, Side.SELL, 3, 100)]),
+    Case(R.QUANTITY_NOT_ABOVE_FILLED, ReplaceOrder(5, 5, 1, 3), [VALID, NewOrder(6, 1, Side.SELL, 3, 100)]),
     Case(R.INSTRUMENT_EXISTS, Instrument(1, "OAK", Decimal("0.1"), Decimal(1))),
     Case(R.INVALID_INSTRUMENT, Instrument(2**20, "OAK", Decimal("0.1"), Decimal(1))),
-    *cases_of(R.INVALID_CL_ORD_ID, GOOD, {"cl_ord_id": 0}),
-    Case(R.INVALID_CL_ORD_ID, ReplaceOrder(0, 5, 1, 1), [GOOD]),
-    *cases_of(R.INVALID_STOP_PRICE, GOOD, {"stop_price": 100}, {"stop_price": 0}),
+    *cases_of(R.INVALID_CL_ORD_ID, VALID, {"cl_ord_id": 0}),
+    Case(R.INVALID_CL_ORD_ID, ReplaceOrder(0, 5, 1, 1), [VALID]),
+    *cases_of(R.INVALID_STOP_PRICE, VALID, {"stop_price": 100}, {"stop_price": 0}),
     *cases_of(R.INVALID_STOP_PRICE, STOP, *({"stop_price": value} for value in (None, 0, 10**12 + 1))),
     *cases_of(R.INVALID_STOP_PRICE, STOP_LIMIT, {"stop_price": None}, {"stop_price": -1}),
-    *cases_of(R.INVALID_DISPLAY_QUANTITY, GOOD, *({"display_quantity": value} for value in (0, -1, 11))),
-    *cases_of(R.INVALID_DISPLAY_QUANTITY, GOOD, {"display_quantity": 1, "quantity": 1001}),
-    *cases_of(R.INVALID_DISPLAY_QUANTITY, GOOD, *({"display_quantity": 5, "time_in_force": t} for t in (IOC, FOK))),
+    *cases_of(R.INVALID_DISPLAY_QUANTITY, VALID, *({"display_quantity": value} for value in (0, -1, 11))),
+    *cases_of(R.INVALID_DISPLAY_QUANTITY, VALID, {"display_quantity": 1, "quantity": 1001}),
+    *cases_of(R.INVALID_DISPLAY_QUANTITY, VALID, *({"display_quantity": 5, "time_in_force": t} for t in (IOC, FOK))),
     *cases_of(R.INVALID_DISPLAY_QUANTITY, MARKET, {"display_quantity": 5}),
     *cases_of(R.INVALID_DISPLAY_QUANTITY, STOP, {"display_quantity": 5}),
-    Case(R.INVALID_DISPLAY_QUANTITY, ReplaceOrder(5, 5, 1, 1001), [replace(GOOD, display_quantity=1)]),
-    *cases_of(R.INVALID_MINIMUM_QUANTITY, GOOD, *({"minimum_quantity": value} for value in (0, -1, 11))),
-    *cases_of(R.INVALID_MINIMUM_QUANTITY, GOOD, {"minimum_quantity": 5, "time_in_force": FOK}),
+    Case(R.INVALID_DISPLAY_QUANTITY, ReplaceOrder(5, 5, 1, 1001), [replace(VALID, display_quantity=1)]),
+    *cases_of(R.INVALID_MINIMUM_QUANTITY, VALID, *({"minimum_quantity": value} for value in (0, -1, 11))),
+    *cases_of(R.INVALID_MINIMUM_QUANTITY, VALID, {"minimum_quantity": 5, "time_in_force": FOK}),
     *cases_of(R.INVALID_MINIMUM_QUANTITY, STOP, {"minimum_quantity": 5}),
     *cases_of(R.INVALID_MINIMUM_QUANTITY, STOP_LIMIT, {"minimum_quantity": 5}),
-    *cases_of(R.INVALID_EXPIRE_TIME, GOOD, {"expire_time_ns": 10}, {"time_in_force": GTD}),
-    *cases_of(R.INVALID_EXPIRE_TIME, DATED, *({"expire_time_ns": value} for value in (0, -1))),
-    *cases_of(R.INVALID_INSTRUCTIONS, GOOD, {"self_trade_prevention": 5}, {"self_trade_prevention": 255}),
+    *cases_of(R.INVALID_EXPIRE_TIME, VALID, {"expire_time_ns": 10}, {"time_in_force": GTD}),
+    *cases_of(R.INVALID_EXPIRE_TIME, GTD_ORDER, *({"expire_time_ns": value} for value in (0, -1))),
+    *cases_of(R.INVALID_INSTRUCTIONS, VALID, {"self_trade_prevention": 5}, {"self_trade_prevention": 255}),
     *(Case(R.INVALID_INSTRUCTIONS, with_byte(EXTENDED, 71, value)) for value in (2, 3, 128)),
-    *cases_of(R.INVALID_INSTRUCTIONS, GOOD, *({"post_only": True, "time_in_force": t} for t in (IOC, FOK))),
-    *cases_of(R.INVALID_INSTRUCTIONS, GOOD, {"post_only": True, "minimum_quantity": 1}),
-    *(c for good in (MARKET, STOP, STOP_LIMIT) for c in cases_of(R.INVALID_INSTRUCTIONS, good, {"post_only": True})),
+    *cases_of(R.INVALID_INSTRUCTIONS, VALID, *({"post_only": True, "time_in_force": t} for t in (IOC, FOK))),
+    *cases_of(R.INVALID_INSTRUCTIONS, VALID, {"post_only": True, "minimum_quantity": 1}),
+    *(c for valid in (MARKET, STOP, STOP_LIMIT) for c in cases_of(R.INVALID_INSTRUCTIONS, valid, {"post_only": True})),
     *cases_of(
         R.INVALID_INSTRUCTIONS,
-        replace(GOOD, self_trade_prevention=SelfTradePrevention.DECREMENT),
+        replace(VALID, self_trade_prevention=SelfTradePrevention.DECREMENT),
         {"time_in_force": FOK},
         {"minimum_quantity": 1},
     ),
-    Case(R.WOULD_TRADE, replace(GOOD, post_only=True), [NewOrder(6, 1, Side.SELL, 3, 100)]),
-    Case(R.WRONG_PHASE, GOOD, [SetPhase(CLOSED)]),
-    Case(R.WRONG_PHASE, ReplaceOrder(5, 5, 1, 1), [GOOD, SetPhase(CLOSED)]),
-    *(Case(R.HALTED, GOOD, [halt]) for halt in (SetPhase(HALT), SetHalt(), SetHalt(1))),
-    Case(R.HALTED, ReplaceOrder(5, 5, 1, 1), [GOOD, SetHalt(1)]),
-    Case(R.OUTSIDE_PRICE_BAND, GOOD, [SetInstrumentRules(instrument=1, band_high=99)]),
-    Case(R.OUTSIDE_COLLAR, GOOD, [SetInstrumentRules(instrument=1, collar=1, reference_price=50)]),
-    Case(R.QUANTITY_ABOVE_MAXIMUM, GOOD, [SetInstrumentRules(instrument=1, order_quantity_max=9)]),
-    Case(R.QUANTITY_ABOVE_MAXIMUM, GOOD, [replace(LIMITS, order_quantity_max=9)]),
-    Case(R.VALUE_ABOVE_MAXIMUM, GOOD, [SetInstrumentRules(instrument=1, order_value_max=999)]),
-    Case(R.VALUE_ABOVE_MAXIMUM, GOOD, [replace(LIMITS, order_value_max=999)]),
-    Case(R.TOO_MANY_OPEN_ORDERS, GOOD, [replace(LIMITS, open_orders_max=0)]),
-    Case(R.POSITION_ABOVE_MAXIMUM, GOOD, [replace(LIMITS, position_max=9)]),
-    Case(R.RATE_EXCEEDED, replace(STOP, cl_ord_id=6), [replace(LIMITS, rate_interval_ns=SECOND, messages_max=1), GOOD]),
-    Case(R.KILLED, GOOD, [SetKillSwitch(RiskScope.SESSION, ME)]),
+    Case(R.WOULD_TRADE, replace(VALID, post_only=True), [NewOrder(6, 1, Side.SELL, 3, 100)]),
+    Case(R.WRONG_PHASE, VALID, [SetPhase(CLOSED)]),
+    Case(R.WRONG_PHASE, ReplaceOrder(5, 5, 1, 1), [VALID, SetPhase(CLOSED)]),
+    *(Case(R.HALTED, VALID, [halt]) for halt in (SetPhase(HALT), SetHalt(), SetHalt(1))),
+    Case(R.HALTED, ReplaceOrder(5, 5, 1, 1), [VALID, SetHalt(1)]),
+    Case(R.OUTSIDE_PRICE_BAND, VALID, [SetInstrumentRules(instrument=1, band_high=99)]),
+    Case(R.OUTSIDE_COLLAR, VALID, [SetInstrumentRules(instrument=1, collar=1, reference_price=50)]),
+    Case(R.QUANTITY_ABOVE_MAXIMUM, VALID, [SetInstrumentRules(instrument=1, order_quantity_max=9)]),
+    Case(R.QUANTITY_ABOVE_MAXIMUM, VALID, [replace(LIMITS, order_quantity_max=9)]),
+    Case(R.VALUE_ABOVE_MAXIMUM, VALID, [SetInstrumentRules(instrument=1, order_value_max=999)]),
+    Case(R.VALUE_ABOVE_MAXIMUM, VALID, [replace(LIMITS, order_value_max=999)]),
+    Case(R.TOO_MANY_OPEN_ORDERS, VALID, [replace(LIMITS, open_orders_max=0)]),
+    Case(R.POSITION_ABOVE_MAXIMUM, VALID, [replace(LIMITS, position_max=9)]),
+    Case(
+        R.RATE_EXCEEDED, replace(STOP, cl_ord_id=6), [replace(LIMITS, rate_interval_ns=SECOND, messages_max=1), VALID]
+    ),
+    Case(R.KILLED, VALID, [SetKillSwitch(RiskScope.SESSION, ME)]),
     *(Case(R.MALFORMED, truncated(command)) for command in (CancelOrder(order_id=1), ReplaceOrder(order_id=1))),
-    Case(R.CL_ORD_ID_MISMATCH, CancelOrder(6, order_id=1), [GOOD]),
-    Case(R.INSTRUMENT_MISMATCH, CancelOrder(5, instrument=2), [GOOD]),
-    *(Case(R.SIDE_MISMATCH, CancelOrder(5, side=side), [GOOD]) for side in (Side.SELL, 3, 255)),
-    Case(R.TERMS_MISMATCH, ReplaceOrder(5, 5, 1, 1, account=3), [GOOD]),
+    Case(R.CL_ORD_ID_MISMATCH, CancelOrder(6, order_id=1), [VALID]),
+    Case(R.INSTRUMENT_MISMATCH, CancelOrder(5, instrument=2), [VALID]),
+    *(Case(R.SIDE_MISMATCH, CancelOrder(5, side=side), [VALID]) for side in (Side.SELL, 3, 255)),
+    Case(R.TERMS_MISMATCH, ReplaceOrder(5, 5, 1, 1, account=3), [VALID]),
     Case(R.DUPLICATE_SYMBOL, Instrument(3, "OAK", Decimal("0.01"), Decimal(1))),
     Case(R.UNKNOWN_TRADE, BustTrade(1)),
     *(Case(R.INVALID_PHASE, SetPhase(phase, 77)) for phase in (0, 7, 255)),
@@ -184,18 +186,18 @@ CASES = [
 def test_an_invalid_command_is_rejected_and_changes_nothing(harness, case):
     for command in case.before:
         assert not any("rejected" in event for event in harness.do(command, ME))
-    live, last = harness.engine.live_orders, harness.engine.last_order_id
+    live_orders, last_order_id = harness.engine.live_orders, harness.engine.last_order_id
     if isinstance(case.command, bytes):
         (event,) = harness.engine.execute_bytes(ME, case.command)
         assert event.reason == case.reason
     else:
         assert harness.do(case.command, ME) == [f"rejected: {case.reason.name}"]
-    assert (harness.engine.live_orders, harness.engine.last_order_id) == (live, last)
+    assert (harness.engine.live_orders, harness.engine.last_order_id) == (live_orders, last_order_id)
 
 
 def test_a_full_venue_and_a_full_risk_table_reject_more_entries(new_harness):
     harness = new_harness(orders_max=0)
-    assert harness.do(GOOD) == [f"rejected: {R.BOOK_FULL.name}"]
+    assert harness.do(VALID) == [f"rejected: {R.BOOK_FULL.name}"]
     for number in range(1, 65_537):
         harness.engine.apply(ME, SetKillSwitch(RiskScope.ACCOUNT, number, False))
     full = [f"rejected: {R.TOO_MANY_LIMITS.name}"]
@@ -243,7 +245,7 @@ FAULTS = [
 
 @pytest.mark.parametrize(("first", "second"), list(combinations(FAULTS, 2)), ids=lambda fault: fault[1].name)
 def test_the_first_of_two_invalid_fields_gives_the_reason(harness, first, second):
-    assert harness.do(replace(GOOD, **first[0], **second[0])) == [f"rejected: {first[1].name}"]
+    assert harness.do(replace(VALID, **first[0], **second[0])) == [f"rejected: {first[1].name}"]
 
 
 def test_state_checks_apply_in_order(new_harness):
@@ -301,9 +303,9 @@ def test_state_checks_apply_in_order(new_harness):
 
 
 def test_the_client_id_is_checked_before_the_phase(harness):
-    harness.do(GOOD)
+    harness.do(VALID)
     harness.phase(HALT)
-    assert harness.do(GOOD) == [f"rejected: {R.DUPLICATE_CL_ORD_ID.name}"]
+    assert harness.do(VALID) == [f"rejected: {R.DUPLICATE_CL_ORD_ID.name}"]
 
 
 REPLACE_FAULTS = [

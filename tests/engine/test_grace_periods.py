@@ -10,7 +10,7 @@ DAY_NS = 24 * 3_600 * SECOND
 GRACE_NS = 30 * SECOND
 CANCELLED = ["1 cancelled 5: DISCONNECTED"]
 LOST = SessionEnd.DISCONNECTED
-CONFIRMING = ConfigureSession(CancelOn.DISCONNECT | CancelOn.UNCONFIRMED_LOGON, GRACE_NS)
+NEEDS_CONFIRMATION = ConfigureSession(CancelOn.DISCONNECT | CancelOn.UNCONFIRMED_LOGON, GRACE_NS)
 """With this setting a logon alone does not stop the grace period: the client confirms it by configuring again."""
 
 
@@ -51,7 +51,7 @@ def test_a_period_counts_from_the_last_lost_connection(with_grace: EngineHarness
 
 @pytest.mark.parametrize("end", [None, LOST, SessionEnd.REPLACED, SessionEnd.LOGOFF])
 def test_an_unconfirmed_logon_neither_stops_nor_restarts_the_period(with_grace: EngineHarness, end: SessionEnd | None):
-    with_grace.do(CONFIRMING, ME)
+    with_grace.do(NEEDS_CONFIRMATION, ME)
     with_grace.close(ME, LOST)
     with_grace.tick(20 * SECOND)
     with_grace.engine.session_opened(ME, "")
@@ -62,17 +62,17 @@ def test_an_unconfirmed_logon_neither_stops_nor_restarts_the_period(with_grace: 
 
 
 def test_a_confirmed_logon_stops_the_period(with_grace: EngineHarness):
-    with_grace.do(CONFIRMING, ME)
+    with_grace.do(NEEDS_CONFIRMATION, ME)
     with_grace.close(ME, LOST)
     with_grace.engine.session_opened(ME, "")
-    with_grace.do(CONFIRMING, ME)
+    with_grace.do(NEEDS_CONFIRMATION, ME)
     assert with_grace.tick(DAY_NS) == []
 
 
 def test_unconfirmed_logon_requires_a_grace_period_and_logic_version_7(harness: EngineHarness):
-    assert harness.do(ConfigureSession(CONFIRMING.cancel_on), ME) == ["rejected: INVALID_LIMITS"]
+    assert harness.do(ConfigureSession(NEEDS_CONFIRMATION.cancel_on), ME) == ["rejected: INVALID_LIMITS"]
     older = EngineHarness(type(harness.engine)(logic_version=6))
-    assert older.do(CONFIRMING, ME) == ["rejected: INVALID_LIMITS"]
+    assert older.do(NEEDS_CONFIRMATION, ME) == ["rejected: INVALID_LIMITS"]
 
 
 def test_a_session_takeover_keeps_the_orders(with_grace: EngineHarness):
@@ -112,12 +112,12 @@ def test_the_cancel_spans_ticks_and_spares_orders_of_a_later_logon(harness: Engi
     for cl_ord_id in range(1, 301):
         harness.buy(cl_ord_id, 1, 100)
     harness.close(ME, LOST)
-    first = harness.tick(GRACE_NS)
+    first_tick = harness.tick(GRACE_NS)
     harness.engine.session_opened(ME, "")
     harness.buy(301, 1, 100)
-    rest = harness.tick(GRACE_NS)
-    assert first + rest == [f"{cl_ord_id} cancelled 1: DISCONNECTED" for cl_ord_id in range(1, 301)]
-    assert 0 < len(rest) < len(first) <= 256
+    second_tick = harness.tick(GRACE_NS)
+    assert first_tick + second_tick == [f"{cl_ord_id} cancelled 1: DISCONNECTED" for cl_ord_id in range(1, 301)]
+    assert 0 < len(second_tick) < len(first_tick) <= 256
 
 
 def test_a_lost_link_with_many_sessions_takes_several_ticks(harness: EngineHarness):

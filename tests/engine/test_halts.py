@@ -145,7 +145,7 @@ def test_lifting_all_halts_spans_frames_and_closed_instruments_stay_closed(new_h
     assert harness.tick(2) == rest
 
 
-def test_a_change_of_one_instrument_supersedes_a_pending_change_of_all(new_harness):
+def test_changing_one_instrument_supersedes_a_pending_change_of_all_instruments(new_harness):
     harness = many_halted(new_harness)
     harness.do(LIFT_ALL_HALTS)
     harness.phase(AUCTION, None)  # queued after the first task
@@ -163,7 +163,7 @@ def test_a_change_of_one_instrument_supersedes_a_pending_change_of_all(new_harne
     assert harness.engine.next_due is None
 
 
-def test_before_version_4_a_pending_change_of_all_wins(new_harness):
+def test_before_version_4_a_pending_phase_change_of_all_instruments_wins(new_harness):
     harness = new_harness(logic_version=3)
     for instrument in range(3, 301):
         harness.define(instrument)

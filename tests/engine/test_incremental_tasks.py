@@ -7,6 +7,7 @@ from seriatim.schemas import SessionEnd
 from tests.engine.harness import DAY, GTD, ME, OTHER, EngineHarness
 
 UNFINISHED = -(2**63)
+"""The value of `next_due` while a task is unfinished."""
 CLOSED, CONTINUOUS, HALT, PRE_OPEN = (
     TradingPhase.CLOSED,
     TradingPhase.CONTINUOUS,
@@ -132,7 +133,7 @@ def test_expiries_leave_half_of_a_tick_to_unfinished_tasks(harness):
     assert [event.endswith("EXPIRED") for event in events] == [True] * 128 + [False] * 128
 
 
-def test_a_phase_change_of_all_has_priority_and_a_scheduled_one_supersedes_it(new_harness):
+def test_a_phase_change_of_all_instruments_has_priority_and_a_scheduled_one_supersedes_it(new_harness):
     harness = new_harness()
     for instrument in range(3, 601):
         harness.define(instrument)

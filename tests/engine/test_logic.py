@@ -44,11 +44,11 @@ from seriatim.schemas import SessionEnd
 from tests.engine.engines import ENGINES, AnyEngine
 from tests.engine.harness import ME, OTHER, EngineHarness
 
-Make = Callable[..., AnyEngine]
+EngineFactory = Callable[..., AnyEngine]
 
 
 @pytest.fixture(params=ENGINES, ids=lambda kind: kind.__name__)
-def make(request: pytest.FixtureRequest) -> Make:
+def make(request: pytest.FixtureRequest) -> EngineFactory:
     """Factory of engines with one instrument."""
 
     def make(**settings: int) -> AnyEngine:
@@ -63,14 +63,14 @@ def order_with_id_0() -> NewOrder:
     return NewOrder(cl_ord_id=0, instrument=1, side=Side.BUY, quantity=5, price=100)
 
 
-def test_version_1_accepts_client_id_0(make: Make):
+def test_version_1_accepts_client_id_0(make: EngineFactory):
     engine = make(logic_version=1)
     assert isinstance(engine.apply(7, order_with_id_0())[0], Accepted)
     assert isinstance(engine.apply(7, ReplaceOrder(0, 0, 101, 5))[0], Replaced)
     assert isinstance(engine.apply(7, CancelOrder(0))[0], Cancelled)
 
 
-def test_version_2_rejects_client_id_0(make: Make):
+def test_version_2_rejects_client_id_0(make: EngineFactory):
     engine = make(logic_version=2)
     assert engine.apply(7, order_with_id_0()) == [Rejected(0, 7, 10, RejectReason.INVALID_CL_ORD_ID)]
     engine.apply(7, NewOrder(cl_ord_id=3, instrument=1, side=Side.BUY, quantity=5, price=100))
@@ -79,7 +79,7 @@ def test_version_2_rejects_client_id_0(make: Make):
     assert engine.last_order_id == 1
 
 
-def test_an_order_from_an_older_version_can_be_cancelled_and_renamed_under_a_newer_one(make: Make):
+def test_an_order_from_an_older_version_can_be_cancelled_and_renamed_under_a_newer_one(make: EngineFactory):
     engine = make(logic_version=1)
     engine.apply(7, order_with_id_0())
     engine.apply(8, order_with_id_0())
@@ -105,7 +105,7 @@ VERSION_3_COMMANDS = [
 
 
 @pytest.mark.parametrize("command", VERSION_3_COMMANDS, ids=lambda command: type(command).__name__)
-def test_version_3_commands_are_unknown_to_version_2_regardless_of_content(make: Make, command: Command):
+def test_version_3_commands_are_unknown_to_version_2_regardless_of_content(make: EngineFactory, command: Command):
     engine, template = make(logic_version=2), template_of(command)
     unknown = [Rejected(0, 7, template, RejectReason.UNKNOWN_COMMAND)]
     assert engine.apply(7, command) == unknown
@@ -114,7 +114,7 @@ def test_version_3_commands_are_unknown_to_version_2_regardless_of_content(make:
 
 
 @pytest.mark.parametrize("version", [1, 2])
-def test_older_versions_reject_the_order_types_and_times_in_force_of_version_3(make: Make, version: int):
+def test_older_versions_reject_the_order_types_and_times_in_force_of_version_3(make: EngineFactory, version: int):
     engine = make(logic_version=version)
     order = NewOrder(cl_ord_id=3, instrument=1, side=Side.BUY, quantity=5, price=100)
     for ord_type in (OrdType.STOP, OrdType.STOP_LIMIT):
@@ -125,7 +125,7 @@ def test_older_versions_reject_the_order_types_and_times_in_force_of_version_3(m
         assert engine.apply(7, replace(order, time_in_force=time_in_force)) == [rejected]
 
 
-def test_before_version_3_a_mass_cancel_covers_all_accounts_in_one_frame(make: Make):
+def test_before_version_3_a_mass_cancel_covers_all_accounts_in_one_frame(make: EngineFactory):
     harness = EngineHarness(make(logic_version=2))
     for cl_ord_id in range(1, 401):
         harness.buy(cl_ord_id, 1, 100, account=cl_ord_id % 2)
@@ -135,7 +135,7 @@ def test_before_version_3_a_mass_cancel_covers_all_accounts_in_one_frame(make: M
     assert harness.engine.live_orders == 0
 
 
-def test_before_version_3_ticks_and_session_ends_do_nothing(make: Make):
+def test_before_version_3_ticks_and_session_ends_do_nothing(make: EngineFactory):
     harness = EngineHarness(make(logic_version=2))
     harness.buy(1, 1, 100)
     assert harness.tick(10**18) == []
@@ -143,7 +143,7 @@ def test_before_version_3_ticks_and_session_ends_do_nothing(make: Make):
     assert harness.engine.live_orders == 1
 
 
-def test_trades_and_orders_from_older_versions_carry_over_to_version_3(make: Make):
+def test_trades_and_orders_from_older_versions_carry_over_to_version_3(make: EngineFactory):
     harness = EngineHarness(make(logic_version=2))
     harness.sell(1, 5, 100)
     harness.buy(2, 3, 100)
@@ -156,7 +156,7 @@ def test_trades_and_orders_from_older_versions_carry_over_to_version_3(make: Mak
     assert harness.mass_cancel(OTHER)[-1] == "mass cancelled 2"
 
 
-def test_the_newest_logic_version_is_the_default(make: Make):
+def test_the_newest_logic_version_is_the_default(make: EngineFactory):
     assert LOGIC_VERSION == 7
     assert isinstance(make().apply(7, order_with_id_0())[0], Rejected)
 

@@ -107,6 +107,7 @@ def test_an_uncross_cancels_only_the_expired_orders_that_cross(harness):
 
 
 ENTRY = st.tuples(st.integers(1, 20), st.integers(0, 9), st.sampled_from(TradingPhase))
+"""A schedule entry: first time and interval in seconds, and phase."""
 
 
 @settings(max_examples=100, deadline=None)

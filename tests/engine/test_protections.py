@@ -176,6 +176,7 @@ def test_a_market_order_is_valued_only_up_to_the_collar(harness):
     ],
 )
 def test_a_stop_is_checked_again_when_it_becomes_a_market_order(new_harness, version, most, last):
+    """`most` is the maximum order value, and `last` the stop order's last event."""
     for by_rules in (True, False):
         harness = new_harness(logic_version=version)
         enter_offers(harness)

@@ -49,8 +49,8 @@ def test_auctions(harness: EngineHarness, example: Example):
 
 @dataclass
 class SelfTrade:
-    """A scenario in one session: resting buys as (quantity, price), then a sell with a prevention mode. Lists the
-    expected events after its acceptance, and the remaining bids and asks.
+    """A scenario in one session: resting buys as (quantity, price), then a sell with a prevention mode. `emitted` lists
+    the expected events after its acceptance; `left` and `rests` are the remaining bids and asks, as (price, quantity).
     """
 
     scenario: str

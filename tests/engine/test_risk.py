@@ -18,12 +18,12 @@ SESSION, ACCOUNT = RiskScope.SESSION, RiskScope.ACCOUNT
 MILLISECOND = 1_000_000
 
 
-def limit(harness, scope=SESSION, number=ME, **limits):
+def set_limits(harness, scope=SESSION, number=ME, **limits):
     return harness.do(SetLimits(scope, number, **limits))
 
 
 def test_quantity_and_value_of_an_order_are_limited(harness):
-    assert limit(harness, order_quantity_max=10, order_value_max=800) == [f"done: 66 for {ME}"]
+    assert set_limits(harness, order_quantity_max=10, order_value_max=800) == [f"done: 66 for {ME}"]
     assert harness.buy(1, 11, 1) == ["rejected: QUANTITY_ABOVE_MAXIMUM"]
     assert harness.buy(1, 9, 89) == ["rejected: VALUE_ABOVE_MAXIMUM"]
     assert harness.buy(1, 9, 88) == ["1 accepted"]
@@ -32,15 +32,15 @@ def test_quantity_and_value_of_an_order_are_limited(harness):
 
 
 def test_new_limits_replace_the_previous_ones(harness):
-    limit(harness, order_quantity_max=1)
-    limit(harness, open_orders_max=1)
+    set_limits(harness, order_quantity_max=1)
+    set_limits(harness, open_orders_max=1)
     assert harness.buy(1, 5, 100) == ["1 accepted"]
 
 
 def test_existing_orders_count_against_a_new_open_order_limit(harness):
     harness.buy(1, 1, 100)
     harness.buy(2, 1, stop_price=110)
-    limit(harness, open_orders_max=3)
+    set_limits(harness, open_orders_max=3)
     assert harness.buy(3, 1, 100) == ["3 accepted"]
     assert harness.buy(4, 1, 100) == ["rejected: TOO_MANY_OPEN_ORDERS"]
     assert harness.buy(4, 1, stop_price=110) == ["rejected: TOO_MANY_OPEN_ORDERS"]
@@ -53,12 +53,12 @@ def test_existing_orders_count_against_a_new_open_order_limit(harness):
 
 
 def test_the_open_order_limit_may_be_zero(harness):
-    limit(harness, open_orders_max=0)
+    set_limits(harness, open_orders_max=0)
     assert harness.buy(1, 1, 100) == ["rejected: TOO_MANY_OPEN_ORDERS"]
 
 
 def test_the_position_limit_counts_trades_and_open_orders_on_the_same_side(harness):
-    limit(harness, position_max=10)
+    set_limits(harness, position_max=10)
     harness.sell(1, 4, 100)
     harness.buy(2, 4, 100)
     assert harness.buy(3, 7, 99) == ["rejected: POSITION_ABOVE_MAXIMUM"]
@@ -72,7 +72,7 @@ def test_the_position_limit_counts_trades_and_open_orders_on_the_same_side(harne
 
 
 def test_a_replace_counts_instead_of_the_original_order(harness):
-    limit(harness, position_max=10)
+    set_limits(harness, position_max=10)
     harness.buy(1, 6, 99)
     harness.buy(2, 4, 99)
     assert harness.replace(1, 7, 99) == ["rejected: POSITION_ABOVE_MAXIMUM"]
@@ -85,7 +85,7 @@ def test_a_replace_counts_instead_of_the_original_order(harness):
 def test_positions_start_at_zero_with_the_risk_entry_and_can_be_set(harness):
     harness.sell(1, 50, 100)
     harness.buy(2, 20, 100)
-    limit(harness, position_max=10)
+    set_limits(harness, position_max=10)
     assert harness.buy(3, 10, 100)[0] == "3 accepted"
     assert harness.buy(4, 1, 100) == ["rejected: POSITION_ABOVE_MAXIMUM"]
     assert harness.do(SetPosition(SESSION, ME, 1, -5)) == [f"done: 67 for {ME}"]
@@ -93,15 +93,15 @@ def test_positions_start_at_zero_with_the_risk_entry_and_can_be_set(harness):
 
 
 def test_an_account_is_limited_across_sessions(harness):
-    limit(harness, ACCOUNT, 5, position_max=10)
+    set_limits(harness, ACCOUNT, 5, position_max=10)
     assert harness.buy(1, 6, 100, ME, account=5) == ["1 accepted"]
     assert harness.buy(2, 5, 100, OTHER, account=5) == ["rejected: POSITION_ABOVE_MAXIMUM"]
     assert harness.buy(2, 5, 100, OTHER, account=6) == ["2 accepted"]
     assert harness.buy(3, 5, 100, OTHER) == ["3 accepted"]
 
 
-def test_the_rate_is_counted_in_windows_that_begin_with_a_message(harness):
-    limit(harness, rate_interval_ns=SECOND, messages_max=2)
+def test_the_rate_is_counted_in_windows_that_start_at_their_first_message(harness):
+    set_limits(harness, rate_interval_ns=SECOND, messages_max=2)
     assert harness.buy(1, 1, 100, at=5 * SECOND) == ["1 accepted"]
     assert harness.replace(1, 1, 101) == ["1 replaced, 1 @ 101, priority lost"]
     assert harness.buy(2, 1, 100, at=6 * SECOND - 1) == ["rejected: RATE_EXCEEDED"]
@@ -112,7 +112,7 @@ def test_the_rate_is_counted_in_windows_that_begin_with_a_message(harness):
 
 
 def test_rejects_after_the_rate_check_count_and_earlier_ones_do_not(harness):
-    limit(harness, rate_interval_ns=SECOND, messages_max=2, order_quantity_max=1)
+    set_limits(harness, rate_interval_ns=SECOND, messages_max=2, order_quantity_max=1)
     assert harness.buy(1, 1, 0) == ["rejected: INVALID_PRICE"]
     assert harness.buy(1, 2, 100) == ["rejected: QUANTITY_ABOVE_MAXIMUM"]
     assert harness.buy(1, 1, 100) == ["1 accepted"]
@@ -120,8 +120,8 @@ def test_rejects_after_the_rate_check_count_and_earlier_ones_do_not(harness):
 
 
 def test_the_sessions_limits_come_before_the_accounts(harness):
-    limit(harness, SESSION, ME, order_quantity_max=1)
-    limit(harness, ACCOUNT, 5, rate_interval_ns=SECOND, messages_max=1)
+    set_limits(harness, SESSION, ME, order_quantity_max=1)
+    set_limits(harness, ACCOUNT, 5, rate_interval_ns=SECOND, messages_max=1)
     assert harness.buy(1, 2, 100, account=5) == ["rejected: QUANTITY_ABOVE_MAXIMUM"]
     assert harness.buy(1, 1, 100, account=5) == ["1 accepted"]
     assert harness.buy(2, 1, 100, account=5) == ["rejected: RATE_EXCEEDED"]
@@ -156,7 +156,7 @@ def test_an_account_kill_switch_cancels_its_orders_in_all_sessions(harness):
 
 
 def test_orders_rejected_by_a_kill_switch_do_not_count_for_the_rate(harness):
-    limit(harness, rate_interval_ns=SECOND, messages_max=1)
+    set_limits(harness, rate_interval_ns=SECOND, messages_max=1)
     harness.do(SetKillSwitch(SESSION, ME))
     harness.buy(1, 5, 100)
     harness.do(SetKillSwitch(SESSION, ME, False))
@@ -164,13 +164,13 @@ def test_orders_rejected_by_a_kill_switch_do_not_count_for_the_rate(harness):
 
 
 def test_cancel_on_disconnect_is_set_by_limits_or_by_the_session(harness):
-    limit(harness, cancel_on=CancelOn.DISCONNECT)
+    set_limits(harness, cancel_on=CancelOn.DISCONNECT)
     harness.do(ConfigureSession(CancelOn.LOGOFF), ME)
     harness.buy(1, 5, 100)
     assert harness.close(ME, SessionEnd.LOGOFF) == ["1 cancelled 5: LOGGED_OFF"]
     harness.buy(2, 5, 100)
     assert harness.close(ME, SessionEnd.DISCONNECTED) == ["2 cancelled 5: DISCONNECTED"]
-    limit(harness)
+    set_limits(harness)
     harness.buy(3, 5, 100)
     assert harness.close(ME, SessionEnd.DISCONNECTED) == []
 
@@ -221,8 +221,8 @@ def test_a_position_needs_a_known_instrument(harness):
 
 
 def test_a_bust_reverses_positions_and_leaves_the_book_unchanged(harness):
-    limit(harness, position_max=10)
-    limit(harness, SESSION, OTHER, position_max=10)
+    set_limits(harness, position_max=10)
+    set_limits(harness, SESSION, OTHER, position_max=10)
     harness.sell(1, 10, 100)
     harness.buy(2, 10, 100)
     assert harness.buy(3, 1, 100) == ["rejected: POSITION_ABOVE_MAXIMUM"]

@@ -236,10 +236,10 @@ def expected_settings(state: EngineState) -> Settings:
         for _, book in sorted(state.books.items())
     ]
     owners = [expected_owner(state, *keys) for keys in sorted(expected_owners(state))]
-    owned = sorted(
+    assignments = sorted(
         (assignment.user, assignment.kind, assignment.first, assignment.last) for assignment in state.assigned
     )
-    assigned = tuple(AssignedSettings(*assignment) for assignment in owned)
+    assigned = tuple(AssignedSettings(*assignment) for assignment in assignments)
     return Settings(state.now_ns, state.logic_version, state.orders_max, tuple(instruments), tuple(owners), assigned)
 
 
@@ -248,14 +248,15 @@ def expected_owners(state: EngineState) -> set[tuple[RiskScope, int, str]]:
     owners = set()
     for (scope, number), risk in state.risks.items():
         users = {user for user, counters in risk.counters.items() if any(counters.traded.values())}
-        users |= {user for user in [*risk.counters] if window(state, risk, user)[0]}
+        users |= {user for user in [*risk.counters] if rate_window(state, risk, user)[0]}
         if scope == RiskScope.ACCOUNT:
             users |= {state.user(order.session) for order in state.live.values() if order.account == number}
         owners |= {(scope, number, user) for user in users or {""}}
     return owners
 
 
-def window(state: EngineState, risk: RiskEntry, user: str) -> tuple[int, int | None]:
+def rate_window(state: EngineState, risk: RiskEntry, user: str) -> tuple[int, int | None]:
+    """Return the message count and start time of a user's open rate window, or (0, None)."""
     counters = risk.counters[user]
     start_ns = counters.window_start_ns
     is_open = start_ns is not None and state.now_ns < start_ns + risk.rate_interval_ns
@@ -288,7 +289,7 @@ def expected_owner(state: EngineState, scope: RiskScope, number: int, user: str)
     ]
     limits = {name: getattr(risk, name) for name in SetLimits.__dataclass_fields__ if name not in ("scope", "id")}
     own, expected = CancelOn(risk.own_cancel_on), SetLimits(scope, number, **limits)
-    rate, grace = window(state, risk, user), (risk.own_grace_ns, risk.grace_until_ns)
+    rate, grace = rate_window(state, risk, user), (risk.own_grace_ns, risk.grace_until_ns)
     return OwnerSettings(scope, number, expected, risk.killed, own, len(orders), *rate, tuple(holdings), user, *grace)
 
 

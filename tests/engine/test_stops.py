@@ -127,7 +127,7 @@ def test_a_replace_changes_a_stops_trigger_price_but_a_stop_limits_limit_price(h
     ]
 
 
-def test_waiting_stops_are_reduced_and_cancelled_like_others(harness):
+def test_waiting_stops_are_reduced_and_cancelled_like_other_orders(harness):
     harness.buy(1, 5, stop_price=105)
     assert harness.reduce(1, 2) == ["1 reduced by 2 to 3"]
     assert harness.cancel(1) == ["1 cancelled 3: REQUESTED"]
@@ -171,7 +171,7 @@ def test_more_than_256_triggers_span_frames(harness):
     harness.sell(401, 1, 102, OTHER)
     events = harness.buy(402, 1, 102)
     assert events[2:] == [f"{cl_ord_id} triggered" for cl_ord_id in range(1, 257)]
-    assert harness.engine.next_due == -(2**63)
+    assert harness.engine.next_due == -(2**63)  # a task is unfinished
     assert harness.buy(403, 1, 10) == ["403 accepted"]
     assert harness.tick(1) == [f"{cl_ord_id} triggered" for cl_ord_id in range(257, 301)]
     assert harness.engine.next_due is None

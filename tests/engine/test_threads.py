@@ -37,7 +37,7 @@ def test_each_thread_gets_the_events_of_its_own_session():
         assert list(pool.map(count_foreign_events, (7, 8))) == [0, 0]
 
 
-FORKING = """
+FORKING_PROGRAM = """
 import os, sys, threading, time
 from decimal import Decimal
 from seriatim.engine import Engine
@@ -46,31 +46,33 @@ from seriatim.tools.bench import engine_flow
 engine = Engine()
 engine.define_instrument(1, "AAPL", tick_size=Decimal("0.01"), lot_size=Decimal(1))
 commands = engine_flow.generate(20_000, lambda _done: None)
-until = time.monotonic() + 3
+end_s = time.monotonic() + 3
 
 def use():
-    while time.monotonic() < until:
+    while time.monotonic() < end_s:
         engine.apply_array(commands[:500])
         engine.snapshot()
 
 for _ in range(2):
     threading.Thread(target=use, daemon=True).start()
-while time.monotonic() < until:
+while time.monotonic() < end_s:
     child = os.fork()
     if not child:
         engine.apply_array(commands[:500])
         Engine.load(engine.snapshot())
         os._exit(0)
-    bound = time.monotonic() + 10
-    while not (ended := os.waitpid(child, os.WNOHANG))[0]:
-        if time.monotonic() > bound:
+    deadline_s = time.monotonic() + 10
+    while not (pid_and_status := os.waitpid(child, os.WNOHANG))[0]:
+        if time.monotonic() > deadline_s:
             os.kill(child, 9)
             sys.exit("a child hangs in an engine that a thread of its parent was using")
         time.sleep(0.001)
-    assert ended[1] == 0
+    assert pid_and_status[1] == 0
 """
 
 
 def test_a_child_forked_while_threads_use_an_engine_gets_a_consistent_copy():
-    result = subprocess.run([sys.executable, "-c", FORKING], capture_output=True, text=True, timeout=60, check=False)
+    result = subprocess.run(
+        [sys.executable, "-c", FORKING_PROGRAM], capture_output=True, text=True, timeout=60, check=False
+    )
     assert result.returncode == 0, result.stderr

@@ -22,6 +22,7 @@ from tests.engine.random_steps import ADMIN_RATIOS, Step, step_with_users
 from tests.engine.soak import SeededChooser
 
 COLLEAGUE, TENANT, LATER = 17, 18, 19
+"""Session ids: the same user's second session, its tenant's session, and one that logs on later."""
 DISABLED, KILLED = ["rejected: USER_DISABLED"], ["rejected: KILLED"]
 
 

@@ -9,7 +9,7 @@ import pytest
 from seriatim.engine import CancelOrder, Instrument, InstrumentDefined, ReduceOrder, RejectReason, ReplaceOrder
 from tests.engine.orders import BUY, ME, SELL, accepted, book, limit, market, rejected
 
-GOOD = limit(5, BUY, 10, 100)
+VALID = limit(5, BUY, 10, 100)
 AAPL = Instrument(1, "AAPL", Decimal("0.01"), Decimal(1))
 
 
@@ -35,9 +35,9 @@ AAPL = Instrument(1, "AAPL", Decimal("0.01"), Decimal(1))
 )
 def test_an_order_with_an_invalid_field_is_rejected(engine, change, reason):
     before = engine.outcome_hash
-    assert engine.apply(ME, replace(GOOD, **change)) == [rejected(reason, 5)]
+    assert engine.apply(ME, replace(VALID, **change)) == [rejected(reason, 5)]
     assert engine.outcome_hash != before
-    assert engine.apply(ME, GOOD) == [accepted(1, GOOD)]
+    assert engine.apply(ME, VALID) == [accepted(1, VALID)]
 
 
 def test_a_market_order_with_a_price_is_rejected(engine):
@@ -52,8 +52,8 @@ def test_the_extremes_of_price_and_quantity_are_accepted(engine):
 
 
 def test_an_id_in_use_is_rejected(engine):
-    engine.apply(ME, GOOD)
-    assert engine.apply(ME, GOOD) == [rejected(RejectReason.DUPLICATE_CL_ORD_ID, 5)]
+    engine.apply(ME, VALID)
+    assert engine.apply(ME, VALID) == [rejected(RejectReason.DUPLICATE_CL_ORD_ID, 5)]
 
 
 @pytest.mark.parametrize(
@@ -64,7 +64,7 @@ def test_an_order_that_is_not_live_is_unknown_whatever_else_is_wrong(engine, com
 
 
 def test_changes_to_invalid_values_are_rejected(engine):
-    engine.apply(ME, GOOD)
+    engine.apply(ME, VALID)
     assert engine.apply(ME, ReduceOrder(5, 0)) == [rejected(RejectReason.INVALID_QUANTITY, 5, 12)]
     assert engine.apply(ME, ReplaceOrder(5, 5, 0, 1)) == [rejected(RejectReason.INVALID_PRICE, 5, 13)]
     assert engine.apply(ME, ReplaceOrder(5, 5, 1, -1)) == [rejected(RejectReason.INVALID_QUANTITY, 5, 13)]
@@ -142,6 +142,6 @@ def test_bytes_that_are_not_a_command_are_rejected(engine, message, template, re
 
 @pytest.mark.parametrize("message", [body(11, CANCEL_5) + b"padding", body(11, CANCEL_5 + b"later field", version=9)])
 def test_padding_and_the_fields_of_a_newer_schema_are_skipped(engine, message):
-    engine.apply(ME, GOOD)
+    engine.apply(ME, VALID)
     assert len(engine.execute_bytes(ME, message)) == 1
     assert engine.live_orders == 0

@@ -40,9 +40,9 @@ def test_later_orders_never_move_ahead_in_the_queue(hour):
 
 @needs_file
 def test_a_bid_is_filled_only_from_the_front(hour):
-    partly = [position for bid in hour.bids for position in bid.seen if position.leaves < LOTS]
-    assert partly
-    assert all(position.orders_ahead == 0 for position in partly)
+    partly_filled = [position for bid in hour.bids for position in bid.seen if position.leaves < LOTS]
+    assert partly_filled
+    assert all(position.orders_ahead == 0 for position in partly_filled)
 
 
 @needs_file
@@ -52,7 +52,7 @@ def test_the_same_hour_gives_the_same_outcome(hour):
 
 def test_without_a_file_it_prints_its_usage():
     command = [sys.executable, "-m", "tests.examples.queue_backtest"]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False, timeout=60)
-    assert done.returncode == 1
-    assert done.stderr.startswith("usage: ")
-    assert len(done.stderr.splitlines()) == 1
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False, timeout=60)
+    assert result.returncode == 1
+    assert result.stderr.startswith("usage: ")
+    assert len(result.stderr.splitlines()) == 1

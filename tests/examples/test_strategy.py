@@ -27,8 +27,8 @@ class Quoter:
         self.position = 0
 
     def quote(self, mid_price: int) -> None:
-        for order in self.live:
-            self.client.submit(CancelOrder(orig_cl_ord_id=order))
+        for cl_ord_id in self.live:
+            self.client.submit(CancelOrder(orig_cl_ord_id=cl_ord_id))
         self.live = [
             self._order(Side.BUY, mid_price - self.half_spread),
             self._order(Side.SELL, mid_price + self.half_spread),

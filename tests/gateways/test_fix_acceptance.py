@@ -25,13 +25,13 @@ VERSIONS = "fix42", "fix44", "fix50sp2"
 CASES = {f"{case.parent.name}/{case.stem}": case for name in VERSIONS for case in sorted((FOLDER / name).glob("*.def"))}
 
 LINE = re.compile(r"([iIeE])(?:(\d+),)?(.*)")
-CLIENT = re.compile(r"\bTW\d\d(?:SP\d)?\b")
+CLIENT_COMP_ID = re.compile(r"\bTW\d\d(?:SP\d)?\b")
 """The client's CompID in the cases."""
 TIME = re.compile(r"<TIME([+-]\d+)?>")
 CHECKSUM = re.compile(r"(?<=\x01)10=[^\x01]*\x01$")
 TIMESTAMP_TAGS = frozenset([52, 60, 122])
 """Timestamps, whose values are not compared. BodyLength (9) and CheckSum (10) are ignored altogether."""
-HEADER = frozenset([8, 34, 43, 49, 56, 52, 122])
+HEADER_TAGS = frozenset([8, 34, 43, 49, 56, 52, 122])
 SESSION_KINDS = frozenset("012345Aj")
 TIMEOUT_S = 60.0
 
@@ -41,8 +41,8 @@ Pairs = list[tuple[int, str]]
 class Case:
     """A running case. Each time its client reconnects it gets a new CompID, and so a session that starts at 1."""
 
-    def __init__(self, port: int, names: Iterator[int]) -> None:
-        self.port, self.names, self.name = port, names, 0
+    def __init__(self, port: int, comp_ids: Iterator[int]) -> None:
+        self.port, self.comp_ids, self.comp_id = port, comp_ids, 0
         self.connections: dict[str, tuple[socket.socket, bytearray]] = {}
         self.poss_resends = self.extra_responses = 0
 
@@ -60,7 +60,7 @@ class Case:
         """Execute one line."""
         if (action, payload) == ("i", "CONNECT"):
             if not self.connections:
-                self.name = next(self.names)
+                self.comp_id = next(self.comp_ids)
             self.connections[client] = socket.create_connection(("127.0.0.1", self.port), TIMEOUT_S), bytearray()
         elif payload == "DISCONNECT":
             received = None if action == "i" else self.receive(client)
@@ -76,7 +76,7 @@ class Case:
         """Substitute the client's current CompID, padded to the original's length because some lines have a BodyLength
         (9).
         """
-        return CLIENT.sub(lambda match: f"{self.name:0{len(match[0])}}", payload)
+        return CLIENT_COMP_ID.sub(lambda match: f"{self.comp_id:0{len(match[0])}}", payload)
 
     def receive(self, client: str) -> Message | None:
         """Return the next message, or None if the gateway disconnects."""
@@ -108,7 +108,7 @@ class Case:
         expected = [(tag, str(int(value) + self.extra_responses) if tag == 34 else value) for tag, value in expected]
         if kind == "j":  # BusinessMessageReject has no DefaultApplVerID (1137), not even in QuickFIX's FIX50SP2.xml
             expected = [(tag, value) for tag, value in expected if tag != 1137]
-        only = None if kind in SESSION_KINDS else HEADER
+        only = None if kind in SESSION_KINDS else HEADER_TAGS
         assert comparable(expected, only) == comparable(received.fields, only), f"received:\n{received}"
 
 
@@ -150,8 +150,8 @@ def outcomes(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
     """The results of the selected cases. They run concurrently because some wait for heartbeats."""
     selected = [item.callspec.params["case"] for item in request.session.items if item.path == request.path]
     folder = tmp_path_factory.mktemp("acceptance")
-    names = [f"[client.{number:0{width}}]" for width in (4, 7) for number in range(1_000)]
-    (folder / "fix.toml").write_text("\n".join(["comp-id = 'ISLD'", *names]))
+    client_tables = [f"[client.{number:0{width}}]" for width in (4, 7) for number in range(1_000)]
+    (folder / "fix.toml").write_text("\n".join(["comp-id = 'ISLD'", *client_tables]))
     with (
         ThreadPoolExecutor(len(selected)) as pool,
         deployed(folder, "--config", str(folder / "fix.toml")) as deployment,
@@ -160,9 +160,9 @@ def outcomes(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFa
             deployment.define(number, symbol)
         with deployment.node.client() as operator:  # every order then gets exactly one response, a reject
             administer(operator, SetPhase(phase=TradingPhase.CLOSED))
-        names = count()
+        comp_ids = count()
         yield {
-            case: pool.submit(Case(deployment.gateway.port, names).run, CASES[case].read_text("latin-1"))
+            case: pool.submit(Case(deployment.gateway.port, comp_ids).run, CASES[case].read_text("latin-1"))
             for case in selected
         }
 

@@ -21,7 +21,7 @@ from tests.bus.bus_help import wait_for
 from tests.gateways.quickfix_help import acceptor, compile_loopback_library
 
 pytest.importorskip("quickfix")
-VENUE = {"sender": "DESK", "target": "VENUE"}
+COMP_IDS = {"sender": "DESK", "target": "VENUE"}
 
 
 @pytest.fixture(scope="module")
@@ -56,12 +56,12 @@ def reports(client: FixClient) -> list[tuple[str, str]]:
 
 @pytest.mark.parametrize("version", ["FIX.4.2", "FIX.4.4", "FIX.5.0SP2"])
 def test_orders_get_reports_in_each_version(port: int, version: str):
-    with FixClient("localhost", port, version=version, **VENUE) as client:
+    with FixClient("localhost", port, version=version, **COMP_IDS) as client:
         assert trade(client, "FILL", "BAD") == [("FILL", "0"), ("FILL", "1"), ("FILL", "2"), ("BAD", "8")]
 
 
 def test_missed_messages_arrive_once_and_in_order(port: int):
-    with FixClient("localhost", port, **VENUE) as client:
+    with FixClient("localhost", port, **COMP_IDS) as client:
         assert trade(client, "OAK", "LATER", "FILL")[:2] == [("OAK", "0"), ("LATER", "0")]
         rewound_seq_num = client.next_in - 3
     client.next_in = rewound_seq_num
@@ -75,7 +75,7 @@ def test_missed_messages_arrive_once_and_in_order(port: int):
 def test_orders_from_an_earlier_logon_are_resent_only_with_the_resend_option(
     port: int, resends: bool, again: list[tuple[str, str]]
 ):
-    with FixClient("localhost", port, resend=resends, **VENUE) as client:
+    with FixClient("localhost", port, resend=resends, **COMP_IDS) as client:
         assert trade(client, "OAK", "FORGET") == [("OAK", "0"), ("FORGET", "0")]
         client.log_out()
         client.log_on()
@@ -83,31 +83,31 @@ def test_orders_from_an_earlier_logon_are_resent_only_with_the_resend_option(
 
 
 def test_messages_since_the_logon_are_always_resent(port: int):
-    with FixClient("localhost", port, **VENUE) as client:
+    with FixClient("localhost", port, **COMP_IDS) as client:
         assert trade(client, "OAK", "FORGET") == [("OAK", "0"), ("FORGET", "0")]
         assert trade(client, "BAD") == [("OAK", "0"), ("FORGET", "0"), ("BAD", "8")]
 
 
 def test_a_refused_logon_reports_the_reason(port: int):
     with pytest.raises(FixLogonRefused, match=r"refused: .*wrong password") as refused:
-        FixClient("localhost", port, username="jane", password="x", **VENUE).log_on()
+        FixClient("localhost", port, username="jane", password="x", **COMP_IDS).log_on()
     assert refused.value.text.endswith("wrong password")
     for version in ("FIX.4.2", "FIX.4.4"):
-        with FixClient("localhost", port, password="secret", version=version, **VENUE):
+        with FixClient("localhost", port, password="secret", version=version, **COMP_IDS):
             pass
     with pytest.raises(FixLogonRefused, match=r"without a reply\. See the acceptor's log"):
         FixClient("localhost", port, sender="NOBODY", target="VENUE").log_on()
     with pytest.raises(FixLogonRefused, match=r"too low.*If the sequence numbers are lost, reset the session"):
-        FixClient("localhost", port, reset=False, **VENUE).log_on()
+        FixClient("localhost", port, reset=False, **COMP_IDS).log_on()
 
 
 def test_a_silent_or_closed_port_is_reported():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         port = silent.getsockname()[1]
         with pytest.raises(NoAnswer, match="Is this a FIX port"):
-            FixClient("127.0.0.1", port, timeout_s=0.2, **VENUE).log_on()
+            FixClient("127.0.0.1", port, timeout_s=0.2, **COMP_IDS).log_on()
     with pytest.raises(Disconnected, match="Check that the gateway is running there"):
-        FixClient("127.0.0.1", port, **VENUE).log_on()
+        FixClient("127.0.0.1", port, **COMP_IDS).log_on()
 
 
 def try_log_on(client: FixClient) -> bool:
@@ -119,7 +119,7 @@ def try_log_on(client: FixClient) -> bool:
 
 
 def test_the_session_continues_after_a_logout_by_the_venue(port: int):
-    with FixClient("localhost", port, **VENUE) as client:
+    with FixClient("localhost", port, **COMP_IDS) as client:
         assert trade(client, "OAK") == [("OAK", "0")]
         client.send("D", {11: "BYE", 55: "BYE"})
         with pytest.raises(Disconnected, match="logged out: the day is over"):
@@ -133,7 +133,7 @@ def test_the_session_continues_after_a_logout_by_the_venue(port: int):
 def test_both_sides_send_heartbeats_and_the_client_detects_a_hung_venue(tmp_path: Path, library: Path):
     observed: list[Message] = []
     with acceptor(tmp_path, library) as (port, process):
-        client = FixClient("localhost", port, heartbeat_s=1, watch=observed.append, **VENUE)
+        client = FixClient("localhost", port, heartbeat_s=1, watch=observed.append, **COMP_IDS)
         client.log_on()
         with pytest.raises(NoAnswer):
             client.receive(3.0)
@@ -148,7 +148,7 @@ def test_both_sides_send_heartbeats_and_the_client_detects_a_hung_venue(tmp_path
 
 
 def test_a_killed_venue_is_detected_immediately(tmp_path: Path, library: Path):
-    with acceptor(tmp_path, library) as (port, process), FixClient("localhost", port, **VENUE) as client:
+    with acceptor(tmp_path, library) as (port, process), FixClient("localhost", port, **COMP_IDS) as client:
         process.kill()
         with pytest.raises(Disconnected, match="Log on again to continue the session"):
             client.receive()
@@ -180,12 +180,12 @@ def test_tls_connections_verify_the_server_certificate(tmp_path: Path, library: 
     files = {"ServerCertificateFile": certificate, "ServerCertificateKeyFile": certificate}
     with acceptor(tmp_path, library, **files) as (port, _):
         context = ssl.create_default_context(cafile=certificate)
-        with FixClient("localhost", port, tls=context, **VENUE) as client:
+        with FixClient("localhost", port, tls=context, **COMP_IDS) as client:
             assert trade(client, "OAK") == [("OAK", "0")]
         with pytest.raises(Disconnected, match="CERTIFICATE_VERIFY_FAILED"):
-            FixClient("localhost", port, tls=True, **VENUE).log_on()
+            FixClient("localhost", port, tls=True, **COMP_IDS).log_on()
         with pytest.raises(FixLogonRefused, match="TLS mismatch"):
-            FixClient("localhost", port, **VENUE).log_on()
+            FixClient("localhost", port, **COMP_IDS).log_on()
         assert "39=0" in fix_send(port, "35=D", "55=OAK", "--ca", certificate)
 
 

@@ -45,7 +45,7 @@ def test_a_firm_can_use_custom_fields_in_5_0_sp2(tmp_path: Path):
             client.send("D", {**order("1", 1, 10, "50.25"), 5001: "ask Jane first"})
             reject = client.receive()
             assert (reject[35], reject[371], reject[58]) == ("3", "5001", "Invalid tag number")
-        # In FIX 4.4 the firm gets the default dictionary.
+        # In FIX 4.4 the firm gets the default dictionary, on both ports.
         for port, expected in ((deployment.gateway.port, {320: "1"}), (market_port, {372: "x", 380: "0"})):
             with FixClient("127.0.0.1", port, sender="DESK", target="SERIATIM", version="FIX.4.4") as client:
                 client.send("x", {320: "1", 559: 4})

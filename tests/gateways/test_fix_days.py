@@ -32,8 +32,8 @@ def test_both_sides_reset_sequence_numbers_although_their_days_start_at_differen
     (tmp_path / "fix.toml").write_text(f"[hours]\nopen = {time_of(opening)}")
     with deployed(tmp_path, "--config", str(tmp_path / "fix.toml")) as deployment, ExitStack() as stack:
         firms: list[Firm] = []
-        for name, begin in ("EARLY", opening - SKEW), ("PUNCTUAL", opening), ("LATE", opening + SKEW):
-            hours = {"StartTime": time_of(begin), "EndTime": time_of(begin - timedelta(seconds=1))}
+        for name, day_start in ("EARLY", opening - SKEW), ("PUNCTUAL", opening), ("LATE", opening + SKEW):
+            hours = {"StartTime": time_of(day_start), "EndTime": time_of(day_start - timedelta(seconds=1))}
             firms.append(engine(tmp_path, deployment.gateway.port, name, **hours))
             stack.callback(firms[-1].close)
             firms[-1].start()

@@ -10,8 +10,9 @@ from seriatim.gateways.fix.hours import read_hours
 
 
 def day_of(hours: dict[str, object], now: str) -> str | None:
-    begin = read_hours(hours).day_of(datetime.fromisoformat(now).replace(tzinfo=UTC))
-    return None if begin is None else begin.astimezone(UTC).strftime("%a %H:%M")
+    """Return the weekday and UTC time at which the trading day of `now` began; None outside trading hours."""
+    day_start = read_hours(hours).day_of(datetime.fromisoformat(now).replace(tzinfo=UTC))
+    return None if day_start is None else day_start.astimezone(UTC).strftime("%a %H:%M")
 
 
 @pytest.mark.parametrize(

@@ -54,7 +54,9 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketDataVenue]
 
 
 def request(name: str, kind: int = 1) -> list[tuple[int, object]]:
-    """Return a MarketDataRequest for OAK, for `FixClient`."""
+    """Return a MarketDataRequest for OAK, for `FixClient`. `name` is its MDReqID (262), and `kind` its
+    SubscriptionRequestType (263).
+    """
     groups = [(267, 3), (269, 0), (269, 1), (269, 2), (146, 1), (55, "OAK")]
     return [(262, name), (263, kind), (264, 0), (265, 1), *groups]
 
@@ -112,9 +114,8 @@ def test_a_firm_sees_the_book_and_each_trade(venue: MarketDataVenue, engine: typ
         firm.send("V", {**REQUEST, 262: "again", 263: 0}, groups=[*ENTRY_TYPE_GROUPS, OAK])
         assert entries(firm.wait(lambda message: message.get(262) == "again"))[0][269] == "2", "the last trade"
         assert [message.kind for message in firm.inbound if message.get(262) == "book"] == kinds
-        expected_rejects = ["|371=779|"] * (
-            engine is QuickFix and version == "FIXT.1.1"
-        )  # QuickFIX rejects its first snapshot for lacking LastUpdateTime (779)
+        # QuickFIX rejects its first snapshot for lacking LastUpdateTime (779).
+        expected_rejects = ["|371=779|"] * (engine is QuickFix and version == "FIXT.1.1")
         assert len(firm.rejects()) == len(expected_rejects)
         assert all(expected in reject for expected, reject in zip(expected_rejects, firm.rejects(), strict=True))
 

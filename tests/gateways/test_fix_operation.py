@@ -146,15 +146,18 @@ def test_sequence_numbers_reset_each_trading_day(tmp_path: Path):
     config.write_text(f"[hours]\nopen = {opening:%H:%M:%S}")
     port = free_port()
     with deployed(tmp_path, "--config", str(config), "--market-data", f"127.0.0.1:{port}") as deployment:
-        client, watcher = deployment.client(reset=False), FixClient("127.0.0.1", port, sender="DATA", target="SERIATIM")
+        client, subscriber = (
+            deployment.client(reset=False),
+            FixClient("127.0.0.1", port, sender="DATA", target="SERIATIM"),
+        )
         client.log_on()
-        watcher.log_on()
+        subscriber.log_on()
         client.send("D", order("yesterday", 1, 1, "1"))
         assert (client.receive()[11], client.next_in) == ("yesterday", 3)
         with pytest.raises(Disconnected, match="The trading day has ended"):
             client.receive(timeout_s=40)
         with pytest.raises(Disconnected, match="The trading day has ended"):
-            watcher.receive()
+            subscriber.receive()
         today = deployment.client(reset=False)
         log_on(today)
         today.send("F", {11: "off", 41: "yesterday", 55: "OAK", 54: 1, 60: "20261224-10:00:00"})

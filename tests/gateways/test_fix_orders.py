@@ -1,4 +1,4 @@
-"""Pipelined requests and unsupported fields through a real gateway, and its table of fields against QuickFIX's."""
+"""Pipelined requests and unsupported fields through a real gateway. Also compares its field table with QuickFIX's."""
 
 import re
 import socket
