@@ -100,6 +100,7 @@ fn block_length(template: u16) -> Option<u16> {
 }
 
 impl Fields<'_> {
+    /// Decodes a message about an order or a level.
     #[inline]
     fn order(&self, template: u16) -> Option<Message> {
         Some(match template {
@@ -145,6 +146,7 @@ impl Fields<'_> {
         })
     }
 
+    /// Decodes a message about the instrument: its listing, trades, phase, auction or statistics.
     fn instrument(&self, template: u16) -> Option<Message> {
         Some(match template {
             instrument_listed_codec::SBE_TEMPLATE_ID => self.listed()?,

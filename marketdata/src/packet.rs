@@ -221,8 +221,8 @@ impl<'a> Packet<'a> {
     }
 }
 
-/// Splits `bytes` into the block of a header and the rest. Returns `None` unless it has this template and at least
-/// `block_bytes_min` bytes.
+/// Splits an SBE message into its root block and the bytes after it. Returns `None` unless it has this template and a
+/// block of at least `block_bytes_min`.
 pub fn fields_of(bytes: &[u8], template: u16, block_bytes_min: usize) -> Option<(&[u8], &[u8])> {
     let header = ReadBuf::new(bytes.get(..ENCODED_LENGTH)?);
     let block = usize::from(header.get_u16_at(0));

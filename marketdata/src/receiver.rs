@@ -60,7 +60,7 @@ pub struct Receiver {
     listed_by_end: u32,
     /// By instrument with a valid book: the first message number that applies to it.
     valid: BTreeMap<u32, u64>,
-    /// The highest of these numbers: a snapshot may be ahead of the stream.
+    /// The highest number in `valid`. It exceeds `next_number` while a snapshot is ahead of the stream.
     valid_from: u64,
     reorder_buffer: ReorderBuffer,
     history: PacketHistory,

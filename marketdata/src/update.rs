@@ -91,6 +91,7 @@ impl Update {
         }
     }
 
+    /// Fills in the row for a message about the instrument and not about an order.
     fn of_instrument(self, message: &Message) -> Self {
         match *message {
             Message::Traded { trade_id, price, quantity, aggressor } => {

@@ -144,8 +144,8 @@ impl<O: Outboxes> Egress<O> {
 
     /// Sends each event to its sessions and their drop copy subscribers. `envelope` describes the frame: the sending
     /// session (0 if none) and the command number, which only the sender sees. With `has_response`, the sender's last
-    /// event is flagged as the response; if no event belongs to the sender, it also gets the frame's last event. Takes
-    /// `events` if the frame is long.
+    /// event is flagged as the response; if no event belongs to the sender, it gets the frame's last event as the
+    /// response. Takes `events` if the frame is long.
     #[inline(never)]
     fn send_all(&mut self, envelope: Envelope, has_response: bool, events: &mut Vec<Event>, copies: &DropCopies) {
         let sender = envelope.session;

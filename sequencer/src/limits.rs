@@ -10,7 +10,7 @@ pub const COMMAND_BODY_BYTES_MAX: usize = 16 * 1024;
 pub const INGRESS_MESSAGE_BYTES_MAX: usize = 64 * 1024;
 
 /// Maximum frame bytes in a block. A block travels as one Aeron message, so it must fit an eighth of the smallest term
-/// (8 MiB).
+/// buffer (8 MiB).
 pub const BLOCK_BODY_BYTES_MAX: usize = 1024 * 1024 - BLOCK_HEADER_BYTES;
 
 /// SBE message header and root block of `BlockHeader`.
@@ -37,8 +37,8 @@ pub const ASSIGNED_MAX: usize = 1 << 16;
 /// crash may have lost their `OpenSession` frames. 32-bit ids suffice for 262,144 such epochs.
 pub const SESSIONS_PER_RELAXED_EPOCH: u32 = 1 << 14;
 
-/// Session ids per grant, which is stamped when half of an epoch's initial range is left. More than can log on while a
-/// grant is being persisted.
+/// Session ids per grant: more than can log on while a grant is being persisted. A grant is stamped when half of an
+/// epoch's initial range is left.
 pub const SESSIONS_GRANTED: u32 = 1 << 16;
 
 /// Maximum refusals that a leader holds until its next commit. Further ones are dropped, and their clients retry.

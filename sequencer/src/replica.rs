@@ -121,7 +121,7 @@ pub struct Replica {
     /// CRC of each command frame that an operator wants skipped, by seq.
     skips: BTreeMap<u64, u32>,
     probe: Option<Probe>,
-    /// No later frame is skipped or probed.
+    /// No frame after this seq is skipped or probed.
     watched_through: u64,
 }
 
@@ -517,8 +517,8 @@ impl Replica {
         Ok(Applied::SessionClosed { session, epoch, end })
     }
 
-    /// Completes an executed frame: advances the position, hashes `hash_input`, the new state of `session`, numbers the
-    /// events and updates positions.
+    /// Completes an executed frame: advances the log position, hashes `hash_input` (the new state of `session`),
+    /// numbers the events and updates the sessions' trading positions.
     #[inline(always)]
     fn finish_frame(&mut self, frame: &SequencedFrame, session: u32, hash_input: [u64; 3], sender: u32) {
         self.position = Position { seq: frame.seq, time_ns: frame.time_ns, epoch: frame.epoch };
@@ -557,6 +557,7 @@ impl Replica {
         }
     }
 
+    /// Folds the last frame and the state of its session into the state hash.
     #[inline(always)]
     fn fold(&mut self, session: u32, [logon, next_number, outcome_count]: [u64; 3], crc: u32) {
         let Position { seq, time_ns, epoch } = self.position;

@@ -315,8 +315,8 @@ impl Sequencer {
         self.stamp_node_command(|body| node_commands::close_session(session, epoch, end, body));
     }
 
-    /// The epoch and its session ids distinguish one run from another, so nothing is released before the `OpenEpoch` is
-    /// persisted, even with `relaxed` durability.
+    /// Returns true once the `OpenEpoch` is persisted. The epoch and its session ids distinguish one run from another,
+    /// so nothing is released before that, even with `relaxed` durability.
     #[inline]
     fn is_epoch_persisted(&self) -> bool {
         self.positions.persisted >= self.epoch_seq

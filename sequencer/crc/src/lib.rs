@@ -1,5 +1,6 @@
 //! CRC-32C for inputs of a few dozen bytes. The `crc32c` crate is tuned for long inputs: of the 175 instructions that
-//! it spends on an order, nine compute the checksum. This is a separate crate because the cores forbid unsafe code.
+//! it spends on an order, nine compute the checksum. This is a separate crate because the sequencer forbids unsafe
+//! code.
 
 /// Returns the CRC-32C of a command's body. Correct for any length, and fastest for short inputs.
 #[inline(always)]
@@ -12,7 +13,8 @@ pub fn of_body(body: &[u8]) -> u32 {
     crc32c::crc32c(body)
 }
 
-/// Uses inline assembly, because the intrinsics are not inlined into code compiled for a generic target.
+/// Computes the CRC-32C eight bytes at a time. Uses inline assembly, because the intrinsics are not inlined into code
+/// compiled for a generic target.
 ///
 /// # Safety
 /// The processor must support SSE 4.2.

@@ -35,7 +35,7 @@ pub enum LogonResponse {
 
 struct LinkSession {
     session: u32,
-    /// `None` until the requester of the logon calls [`Link::adopt`].
+    /// The session's protocol state; `None` until the requester of the logon calls [`Link::adopt`].
     core: Option<ClientSession>,
     inbox: Inbox,
     /// Logged on over the current connection.

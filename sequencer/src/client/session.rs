@@ -54,8 +54,8 @@ pub struct ClientSession {
     next_number: u64,
     acked_through: u64,
     pending: PendingCommands,
-    /// Pending numbers that a query has closed out of order: they will never be executed. A number that is also in
-    /// `queried` may not be closed in the log.
+    /// Pending numbers that a query has closed out of order: they will never be executed. If a number is also in
+    /// `queried`, the log may have lost that it is closed.
     closed: BTreeSet<u64>,
     /// Numbers with an outstanding outcome query.
     queried: BTreeSet<u64>,
@@ -392,8 +392,8 @@ impl ClientSession {
         }
     }
 
-    /// A number stays pending while its query is outstanding: a log that has lost the closing refuses a query that
-    /// acknowledges the number it asks about.
+    /// Removes `number` from the closed numbers and returns true, unless its query is outstanding. Until then it must
+    /// stay unacknowledged: a log that has lost the closing refuses a query for an acknowledged number.
     #[cold]
     fn take_closed(&mut self, number: u64) -> bool {
         !self.queried.contains(&number) && self.closed.remove(&number)

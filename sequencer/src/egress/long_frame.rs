@@ -106,6 +106,7 @@ impl LongFrames {
 #[derive(Debug, Default)]
 pub struct PendingEvents(VecDeque<Stride>);
 
+/// Event positions from `first` to `last` inclusive, `step` apart, for one subscriber.
 #[derive(Debug)]
 struct Stride {
     subscriber: u32,

@@ -21,8 +21,8 @@ pub fn keep(frame: &SequencedFrame, records: &mut Vec<u8>) {
     records.resize(records.len().next_multiple_of(ALIGNMENT), 0);
 }
 
-/// Copies to `out` those `records` that `rows`, the events of one session, respond to. Stops at the first event whose
-/// command does not fit. Returns the number of events covered and the number of bytes written.
+/// Copies to `out` the records of the commands that caused `rows`, the events of one session. Stops at the first event
+/// whose command does not fit. Returns the number of events covered and the number of bytes written.
 pub fn commands_of_events(records: &[u8], rows: &[EventRow], out: &mut [u8]) -> (usize, usize) {
     let mut commands = Commands(records).peekable();
     let mut written = 0;

@@ -79,6 +79,7 @@ struct Refused {
     number: u64,
 }
 
+/// The state of one session as of the last stamped frame.
 #[derive(Default)]
 struct Overlay {
     holder: QuotaHolder,
@@ -258,7 +259,7 @@ impl Intake {
         true
     }
 
-    /// Returns connection, session and epoch of each logon with a principal that matches `matches`.
+    /// Returns connection, session and epoch of each logon with a principal for which `matches` is true.
     pub fn logons_of(&self, matches: impl Fn(&UserName) -> bool) -> Vec<(ConnectionId, u32, u32)> {
         let matching_logon = |(connection, session)| {
             let overlay = self.overlays.get(session)?;
@@ -380,6 +381,7 @@ impl Overlay {
         }
     }
 
+    /// Accepts the session's next command for stamping, unless it is outside the window.
     fn take(&mut self, frame: &CommandFrame) -> Verdict {
         if let Err(reason) = check_window(frame) {
             return self.refuse(frame.number, reason);
@@ -402,8 +404,8 @@ impl Overlay {
         }
     }
 
-    /// A query closes its number immediately unless that number is stamped, which fixes the query's result before it is
-    /// executed.
+    /// Decides on an outcome query. It closes its number immediately unless that number is stamped, which fixes the
+    /// query's result before it is executed.
     #[cold]
     fn query(&mut self, frame: CommandFrame) -> Verdict {
         let Some(number) = frame.queried().filter(|_| frame.acked_through < self.next_number) else {

@@ -21,7 +21,7 @@ const ACKED: usize = 6;
 const SESSION: usize = 7;
 /// The word with the body's checksum in its low half and its length in the high half. The body follows it.
 const CRC: usize = 8;
-/// Words covered by one mask.
+/// Words per piece. A frame is packed in pieces, each with a one-byte mask of the words that differ.
 const PIECE_WORDS: usize = u8::BITS as usize;
 /// Number of frame lengths for which a model is kept.
 const MODELS: usize = 64;

@@ -281,7 +281,7 @@ pub(super) fn read_logon(message: &[u8]) -> Option<LogonDecoder<'_>> {
     is_complete.then(|| LogonDecoder::default().wrap(ReadBuf::new(message), offset, length, SBE_SCHEMA_VERSION))
 }
 
-/// Returns true if the root block has exactly this schema version's length.
+/// Returns true if the header's block length says that the root block ends at `root_end`.
 fn has_block(message: &[u8], root_end: usize) -> bool {
     MessageHeader::read(message).is_some_and(|header| header.block_length as usize == root_end - MESSAGE_HEADER_BYTES)
 }

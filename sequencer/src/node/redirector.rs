@@ -46,7 +46,8 @@ impl<A: ResponseStreams> Redirector<A> {
         Ok(work)
     }
 
-    /// Commands are dropped: their client has no logon here, and resends them after its next one.
+    /// Redirects a connect or a logon. Commands are dropped: their client has no logon here, and resends them after its
+    /// next one.
     fn respond(&mut self, connection: ConnectionId, message: &[u8], leader: u64) -> PollAction {
         let template = MessageHeader::read(message).map(|header| header.template);
         if template == Some(connect_codec::SBE_TEMPLATE_ID) {

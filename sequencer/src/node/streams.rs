@@ -36,8 +36,8 @@ impl IngressStreams {
         self.first
     }
 
-    /// Marks a stream as seen and returns its connection. A new one is added to `responses`. `slot_hint` is its likely
-    /// slot.
+    /// Marks the stream with id `name` as seen and returns its connection. A new one is added to `responses`.
+    /// `slot_hint` is its likely slot.
     #[inline]
     pub fn connection(&mut self, name: i64, slot_hint: usize, responses: &mut impl ResponseStreams) -> ConnectionId {
         self.mark_seen(name, slot_hint).unwrap_or_else(|| {

@@ -316,7 +316,7 @@ fn save_keys(keys: &IdempotencyKeys, logic_version: u32, out: &mut Writer) {
     }
 }
 
-/// Keys of expired sessions are loaded and queued for eviction.
+/// Reads the idempotency keys. Those of expired sessions are queued for eviction.
 fn load_keys(sessions: &Sessions, logic_version: u32, reader: &mut Reader) -> Result<IdempotencyKeys, SnapshotError> {
     let (mut keys, mut previous) = (IdempotencyKeys::default(), None);
     while !reader.is_empty() {

@@ -43,7 +43,8 @@ impl Sequencer {
         }
     }
 
-    /// The node's own list decides who is removed: right after a start its changes are stamped but not yet executed.
+    /// Returns true if a user is disabled or removed. The node's own list decides who is removed, because right after a
+    /// start its changes are stamped but not yet executed.
     fn is_disabled(&self, name: &UserName) -> bool {
         let status = self.replica.engine().user_status(name);
         status.disabled || (status.listed || status.removed) && !self.access.listed.contains(name)

@@ -28,7 +28,7 @@ pub struct BlockRing {
     term: u64,
 }
 
-/// Position of the next frame, or of the end of its preceding block.
+/// Position of the next frame to execute. After a block's last frame it stays at the end of that block.
 #[derive(Clone, Copy)]
 struct FramePosition {
     block: u64,

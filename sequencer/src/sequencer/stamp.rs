@@ -40,7 +40,7 @@ impl Sequencer {
     }
 }
 
-/// Returns the last stamp and the remaining bytes.
+/// Stamps the commands of a run. Returns the last stamp and the remaining bytes.
 #[inline(never)]
 fn stamp_run<'a>(
     mut run: CommandRun,
@@ -63,7 +63,7 @@ fn stamp_run<'a>(
     }
 }
 
-/// Returns the frame's padded length, or `None` if the frame ends the run.
+/// Stamps one frame and returns its padded length, or `None` if the frame ends the run.
 #[inline(always)]
 fn stamp_next(
     run: &mut CommandRun,

@@ -65,7 +65,7 @@ impl Sequencer {
         }
     }
 
-    /// A session with live orders does not expire, as no other session could cancel them. Nor does one with a name, a
+    /// Returns false for a session with live orders, which no other session could cancel, and for one with a name, a
     /// position or a kill switch.
     fn may_expire(&self, id: u32) -> bool {
         let engine = self.replica.engine();

@@ -98,7 +98,7 @@ impl DropCopies {
     }
 }
 
-/// Session ids are never 0, so neither is a digest.
+/// Hashes a session id. Ids are never 0, so neither is the result.
 #[inline(always)]
 fn digest(session: u32) -> u64 {
     hash::chain(u64::from(session), hash::SEED)

@@ -38,7 +38,8 @@ pub(crate) fn changes(event: &Event) -> Option<[(u32, u64); 2]> {
     Some([(taker, change), (maker, change.wrapping_neg())])
 }
 
-/// Not linear in the id: positions in neighbouring instruments must not cancel out.
+/// Returns an instrument's odd multiplier. It is not linear in the id: positions in neighbouring instruments must not
+/// cancel out.
 #[inline(always)]
 fn multiplier(instrument: u32) -> u64 {
     const ODD: u64 = 0x9E37_79B9_7F4A_7C15;

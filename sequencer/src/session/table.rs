@@ -29,7 +29,7 @@ pub struct Session {
     pub position: PositionDigest,
     /// The roles of the user who logged on last.
     pub roles: Roles,
-    /// Grows by one at each logon.
+    /// Session epoch, which grows by one at each logon.
     pub epoch: u32,
     /// The instance of the client that logged on last.
     pub instance: u64,
@@ -90,7 +90,7 @@ impl Session {
         [u64::from(self.epoch) << 32 | state, self.next_number, self.outcome_count()]
     }
 
-    /// Iterates over the numbers from the next one on that queries have closed.
+    /// Iterates over the numbers above `next_number` that queries have closed.
     pub fn closed(&self) -> impl Iterator<Item = u64> {
         self.closed.keys().copied()
     }

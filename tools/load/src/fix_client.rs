@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 /// Orders written between two reads.
 const BATCH: u64 = 256;
 const READ_BYTES: usize = 256 * 1024;
-/// FIX 4.2 requires it.
+/// HandlInst (21), which FIX 4.2 requires.
 const HANDL_INST: Tag = 21;
 const SPINS: u32 = 50;
 const PARK: Duration = Duration::from_millis(1);
@@ -120,7 +120,7 @@ impl Initiator<'_> {
         Ok(())
     }
 
-    /// Confirms the reports, which the gateway would otherwise carry over the reset of the next load.
+    /// Logs out. That confirms the reports, which the gateway would otherwise carry over the reset of the next load.
     fn log_out(&mut self, latencies_ns: &mut [u32]) {
         self.send(LOGOUT, |_| {});
         let deadline = Instant::now() + TIMEOUT;

@@ -17,7 +17,9 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// The load's state for one session.
 struct SessionLoad<'a> {
     session: &'a mut Session,
+    /// Index of the next row of the load.
     row: usize,
+    /// Offset added to the rows' client order ids.
     shift: u64,
     sent: u64,
     acked: u64,

@@ -42,7 +42,7 @@ struct Client {
     payload_remaining: u64,
 }
 
-/// The clients.
+/// The WebSocket clients of one benchmark, polled by one thread.
 pub struct WebSocketLoad {
     clients: Vec<Client>,
     poll: Poll,
