@@ -105,7 +105,8 @@ impl Client {
         consumed
     }
 
-    /// A `Logout` response bypasses the throttle: the messages ahead of it are dropped anyway.
+    /// Returns true if input is accepted now. The throttle does not apply while a `Logout` response is awaited, because
+    /// the messages ahead of it are dropped anyway.
     fn can_receive(&self, now_ns: i64) -> bool {
         self.handler.accepts_input() && (self.throttle.has_capacity(now_ns) || self.session.is_logging_out())
     }

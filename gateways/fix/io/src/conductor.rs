@@ -13,8 +13,8 @@ use std::rc::Rc;
 
 /// `Text` (58) of the `Logout` that clients get when the gateway stops.
 pub const STOPPING: &str = "The gateway is shutting down";
-/// Time that a stopping gateway waits for its connections to close. Clients have two seconds of it to answer the
-/// `Logout`.
+/// Time that a stopping gateway waits for its connections to close. It includes the two seconds in which a client may
+/// respond to the `Logout`.
 pub const STOP_NS: i64 = 4_000_000_000;
 
 /// The settings with which a client is admitted.

@@ -1,5 +1,5 @@
-//! Lookups of the instruments. A client needs one that begins after its request: an earlier one may miss an instrument
-//! that was just defined.
+//! Queries of the venue's instrument list. A client needs a lookup that begins after its request: an earlier one may
+//! miss an instrument that was just defined.
 
 use crate::conductor::ClientId;
 
@@ -11,7 +11,7 @@ pub struct Lookups {
 }
 
 impl Lookups {
-    /// Adds a client's request. True if a lookup has to be started for it.
+    /// Adds a client's request. Returns true if a lookup has to be started for it.
     pub fn add(&mut self, client: ClientId) -> bool {
         let is_idle = self.running.is_empty();
         if is_idle { &mut self.running } else { &mut self.next }.push(client);

@@ -230,7 +230,8 @@ impl MarketAgent {
         next_ns
     }
 
-    /// Holds the books' lock, which blocks their writer, so nothing is sent here.
+    /// Applies the feed's updates and copies the books that clients need. It holds the books' lock, which blocks their
+    /// writer, so nothing is sent here.
     fn refresh_books(&mut self, now_ns: i64) {
         let mut books = self.books.lock().unwrap_or_else(PoisonError::into_inner);
         let FeedReceiver { receiver, received, .. } = &mut *books;

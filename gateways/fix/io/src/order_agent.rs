@@ -45,7 +45,8 @@ pub struct OrderAgent {
     last_tick_ns: i64,
     /// Silence after which the venue counts as lost: a killed or paused leader closes no stream.
     silence_ns: i64,
-    /// Time since the venue's last message, counted in ticks, so that a pause of this process does not add to it.
+    /// Time since the venue's last message. It grows by `TICK_NS` per timer run, so that a pause of this process does
+    /// not add to it.
     silent_ns: i64,
     /// Time at which the loop ends at the latest, once it is stopping.
     stop_deadline_ns: Option<i64>,
@@ -191,7 +192,8 @@ impl OrderAgent {
         self.logging_on.len() < pending_count
     }
 
-    /// Clients stay connected, because the venue may be back before they time out.
+    /// Drops the link and requests a new one. Clients stay connected, because the venue may be back before they time
+    /// out.
     fn on_venue_lost(&mut self, link: &mut Link) {
         link.disconnect();
         self.shared.is_linked = false;

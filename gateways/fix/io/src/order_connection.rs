@@ -96,7 +96,7 @@ struct ActiveSession {
     client: Client,
     session: Session,
     id: u32,
-    /// Correlation id of the session's logon over a new link; 0 until that logon is sent.
+    /// Set while the session logs on again over a new link: the correlation id of that logon, or 0 until it is sent.
     resuming: Option<u64>,
     in_flight: InFlight,
     /// True once the acceptance of the `Logon` has been reported.
@@ -176,9 +176,9 @@ impl OrderConnection {
         has_more && self.close_reason.is_none()
     }
 
-    /// Returns true if a disconnected client's next connection will find everything that was sent over this one.
-    /// Received messages are processed first. A lone `Logon` that waited too long for its history is not: the client
-    /// sends it again.
+    /// Returns true if a disconnected client's connection can be dropped without losing anything that it sent. Received
+    /// messages are processed first, except a lone `Logon` that is still waiting for the session's history: the client
+    /// sends that again.
     fn can_close(&mut self, now_ns: i64) -> bool {
         let input = self.transport.input();
         let is_lone_message = matches!(find(input), ScanResult::Message(first) if first.len() == input.len());

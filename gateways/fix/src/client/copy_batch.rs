@@ -9,7 +9,7 @@ use crate::slice_queue::SliceQueue;
 use crate::trading::order_tags::{CANCEL_REJECT, EXEC_ID, EXECUTION_REPORT, MASS_CANCEL_REPORT};
 use crate::wire::fields::field;
 
-/// A header field, so it comes first.
+/// The encoded `PossResend` (97) field. It belongs to the header, so it precedes the report's fields.
 const POSS_RESEND: &[u8] = b"97=Y\x01";
 /// `ExecID` (17) of a status report, which is not copied because it would be out of date.
 const STATUS_EXEC_ID: &[u8] = b"0";

@@ -15,7 +15,7 @@ use messages::administered_codec;
 /// it.
 #[derive(Debug, Default)]
 pub struct Delivery {
-    /// The last receipt in the log.
+    /// The event up to which the last receipt in the log confirms messages.
     logged: u64,
     /// The client has confirmed all messages up to here. The next message of the session layer logs it.
     confirmed: u64,
@@ -23,6 +23,7 @@ pub struct Delivery {
     copied: u64,
     /// The last event that may be a report.
     last_report: u64,
+    /// The last event before the last reset that may be a report.
     last_before_reset: u64,
     /// The first reset after the last receipt, as of the last reset.
     first_unconfirmed_reset: u64,

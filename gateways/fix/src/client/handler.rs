@@ -290,7 +290,7 @@ impl OrderEntryHandler {
             && !self.is_carrying_over()
     }
 
-    /// Called when a logon is accepted and its response is queued.
+    /// Handles an accepted logon, whose response has been queued.
     fn log_on(&mut self) {
         self.is_logged_on = true;
         self.state.delivery.expect_logon();

@@ -39,7 +39,7 @@ impl RecordedEvents {
         Some((self.first_event + self.consumed as u64, row, command))
     }
 
-    /// Returns the numbers of the next event and of the last one.
+    /// Returns the event numbers of the next unconsumed event and of the last one.
     pub fn numbers(&self) -> (u64, u64) {
         (self.first_event + self.consumed as u64, self.first_event + self.rows.len() as u64 - 1)
     }

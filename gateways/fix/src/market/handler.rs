@@ -242,7 +242,7 @@ impl MarketDataHandler {
         }
     }
 
-    /// Responds to a request. Returns false if it must wait for the feed or for an instrument, unless it
+    /// Responds to a request. Returns false if it must wait for the feed or for an instrument, which it never does once
     /// `is_timed_out`.
     fn respond(&mut self, message: &Message, feed: &Feed, now_ns: i64, is_timed_out: bool) -> bool {
         let is_unknown = |(tag, symbol)| tag == SYMBOL && feed.instruments.find(symbol).is_none();

@@ -12,7 +12,7 @@ use std::rc::Rc;
 /// The fields of a Reject (3) for a missing LastUpdateTime (779).
 const REJECT_FIELDS: [&[u8]; 3] = [b"\x0135=3\x01", b"\x01371=779\x01", b"\x01373=1\x01"];
 
-/// The state of one connection.
+/// The use of LastUpdateTime (779) on one connection.
 #[derive(Debug)]
 pub enum UpdateTime {
     /// Snapshots before FIX 5.0 have no such field.

@@ -170,7 +170,8 @@ impl Dictionary {
         }
     }
 
-    /// Runs in a second pass, because a field may be defined after the messages that use it.
+    /// Returns true if a line uses an undefined tag. This is a second pass, because a field may be defined after the
+    /// messages that use it.
     fn uses_unknown_field(&self, line: &str) -> bool {
         let mut tokens = line.split_whitespace();
         let skipped = match tokens.next() {

@@ -13,7 +13,7 @@ use messages::{
     ReadBuf, SBE_SCHEMA_VERSION, configure_session_codec, message_header_codec::ENCODED_LENGTH, set_numbers_codec,
 };
 
-/// A zeroed buffer that fits the longest SBE command.
+/// Initial value of a buffer that fits the longest SBE command.
 pub const ENCODE_BUFFER: [u8; COMMAND_BODY_BYTES_MAX] = [0; COMMAND_BODY_BYTES_MAX];
 
 /// Appends the client's next sequence number to a command that holds only its SBE message.

@@ -54,7 +54,7 @@ pub enum ExecKind<'a> {
 /// The reason for a restatement.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Restated {
-    /// The quantity was reduced.
+    /// The quantity was reduced: FIX's "partial decline of OrderQty".
     Declined,
     /// Anything else.
     Other,

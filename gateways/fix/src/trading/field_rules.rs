@@ -96,8 +96,8 @@ pub fn field(tag: Tag) -> Option<&'static Field> {
     FIELDS.get(usize::from(*INDEXES.get(tag as usize)?))
 }
 
-/// Returns true outside the ranges that FIX assigns. The session layer admits such a tag only if the firm's dictionary
-/// has it.
+/// Returns true for a tag outside the ranges that FIX assigns. The session layer admits such a tag only if the firm's
+/// dictionary has it.
 fn is_user_defined(tag: Tag) -> bool {
     matches!(tag, 5_000..40_000 | 50_000..)
 }

@@ -47,7 +47,7 @@ pub fn required_id<'a>(message: &Message<'a>, tag: Tag) -> Result<&'a [u8], Requ
 
 /// Returns an optional price in ticks, or quantity in lots.
 pub fn increments_of(message: &Message, tag: Tag, size: Size) -> Result<Option<i64>, RequestError> {
-    // A command encodes an absent value as the lowest number.
+    // A command encodes an absent value as `i64::MIN`, so that number is out of range.
     let count = |text| Decimal::read(text)?.to_increments(size).filter(|count| *count != Optional::NONE.raw());
     message.get(tag).map(|text| count(text).ok_or(RequestError::NotMultiple(tag, size))).transpose()
 }

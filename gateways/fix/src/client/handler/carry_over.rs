@@ -18,7 +18,7 @@ impl OrderEntryHandler {
         self.is_resetting() || (self.is_logged_on && self.state.delivery.pending_carry_over().is_some())
     }
 
-    /// Returns true from a reset until it is in the log.
+    /// Returns true while a sequence reset awaits its acknowledgement.
     pub(super) fn is_resetting(&self) -> bool {
         self.reset_command.is_some_and(|command| command >= self.first_command)
     }

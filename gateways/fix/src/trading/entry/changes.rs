@@ -183,8 +183,8 @@ fn expected_terms_of(
     })
 }
 
-/// Checks the terms that the engine forgets and that never change. A stop-limit order's are then left out of the
-/// command, so that it does not matter whether the order is triggered meanwhile.
+/// Checks the terms that the engine does not keep: the minimum quantity, and a stop-limit order's type and stop price.
+/// The last two are then left out of the command, so that it does not matter whether the order is triggered meanwhile.
 fn check_original_terms(
     replace: &mut ExtendedReplace,
     attributes: &Attributes,

@@ -42,7 +42,7 @@ impl CommandEncoder {
             return rejected("a mass cancel cannot select Account (1) 4294967295");
         }
         let cancel = MassCancel { instrument, side, account };
-        // The engine does not know a hub's firms, so it cannot select by them.
+        // The engine does not know which OnBehalfOfCompID (115) an order was sent for, so it cannot select by that.
         if let Some(firm) = message.get(ON_BEHALF_OF_COMP_ID)
             && orders.live().any(|order| selects(&cancel, order) && orders.firm_of(order) != Some(firm))
         {

@@ -96,7 +96,7 @@ table! {
     Only(&["N"]) => [547 MDImplicitDelete];
     Only(&["1"]) => [537 QuoteType, 546 Scope, 1070 MDQuoteType];
     Rejected => [271 MDEntrySize, 812 ApplQueueMax, 1500 MDStreamID];
-    // Its entries are checked field by field.
+    // The entries of NoTradingSessions are checked field by field.
     Informational => [386 NoTradingSessions];
     // Groups that must be empty.
     Only(&["0"]) => [
