@@ -43,8 +43,9 @@ fn resolve<Id>(order_ref: &OrderRef, order: Option<&Order<Id>>) -> Result<u64, R
     }
 }
 
-/// A replace of an order that the gateway does not know yet cannot be checked, and is rejected. So is one without a
-/// price or a quantity: taking either from the view could undo a replace that is in flight.
+/// Converts to the short replace command. A replace of an order that the gateway does not know yet cannot be checked,
+/// and is rejected. So is one without a price or a quantity: taking either from the view could undo a replace that is
+/// in flight.
 fn short_replace<Id>(replace: &ExtendedReplace, order: Option<&Order<Id>>) -> Result<ReplaceOrder, RejectReason> {
     let orig_cl_ord_id = resolve(&replace.order, order)?;
     let order = order.ok_or(RejectReason::UnknownOrder)?;

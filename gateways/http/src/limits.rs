@@ -1,6 +1,6 @@
 //! Limits of the HTTP gateway, each with its reason.
 
-/// Orders in one list: parsing and answering them holds up other clients for a few milliseconds.
+/// Maximum orders in one list. Parsing that many and writing the response delays other clients by a few milliseconds.
 pub const ORDERS_MAX: usize = 1_000;
 
 /// Characters in a client order id: as many as in an Idempotency-Key, which is its default.

@@ -26,6 +26,7 @@ struct OrderRecord {
     route: Box<[u8]>,
     /// No later order has reused the ClOrdID.
     owns_cl_ord_id: bool,
+    /// Id of the order's latest trade; 0 for none.
     last_trade: u64,
     /// The newest trade that the session knew of when the order ended.
     last_trade_at_end: u64,
@@ -99,6 +100,7 @@ pub struct Orders {
     requests: VecDeque<Alias<i64>>,
     /// Ended orders without a trade that can be busted.
     retired: VecDeque<u32>,
+    /// The highest trade id that the session has seen.
     last_trade: u64,
     /// The seq of the last sequence reset; 0 for none.
     reset_seq: u64,
@@ -305,7 +307,8 @@ impl Orders {
         }
     }
 
-    /// Retires only a few orders per call, so that no trade waits for thousands of them.
+    /// Retires ended orders whose trades can no longer be busted: only a few per call, so that no trade waits for
+    /// thousands of them.
     fn retire_unbustable(&mut self) {
         for _ in 0..4 {
             let Some(&slot) = self.bustable.front() else { return };

@@ -36,7 +36,7 @@ pub fn of_order(reason: RejectReason, version: Version) -> u8 {
     }
 }
 
-/// Returns `CxlRejReason` (102) for an order that the gateway knows.
+/// Returns `CxlRejReason` (102) for a cancel or replace of an order that the gateway knows.
 pub fn of_change(reason: RejectReason, version: Version) -> u8 {
     match reason {
         RejectReason::UnknownOrder => 0, // Too Late to Cancel

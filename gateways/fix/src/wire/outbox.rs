@@ -7,13 +7,14 @@ use crate::wire::write::Writer;
 pub struct Outbox {
     /// Appends messages.
     pub writer: Writer,
+    /// Number of bytes already sent.
     written: usize,
     /// Number of bytes already passed to the message log.
     logged: usize,
 }
 
 impl Outbox {
-    /// Returns the bytes written since the last call.
+    /// Returns the bytes appended since the last call, for the message log.
     pub fn take_unlogged(&mut self) -> &[u8] {
         let start = std::mem::replace(&mut self.logged, self.writer.bytes().len());
         &self.writer.bytes()[start..]

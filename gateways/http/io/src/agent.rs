@@ -1,5 +1,4 @@
-//! The event loop for market data clients. It is not on the order path, and runs when no other thread needs the
-//! processor.
+//! The event loop for market data clients. It is not on the order path, so its thread has the lowest priority.
 
 use crate::market_source::MarketSource;
 use crate::subscriber::{ClientPolicy, CloseReason, WebSocketClient};

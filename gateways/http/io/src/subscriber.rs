@@ -14,7 +14,7 @@ use web::market::topic::SharedFrame;
 const SECOND_NS: i64 = 1_000_000_000;
 /// Time allowed for presenting a key, for reading pending output, and for completing the close handshake.
 const TIMEOUT_NS: i64 = 10 * SECOND_NS;
-/// A client that is silent for this long is pinged, and is disconnected after twice this time: a little under the
+/// A client that is silent for this long is pinged. It is disconnected after twice this time, a little under the
 /// documented 20 seconds.
 const SILENCE_NS: i64 = 19 * SECOND_NS / 2;
 /// Minimum interval between a client's subscription changes.

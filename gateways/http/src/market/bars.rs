@@ -32,8 +32,7 @@ pub struct Bar {
 pub struct Bars([VecDeque<Bar>; INTERVALS_S.len()]);
 
 impl Bars {
-    /// Adds a trade unless it is already busted, keeping at most `capacity` bars of each length. A later bust does not
-    /// change the bar.
+    /// Adds a trade, keeping at most `capacity` bars of each length. A bust is ignored: it does not change the bar.
     pub fn add(&mut self, trade: &Trade, capacity: usize) {
         let Trade { number, price, quantity, time_ns, is_busted, .. } = *trade;
         if is_busted {

@@ -21,6 +21,7 @@ pub struct MarketCache {
     trades: BTreeMap<u32, Trades>,
     bars: BTreeMap<u32, Bars>,
     no_trades: Trades,
+    /// Number of the last public message.
     number: u64,
     has_books: bool,
 }

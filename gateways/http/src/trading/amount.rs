@@ -4,9 +4,9 @@ use crate::trading::problem::{Problem, excerpt};
 use gateways::decimal::{Decimal, Size, append_amount};
 use std::borrow::Cow;
 
-/// A double holds every decimal number with up to 15 digits.
+/// Exclusive bound of the mantissas that a double holds exactly: those of up to 15 digits.
 const DOUBLE_MANTISSA_END: u128 = 10_u128.pow(15);
-/// Far beyond any tick or lot size.
+/// Largest absolute exponent, far beyond that of any tick or lot size.
 const EXPONENT_MAX: u32 = 1_000;
 
 /// A number that has not been compared with a tick or lot size yet.

@@ -170,7 +170,7 @@ impl<'a> Field<'a> {
         self.value(choose, expected)
     }
 
-    /// Parses the value. Null is an error: a program that has lost its price by mistake must not trade at any price.
+    /// Parses the value. Null is an error: an order whose price is null by mistake must not become a market order.
     fn value<T>(
         &self,
         parse: impl FnOnce(&'a str) -> Option<T>,

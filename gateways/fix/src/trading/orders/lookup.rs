@@ -30,7 +30,7 @@ impl Orders {
         push_alias(&mut self.requests, Alias { key: fingerprint(id), order_id, seq: event.seq, origin: event.time_ns });
     }
 
-    /// Returns the live order whose current ClOrdID has this number.
+    /// Returns the live order whose current ClOrdID has this numeric id.
     pub fn live_by_cl_ord_id(&self, number: u64) -> Option<&Order> {
         self.latest_by_cl_ord_id(number).filter(|order| order.state == State::Live)
     }
@@ -51,7 +51,7 @@ impl Orders {
         order.is_replaced && self.former.iter().any(|alias| (alias.key, alias.order_id) == (number, order.order_id))
     }
 
-    /// Returns the new orders and executed replaces that had the ClOrdID with this number, the newest first.
+    /// Returns the new orders and executed replaces that had the ClOrdID with this numeric id, the newest first.
     pub fn assignments(&self, number: u64) -> impl Iterator<Item = IdUse<'_>> {
         let former = self.former.iter().rev().filter(move |alias| alias.key == number);
         let former = former.filter_map(|alias| Some((self.record(alias.order_id)?, alias.origin)));
@@ -102,7 +102,8 @@ fn latest<Origin>(aliases: &VecDeque<Alias<Origin>>, key: u64, seq: u64) -> Opti
     newer.find(|alias| alias.key == key).map(|alias| (alias.order_id, alias.seq))
 }
 
-/// FNV-1a, because every cancel pays for it. It only selects which of the session's own orders a report describes.
+/// Hashes a ClOrdID with FNV-1a, which is cheap enough for every cancel. A collision only changes which of the
+/// session's own orders a report describes.
 fn fingerprint(id: &[u8]) -> u64 {
     id.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }
