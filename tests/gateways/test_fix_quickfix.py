@@ -42,7 +42,7 @@ def open_firm(engine: type[Firm], gateway: GatewayProcess, tmp_path: Path) -> Op
 
 
 def order(cl_ord_id: str, side: int, quantity: int = 10, price: str = "50.25", **extra: Any) -> dict[int, object]:
-    """A limit order for OAK, in any version of FIX."""
+    """A limit order for OAK, in any version of FIX. A keyword such as `_41` adds the field with that tag."""
     fields = {11: cl_ord_id, 21: 1, 55: "OAK", 54: side, 38: quantity, 40: 2, 44: price, 60: datetime.now(UTC)}
     return fields | {int(tag[1:]): value for tag, value in extra.items()}
 

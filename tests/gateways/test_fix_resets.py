@@ -44,8 +44,8 @@ def test_unconfirmed_reports_are_resent_in_order_from_the_recorder(deployment: D
     ids = [str(number) for number in range(3_000)]  # more than a gateway keeps in memory, and than one batch
     client = deployment.client("CRASHES")
     client.log_on()
-    for name in ids:
-        client.send("D", order(name, 1, 1, "1"))
+    for cl_ord_id in ids:
+        client.send("D", order(cl_ord_id, 1, 1, "1"))
     exec_ids = [client.receive()[17] for _ in ids]
     client._close()
     client = deployment.client("CRASHES")

@@ -62,16 +62,16 @@ def test_the_configuration_controls_who_may_log_on(tmp_path: Path):
 def test_a_busy_default_market_data_port_does_not_stop_the_gateway(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setenv("AERON_DIR", str(tmp_path / "no-driver"))
     ports = free_port(), free_port()
-    orders, market = (f"127.0.0.1:{port}" for port in ports)
-    monkeypatch.setattr(native_gateway, "LISTEN", orders)
-    monkeypatch.setattr(native_gateway, "MARKET_DATA", market)
-    with FixGateway(FixConfig(listen=(orders,))) as gateway:
+    order_address, market_address = (f"127.0.0.1:{port}" for port in ports)
+    monkeypatch.setattr(native_gateway, "LISTEN", order_address)
+    monkeypatch.setattr(native_gateway, "MARKET_DATA", market_address)
+    with FixGateway(FixConfig(listen=(order_address,))) as gateway:
         assert gateway.market_ports == [ports[1]]
         with FixGateway(FixConfig(listen=("127.0.0.1:0",))) as second:
             assert second.market_ports == []
         with pytest.raises(ConfigError, match="use another address"):
-            FixGateway(FixConfig(listen=("127.0.0.1:0",), market_data=(market,))).__enter__()
-    with socket.create_server(("127.0.0.1", ports[1])), FixGateway(FixConfig(listen=(orders,))) as gateway:
+            FixGateway(FixConfig(listen=("127.0.0.1:0",), market_data=(market_address,))).__enter__()
+    with socket.create_server(("127.0.0.1", ports[1])), FixGateway(FixConfig(listen=(order_address,))) as gateway:
         assert gateway.market_ports == []
 
 

@@ -22,7 +22,7 @@ from tests.gateways.firms import SPECS  # noqa: E402
 from tests.gateways.test_fix_market_data import market  # noqa: E402
 
 GO_SPECS = os.environ.get("SERIATIM_FIX_GO_SPECS", "")
-FILES = {"FIX.4.2": ("FIX42", "FIX42"), "FIX.4.4": ("FIX44", "FIX44"), "FIXT.1.1": ("FIXT11", "FIX50SP2")}
+DICTIONARY_NAMES = {"FIX.4.2": ("FIX42", "FIX42"), "FIX.4.4": ("FIX44", "FIX44"), "FIXT.1.1": ("FIXT11", "FIX50SP2")}
 ENTRY_TYPES = {"FIX.4.2": "012478", "FIX.4.4": "012478AB", "FIXT.1.1": "012478ABQ"}
 SESSION_TYPES = set("012345A")
 Field = tuple[int, str]
@@ -44,7 +44,7 @@ class Dictionary:
     def __init__(self, folder: str, version: str) -> None:
         self.values: dict[int, set[str]] = {}
         self.blocks: dict[str, list[Member]] = {}
-        for name in dict.fromkeys(FILES[version]):
+        for name in dict.fromkeys(DICTIONARY_NAMES[version]):
             root = ElementTree.parse(f"{folder}/{name}.xml").getroot()
             self._tags = {field.get("name"): int(field.attrib["number"]) for field in root.iterfind("fields/*")}
             self._components = {component.get("name"): component for component in root.iterfind("components/*")}
@@ -139,7 +139,11 @@ class Subscriber:
 def received(tmp_path_factory: pytest.TempPathFactory) -> dict[tuple[str, str], list[str]]:
     """All messages of a day with a trade, a bust, an auction and a halt, by client and version."""
     with market(tmp_path_factory.mktemp("venue")) as venue, venue.deployment.node.client() as operator:
-        clients = {(name, version): Subscriber(venue.port, version, name) for name in ("C", "GO") for version in FILES}
+        clients = {
+            (name, version): Subscriber(venue.port, version, name)
+            for name in ("C", "GO")
+            for version in DICTIONARY_NAMES
+        }
         clients["C", "FIXT.1.1"].send("35=3|45=1|371=779|372=W|373=1")  # QuickFIX's response to its first snapshot
         for client in clients.values():
             client.subscribe()
@@ -164,7 +168,7 @@ def fields_of(message: str) -> list[Field]:
     return [(int(tag), value) for tag, _, value in (field.partition("=") for field in message.split("|")[:-1])]
 
 
-@pytest.mark.parametrize("version", FILES)
+@pytest.mark.parametrize("version", DICTIONARY_NAMES)
 @pytest.mark.parametrize("name", ["C", "GO"])
 def test_every_message_has_the_fields_and_order_of_the_dictionary(
     received: dict[tuple[str, str], list[str]], name: str, version: str
@@ -179,9 +183,9 @@ def test_every_message_has_the_fields_and_order_of_the_dictionary(
         dictionary.check(fields)
 
 
-@pytest.mark.parametrize("version", FILES)
+@pytest.mark.parametrize("version", DICTIONARY_NAMES)
 def test_quickfix_accepts_every_message(received: dict[tuple[str, str], list[str]], version: str):
-    session, application = (fix.DataDictionary(str(Path(SPECS, f"{name}.xml"))) for name in FILES[version])
+    session, application = (fix.DataDictionary(str(Path(SPECS, f"{name}.xml"))) for name in DICTIONARY_NAMES[version])
     for text in received["C", version]:
         body = session if dict(fields_of(text))[35] in SESSION_TYPES else application
         fix.DataDictionary.validate(fix.Message(text.replace("|", "\x01"), session, body, True), session, body)

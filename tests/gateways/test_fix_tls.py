@@ -21,8 +21,8 @@ CLIENT_CERTIFICATE_SETTINGS = "Client", "SocketKeyStore", "KeyStore"
 
 def documented_settings(engine: type[Firm], folder: Path) -> dict[str, object]:
     """Return the guide's settings for an engine, with file names resolved in `folder`."""
-    first = "SocketUseSSL" if engine is QuickFixJ else "CertificationAuthoritiesFile"
-    block = re.search(rf"^```ini\n({first}=.*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
+    first_setting = "SocketUseSSL" if engine is QuickFixJ else "CertificationAuthoritiesFile"
+    block = re.search(rf"^```ini\n({first_setting}=.*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
     assert block is not None
     pairs = (line.split("=") for line in block[1].splitlines())
     return {name: folder / value if re.fullmatch(r"\w+\.(pem|key|p12)", value) else value for name, value in pairs}

@@ -129,7 +129,7 @@ def venue(tmp_path: Path) -> Iterator[TwoHostVenue]:
         yield TwoHostVenue(tmp_path, hosts, stack)
 
 
-def check(venue: TwoHostVenue, desk: RemoteTrader, *paths: str) -> bool:
+def check_exactly_once(venue: TwoHostVenue, desk: RemoteTrader, *paths: str) -> bool:
     """Check that each order is in the log once and that the client received each event once. Return True if the order
     with cancel on disconnect has survived.
     """
@@ -156,7 +156,7 @@ def test_a_client_whose_udp_is_blocked_falls_back_to_grpc_and_returns(venue: Two
     venue.trade()
     venue.cable.inject_udp()
     desk.await_path("udp")
-    assert check(venue, desk, "udp", "grpc"), "the order was cancelled when the transport changed"
+    assert check_exactly_once(venue, desk, "udp", "grpc"), "the order was cancelled when the transport changed"
 
 
 def test_a_client_whose_udp_loses_packets_falls_back_to_grpc_and_returns(venue: TwoHostVenue):
@@ -168,7 +168,7 @@ def test_a_client_whose_udp_loses_packets_falls_back_to_grpc_and_returns(venue: 
     venue.trade()
     venue.cable.inject_udp(delay_s=0.005)
     desk.await_path("udp")
-    assert check(venue, desk, "udp", "grpc"), "the order was cancelled when the transport changed"
+    assert check_exactly_once(venue, desk, "udp", "grpc"), "the order was cancelled when the transport changed"
 
 
 def test_gateway_and_node_may_be_killed_while_a_client_uses_grpc(venue: TwoHostVenue):
@@ -179,4 +179,4 @@ def test_gateway_and_node_may_be_killed_while_a_client_uses_grpc(venue: TwoHostV
         venue.trade()
         server.kill()
         server.start()
-    check(venue, desk, "grpc")
+    check_exactly_once(venue, desk, "grpc")

@@ -1,4 +1,4 @@
-"""PATCH and DELETE act on the order that they name, also on a node that is held at logic version 6."""
+"""PATCH and DELETE act on the order that they name, also on a node that is pinned to logic version 6."""
 
 from concurrent.futures import ThreadPoolExecutor
 
@@ -18,13 +18,13 @@ needs_current_logic = pytest.mark.parametrize("http", [LOGIC_VERSION], indirect=
 def test_a_request_for_an_ended_order_leaves_new_orders_alone_after_a_restart(http: Deployment, web: HttpClient):
     for _ in range(5):
         assert web.order("buy", 1, "99.005").status == 409
-    old = f"/orders/{web.order('buy', 1, '99.00').body['id']}"
-    assert web.request("DELETE", old).status == 200
+    old_order_path = f"/orders/{web.order('buy', 1, '99.00').body['id']}"
+    assert web.request("DELETE", old_order_path).status == 200
     http.crash_gateway()
-    new = [web.order("sell", 10, "101.00").body for _ in range(15)]
-    assert web.request("PATCH", old, {"price": "99.00", "quantity": 500}).status == 404
-    assert web.request("DELETE", old).status == 404
-    assert web.request("GET", "/orders").body == new
+    new_orders = [web.order("sell", 10, "101.00").body for _ in range(15)]
+    assert web.request("PATCH", old_order_path, {"price": "99.00", "quantity": 500}).status == 404
+    assert web.request("DELETE", old_order_path).status == 404
+    assert web.request("GET", "/orders").body == new_orders
 
 
 @in_both_versions

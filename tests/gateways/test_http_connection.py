@@ -156,9 +156,9 @@ def test_a_client_that_waits_for_the_venue_does_not_time_out(tmp_path: Path):
 
 
 NUMBERS = ["0", "1", "5", "-1", "7.0", "5.01", "5.001", "1e0", "1e2", "1e-2", "0.1e1", "1E30", f"1.{'0' * 18}1"]
-TEXTS = ["5", "5.01", "5.", ".5", "+5", " 5", "5_0", "1e1", "0x5", "", "-0", "५", "NaN", "5.0100", "9" * 40]
+NUMBER_STRINGS = ["5", "5.01", "5.", ".5", "+5", " 5", "5_0", "1e1", "0x5", "", "-0", "५", "NaN", "5.0100", "9" * 40]
 WRONG_TYPES = ["null", "true", "[1]", "{}"]
-AMOUNTS = st.sampled_from(["1", "5"]) | st.sampled_from([*NUMBERS, *map(json.dumps, TEXTS), *WRONG_TYPES])
+AMOUNTS = st.sampled_from(["1", "5"]) | st.sampled_from([*NUMBERS, *map(json.dumps, NUMBER_STRINGS), *WRONG_TYPES])
 BODIES = st.fixed_dictionaries(
     {"quantity": AMOUNTS, "instrument": st.just('"OAK"') | st.sampled_from(['"OAK "', '"oak"', '"\\u004fAK"', "1"])},
     optional={

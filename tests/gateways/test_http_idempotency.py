@@ -24,7 +24,7 @@ def post(web: HttpClient, body: Any, key: str) -> Response:
     return web.request("POST", "/orders", body, headers={"Idempotency-Key": key})
 
 
-def live(web: HttpClient) -> list[str]:
+def live_quantities(web: HttpClient) -> list[str]:
     return [order["quantity"] for order in web.request("GET", "/orders").body]
 
 
@@ -37,28 +37,28 @@ def test_another_list_under_a_used_key_is_refused_entirely(http: Deployment, web
             response = post(web, other, "pair")
             assert (response.status, response.body["error"]) == (422, "key_reused"), other
         assert post(web, [{**A, "price": 1, "type": "limit"}, B], "pair").body == first
-        assert live(web) == ["1", "2"]
+        assert live_quantities(web) == ["1", "2"]
 
 
 def test_a_list_under_the_key_of_a_single_order_is_refused_entirely(web: HttpClient):
     assert post(web, A, "single").status == 201
     assert [post(web, other, "single").status for other in ([A, B], [OFF_TICK, B], [B])] == [422] * 3
     assert post(web, {**A, "client_order_id": "other"}, "single").status == 422
-    assert live(web) == ["1"]
+    assert live_quantities(web) == ["1"]
 
 
 def test_a_list_whose_first_order_is_invalid_has_used_its_key(web: HttpClient):
     first = post(web, [OFF_TICK, B], "invalid first").body
     assert post(web, [A, B], "invalid first").status == 422
     assert post(web, [OFF_TICK, B], "invalid first").body == first
-    assert live(web) == ["2"]
+    assert live_quantities(web) == ["2"]
 
 
 def test_only_one_of_two_racing_lists_with_the_same_key_is_executed(web: HttpClient):
     with ThreadPoolExecutor(2) as pool:
         for _ in range(10):
             responses = pool.map(post, [web] * 2, [[A, A], [A, B, B]], [str(uuid.uuid4())] * 2)
-            assert (tuple(response.status for response in responses), live(web)) in [
+            assert (tuple(response.status for response in responses), live_quantities(web)) in [
                 ((201, 422), ["1", "1"]),
                 ((422, 201), ["1", "2", "2"]),
             ]
@@ -77,7 +77,7 @@ def test_a_change_or_a_cancel_under_a_key_is_executed_once(web: HttpClient):
     assert web.request("DELETE", "/orders", headers=key).body == {"orders": 2}
     web.request("POST", "/orders", C)
     assert web.request("DELETE", "/orders", headers=key).body == {"orders": 2}
-    assert live(web) == ["3"]
+    assert live_quantities(web) == ["3"]
 
 
 def send_in_old_encoding(client: Client, lots: int, key: str) -> int:
@@ -99,4 +99,4 @@ def test_a_request_that_an_older_gateway_has_sent_is_not_executed_again(tmp_path
             assert post(web, [OFF_TICK, B], "invalid first").body[1]["order"]["id"] == second
         assert {post(web, other, "pair").status for other in DIFFERENT_REQUESTS if other not in (A, [A])} == {422}
         assert {post(web, other, "single").status for other in (A, [C, A])} == {422}
-        assert live(web) == ["3", "1", "2", "2"]
+        assert live_quantities(web) == ["3", "1", "2", "2"]

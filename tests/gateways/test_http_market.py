@@ -105,30 +105,30 @@ def bars_of(trades: list[dict[str, Any]], interval_s: int) -> list[dict[str, str
         )
     return [
         {
-            "time": f"{datetime.fromtimestamp(begin, UTC):%Y-%m-%dT%H:%M:%S.%fZ}",
+            "time": f"{datetime.fromtimestamp(start_s, UTC):%Y-%m-%dT%H:%M:%S.%fZ}",
             "open": group[0]["price"],
             "high": max((execution["price"] for execution in group), key=Decimal),
             "low": min((execution["price"] for execution in group), key=Decimal),
             "close": group[-1]["price"],
             "volume": str(sum(int(execution["quantity"]) for execution in group)),
         }
-        for begin, group in by_interval.items()
+        for start_s, group in by_interval.items()
     ]
 
 
 @pytest.mark.parametrize("interval", Interval)
 def test_bars_aggregate_the_trades_of_each_interval(venue: MarketVenue, interval: Interval):
-    bars = f"/instruments/ELM/bars?interval={interval}"
+    bars_path = f"/instruments/ELM/bars?interval={interval}"
     trade(venue, "ELM", 40, interval)
-    wait_for(lambda: venue.web.request("GET", bars).body["bars"])
-    result = venue.web.request("GET", bars).body
+    wait_for(lambda: venue.web.request("GET", bars_path).body["bars"])
+    result = venue.web.request("GET", bars_path).body
     trades = [
         execution
         for execution in venue.web.request("GET", "/instruments/ELM/trades").body
         if execution["number"] <= result["number"]
     ]
     assert result["bars"] == bars_of(trades, interval)
-    changed = venue.web.request("GET", f"{bars}&after={trades[-1]['number'] - 1}").body["bars"]
+    changed = venue.web.request("GET", f"{bars_path}&after={trades[-1]['number'] - 1}").body["bars"]
     assert changed[0]["time"] == result["bars"][-1]["time"]
 
 

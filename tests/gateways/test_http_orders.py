@@ -25,12 +25,12 @@ def test_an_order_rests_trades_and_is_cancelled(web: HttpClient):
     assert (resting.status, resting.body["status"], resting.body["left"]) == (201, "open", "5")
     taker = web.order("sell", 2, "100.40", who="bob").body
     assert (taker["status"], taker["filled"], taker["average_price"]) == ("filled", "2", "100.50")
-    order = f"/orders/{resting.body['id']}"
-    assert web.request("GET", order).body["left"] == "3"
-    assert web.request("PATCH", order, {"price": "100.30", "quantity": "4"}).body["left"] == "2"
-    cancelled = web.request("DELETE", order).body
+    path = f"/orders/{resting.body['id']}"
+    assert web.request("GET", path).body["left"] == "3"
+    assert web.request("PATCH", path, {"price": "100.30", "quantity": "4"}).body["left"] == "2"
+    cancelled = web.request("DELETE", path).body
     assert [cancelled[name] for name in ("status", "reason", "filled")] == ["cancelled", "requested", "2"]
-    assert web.request("DELETE", order).status == 404
+    assert web.request("DELETE", path).status == 404
 
 
 def test_a_newly_defined_instrument_can_be_traded(http: Deployment, web: HttpClient):
@@ -233,9 +233,9 @@ def test_a_malformed_body_is_refused(web: HttpClient, body: bytes):
     ],
 )
 def test_an_invalid_filter_or_id_cancels_nothing(web: HttpClient, path: str, body: dict | None):
-    order = web.order("buy", 1, "90.00").body["id"]
+    order_id = web.order("buy", 1, "90.00").body["id"]
     assert web.request("DELETE", path, body).status in (404, 422)
-    assert web.request("GET", f"/orders/{order}").body["status"] == "open"
+    assert web.request("GET", f"/orders/{order_id}").body["status"] == "open"
 
 
 def test_a_missing_key_or_scope_is_refused(web: HttpClient):

@@ -18,7 +18,7 @@ from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import MarketVenue, market
 from tests.tools.test_up import children, free_ports, up
 
-ORDERS = "[...document.querySelectorAll('#orders tbody tr')].map((row) => row.innerText).join()"
+ORDER_ROWS_TEXT = "[...document.querySelectorAll('#orders tbody tr')].map((row) => row.innerText).join()"
 
 
 @pytest.fixture(scope="module")
@@ -65,22 +65,22 @@ def test_the_page_trades_with_a_fix_client_and_survives_a_node_restart(tmp_path:
     with up(tmp_path / "venue", Path(f"/dev/shm/seriatim-page-{os.getpid()}"), ports) as (process, settings):
         log_in(browser, ports[0], settings["key"])
         enter(browser, "50.25", "3")
-        browser.until(f"{ORDERS}.includes('50.25')")
+        browser.until(f"{ORDER_ROWS_TEXT}.includes('50.25')")
         browser.until("document.querySelector('#book .own')?.innerText.includes('50.25')")
         with FixClient("127.0.0.1", ports[1], sender="DESK", target="SERIATIM") as client:
             client.send("D", {11: "1", 55: "OAK", 54: 2, 38: 3, 40: 2, 44: "50.25", 60: "20261224-10:00:00"})
             browser.until("document.querySelector('#executions tbody')?.innerText.includes('50.25')")
-        browser.until(f"!{ORDERS}")
+        browser.until(f"!{ORDER_ROWS_TEXT}")
         browser.until("document.querySelector('#trades tbody').innerText.includes('50.25')")
         browser.until("document.querySelector('#positions tbody').innerText.includes('3')")
         enter(browser, "50.10", "2")
-        browser.until(f"{ORDERS}.includes('50.10')")
+        browser.until(f"{ORDER_ROWS_TEXT}.includes('50.10')")
         browser.run("document.querySelector('[name=self_trade_prevention]').value = 'cancel_newest'")
         browser.run("document.querySelector('[name=side][value=sell]').click()")
         enter(browser, "50.10", "2")
         browser.until("document.querySelector('#result').innerText.includes('0 of 2 traded, the rest is cancelled')")
         browser.click("#orders .cancel")
-        browser.until(f"!{ORDERS}")
+        browser.until(f"!{ORDER_ROWS_TEXT}")
         browser.run("location.hash = '#/venue'")
         browser.until("document.querySelector('#venue .tables').innerText.includes('live orders')")
         for _ in range(2):
@@ -159,15 +159,19 @@ def test_at_any_width_trades_are_not_clipped_and_panels_fill_the_page(browser: B
         browser.run("sessionStorage.clear()")
 
 
-def head(web: HttpClient, path: str) -> Message:
+def headers_of(web: HttpClient, path: str) -> Message:
     with urlopen(f"http://127.0.0.1:{web.port}{path}", timeout=30) as response:
         return response.headers
 
 
 def test_the_page_has_security_headers_and_is_cacheable(venue: MarketVenue):
     web = venue.web
-    assert "default-src 'none'" in head(web, "/")["content-security-policy"]
-    assert {head(web, f"/page/{path.name}")["x-content-type-options"] for path in PAGE_DIR.iterdir()} == {"nosniff"}
-    cached = web.request("GET", "/page/main.js", who="", headers={"If-None-Match": head(web, "/page/main.js")["etag"]})
+    assert "default-src 'none'" in headers_of(web, "/")["content-security-policy"]
+    assert {headers_of(web, f"/page/{path.name}")["x-content-type-options"] for path in PAGE_DIR.iterdir()} == {
+        "nosniff"
+    }
+    cached = web.request(
+        "GET", "/page/main.js", who="", headers={"If-None-Match": headers_of(web, "/page/main.js")["etag"]}
+    )
     assert (cached.status, cached.body) == (304, None)
     assert web.request("GET", "/page/..%2fkeys.py", who="").status == 404

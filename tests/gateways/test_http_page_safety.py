@@ -12,7 +12,7 @@ from tests.gateways.market_venue import MarketVenue
 from tests.gateways.page_scene import BITCOIN, bitcoin_market, open_page, operate, place, place_wide_orders, resize
 
 pytestmark = pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
-SEND = "#ticket button"
+SEND_BUTTON = "#ticket button"
 WATCH_REQUESTS = """
 window.sent = [];
 window.overrides = [];
@@ -25,7 +25,9 @@ window.fetch = async (path, request) => {
   return status ? new Response(body, { status }) : response;
 };
 """
-"""Records mutating requests. An entry of `overrides` replaces a response, as a failing proxy would."""
+"""Records mutating requests. An entry of `overrides` replaces a response, as a failing proxy would: it holds whether
+the request reaches the gateway, and the status and body that the page gets.
+"""
 
 
 class Page:
@@ -79,10 +81,10 @@ def page(shared: Page) -> Iterator[Page]:
 
 def test_a_double_click_or_a_held_enter_sends_one_order(page: Page):
     page.fill(price="60000", quantity="1")
-    page.browser.click(SEND)
+    page.browser.click(SEND_BUTTON)
     page.await_text("#result", "is in the book")
-    page.browser.click(SEND, count=2)
-    page.browser.click(SEND)
+    page.browser.click(SEND_BUTTON, count=2)
+    page.browser.click(SEND_BUTTON)
     assert len(page.sent()) == 1
     page.fill(quantity="2")
     page.browser.press("Enter", 13, "\r")
@@ -93,7 +95,7 @@ def test_a_double_click_or_a_held_enter_sends_one_order(page: Page):
     page.browser.press("Enter", 13, "\r")
     page.browser.until("document.querySelector('#result.problem') !== null")
     page.hold_enter()
-    page.browser.click(SEND, count=2)
+    page.browser.click(SEND_BUTTON, count=2)
     assert (len(page.sent()), len(page.orders())) == (3, 2)
 
 
@@ -112,7 +114,7 @@ def test_another_instrument_starts_with_an_empty_form(page: Page):
     page.fill(price="67000", quantity="1", stop_price="67100", display_quantity="0.5")
     page.browser.run("(choice => (choice.value = 'OAK', choice.onchange()))(document.querySelector('#instrument'))")
     assert page.browser.run("[...document.querySelectorAll('#ticket [inputmode]')].map((f) => f.value)") == [""] * 5
-    assert (page.text(SEND).strip(), page.text("#value")) == ("Buy OAK", "")
+    assert (page.text(SEND_BUTTON).strip(), page.text("#value")) == ("Buy OAK", "")
 
 
 def test_the_submit_button_shows_the_collapsed_order_terms(page: Page):
@@ -121,14 +123,14 @@ def test_the_submit_button_shows_the_collapsed_order_terms(page: Page):
     page.browser.click("[name=post_only]")
     page.browser.click("#ticket summary")
     expected = "Buy 1 BTC/USD at 67,200 stop 67,100 · display 0.5 · minimum 0.25 · post only"
-    assert " ".join(page.text(SEND).split()) == expected
+    assert " ".join(page.text(SEND_BUTTON).split()) == expected
 
 
 def test_the_value_is_exact_and_shown_before_the_order_is_sent(page: Page):
     page.fill(price="67000.07", quantity="98765.43210987")
     assert page.text("#value") == "Value 6,617,290,864.9415376909"
     page.fill(quantity="1,5")
-    page.browser.click(SEND)
+    page.browser.click(SEND_BUTTON)
     assert (page.text("#value"), page.sent()) == ("", [])
     page.browser.run("document.querySelector('[value=market]').click()")
     page.fill(quantity="0.1")  # 0.07654322 at 67,002.50, the rest at 67,005.00
@@ -137,7 +139,7 @@ def test_the_value_is_exact_and_shown_before_the_order_is_sent(page: Page):
     assert page.text("#value").startswith("Value unknown")
 
 
-def test_cancel_all_asks_first(page: Page):
+def test_cancel_all_asks_for_confirmation(page: Page):
     place_wide_orders(page.venue)
     page.await_rows(3)
     page.browser.click("#cancel-all")
@@ -155,7 +157,7 @@ def test_an_order_whose_response_is_unreadable_is_placed_once(page: Page, status
     page.browser.run(f"overrides = {json.dumps([[True, status, body], throttled])}")
     page.fill(price="60000", quantity="1")
     for response in ("The outcome is unknown", "Slow down. The outcome is unknown", "is in the book"):
-        page.browser.click(SEND)
+        page.browser.click(SEND_BUTTON)
         page.await_text("#result", response)
     assert len(page.orders()) == 1
 

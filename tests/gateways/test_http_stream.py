@@ -84,7 +84,7 @@ def test_a_client_reconnects_after_a_crash_of_the_gateway_and_misses_nothing(htt
 
 
 @pytest.mark.parametrize(("query", "first"), [("?after=1&after=2", {}), ("", {"after": 1})])
-def test_an_instruction_that_the_stream_would_ignore_is_refused(web: HttpClient, query: str, first: dict[str, int]):
+def test_a_parameter_that_the_stream_would_ignore_is_refused(web: HttpClient, query: str, first: dict[str, int]):
     with stream(web, query, who="") as client:
         with suppress(ConnectionClosed):
             client.send(json.dumps({"key": KEYS["alice"], **first}))

@@ -32,6 +32,7 @@ FIX_CLIENTS = '[client.FIRM]\nuser = "firm"\n[client.GONE]\nuser = "gone"\n[clie
 
 
 def key(name: str, who: str, user: str = "") -> str:
+    """Return the configuration table of the HTTP key `name`, whose secret is that of the test client `who`."""
     return f'[key.{name}]\nhash = "{hash_of(KEYS[who])}"\n' + (f'user = "{user}"\n' if user else "")
 
 
@@ -89,12 +90,12 @@ def running_exchange(folder: Path, *keys: str, node_options: tuple[str, ...] = (
     list_users(folder, *ROLES)
     (folder / "fix.toml").write_text(GATEWAY_VENUE + FIX_CLIENTS)
     (folder / "http.toml").write_text(GATEWAY_VENUE + "".join(keys))
-    trust = ("--key-file", str(folder / "venue.key"), "--users", str(folder / "users.toml"))
+    auth_options = ("--key-file", str(folder / "venue.key"), "--users", str(folder / "users.toml"))
     with ExitStack() as stack:
-        node = stack.enter_context(NodeProcess(folder, options=(*SMALL_SEGMENTS, *trust, *node_options)))
+        node = stack.enter_context(NodeProcess(folder, options=(*SMALL_SEGMENTS, *auth_options, *node_options)))
         assert node.venue is not None
         aeron_dir = node.venue.aeron_dir
-        stack.enter_context(RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir, options=trust))
+        stack.enter_context(RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir, options=auth_options))
         with node.client(key_file=folder / "venue.key") as operator:
             administer(operator, instrument())
         fix = stack.enter_context(GatewayProcess(aeron_dir, "--config", str(folder / "fix.toml")))

@@ -20,6 +20,7 @@ INSTRUMENTS = 3
 OWNER_FIELDS = {"session", "session_epoch", "account", "cl_ord_id", "orig_cl_ord_id", "user", "number", "instance"}
 PUBLIC_TEMPLATES = range(90, 104)
 MARKER = 0x5EC2E7_0000_0001
+"""The first client order id. Its upper half is a byte pattern that must not appear in any packet."""
 
 
 @pytest.fixture(scope="module")
@@ -94,7 +95,7 @@ def test_every_update_has_a_seq_and_the_last_of_a_command_is_flagged(journal: Pa
     updates = books.updates()
     assert (updates["seq"] > 0).all()
     ends = np.flatnonzero(np.diff(updates["seq"].astype(np.int64)))
-    assert (updates["flags"][ends] & 1 == 1).all()
+    assert (updates["flags"][ends] & 1 == 1).all()  # MarketFlags.END_OF_EVENT
     assert not (updates["flags"][np.setdiff1d(np.arange(len(updates) - 1), ends)] & 1).any()
 
 

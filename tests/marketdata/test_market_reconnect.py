@@ -56,10 +56,10 @@ def test_a_suspended_receiver_resumes_after_its_driver_has_timed_it_out(tmp_path
             assert process.stdout is not None
             assert process.stdout.readline() == "current\n"
             venue.trade(1_000)
-            before = clients(aeron_dir)
+            before = client_count(aeron_dir)
             process.send_signal(signal.SIGSTOP)
             venue.trade(2_000, seed=2)
-            wait_for(lambda: clients(aeron_dir) < before)
+            wait_for(lambda: client_count(aeron_dir) < before)
             number = venue.next_number()
             process.send_signal(signal.SIGCONT)
             output, _ = process.communicate(f"{number}\n", timeout=30)
@@ -71,7 +71,7 @@ def test_a_suspended_receiver_resumes_after_its_driver_has_timed_it_out(tmp_path
     assert (result["next_number"], result["skipped"], result["in_order"]) == (number, 0, True)
 
 
-def clients(aeron_dir: str) -> int:
+def client_count(aeron_dir: str) -> int:
     """Return the number of the driver's clients."""
     with CncFile(aeron_dir) as file:
         return len(file.counters.find(HEARTBEAT_TYPE_ID))

@@ -7,7 +7,7 @@ from seriatim.marketdata import Receiver
 from tests.bus.bus_help import wait_for
 from tests.marketdata.market_help import market, publisher_counters
 
-NO_CYCLE = ("--snapshot-interval", "3600")
+NO_SNAPSHOT_CYCLE = ("--snapshot-interval", "3600")
 REQUESTERS_MAX = 64
 
 
@@ -23,7 +23,7 @@ def test_a_gap_that_is_being_filled_is_requested_once(tmp_path: Path, aeron_dir:
 
 
 def test_idle_requesters_are_evicted_for_new_ones(tmp_path: Path, aeron_dir: str):
-    with market(tmp_path, aeron_dir, *NO_CYCLE) as venue, ExitStack() as stack:
+    with market(tmp_path, aeron_dir, *NO_SNAPSHOT_CYCLE) as venue, ExitStack() as stack:
         venue.trade(100)
         venue.next_number()
         for _ in range(REQUESTERS_MAX + 3):
@@ -33,7 +33,7 @@ def test_idle_requesters_are_evicted_for_new_ones(tmp_path: Path, aeron_dir: str
 
 
 def test_a_disconnected_requester_is_released_at_once(tmp_path: Path, aeron_dir: str):
-    with market(tmp_path, aeron_dir, *NO_CYCLE) as venue:
+    with market(tmp_path, aeron_dir, *NO_SNAPSHOT_CYCLE) as venue:
         with Receiver(aeron_dir=aeron_dir) as receiver:
             venue.check(receiver)
             wait_for(lambda: publisher_counters(aeron_dir)["requesters"] == 1)
@@ -41,8 +41,8 @@ def test_a_disconnected_requester_is_released_at_once(tmp_path: Path, aeron_dir:
 
 
 def test_snapshots_in_flight_are_not_requested_again(tmp_path: Path, aeron_dir: str):
-    slow = ("--requester-mib-per-s", "1")
-    with market(tmp_path, aeron_dir, *NO_CYCLE, *slow) as venue:
+    rate_limit = ("--requester-mib-per-s", "1")
+    with market(tmp_path, aeron_dir, *NO_SNAPSHOT_CYCLE, *rate_limit) as venue:
         venue.trade(150_000)  # the snapshot takes over three seconds at this rate
         with Receiver(aeron_dir=aeron_dir) as receiver:
             venue.check(receiver, 60.0)

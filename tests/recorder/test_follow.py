@@ -47,14 +47,14 @@ def test_followers_join_and_stay_without_a_gap_or_a_repeat_under_load_and_kills(
                 followers["remote order"] = seriatim.follow(1, "order", **remote)
                 followers["remote events"] = seriatim.follow(1, "events", **remote)
                 rows: dict[str, list[np.ndarray]] = {source: [] for source in followers}
-                late: list[Follower] = []
+                late_joiners: list[Follower] = []
                 for iteration in range(40):
                     client.send(flow(iteration, 500, first_id=1 + 500 * iteration))
                     client.poll()
                     if iteration == 20:
                         venue.kill()
                         venue.start()
-                        late = [start(tmp_path, "order", 5_000), start(tmp_path, "events of the log", 3_000)]
+                        late_joiners = [start(tmp_path, "order", 5_000), start(tmp_path, "events of the log", 3_000)]
                     if iteration == 30:
                         recorder.kill()
                         recorder.start()
@@ -67,7 +67,7 @@ def test_followers_join_and_stay_without_a_gap_or_a_repeat_under_load_and_kills(
                     source: np.concatenate([*rows[source], take_until(follow, end)])
                     for source, follow in followers.items()
                 }
-                joined = [take_until(follow, end) for follow in late]
+                joined = [take_until(follow, end) for follow in late_joiners]
     all_events = replayed_events(journal)
     for source in ("order", "remote order"):
         assert received[source]["seq"].tolist() == list(range(1, end + 1))

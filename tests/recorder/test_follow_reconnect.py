@@ -76,7 +76,7 @@ def test_a_follower_does_not_switch_to_another_journal(recorded: Path, tmp_path:
                 recorder.start()
                 recorder.wait_for("found the media driver")
                 end = journal_end(recorded / "journal")
-                assert take_until(follow, end)["seq"][-1] <= end  # the right one is back
+                assert take_until(follow, end)["seq"][-1] <= end  # the original recorder is back
 
 
 def test_a_recorder_logs_why_it_cannot_serve_a_follower(copied: Path, aeron_dir: str):

@@ -27,7 +27,8 @@ from tests.recorder.recorder_help import logged, make_journal, record_once, repl
 POSITIONS = pytest.mark.parametrize("position", [0, 1, -1], ids=["oldest", "middle", "newest"])
 
 
-def lose(folder: Path, position: int) -> Path:
+def lose_segment(folder: Path, position: int) -> Path:
+    """Delete the journal's segment at this position, and return the journal's directory."""
     path = folder / "journal"
     segment_path(path, scan(path).segments[position]).unlink()
     return path
@@ -35,7 +36,7 @@ def lose(folder: Path, position: int) -> Path:
 
 @POSITIONS
 def test_every_reader_refuses_an_incomplete_journal_and_changes_nothing(venue_folder: Path, position: int):
-    path, no_driver = lose(venue_folder, position), str(venue_folder / "no-driver")
+    path, no_driver = lose_segment(venue_folder, position), str(venue_folder / "no-driver")
     before = file_contents(venue_folder)
     for command, *arguments in (
         (journal.command, "dump", path, "--count", 1),
@@ -67,14 +68,14 @@ def test_every_reader_refuses_an_incomplete_journal_and_changes_nothing(venue_fo
 def test_a_salvage_shows_all_messages_that_are_left(venue_folder: Path, position: int):
     segments = json.loads(run_journal("info", venue_folder / "journal", "--json"))["segments"]
     segments.pop(position)
-    lines = run_journal("dump", lose(venue_folder, position), "--salvage", "--raw", "--json").splitlines()
+    lines = run_journal("dump", lose_segment(venue_folder, position), "--salvage", "--raw", "--json").splitlines()
     remaining_seqs = [seq for segment in segments for seq in range(segment["first_seq"], segment["last_seq"] + 1)]
     assert [json.loads(line)["seq"] for line in lines] == remaining_seqs
 
 
 def test_a_venue_continues_from_a_salvage_with_a_snapshot_after_the_gap(venue_folder: Path):
     intact_state = json.loads(run_journal("state", venue_folder / "journal", "--json"))
-    run_journal("backup", lose(venue_folder, 1), venue_folder / "copy", "--salvage")
+    run_journal("backup", lose_segment(venue_folder, 1), venue_folder / "copy", "--salvage")
     assert json.loads(run_journal("state", venue_folder / "copy", "--json"))["state_hash"] == intact_state["state_hash"]
     assert started(venue_folder / "copy")[0]["seq"] > intact_state["seq"]
 
@@ -84,7 +85,7 @@ def test_a_salvage_ignores_snapshots_that_do_not_load(venue_folder: Path):
     gap = scan(path).segments[1]
     for index in scan(path).snapshots:
         snapshot_path(path, index).write_bytes(snapshot_path(path, index).read_bytes()[:-10])
-    run_journal("backup", lose(venue_folder, 1), venue_folder / "copy", "--salvage")
+    run_journal("backup", lose_segment(venue_folder, 1), venue_folder / "copy", "--salvage")
     assert json.loads(run_journal("state", venue_folder / "copy", "--json"))["index"] == gap - 1
 
 
@@ -110,11 +111,12 @@ def test_after_a_restore_the_events_that_the_journal_lacks_are_set_aside(tmp_pat
 
 
 def recover(path: Path, log: Path) -> None:
+    """Run a recorder until it has caught up with the journal at `path`."""
     with Recorder(RecorderConfig(journal=path, log=log, aeron_dir=str(log / "no-driver"))) as recorder:
         recorder.catch_up()
 
 
-def test_a_log_that_begins_later_is_set_aside_though_the_journal_is_as_long(venue_folder: Path):
+def test_a_log_that_begins_later_is_set_aside_even_if_the_journal_covers_it(venue_folder: Path):
     path, archive, log = venue_folder / "journal", venue_folder / "archive", venue_folder / "late"
     run_journal("truncate", path, "--archive", archive)
     recover(path, log)

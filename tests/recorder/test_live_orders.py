@@ -22,12 +22,12 @@ from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all
 from tests.recorder.recorder_help import record_once, running
 
-SEEN = ["cl_ord_id", "side", "price", "stop_price", "quantity", "filled", "average_price"]
+COMPARED_COLUMNS = ["cl_ord_id", "side", "price", "stop_price", "quantity", "filled", "average_price"]
 
 
 def rows(orders: np.ndarray) -> list[tuple[Any, ...]]:
     """The columns that matter to a client."""
-    return orders[SEEN].tolist()
+    return orders[COMPARED_COLUMNS].tolist()
 
 
 def test_a_client_gets_its_live_orders_as_the_venue_has_them(tmp_path: Path, aeron_dir: str):

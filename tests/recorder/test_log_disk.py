@@ -10,7 +10,7 @@ from tests.recorder.recorder_help import make_journal
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 
-HELP = """
+PRELUDE = """
 import contextlib, os, sys
 from pathlib import Path
 import numpy as np
@@ -20,7 +20,7 @@ from seriatim.recorder.event_log import EventLog, EventLogWriter, encode_record
 from seriatim.journal.format.layout import lock_path, segment_path
 from seriatim.recorder.builder.log_builder import RecordPosition
 
-disk, aside = Path(sys.argv[1]), Path(sys.argv[2])
+disk, outside = Path(sys.argv[1]), Path(sys.argv[2])
 log, filler = disk / "log", disk / "filler"
 
 def fill_up():
@@ -63,9 +63,9 @@ assert np.bincount(seqs.astype(int))[2:].tolist() == [1_000 + 37 * step for step
 SPACE_FREED_IN_TIME = """
 from seriatim.journal.storage import environment
 
-def probe(*where):
+def probe(*arguments):
     filler.unlink()  # as if by another process, between the short write and the probe
-    return probe_space(*where)
+    return probe_space(*arguments)
 
 probe_space, environment.probe_space = environment.probe_space, probe
 writer = EventLogWriter(log, cluster_id=b"a" * 16)
@@ -108,11 +108,11 @@ from tests.recorder.recorder_help import RecorderProcess, replayed_events
 
 fill_up()
 free_space(int(sys.argv[3]))
-recorder = RecorderProcess(aside / "journal", log, str(disk / "no-driver"), "--once")
+recorder = RecorderProcess(outside / "journal", log, str(disk / "no-driver"), "--once")
 recorder.start()
 recorder.wait_for("waits for room")
-begun = time.monotonic()
-while time.monotonic() < begun + 2:  # meanwhile it must not report that it has caught up
+started_at = time.monotonic()
+while time.monotonic() < started_at + 2:  # meanwhile it must not report that it has caught up
     assert not recorder.logged("caught up") and recorder.process.poll() is None, recorder.log_lines
     time.sleep(0.05)
 filler.unlink()
@@ -120,7 +120,7 @@ recorder.wait()
 assert recorder.logged("has room again") and recorder.logged("caught up")
 with EventLog(log) as events:
     rows = np.concatenate([batch.rows for batch in events.range(1, events.next_seq)])
-assert np.array_equal(rows, replayed_events(aside / "journal"))
+assert np.array_equal(rows, replayed_events(outside / "journal"))
 """
 
 
@@ -140,7 +140,7 @@ def run(tmp_path: Path, scenario: str, *arguments: str) -> None:
     """Run a scenario on a 16 MiB file system."""
     disk = tmp_path / "disk"
     disk.mkdir()
-    result = on_a_small_disk(disk, "-c", HELP + scenario, str(disk), *arguments)
+    result = on_a_small_disk(disk, "-c", PRELUDE + scenario, str(disk), *arguments)
     assert result.returncode == 0, result.stdout + result.stderr
 
 

@@ -84,12 +84,12 @@ def venue(tmp_path: Path, aeron_dir: str) -> Iterator[SupervisedNode]:
         yield venue
 
 
-def resting(venue: SupervisedNode) -> tuple[int, int]:
+def rest_orders(venue: SupervisedNode) -> tuple[int, int]:
     """Create a session with resting orders. Return its id and its last event number."""
     with Client(venue.client_config()) as maker:
         maker.call(instrument())
-        for name in range(1, ORDERS + 1):
-            maker.call(order(name, Side.SELL, 100 + name, 1))
+        for cl_ord_id in range(1, ORDERS + 1):
+            maker.call(order(cl_ord_id, Side.SELL, 100 + cl_ord_id, 1))
         return maker.session, maker.last_event.number
 
 
@@ -97,7 +97,7 @@ def resting(venue: SupervisedNode) -> tuple[int, int]:
 def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
     venue: SupervisedNode, tmp_path: Path, is_recorded: bool
 ):
-    session, last_event = resting(venue)
+    session, last_event = rest_orders(venue)
     assert last_event == ORDERS + 1
     with ExitStack() as stack:
         if is_recorded:
@@ -107,8 +107,8 @@ def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
         maker = stack.enter_context(Maker(venue.aeron_dir, session, last_event, IPC if is_recorded else ""))
 
         def trade(count: int) -> None:
-            for name in range(taker.next_number, taker.next_number + count):
-                assert taker.call(order(name, Side.BUY, 1_000, 1))["kind"].tolist()
+            for cl_ord_id in range(taker.next_number, taker.next_number + count):
+                assert taker.call(order(cl_ord_id, Side.BUY, 1_000, 1))["kind"].tolist()
 
         def all_received() -> bool:
             return len(maker.numbers("filled")) + sum(maker.numbers("missed")) >= taker.next_number - 1
@@ -139,7 +139,7 @@ def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
         assert missed >= 20, "while it was paused, and when it was dead"
 
 
-def take(client: Client, count: int) -> np.ndarray:
+def poll_events(client: Client, count: int) -> np.ndarray:
     """The next `count` events."""
     events = np.zeros(0, EVENT)
 
@@ -199,15 +199,15 @@ def test_a_client_that_passes_its_last_event_gets_the_later_ones(tmp_path: Path,
         with Client(config) as taker:
             with Client(config) as maker:
                 maker.call(instrument())
-                for name in (1, 2, 3):
-                    maker.call(order(name, Side.SELL, 100, 1))
+                for cl_ord_id in (1, 2, 3):
+                    maker.call(order(cl_ord_id, Side.SELL, 100, 1))
                 session, last_event = maker.session, maker.last_event
             assert last_event == (4, 0)
-            for name in (1, 2):
-                taker.call(order(name, Side.BUY, 100, 1))
+            for cl_ord_id in (1, 2):
+                taker.call(order(cl_ord_id, Side.BUY, 100, 1))
             with Client(config, session=session, last_event=last_event) as maker:
                 taker.call(order(3, Side.BUY, 100, 1))
-                fills = take(maker, 3)
+                fills = poll_events(maker, 3)
                 assert fills["cl_ord_id"].tolist() == [1, 2, 3]
                 assert (fills["kind"] == EventKind.FILLED).all()
                 assert fills["liquidity"].tolist() == [1, 1, 1]
@@ -237,14 +237,14 @@ def test_a_user_can_read_its_own_events_but_not_another_users(tmp_path: Path, ae
     def client(user: str, **options: Any) -> Client:
         return Client(ClientConfig(aeron_dir=aeron_dir, user=user, key=keys[user], recorder=IPC), **options)
 
-    with running(tmp_path, aeron_dir, key=keys[""], users=users), client("") as venue:
-        venue.call(instrument())
+    with running(tmp_path, aeron_dir, key=keys[""], users=users), client("") as operator:
+        operator.call(instrument())
         with client("desk") as desk:
             desk.call(order(1, Side.SELL, 100, 1))
             session = desk.session
-        venue.call(order(1, Side.BUY, 100, 1))
+        operator.call(order(1, Side.BUY, 100, 1))
         with client("desk", session=session, last_event=0) as desk:
-            assert take(desk, 2)["kind"].tolist() == [EventKind.ACCEPTED, EventKind.FILLED]
+            assert poll_events(desk, 2)["kind"].tolist() == [EventKind.ACCEPTED, EventKind.FILLED]
         unauthorized = Missed(client("rival").config, session, LastEvent(0), 2, 0, copies=False)
         row = wait_for(lambda: rows if len(rows := unauthorized.poll()) else None)
         assert (row["quantity"][0], row["reason"][0]) == (2, MissedReason.REFUSED)
@@ -253,16 +253,16 @@ def test_a_user_can_read_its_own_events_but_not_another_users(tmp_path: Path, ae
 def test_a_gateway_reads_the_missed_events_of_the_users_it_acts_for(tmp_path: Path, aeron_dir: str):
     keys = {"": b"venue", "desk": b"desk's", "fix": b"gateway's"}
     users = User("desk", keys["desk"], Roles.TRADE), User("fix", keys["fix"], Roles.TRADE | Roles.GATEWAY)
-    client = {name: ClientConfig(aeron_dir=aeron_dir, user=name, key=key, recorder=IPC) for name, key in keys.items()}
-    with running(tmp_path, aeron_dir, key=keys[""], users=users), Client(client[""]) as venue:
-        venue.call(instrument())
-        with Client(client["desk"], name="one") as desk:
+    configs = {name: ClientConfig(aeron_dir=aeron_dir, user=name, key=key, recorder=IPC) for name, key in keys.items()}
+    with running(tmp_path, aeron_dir, key=keys[""], users=users), Client(configs[""]) as operator:
+        operator.call(instrument())
+        with Client(configs["desk"], name="one") as desk:
             desk.call(order(1, Side.SELL, 100, 1))
-        venue.call(order(1, Side.BUY, 100, 1))
-        with Client(client["fix"], name="one", on_behalf_of="desk", last_event=0) as gateway:
-            assert take(gateway, 2)["kind"].tolist() == [EventKind.ACCEPTED, EventKind.FILLED]
+        operator.call(order(1, Side.BUY, 100, 1))
+        with Client(configs["fix"], name="one", on_behalf_of="desk", last_event=0) as gateway:
+            assert poll_events(gateway, 2)["kind"].tolist() == [EventKind.ACCEPTED, EventKind.FILLED]
             assert not len(gateway.orders().orders)
-        operator_query = Missed(client["fix"], venue.session, LastEvent(0), 2, 0, copies=False)
+        operator_query = Missed(configs["fix"], operator.session, LastEvent(0), 2, 0, copies=False)
         row = wait_for(lambda: rows if len(rows := operator_query.poll()) else None)
         assert (row["quantity"][0], row["reason"][0]) == (2, MissedReason.REFUSED), "nobody acts for the operator"
 
@@ -276,7 +276,7 @@ def test_a_drop_copy_session_is_notified_of_missed_copies(tmp_path: Path, aeron_
             drop_copy.close()
             desk.call(order(1))
             drop_copy.connect()
-            row = take(drop_copy, 1)[0]
+            row = poll_events(drop_copy, 1)[0]
             assert (row["kind"], row["quantity"], row["reason"]) == (EventKind.EVENTS_MISSED, 0, MissedReason.COPIES)
             assert drop_copy.last_event.number == 1, "copies do not use the recipient's event numbers"
 
@@ -315,19 +315,21 @@ def test_sequential_reads_open_each_segment_only_a_few_times(recorded: Path, mon
 
 
 def test_a_client_with_rolled_back_events_learns_the_first_one(tmp_path: Path):
-    """The log has events of two epochs. A client that saw a second-epoch event number in the first saw a lost event."""
+    """The log has events of two epochs. A client that reports, for the first epoch, an event number that the log has
+    only in the second has seen an event that was rolled back.
+    """
     journal, log = tmp_path / "journal", tmp_path / "log"
     with (
         SupervisedNode(journal, options=SMALL_SEGMENTS) as venue,
         Client(venue.client_config(timeout_s=30.0)) as client,
     ):
         client.call(instrument())
-        for name in range(1, 5):
-            client.call(order(name))
+        for cl_ord_id in range(1, 5):
+            client.call(order(cl_ord_id))
         venue.stop()
         venue.start()
-        for name in range(5, 10):
-            client.call(order(name))
+        for cl_ord_id in range(5, 10):
+            client.call(order(cl_ord_id))
         session = client.session
         venue.stop()
     record_once(journal, log)
@@ -348,7 +350,7 @@ def test_a_client_with_rolled_back_events_learns_the_first_one(tmp_path: Path):
             delivered = []
             while not source.is_complete:
                 delivered += map(decode, source.messages(2))
-            assert sum(head.rows for head in delivered) == to_event - last_seen
+            assert sum(header.rows for header in delivered) == to_event - last_seen
         with pytest.raises(LogRewound) as rewound:
             query(5, 3, 1).messages(100)
         assert rewound.value.seq == 4, "fewer events than it has"
@@ -358,20 +360,20 @@ def test_a_client_with_rolled_back_events_learns_the_first_one(tmp_path: Path):
 def test_many_sessions_of_a_link_catch_up_a_few_at_a_time(
     venue: SupervisedNode, tmp_path: Path, is_recorded: bool, monkeypatch: pytest.MonkeyPatch
 ):
-    lines: list[RecorderLine] = []
+    connections: list[RecorderLine] = []
     peak_connections = 0
 
     class Counted(RecorderLine):
         def __init__(self, *arguments: Any) -> None:
             nonlocal peak_connections
             super().__init__(*arguments)
-            lines.append(self)
-            peak_connections = max(peak_connections, len(lines))
+            connections.append(self)
+            peak_connections = max(peak_connections, len(connections))
 
         def close(self) -> None:
             super().close()
-            if self in lines:
-                lines.remove(self)
+            if self in connections:
+                connections.remove(self)
 
     monkeypatch.setattr(recorder_query, "RecorderLine", Counted)
     count = 3 * CATCHING_UP_MAX
@@ -383,9 +385,8 @@ def test_many_sessions_of_a_link_catch_up_a_few_at_a_time(
         with Link(venue.client_config()) as link:
             sessions = [session.session for session in link.sessions(count) if len(session.call(order(1, price=100)))]
         taker.call(order(1, Side.SELL, 100, 10 * count))
-        with Link(
-            venue.client_config(recorder=IPC if is_recorded else None)
-        ) as link:  # an explicit recorder is waited for
+        # An explicitly configured recorder is waited for.
+        with Link(venue.client_config(recorder=IPC if is_recorded else None)) as link:
             missing = {session: link.session(session, last_event=1) for session in sessions}
 
             def all_received() -> bool:

@@ -91,8 +91,8 @@ def test_lag_is_published_in_counters(recorded: Path, tmp_path: Path, aeron_dir:
         recorder.wait_for("caught up")
         seq = replayed(recorded / "journal").seq
         wait_for(lambda: recorder_counters(aeron_dir).get("recorder seq") == seq)
-        received = recorder_counters(aeron_dir)
-        assert (received["recorder behind seq"], received["recorder behind ns"], received["followers"]) == (0, 0, 0)
+        values = recorder_counters(aeron_dir)
+        assert (values["recorder behind seq"], values["recorder behind ns"], values["followers"]) == (0, 0, 0)
 
 
 def test_a_second_recorder_on_one_log_is_refused(recorded: Path, tmp_path: Path, aeron_dir: str):

@@ -48,10 +48,10 @@ def test_events_and_commands_arrive_complete_from_any_position(serving: str, rec
     seq = int(position["seq"])
     for from_seq, from_index in ((1, 0), (seq, 1)):
         with seriatim.follow(from_seq, "events", channel=IPC, aeron_dir=aeron_dir, from_index=from_index) as follow:
-            rest = (all_events["seq"] > from_seq) | (
+            is_expected = (all_events["seq"] > from_seq) | (
                 (all_events["seq"] == from_seq) & (all_events["index"] >= from_index)
             )
-            assert np.array_equal(take_until(follow, end), all_events[rest])
+            assert np.array_equal(take_until(follow, end), all_events[is_expected])
             assert follow.end_seq == end
     with seriatim.follow(seq, channel=IPC, aeron_dir=aeron_dir) as follow:
         assert take_until(follow, end)["seq"].tolist() == list(range(seq, end + 1))

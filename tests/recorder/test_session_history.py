@@ -29,7 +29,8 @@ from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, wait_for
 from tests.files import flip_last
 from tests.recorder.recorder_help import RecorderProcess, record_once, running
 
-HEAD = struct.Struct("<QII")
+COMMAND_HEADER = struct.Struct("<QII")
+"""The header of a command body: its seq, its length, and padding."""
 
 
 class Collected:
@@ -46,10 +47,10 @@ class Collected:
         assert events.flags.aligned, "native code reads them in place"
         self.rows = np.concatenate((self.rows, events))
         while commands:
-            seq, length, zero = HEAD.unpack_from(commands)
+            seq, length, zero = COMMAND_HEADER.unpack_from(commands)
             assert zero == 0
-            self.bodies[seq] = bytes(commands[HEAD.size : HEAD.size + length])
-            commands = commands[HEAD.size + -(-length // 8) * 8 :]
+            self.bodies[seq] = bytes(commands[COMMAND_HEADER.size : COMMAND_HEADER.size + length])
+            commands = commands[COMMAND_HEADER.size + -(-length // 8) * 8 :]
 
     def gateway_fields(self) -> list[bytes]:
         """For each event, the gateway fields at the end of the command that it responds to."""
@@ -128,7 +129,7 @@ def test_each_event_comes_with_its_command_even_after_truncation(tmp_path: Path)
 
 
 def test_queries_reuse_one_connection_while_the_recorder_lives(tmp_path: Path, aeron_dir: str):
-    lines, received = RecorderLines(), Collected()
+    pool, received = RecorderLines(), Collected()
     with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
         config = venue.client_config(recorder=IPC)
         with Client(config) as client, RecorderProcess(venue.journal, tmp_path / "log", aeron_dir) as recorder:
@@ -136,15 +137,15 @@ def test_queries_reuse_one_connection_while_the_recorder_lives(tmp_path: Path, a
                 client.call(order(cl_ord_id))
             used = set()
             for event in range(1, 6):
-                wait_for(SessionHistory(config, client.session, event, event, received, lines=lines).poll)
-                used.add(line := lines.take())
-                assert line is not None
-                lines.give(line)
+                wait_for(SessionHistory(config, client.session, event, event, received, lines=pool).poll)
+                used.add(connection := pool.take())
+                assert connection is not None
+                pool.give(connection)
             assert (len(used), len(received.rows)) == (1, 5)
             recorder.stop()
             recorder.start()
-            wait_for(SessionHistory(config, client.session, 1, 1, received, lines=lines).poll)
-    lines.close()
+            wait_for(SessionHistory(config, client.session, 1, 1, received, lines=pool).poll)
+    pool.close()
 
 
 def test_a_damaged_command_is_never_returned_and_is_rebuilt(tmp_path: Path):
