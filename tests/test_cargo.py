@@ -17,7 +17,7 @@ def test_the_tests_of_the_rust_crates_pass():
         pytest.skip("cargo is not installed")
     command = ["cargo", "test", "--locked", "--quiet", "--workspace", "--tests"]  # there are no doc tests
     environment = {**os.environ, "CARGO_INCREMENTAL": "0"}  # it slows a first build
-    done = subprocess.run(
+    result = subprocess.run(
         command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False
     )
-    assert done.returncode == 0, done.stdout + done.stderr
+    assert result.returncode == 0, result.stdout + result.stderr

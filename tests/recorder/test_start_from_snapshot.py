@@ -24,7 +24,7 @@ from tests.recorder.recorder_help import (
     started,
 )
 
-HASHES = ("seq", "outcome_hash", "state_hash")
+STATE_KEYS = ("seq", "outcome_hash", "state_hash")
 
 
 def test_a_node_starts_from_the_newest_valid_snapshot_and_warns_of_damaged_ones(venue_folder: Path):
@@ -46,23 +46,23 @@ def test_a_node_starts_from_the_newest_valid_snapshot_and_warns_of_damaged_ones(
     assert replay_from(log_lines) == 0
     assert end["seq"] > state["seq"] > initial_state["seq"]
     assert second < newest
-    assert {name: journal_state(journal)[name] for name in HASHES} == {name: end[name] for name in HASHES}
+    assert {name: journal_state(journal)[name] for name in STATE_KEYS} == {name: end[name] for name in STATE_KEYS}
 
 
 def test_a_snapshot_of_a_lost_tail_is_skipped_and_eventually_deleted(venue_folder: Path):
-    journal, early = venue_folder / "journal", venue_folder / "early"
-    shutil.copytree(journal, early)
+    journal, shorter = venue_folder / "journal", venue_folder / "early"
+    shutil.copytree(journal, shorter)
     make_journal(journal, 1_000)
     write_snapshot(journal)
     lost = scan(journal).snapshots[-1]
-    shutil.copy2(snapshot_path(journal, lost), snapshot_path(early, lost))
-    _, log_lines = started(early)
+    shutil.copy2(snapshot_path(journal, lost), snapshot_path(shorter, lost))
+    _, log_lines = started(shorter)
     assert "ends before it" in next(line["error"] for line in log_lines if line["event"] == "snapshot skipped")
     for _ in range(3):
-        make_journal(early, 10)
-        write_snapshot(early)
-    assert lost not in scan(early).snapshots
-    assert len(scan(early).snapshots) >= 3
+        make_journal(shorter, 10)
+        write_snapshot(shorter)
+    assert lost not in scan(shorter).snapshots
+    assert len(scan(shorter).snapshots) >= 3
 
 
 def test_a_recorder_takes_snapshots_and_starts_from_them(tmp_path: Path, aeron_dir: str):
@@ -86,5 +86,5 @@ def test_a_recorder_takes_snapshots_and_starts_from_them(tmp_path: Path, aeron_d
             wait_for(lambda: journal_state(journal)["seq"] == EventLog(log_folder).next_seq - 1)
             result = recorder.stop()
     state = journal_state(journal)
-    assert {name: f"{result[name]}" for name in HASHES} == {name: f"{state[name]}" for name in HASHES}
+    assert {name: f"{result[name]}" for name in STATE_KEYS} == {name: f"{state[name]}" for name in STATE_KEYS}
     assert np.array_equal(logged(log_folder), replayed_events(journal))

@@ -31,7 +31,7 @@ from tests.recorder.recorder_help import (
     take_until,
 )
 
-HASHES = ("seq", "outcome_hash", "state_hash")
+STATE_KEYS = ("seq", "outcome_hash", "state_hash")
 log = Log("seriatim.test")
 
 
@@ -39,12 +39,12 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
     journal = venue_folder / "journal"
     initial_state, events = journal_state(journal), replayed_events(journal)
     oldest = scan(journal).snapshots[0]
-    done = truncate(journal, log, archive=venue_folder / "archive")
-    assert done.removed > 0
-    assert done.first_index == scan(journal).segments[0] <= oldest + 1
+    outcome = truncate(journal, log, archive=venue_folder / "archive")
+    assert outcome.removed > 0
+    assert outcome.first_index == scan(journal).segments[0] <= oldest + 1
     assert verify(journal).whole
     for state in (journal_state(journal), journal_state(venue_folder / "archive")):
-        assert [state[name] for name in HASHES] == [initial_state[name] for name in HASHES]
+        assert [state[name] for name in STATE_KEYS] == [initial_state[name] for name in STATE_KEYS]
     assert f"{journal_start(journal)}" in run_journal("dump", journal, "--count", 1, "--ticks")
     assert json.loads(run_journal("verify", journal, "--json"))["whole"]
     run_journal("info", journal)

@@ -13,7 +13,7 @@ from seriatim.tools.main import cli
 from seriatim.tools.supervisor.node import SupervisedNode
 
 PAGE = (Path(__file__).parents[2] / "docs/operations/administration.md").read_text()
-LINES = re.findall(r"^\| `seriatim admin (.*?)` \|", PAGE, re.MULTILINE)
+COMMAND_LINES = re.findall(r"^\| `seriatim admin (.*?)` \|", PAGE, re.MULTILINE)
 
 
 def test_admin_show_prints_the_output_on_the_page(tmp_path: Path):
@@ -46,7 +46,7 @@ def table_lines(text: str) -> list[str]:
     return [line.rstrip() for line in text.splitlines()[1:] if line.strip()]
 
 
-@pytest.mark.parametrize("line", LINES)
+@pytest.mark.parametrize("line", COMMAND_LINES)
 def test_every_command_line_on_the_page_parses(line: str):
     subcommand: click.Command = command
     words = line.split()
@@ -56,4 +56,4 @@ def test_every_command_line_on_the_page_parses(line: str):
 
 
 def test_every_group_is_on_the_page():
-    assert {line.split()[0] for line in LINES} == set(command.commands)
+    assert {line.split()[0] for line in COMMAND_LINES} == set(command.commands)

@@ -10,7 +10,7 @@ import pytest
 
 ROOT = Path(__file__).parents[2]
 PYTEST = (sys.executable, "-m", "pytest", "-q", "-p", "no:seriatim", "-p", "no:xdist")
-COUNTS_ITS_RUNS = """
+FLAKY_TEST_SOURCE = """
 from pathlib import Path
 
 import pytest
@@ -27,7 +27,8 @@ def test_that_passed():
 
 
 def fail_and_rerun(directory: Path, fails: set[int], listed: str) -> subprocess.CompletedProcess[str]:
-    (directory / "test_some.py").write_text(COUNTS_ITS_RUNS.replace("{fails}", str(fails)))
+    """Run tests that fail on the runs numbered in `fails`, then `.ci/again` with `listed` as the flaky test."""
+    (directory / "test_some.py").write_text(FLAKY_TEST_SOURCE.replace("{fails}", str(fails)))
     (directory / "pytest.ini").write_text("[pytest]\n")
     (directory / "flaky.txt").write_text(f"# a cause\n{listed}\n")
     options = {"cwd": directory, "capture_output": True, "text": True, "timeout": 60}

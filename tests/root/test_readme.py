@@ -15,7 +15,7 @@ from seriatim.tools.main import cli
 
 ROOT = Path(__file__).parents[2]
 TEXTS = [path.read_text() for path in pages().values()]
-NAMED_COMMAND = r"seriatim ((?:node|driver|demo|(?:flow|journal|bench) [a-z]+|admin [a-z]+(?: [a-z]+)?))"
+COMMAND_MENTION = r"seriatim ((?:node|driver|demo|(?:flow|journal|bench) [a-z]+|admin [a-z]+(?: [a-z]+)?))"
 
 
 @pytest.mark.parametrize("page", ["README", "guides/python-client"])
@@ -37,7 +37,7 @@ def test_the_package_description_has_only_valid_commands_and_absolute_links():
 
 
 def test_every_command_that_a_document_names_exists():
-    mentions = (words for text in TEXTS for words in re.findall(NAMED_COMMAND, text))
+    mentions = (words for text in TEXTS for words in re.findall(COMMAND_MENTION, text))
     mentioned = {tuple(words.split()) for words in mentions}
     assert ("journal", "state") in mentioned
     for words in sorted(mentioned):

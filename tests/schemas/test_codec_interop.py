@@ -37,7 +37,7 @@ def golden(name: str) -> dict[str, bytes]:
     return {title: bytes.fromhex(hexadecimal) for title, hexadecimal in (line.split(" ") for line in lines)}
 
 
-def named(messages: list[Message]) -> dict[str, Message]:
+def by_vector_name(messages: list[Message]) -> dict[str, Message]:
     return {f"{type(message).__name__}{index}": message for index, message in enumerate(messages)}
 
 
@@ -54,7 +54,7 @@ def test_python_writes_the_golden_bytes_and_reads_them_back(sample: Message) -> 
 
 
 def test_golden_vectors_of_the_other_schema_hold_in_python(coverage: ModuleType) -> None:
-    samples = named(coverage_samples(coverage))
+    samples = by_vector_name(coverage_samples(coverage))
     for name, data in golden("coverage.txt").items():
         assert samples[name].encode().hex() == data.hex()
         assert coverage.decode(data) == samples[name]

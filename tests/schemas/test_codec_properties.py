@@ -18,7 +18,7 @@ from seriatim.schemas.ir import read_ir
 from seriatim.schemas.json_text import json_text
 
 DYNAMIC = load(bundled_ir())
-relaxed = settings(deadline=None, suppress_health_check=[*HealthCheck], max_examples=60)  # pyright: ignore[reportArgumentType]
+lenient_settings = settings(deadline=None, suppress_health_check=[*HealthCheck], max_examples=60)  # pyright: ignore[reportArgumentType]
 
 
 @pytest.fixture(params=["bus", "coverage"])
@@ -35,7 +35,7 @@ def samples_of(schema: Schema, coverage: ModuleType) -> list[Message]:
     return SAMPLES if schema is bus.SCHEMA else coverage_samples(coverage)
 
 
-@relaxed
+@lenient_settings
 @given(data=st.data(), before=st.binary(max_size=9), after=st.binary(max_size=9))
 def test_any_values_round_trip_at_any_offset(schema: Schema, data: st.DataObject, before: bytes, after: bytes) -> None:
     message = data.draw(any_message(schema))
@@ -49,7 +49,7 @@ def test_any_values_round_trip_at_any_offset(schema: Schema, data: st.DataObject
     assert type(decoded)(**values).encode() == frame
 
 
-@relaxed
+@lenient_settings
 @given(data=st.data())
 def test_the_dynamic_decoder_agrees_with_generated_code(schema: Schema, dynamic: Schema, data: st.DataObject) -> None:
     message = data.draw(any_message(schema))
@@ -59,7 +59,7 @@ def test_the_dynamic_decoder_agrees_with_generated_code(schema: Schema, dynamic:
     assert json_text(decoded) == json_text(message) == json.dumps(message.as_json())
 
 
-@relaxed
+@lenient_settings
 @given(data=st.data())
 def test_numpy_sees_the_bytes_that_the_flyweight_wrote(schema: Schema, data: st.DataObject) -> None:
     message = data.draw(any_message(schema))
@@ -86,7 +86,7 @@ def read_all_fields(message: Message) -> None:
     message.as_json()
 
 
-@relaxed
+@lenient_settings
 @given(noise=st.binary(max_size=200))
 def test_random_bytes_give_a_message_or_a_codec_error(schema: Schema, dynamic: Schema, noise: bytes) -> None:
     for decoder in (schema, dynamic):
@@ -96,7 +96,7 @@ def test_random_bytes_give_a_message_or_a_codec_error(schema: Schema, dynamic: S
             assert str(error)  # noqa: PT017
 
 
-@settings(relaxed, max_examples=300)
+@settings(lenient_settings, max_examples=300)
 @given(data=st.data())
 def test_mutated_bytes_give_a_message_or_a_codec_error(
     schema: Schema, coverage: ModuleType, data: st.DataObject
@@ -116,7 +116,7 @@ def test_mutated_bytes_give_a_message_or_a_codec_error(
         assert error.message  # noqa: PT017
 
 
-@relaxed
+@lenient_settings
 @given(data=st.data())
 def test_a_mutated_ir_loads_or_is_a_codec_error(data: st.DataObject) -> None:
     ir = bytearray(bundled_ir())

@@ -50,19 +50,19 @@ class Workload:
                         self._busted.add(trade)
                 elif kind in ("change", "cancel"):
                     live = [entry["id"] for entry in self._request("GET", "/orders", who)]
-                    for order in self._random.sample(live, min(1, len(live))):
-                        self._cancel_or_change(kind, f"/orders/{order}", who)
+                    for order_id in self._random.sample(live, min(1, len(live))):
+                        self._cancel_or_change(kind, f"/orders/{order_id}", who)
                 else:
                     self._send(kind, who)
 
     def _price(self) -> str:
         return f"{100 + self._random.randint(-4, 4) / 100:.2f}"
 
-    def _cancel_or_change(self, kind: str, order: str, who: str) -> None:
+    def _cancel_or_change(self, kind: str, path: str, who: str) -> None:
         if kind == "cancel":
-            self._request("DELETE", order, who)
+            self._request("DELETE", path, who)
         else:
-            self._request("PATCH", order, who, {"price": self._price(), "quantity": self._random.randint(5, 90)})
+            self._request("PATCH", path, who, {"price": self._price(), "quantity": self._random.randint(5, 90)})
 
     def _send(self, kind: str, who: str) -> None:
         order = {"instrument": "OAK", "side": self._random.choice(("buy", "sell"))}
@@ -78,7 +78,9 @@ class Workload:
 
     def all_orders(self) -> Terms:
         """Return the gateway's view of all orders, including closed ones."""
-        return dict(terms_of(self._request("GET", f"/orders/{order}", who)) for order, who in self._owners.items())
+        return dict(
+            terms_of(self._request("GET", f"/orders/{order_id}", who)) for order_id, who in self._owners.items()
+        )
 
     def open_orders(self) -> Terms:
         """Return the gateway's view of the open orders."""
@@ -111,7 +113,7 @@ def test_postgres_agrees_with_the_gateway(traded: tuple[Workload, Path], postgre
             store.write(part)
 
     def query_terms(query: str) -> Terms:
-        return {order: tuple(terms) for order, *terms in postgres.fetch_all(query, name)}
+        return {order_id: tuple(terms) for order_id, *terms in postgres.fetch_all(query, name)}
 
     from_view = 'SELECT order_id, quantity, filled, "left", price, stop_price FROM seriatim.open_orders'
     from_table = """

@@ -131,8 +131,8 @@ assert ParquetReader(disk / "tables").contents() == expected_contents(log)
 
 
 def test_the_sink_recovers_from_a_full_disk_without_loss(log: Path, tmp_path: Path):
-    done = on_a_small_disk(tmp_path, "-c", FULL_DISK_PROGRAM, str(tmp_path), str(log), size_mib=4)
-    assert done.returncode == 0, done.stderr
+    result = on_a_small_disk(tmp_path, "-c", FULL_DISK_PROGRAM, str(tmp_path), str(log), size_mib=4)
+    assert result.returncode == 0, result.stderr
 
 
 def test_decimals_must_fit_the_prices_and_cannot_change(log: Path, tmp_path: Path):

@@ -15,7 +15,7 @@ from seriatim.sinks.store import Checkpoint
 from tests.bus.bus_help import wait_for
 from tests.sinks.postgres_server import PostgresServer
 
-WAITING = "SELECT true FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
+LOCK_WAIT_QUERY = "SELECT true FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
 
 
 OLD_ORDERS = """
@@ -38,9 +38,9 @@ def test_a_sink_resumes_after_the_batch_that_its_previous_connection_is_still_co
     with ThreadPoolExecutor() as pool, PostgresStore(address, "a journal") as predecessor:
         with predecessor._connection.transaction():
             predecessor._advance_checkpoint(Checkpoint(7, 0))
-            opening = pool.submit(PostgresStore, address, "a journal")
-            wait_for(lambda: opening.done() or postgres.fetch_all(WAITING, "postgres"))
-        with opening.result() as successor:
+            opening_successor = pool.submit(PostgresStore, address, "a journal")
+            wait_for(lambda: opening_successor.done() or postgres.fetch_all(LOCK_WAIT_QUERY, "postgres"))
+        with opening_successor.result() as successor:
             assert successor.checkpoint == Checkpoint(7, 0)
 
 

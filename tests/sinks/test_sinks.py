@@ -29,7 +29,7 @@ from tests.sinks.store_readers import (
     write,
 )
 
-NUMBERS = count(1)
+DATABASE_NUMBERS = count(1)
 
 
 @pytest.fixture(scope="module")
@@ -42,9 +42,9 @@ def redis() -> Iterator[RedisServer]:
 def store(request: pytest.FixtureRequest, tmp_path: Path) -> StoreReader:
     """An empty store of each kind."""
     if request.param == "postgres":
-        return PostgresReader(request.getfixturevalue("postgres"), f"store_{next(NUMBERS)}")
+        return PostgresReader(request.getfixturevalue("postgres"), f"store_{next(DATABASE_NUMBERS)}")
     if request.param == "redis":
-        return RedisReader(request.getfixturevalue("redis"), next(NUMBERS))
+        return RedisReader(request.getfixturevalue("redis"), next(DATABASE_NUMBERS))
     return ParquetReader(tmp_path / "tables")
 
 

@@ -61,9 +61,9 @@ def test_a_part_imports_only_what_it_may():
     def is_allowed(path: str, name: str) -> bool:
         return name.split(".")[1] in {part(path), *BASE, *MAY_IMPORT[part(path)]}
 
-    own = [(path, name) for path, name in PRODUCT_IMPORTS if name.startswith("seriatim.")]
-    assert len(own) > 1000
-    assert [pair for pair in own if not is_allowed(*pair)] == []
+    internal_imports = [(path, name) for path, name in PRODUCT_IMPORTS if name.startswith("seriatim.")]
+    assert len(internal_imports) > 1000
+    assert [pair for pair in internal_imports if not is_allowed(*pair)] == []
 
 
 def test_parts_are_imported_by_their_full_name():

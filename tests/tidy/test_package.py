@@ -6,17 +6,18 @@ from fnmatch import fnmatch
 from repository import text, tracked
 
 WHEEL = tomllib.loads(text("pyproject.toml"))["tool"]["scikit-build"]["wheel"]
-RUNS = {
+NEEDED_AT_RUN_TIME = {
     "seriatim/schemas/seriatim.sbeir": "decoders of any version are made of it",
     "seriatim/_native.pyi": "type checkers read it",
     "seriatim/py.typed": "the same",
     "seriatim/tools/bench/peers/driver.cpp": "`seriatim bench engine --peers` compiles it",
     "seriatim/tools/bench/peers/ClusterEcho.java": "`seriatim bench path --peer` runs it",
 }
+"""The files other than Python and the page, each with its reason."""
 PAGE = "seriatim/gateways/http/page/"
 
 
-def test_the_wheel_holds_only_what_runs():
+def test_the_wheel_holds_only_files_needed_at_run_time():
     patterns = ["*/" + pattern.removeprefix("**/") for pattern in WHEEL["exclude"]]  # as in .gitignore
     installed = {
         package + path.removeprefix(folder)
@@ -24,6 +25,8 @@ def test_the_wheel_holds_only_what_runs():
         for path in tracked()
         if path.startswith(f"{folder}/")
     }
-    held = {path for path in installed if not any(fnmatch(path, pattern) for pattern in patterns)}
-    assert {path for path in held if not path.endswith(".py") and not path.startswith(PAGE)} == set(RUNS)
-    assert not {path for path in held if "/tests/" in path or path.endswith(("codegen.py", "generate.py"))}
+    shipped = {path for path in installed if not any(fnmatch(path, pattern) for pattern in patterns)}
+    assert {path for path in shipped if not path.endswith(".py") and not path.startswith(PAGE)} == set(
+        NEEDED_AT_RUN_TIME
+    )
+    assert not {path for path in shipped if "/tests/" in path or path.endswith(("codegen.py", "generate.py"))}

@@ -6,8 +6,8 @@ import pytest
 from repository import text, written
 
 CORES = ("engine", "journal", "sequencer", "cluster", "marketdata", "gateways", "gateways/fix", "gateways/http")
-PURE = {"messages", "engine", "gateways", "journal", "marketdata", "sequencer", "crc", "prefetch"}
-PURE |= {"crc32c", "httparse", "itoa", "raft", "serde_core", "serde_json", "sha2", "slog", "time"}
+PURE_CRATES = {"messages", "engine", "gateways", "journal", "marketdata", "sequencer", "crc", "prefetch"}
+PURE_CRATES |= {"crc32c", "httparse", "itoa", "raft", "serde_core", "serde_json", "sha2", "slog", "time"}
 SOURCES = [name for name in written(".rs") if name.startswith(tuple(f"{core}/src/" for core in CORES))]
 FORBIDDEN = {
     "a clock": r"\bstd::time\b|\bInstant\b|\bSystemTime\b",
@@ -36,7 +36,10 @@ def test_a_core_forbids_unsafe_code(core: str):
 def test_the_cores_are_pure():
     sources = {path: code(path).replace("forbid(unsafe_code)", "") for path in SOURCES}
     assert [
-        (path, what) for path in SOURCES for what, pattern in FORBIDDEN.items() if re.search(pattern, sources[path])
+        (path, feature)
+        for path in SOURCES
+        for feature, pattern in FORBIDDEN.items()
+        if re.search(pattern, sources[path])
     ] == []
 
 
@@ -45,7 +48,7 @@ def test_a_core_has_only_pure_dependencies(core: str):
     section = re.search(r"^\[dependencies\]\n(.*?)(^\[|\Z)", text(f"{core}/Cargo.toml"), re.MULTILINE | re.DOTALL)
     assert section is not None
     names = set(re.findall(r"^([a-z0-9_-]+)", section[1], re.MULTILINE))
-    assert names <= PURE
+    assert names <= PURE_CRATES
 
 
 def test_all_cores_are_checked():

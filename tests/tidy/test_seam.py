@@ -1,4 +1,4 @@
-"""The seam between Python and the native cores keeps to its one convention: native/include/seriatim/common.h."""
+"""The C interface between Python and the native cores follows the conventions of native/include/seriatim/common.h."""
 
 import re
 
@@ -8,21 +8,21 @@ from seriatim.gateways.http import idempotency, schema, settings
 
 HEADERS = [path for path in written(".h") if path.startswith("native/include/seriatim/")]
 COMMON = "native/include/seriatim/common.h"
-CODE = re.compile(r"^#define SERIATIM_(\w+) (-\d+)\b", re.MULTILINE)
+ERROR_CODE = re.compile(r"^#define SERIATIM_(\w+) (-\d+)\b", re.MULTILINE)
 PROTOTYPE = re.compile(r"^\w[\w ]*\W(seriatim_\w+)\(", re.MULTILINE)
 EXPORT = re.compile(r'^pub (?:unsafe )?extern "C" fn (seriatim_\w+)\(', re.MULTILINE)
 
 
-def test_a_code_has_one_meaning_and_stands_in_the_list_of_all_parts():
-    codes = {path: CODE.findall(text(path)) for path in HEADERS}
+def test_error_codes_are_unique_and_defined_only_in_the_common_header():
+    codes = {path: ERROR_CODE.findall(text(path)) for path in HEADERS}
     numbers = [number for _, number in codes.pop(COMMON)]
     assert len(numbers) > 10
     assert len(numbers) == len(set(numbers))
     assert not any(codes.values())
 
 
-def test_native_code_returns_the_codes_of_that_list():
-    listed = {name.replace("_", "").lower(): number for name, number in CODE.findall(text(COMMON))}
+def test_native_code_returns_the_error_codes_of_the_common_header():
+    listed = {name.replace("_", "").lower(): number for name, number in ERROR_CODE.findall(text(COMMON))}
     returned = {
         name.lower(): number
         for name, number in re.findall(r"^    (\w+) = (-\d+),$", text("sequencer/io/src/error.rs"), re.MULTILINE)
@@ -36,9 +36,13 @@ def test_every_native_function_is_declared_once():
     exported = [
         name for path in written(".rs") if path.startswith("native/src/") for name in EXPORT.findall(text(path))
     ]
-    in_c = {"seriatim_driver_nap_without_sockets", "seriatim_driver_outlast_steps", "seriatim_client_outlast_steps"}
+    defined_in_c = {
+        "seriatim_driver_nap_without_sockets",
+        "seriatim_driver_outlast_steps",
+        "seriatim_client_outlast_steps",
+    }
     assert len(exported) > 100
-    assert sorted(declared) == sorted([*exported, *in_c])
+    assert sorted(declared) == sorted([*exported, *defined_in_c])
 
 
 def test_the_http_gateway_has_the_same_limits_in_python_and_rust():

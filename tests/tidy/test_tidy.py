@@ -66,7 +66,7 @@ def test_generated_python_is_fresh():
 
 
 def test_generated_rust_has_the_ids_and_lengths_of_the_schema():
-    """The part that needs no Java; tests/schemas runs sbe-tool and compares every byte."""
+    """Checks only what needs no Java; tests/schemas runs sbe-tool and compares every byte."""
     wanted = {(message.__name__.lower(), template, message.BLOCK_LENGTH) for template, message in TEMPLATES.items()}
     assert {
         found for path in (ROOT / "schemas/rust/src").glob("*_codec.rs") if (found := rust_template(path))

@@ -48,6 +48,7 @@ NOON = datetime(2026, 1, 5, 12, tzinfo=UTC)
 SECOND_NS = 10**9
 DAY_NS = 24 * 3_600 * SECOND_NS
 NINE_NS = round(datetime(2026, 1, 6, 9, tzinfo=UTC).timestamp()) * SECOND_NS
+"""09:00 on the day after NOON."""
 
 
 class FrozenDatetime(datetime):
@@ -324,19 +325,19 @@ def test_results_are_described_in_text(command: Command, events: list[Event], se
     assert list(describe_result(command, events)) == sentences
 
 
-def leaves(command: click.Command, path: tuple[str, ...] = ()) -> list[tuple[str, ...]]:
+def command_paths(command: click.Command, path: tuple[str, ...] = ()) -> list[tuple[str, ...]]:
     """The path of every command and group."""
     if isinstance(command, click.Group):
         context = click.Context(command)
         children = {name: command.get_command(context, name) for name in command.list_commands(context)}
         descendants = [
-            arguments for name, child in children.items() if child for arguments in leaves(child, (*path, name))
+            arguments for name, child in children.items() if child for arguments in command_paths(child, (*path, name))
         ]
         return [path, *descendants]
     return [path]
 
 
-@pytest.mark.parametrize("arguments", leaves(cli), ids=" ".join)
+@pytest.mark.parametrize("arguments", command_paths(cli), ids=" ".join)
 def test_help_fits_80_columns(arguments: tuple[str, ...], monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setenv("COLUMNS", "80")
     result = CliRunner().invoke(cli, [*arguments, "--help"], terminal_width=80)

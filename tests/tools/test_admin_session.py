@@ -1,4 +1,4 @@
-"""Admin commands share one session, because a log can open only a limited number and keeps each forever."""
+"""Admin commands share one session, because a log can open only a limited number of sessions and keeps each forever."""
 
 import os
 from collections.abc import Iterator

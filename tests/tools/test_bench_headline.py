@@ -11,6 +11,7 @@ from seriatim.tools.bench.peers import cluster
 
 PAGE = Path(__file__).parents[2] / "docs/reference/performance.md"
 OWN = {"durability": "fsync", "window": 64, "orders_per_second": 1_000_000, "rtt_us": {"p50": 1_000.0}}
+"""A result of Seriatim's own benchmark, to compare the cluster with."""
 
 
 @pytest.mark.timeout(300)

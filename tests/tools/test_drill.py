@@ -148,7 +148,7 @@ def write(number: int, offset: int, data: bytes, inode: int = 5, flags: int = 0)
     return TraceRecord(RecordKind.WRITE, flags, number, inode, offset, len(data), 0, data)
 
 
-def done(number: int, result: int = 0) -> TraceRecord:
+def completion(number: int, result: int = 0) -> TraceRecord:
     return TraceRecord(RecordKind.DONE, 0, number, 0, 0, 0, result, b"")
 
 
@@ -160,7 +160,13 @@ def disk_of(*records: TraceRecord) -> Disk:
     """A disk with a durable empty file `a`, after `records`."""
     disk = Disk()
     created = name_record(RecordKind.CREATE, 1, "a", inode=5)
-    for record in (created, done(1), TraceRecord(RecordKind.SYNC_FOLDER, 0, 2, 0, 0, 0, 0, b""), done(2), *records):
+    for record in (
+        created,
+        completion(1),
+        TraceRecord(RecordKind.SYNC_FOLDER, 0, 2, 0, 0, 0, 0, b""),
+        completion(2),
+        *records,
+    ):
         disk.take(record)
     return disk
 
@@ -172,14 +178,14 @@ def content(disk: Disk, image: DiskImage, folder: Path) -> dict[str, bytes]:
 
 def test_only_synced_data_is_durable(tmp_path: Path):
     sync = TraceRecord(RecordKind.SYNC, 0, 4, 5, 0, 0, 0, b"")
-    disk = disk_of(write(3, 0, b"old"), done(3, 3), sync, done(4), write(6, 1, b"new"), done(6, 3))
+    disk = disk_of(write(3, 0, b"old"), completion(3, 3), sync, completion(4), write(6, 1, b"new"), completion(6, 3))
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "certain") == {"a": b"old"}
     assert content(disk, DiskImage("everything", frozenset({6})), tmp_path / "everything") == {"a": b"onew"}
 
 
 def test_a_sync_covers_only_writes_completed_before_it_began(tmp_path: Path):
     sync = TraceRecord(RecordKind.SYNC, 0, 4, 5, 0, 0, 0, b"")
-    disk = disk_of(write(3, 0, b"under way"), sync, done(3, 9), done(4))
+    disk = disk_of(write(3, 0, b"under way"), sync, completion(3, 9), completion(4))
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "certain") == {"a": b""}
 
 
@@ -191,37 +197,37 @@ def test_an_unfinished_write_of_a_killed_process_is_durable_after_the_next_sync(
     disk = disk_of(write(3, 0, b"begun", flags=DURABLE_WHEN_DONE), killed)
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "killed") == {"a": b""}
     disk.take(sync)
-    disk.take(done(4))
+    disk.take(completion(4))
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "synced") == {"a": b"begun"}
 
 
 def test_no_later_sync_covers_a_write_whose_sync_has_failed_until_it_is_written_again(tmp_path: Path):
     first, second, third = (TraceRecord(RecordKind.SYNC, 0, number, 5, 0, 0, 0, b"") for number in (4, 6, 8))
-    disk = disk_of(write(3, 0, b"cached"), done(3, 6), first, done(4, -1), second, done(6))
+    disk = disk_of(write(3, 0, b"cached"), completion(3, 6), first, completion(4, -1), second, completion(6))
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "failed") == {"a": b""}
-    for record in (write(7, 0, b"cached"), done(7, 6), third, done(8)):
+    for record in (write(7, 0, b"cached"), completion(7, 6), third, completion(8)):
         disk.take(record)
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "again") == {"a": b"cached"}
 
 
 def test_a_write_through_a_synced_descriptor_is_durable_when_it_returns(tmp_path: Path):
-    disk = disk_of(write(3, 0, b"plain"), done(3, 5), write(4, 8, b"synced", flags=DURABLE_WHEN_DONE))
+    disk = disk_of(write(3, 0, b"plain"), completion(3, 5), write(4, 8, b"synced", flags=DURABLE_WHEN_DONE))
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "before") == {"a": b""}
-    disk.take(done(4, 6))
+    disk.take(completion(4, 6))
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "after") == {"a": bytes(8) + b"synced"}
 
 
 def test_a_rename_is_durable_once_its_directory_is_synced(tmp_path: Path):
-    disk = disk_of(name_record(RecordKind.RENAME, 3, "a\0b"), done(3))
+    disk = disk_of(name_record(RecordKind.RENAME, 3, "a\0b"), completion(3))
     assert set(content(disk, DiskImage("certain", frozenset()), tmp_path / "before")) == {"a"}
     assert set(content(disk, DiskImage("everything", frozenset({3})), tmp_path / "chosen")) == {"b"}
     disk.take(TraceRecord(RecordKind.SYNC_FOLDER, 0, 4, 0, 0, 0, 0, b""))
-    disk.take(done(4))
+    disk.take(completion(4))
     assert set(content(disk, DiskImage("certain", frozenset()), tmp_path / "after")) == {"b"}
 
 
 def test_a_torn_write_reaches_the_disk_by_sectors(tmp_path: Path):
-    disk = disk_of(write(3, 256, b"x" * 1024), done(3, 1024))
+    disk = disk_of(write(3, 256, b"x" * 1024), completion(3, 1024))
     torn = content(disk, DiskImage("torn", frozenset(), (3, (1,))), tmp_path / "torn")["a"]
     assert torn == bytes(512) + b"x" * 512
     assert {image.how for image in disk.images(random.Random(1))} == {
@@ -231,11 +237,11 @@ def test_a_torn_write_reaches_the_disk_by_sectors(tmp_path: Path):
 
 def test_a_directory_whose_parent_was_not_synced_may_be_gone(tmp_path: Path):
     disk = Disk()
-    for record in (TraceRecord(RecordKind.MAKE_FOLDER, 0, 1, 0, 0, 0, 0, b""), done(1)):
+    for record in (TraceRecord(RecordKind.MAKE_FOLDER, 0, 1, 0, 0, 0, 0, b""), completion(1)):
         disk.take(record)
     disk.make(DiskImage("certain", frozenset()), tmp_path / "gone")
     assert not (tmp_path / "gone").exists()
     disk.take(TraceRecord(RecordKind.SYNC_PARENT, 0, 2, 0, 0, 0, 0, b""))
-    disk.take(done(2))
+    disk.take(completion(2))
     disk.make(DiskImage("certain", frozenset()), tmp_path / "there")
     assert (tmp_path / "there").is_dir()

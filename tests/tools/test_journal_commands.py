@@ -221,12 +221,12 @@ def test_a_path_that_is_not_utf_8_is_an_error_and_creates_nothing(subcommand: st
 
 
 def test_dump_shows_the_events_below_each_command(written: Written):
-    order = next(
+    order_seq = next(
         line["seq"] for line in dumped(written.folder) if line["body"].get("fields", {}).get("cl_ord_id") == 1_000
     )
-    command, accepted, *fills = dumped(written.folder, "--events", "--from-seq", order, "--count", 1)
-    assert (command["seq"], accepted["event"], accepted["quantity"]) == (order, "Accepted", 50)
+    command, accepted, *fills = dumped(written.folder, "--events", "--from-seq", order_seq, "--count", 1)
+    assert (command["seq"], accepted["event"], accepted["quantity"]) == (order_seq, "Accepted", 50)
     assert [(fill["event"], fill["contra"]["cl_ord_id"]) for fill in fills] == [("Filled", n) for n in range(1, 51)]
-    lines = run("dump", written.folder, "--events", "--from-seq", order, "--count", 1).splitlines()[2:]
+    lines = run("dump", written.folder, "--events", "--from-seq", order_seq, "--count", 1).splitlines()[2:]
     assert lines[0].startswith("         →  Accepted order_id=101 cl_ord_id=1000 price=100 ")
     assert len(lines) == 51

@@ -43,8 +43,8 @@ KEY = "66f2c3505d12d7a9"
 @pytest.mark.parametrize(
     "held",
     [
-        *(KEY + exit_info for exit_info in ("", "\n", "\n\n", "\r\n", "\r\n\r\n", "\r", " \n", "\n  \n", "\t\n")),
-        *(f"{begin}{KEY}\n" for begin in (" ", "\n", "\r\n")),
+        *(KEY + suffix for suffix in ("", "\n", "\n\n", "\r\n", "\r\n\r\n", "\r", " \n", "\n  \n", "\t\n")),
+        *(f"{prefix}{KEY}\n" for prefix in (" ", "\n", "\r\n")),
     ],
 )
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])

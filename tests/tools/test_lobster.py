@@ -93,7 +93,7 @@ def test_every_unambiguous_form_gives_the_same_commands(tmp_path: Path, form: st
     assert commands(tmp_path / "form.csv", FORMS[form]).tolist() == expected.tolist()
 
 
-def test_a_file_is_read_in_blocks_that_end_with_lines(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+def test_a_file_is_read_in_blocks_that_end_at_line_boundaries(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     expected = commands(tmp_path / "plain.csv", DAY)
     for characters in (1, 50, 99):
         monkeypatch.setattr(table, "BLOCK_CHARACTERS", characters)

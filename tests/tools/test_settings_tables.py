@@ -39,7 +39,7 @@ def tables(settings: VenueSettings, terms: dict[int, Instrument]) -> list[Render
     return list(settings_tables(settings, terms, OwnerNames(settings), everything=True))
 
 
-def largest() -> VenueSettings:
+def largest_settings() -> VenueSettings:
     """Settings with the longest possible values."""
     quantity_max, value_max = limits.QUANTITY_MAX, limits.VALUE_MAX
     rules = dict.fromkeys(("band_low", "band_high", "collar", "reference_price"), limits.PRICE_MAX)
@@ -65,7 +65,7 @@ def largest() -> VenueSettings:
 
 
 def test_the_largest_values_fit_80_columns_and_none_is_cut():
-    settings = largest()
+    settings = largest_settings()
     terms = {item.terms.id: item.terms for item in settings.engine.instruments}
     console = Console(width=80, file=StringIO())
     for table in tables(settings, terms):

@@ -45,7 +45,7 @@ def test_nohup_is_respected():
         assert process.stdout.read() == "ends\n"
 
 
-IN_WAIT = """
+SIGNAL_UNDER_LOCK_PROGRAM = """
 import os, signal
 from seriatim.tools.runtime.signals import stop_signals
 with stop_signals() as stopped:
@@ -56,4 +56,4 @@ with stop_signals() as stopped:
 
 
 def test_a_signal_that_comes_while_the_event_is_locked_ends_the_wait():
-    subprocess.run([sys.executable, "-c", IN_WAIT], check=True, timeout=30)
+    subprocess.run([sys.executable, "-c", SIGNAL_UNDER_LOCK_PROGRAM], check=True, timeout=30)

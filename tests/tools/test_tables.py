@@ -132,14 +132,14 @@ def test_the_demos_live_view_fits_a_terminal_of_80_columns_and_24_lines(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ):
     console = Console(width=COLUMNS)
-    with DemoRun(tmp_path / "journal", tmp_path / "stats", durability="fsync", sessions=2, rate=1_000) as session:
-        book, used = session.follow(), session.journal_bytes()
+    with DemoRun(tmp_path / "journal", tmp_path / "stats", durability="fsync", sessions=2, rate=1_000) as demo:
+        book, used_bytes = demo.follow(), demo.journal_bytes()
         rates: dict[str, float] = dict.fromkeys(RATE_FIELDS, 12_345_678.0)
-        console.print(render(session.stats, rates, session.counters(), book=book, journal_bytes=used, left_s=12))
-        assert percentiles_us(session.stats)
-        preallocated = sum(path.stat().st_size for path in session.journal.iterdir())
-        assert 0 < used < preallocated / 10
-        session.end()
+        console.print(render(demo.stats, rates, demo.counters(), book=book, journal_bytes=used_bytes, left_s=12))
+        assert percentiles_us(demo.stats)
+        preallocated = sum(path.stat().st_size for path in demo.journal.iterdir())
+        assert 0 < used_bytes < preallocated / 10
+        demo.end()
     lines = capsys.readouterr().out.splitlines()
     assert max(map(len, lines)) <= COLUMNS
     assert len(lines) < 24

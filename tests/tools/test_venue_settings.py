@@ -1,4 +1,4 @@
-"""`venue_settings` skips the session state in a snapshot that is not a setting."""
+"""`venue_settings` skips the parts of a snapshot's session state that are not settings."""
 
 from collections.abc import Iterator
 
@@ -36,7 +36,9 @@ def with_sessions(saved: bytes, sessions: bytes, copies: bytes) -> bytes:
 def session(
     number: int, user: bytes, roles: int, state: str, *, kept: int = 0, closed: int = 0, name: bytes = b""
 ) -> bytes:
-    """Encode a session with `kept` outcomes and `closed` numbers closed ahead. `state` is on, off or over."""
+    """Encode a session with `kept` stored outcomes and `closed` command numbers that were closed before their use.
+    `state` is "on" (logged on), "off" (not logged on) or "over" (expired).
+    """
     last_event = 0 if state == "over" else number
     head = pack(SESSION, number, user, roles, 1, 9, state == "on", state == "over", kept + 2)
     head += pack(NUMBERS + "B", last_event, 1, 1, len(name)) + name
