@@ -26,7 +26,10 @@ class _Client(Protocol):
 
 
 class Gate:
-    """The owner of one Aeron object. Closing is safe in any order, from any thread and from inside callbacks."""
+    """The owner of one Aeron object. Closing is safe in any order, from any thread and from inside callbacks.
+
+    `inbox` is the queue in which the object's native callbacks leave errors and image events for Python.
+    """
 
     __slots__ = ("__weakref__", "_client", "name", "pointer", "resource")
 

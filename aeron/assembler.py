@@ -23,14 +23,14 @@ class _Assembler:
         """Drop the unfinished message of a session that has ended."""
         self._sessions.pop(session_id, None)
 
-    def _take(self, fragment: memoryview, header: Header, flags: int) -> bytearray | None:
+    def _append(self, fragment: memoryview, header: Header, flags: int) -> bytearray | None:
         """Add a fragment, and return the message if that completes it. A message with a missing part is dropped."""
         session_id = header.session_id
         if flags & BEGIN_FRAGMENT:
             self._sessions[session_id] = bytearray(fragment), header.position
             return None
         unfinished = self._sessions.pop(session_id, None)
-        if unfinished is None or unfinished[1] != _start(header):
+        if unfinished is None or unfinished[1] != _frame_start(header):
             return None
         parts = unfinished[0]
         parts += fragment
@@ -51,7 +51,7 @@ class FragmentAssembler(_Assembler):
         flags = header.flags
         if flags & UNFRAGMENTED == UNFRAGMENTED:
             return self._handler(fragment, header)
-        message = self._take(fragment, header, flags)
+        message = self._append(fragment, header, flags)
         if message is not None:
             with memoryview(message) as view:
                 self._handler(view, header)
@@ -69,17 +69,17 @@ class ControlledFragmentAssembler(_Assembler):
         flags = header.flags
         if flags & UNFRAGMENTED == UNFRAGMENTED:
             return self._handler(fragment, header)
-        message = self._take(fragment, header, flags)
+        message = self._append(fragment, header, flags)
         if message is None:
             return None
         with memoryview(message) as view:
             action = self._handler(view, header)
         if action == Action.ABORT:
             del message[len(message) - len(fragment) :]
-            self._sessions[header.session_id] = message, _start(header)
+            self._sessions[header.session_id] = message, _frame_start(header)
         return action
 
 
-def _start(header: Header) -> int:
-    """The position at which a fragment's frame starts."""
+def _frame_start(header: Header) -> int:
+    """The position at which a fragment's frame starts: its end minus its length, rounded up to the alignment."""
     return header.position - -(-header.frame_length // _FRAME_ALIGNMENT) * _FRAME_ALIGNMENT

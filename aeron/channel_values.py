@@ -157,7 +157,7 @@ def _flag(key: str) -> ParameterType:
     return ParameterType(key, _bool, _parse_bool, lambda value: "true" if value else "false")
 
 
-def _mixed(key: str, pattern: str, low: int, high: int) -> ParameterType:
+def _number_or_text(key: str, pattern: str, low: int, high: int) -> ParameterType:
     return ParameterType(key, _int_or(pattern, low, high), _parse_int_or_text)
 
 
@@ -175,7 +175,7 @@ PARAMETER_TYPES: dict[str, ParameterType] = {
     "initial_term_id": _number("init-term-id", *_INT32),
     "term_id": _number("term-id", *_INT32),
     "term_offset": _number("term-offset", 0, _TERM_BYTES[1], _FRAME_ALIGNMENT),
-    "session_id": _mixed("session-id", r"tag:[0-9]{1,18}", *_INT32),
+    "session_id": _number_or_text("session-id", r"tag:[0-9]{1,18}", *_INT32),
     "linger_ns": _duration("linger"),
     "alias": ParameterType("alias", _text, _parse_text),
     "tags": ParameterType("tags", _tags, _parse_tags, lambda tags: ",".join(str(tag) for tag in tags)),
@@ -194,14 +194,14 @@ PARAMETER_TYPES: dict[str, ParameterType] = {
     "socket_tos": _number("so-tos", 0, 255),
     "receiver_window_bytes": _size("rcv-wnd", _int(*_UINT31)),
     "publication_window_bytes": _size("pub-wnd", _int(*_UINT31)),
-    "response_correlation_id": _mixed("response-correlation-id", "prototype", *_INT64),
+    "response_correlation_id": _number_or_text("response-correlation-id", "prototype", *_INT64),
     "nak_delay_ns": _duration("nak-delay"),
     "untethered_window_limit_timeout_ns": _duration("untethered-window-limit-timeout"),
     "untethered_linger_timeout_ns": _duration("untethered-linger-timeout"),
     "untethered_resting_timeout_ns": _duration("untethered-resting-timeout"),
     "max_resend": _number("max-resend", 1, 256),
     "stream_id": _number("stream-id", *_INT32),
-    "media_receive_timestamp_offset": _mixed("media-rcv-ts-offset", _RESERVED, *_UINT31),
-    "channel_receive_timestamp_offset": _mixed("channel-rcv-ts-offset", _RESERVED, *_UINT31),
-    "channel_send_timestamp_offset": _mixed("channel-snd-ts-offset", _RESERVED, *_UINT31),
+    "media_receive_timestamp_offset": _number_or_text("media-rcv-ts-offset", _RESERVED, *_UINT31),
+    "channel_receive_timestamp_offset": _number_or_text("channel-rcv-ts-offset", _RESERVED, *_UINT31),
+    "channel_send_timestamp_offset": _number_or_text("channel-snd-ts-offset", _RESERVED, *_UINT31),
 }

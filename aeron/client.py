@@ -65,6 +65,7 @@ class Aeron:
         self._fatal_was_raised = False
         self._children: weakref.WeakSet[Any] = weakref.WeakSet()
         self._lock = threading.Lock()
+        # The queue in which the conductor's native callbacks leave errors for Python.
         self._inbox = ffi.gc(lib.seriatim_inbox_new(), lib.seriatim_inbox_free)
         strategy, arguments = idle_arguments(idle)
         settings: dict[str, int | bool | bytes | None] = {
@@ -100,6 +101,7 @@ class Aeron:
                     check(getattr(lib, f"aeron_context_set_{setting}")(context[0], value), setting)
             check(lib.aeron_init(client, context[0]), f"connecting to the media driver in {self._dir}")
             try:
+                # Survive steps of the wall clock; see io/c/clock_steps.c.
                 check(lib.seriatim_client_outlast_steps(client[0]), "starting the client")
                 check(lib.aeron_start(client[0]), "starting the client")
             except BaseException:
@@ -114,12 +116,12 @@ class Aeron:
 
     def _close_error(self) -> AeronError | None:
         """A new instance of the error that ended the client, if any."""
-        self._collect()
+        self._drain_inbox()
         fatal = self._fatal
         self._fatal_was_raised = fatal is not None
         return type(fatal)(str(fatal), fatal.code) if fatal is not None else None
 
-    def _collect(self) -> None:
+    def _drain_inbox(self) -> None:
         if lib.seriatim_inbox_pending(self._inbox) == 0:
             return
         event = ffi.new("seriatim_report_t *")
@@ -132,7 +134,7 @@ class Aeron:
 
     def take_errors(self) -> list[AeronError]:
         """The errors that the conductor has reported since the last call, oldest first (at most 1,024 are kept)."""
-        self._collect()
+        self._drain_inbox()
         with self._lock:
             errors = list(self._errors)
             self._errors.clear()
@@ -190,14 +192,14 @@ class Aeron:
         """
         with self._gate:
             resource = self._registrar.add("publication", channel, stream_id)
-            return Publication(self._child(ResourceKind.PUBLICATION, resource, channel, stream_id), self)
+            return Publication(self._child_gate(ResourceKind.PUBLICATION, resource, channel, stream_id), self)
 
     def add_exclusive_publication(self, channel: str | Channel, stream_id: int) -> ExclusivePublication:
         """Add a publication with its own session, for one thread. It is faster than a shared one."""
         with self._gate:
             resource = self._registrar.add("exclusive_publication", channel, stream_id)
             return ExclusivePublication(
-                self._child(ResourceKind.EXCLUSIVE_PUBLICATION, resource, channel, stream_id), self
+                self._child_gate(ResourceKind.EXCLUSIVE_PUBLICATION, resource, channel, stream_id), self
             )
 
     def add_subscription(
@@ -218,7 +220,7 @@ class Aeron:
             resource = self._registrar.add(
                 "subscription", channel, stream_id, available, conductor_inbox, unavailable, conductor_inbox
             )
-            gate = self._child(ResourceKind.SUBSCRIPTION, resource, channel, stream_id, conductor_inbox)
+            gate = self._child_gate(ResourceKind.SUBSCRIPTION, resource, channel, stream_id, conductor_inbox)
             return Subscription(gate, self, inbox, on_available_image, on_unavailable_image)
 
     def add_counter(self, type_id: int, label: str, key: bytes = b"") -> Counter:
@@ -231,14 +233,14 @@ class Aeron:
         if len(key) > KEY_BYTES_MAX:
             raise ConfigurationError(f"a counter's key may have at most {KEY_BYTES_MAX} bytes, got {len(key)}")
         with self._gate:
-            resource = self._registrar.add_counters(type_id, texts, key)
+            counters = self._registrar.add_counters(type_id, texts, key)
             gates = [
                 Gate(ResourceKind.COUNTER, counter, f"counter {label!r}", parent=self._gate, client=self)
-                for label, counter in zip(labels, resource, strict=True)
+                for label, counter in zip(labels, counters, strict=True)
             ]
         return [Counter(gate, self._children) for gate in gates]
 
-    def _child(
+    def _child_gate(
         self, kind: ResourceKind, resource: Any, channel: str | Channel, stream_id: int, inbox: Any = None
     ) -> Gate:
         name = f"{kind.name.lower().replace('_', ' ')} {channel} stream {stream_id}"

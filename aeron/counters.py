@@ -127,8 +127,8 @@ class CountersReader:
             if registration_id is not None:
                 selected &= values["registration_id"] == registration_id
             ids = np.flatnonzero(selected)
-            columns = metadata[ids], values[ids]
-        return [_info(*row) for row in zip(ids.tolist(), *columns, strict=True)]
+            copies = metadata[ids], values[ids]
+        return [_info(*row) for row in zip(ids.tolist(), *copies, strict=True)]
 
 
 def _info(counter_id: int, metadata: Any, values: Any) -> CounterInfo:
@@ -175,6 +175,7 @@ class Counter(ClientResource):
             return int(ffi.cast("uintptr_t", lib.aeron_counter_addr(counter)))
 
     def _apply(self, operation: int, value: int) -> int:
+        """Run a native operation on the value: 0 loads, 1 stores, 2 adds and returns the previous value."""
         cell = ffi.new("int64_t *", value)
         result = lib.seriatim_counter_apply(self._gate.pointer, operation, cell)
         if result < 0:

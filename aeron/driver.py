@@ -29,7 +29,7 @@ from seriatim.aeron.logs import CncFile, ErrorRecord, LossRecord
 
 _AGENTS = ("conductor", "sender", "receiver", "sharednetwork", "shared")
 LOW_IDLE = "backoff:10,20,1000,2000000"
-"""Spins, yields, then parks from 1 µs to 2 ms: low latency under traffic, and almost no load when idle."""
+"""The default idle strategy: spins, yields, then parks from 1 µs to 2 ms. Low latency when busy, low load when idle."""
 _PATH_BYTES_MAX = 300  # Aeron builds file names below the directory in buffers of 384 bytes
 
 
@@ -108,13 +108,14 @@ class MediaDriver:
         check(lib.aeron_driver_context_init(context), "driver context")
         driver = ffi.new("aeron_driver_t **")
         try:
-            _apply(context[0], self._dir, mode, strategies, settings)
+            _configure(context[0], self._dir, mode, strategies, settings)
             if lib.aeron_driver_init(driver, context[0]) < 0:
                 raise self._launch_error(last_error(f"media driver in {self._dir}"), context[0])
             try:
+                # Survive steps of the wall clock; see io/c/clock_steps.c.
                 check(lib.seriatim_driver_outlast_steps(driver[0]), f"media driver in {self._dir}")
                 if mode is ThreadingMode.SHARED and strategies["shared"] == ("backoff", None):
-                    park = ffi.addressof(lib, "seriatim_driver_nap")
+                    park = ffi.addressof(lib, "seriatim_driver_nap")  # see io/c/driver_idle.c
                     check(lib.seriatim_driver_nap_without_sockets(driver[0], park), f"media driver in {self._dir}")
                 self._lock = DriverLock(self._dir)
                 check(lib.aeron_driver_start(driver[0], self._invoker), f"media driver in {self._dir}")
@@ -214,12 +215,12 @@ def _check_dir(path: str, driver_timeout_ms: int) -> None:
 
 def _driver_files_bytes(context: Any) -> int:
     """The size of a driver's files without any stream. A counter's metadata is four times the size of its value."""
-    parts = {"to_conductor": 1, "to_clients": 1, "counters": 5, "error": 1, "loss_report": 1}
-    sizes = {part: getattr(lib, f"aeron_driver_context_get_{part}_buffer_length")(context) for part in parts}
-    return sum(multiplier * sizes[part] for part, multiplier in parts.items())
+    multipliers = {"to_conductor": 1, "to_clients": 1, "counters": 5, "error": 1, "loss_report": 1}
+    sizes = {part: getattr(lib, f"aeron_driver_context_get_{part}_buffer_length")(context) for part in multipliers}
+    return sum(multiplier * sizes[part] for part, multiplier in multipliers.items())
 
 
-def _apply(
+def _configure(
     context: Any,
     path: str,
     mode: ThreadingMode,

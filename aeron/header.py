@@ -46,6 +46,7 @@ class Header:
     __slots__ = ("_block", "_index")
 
     def __init__(self, block: Any) -> None:
+        # A `seriatim_fragments_t`. Its `spans` hold three integers per fragment: payload start, payload end, flags.
         self._block = block
         self._index = 0
 

@@ -85,7 +85,7 @@ class CncFile:
         self._constants = ffi.new("aeron_cnc_constants_t *")
         check(lib.aeron_cnc_constants(self._cnc, self._constants), "CnC constants")
 
-    def _open(self) -> Any:
+    def _pointer(self) -> Any:
         if self._cnc is None:
             raise ClosedError(f"the CnC file in {self._dir} is closed")
         return self._cnc
@@ -103,24 +103,24 @@ class CncFile:
     @property
     def heartbeat_ms(self) -> int:
         """The driver's last heartbeat, in milliseconds since the epoch; -1 after a clean stop."""
-        return lib.aeron_cnc_to_driver_heartbeat(self._open())
+        return lib.aeron_cnc_to_driver_heartbeat(self._pointer())
 
     @property
     def counters(self) -> CountersReader:
         """The counters in the file, live while the driver lives."""
-        return CountersReader(lambda: lib.aeron_cnc_counters_reader(self._open()))
+        return CountersReader(lambda: lib.aeron_cnc_counters_reader(self._pointer()))
 
     def errors(self, since_ms: int = 0) -> list[ErrorRecord]:
         """The distinct errors seen since `since_ms` (milliseconds since the epoch)."""
         records: list[ErrorRecord] = []
         sink = ffi.new_handle(records.append)
-        lib.aeron_cnc_error_log_read(self._open(), lib.seriatim_on_error_record, sink, since_ms)
+        lib.aeron_cnc_error_log_read(self._pointer(), lib.seriatim_on_error_record, sink, since_ms)
         return records
 
     def losses(self) -> list[LossRecord]:
         """The loss report, oldest first; empty when the driver wrote none."""
         records: list[LossRecord] = []
-        cnc = self._open()
+        cnc = self._pointer()
         if (Path(self._dir) / "loss-report.dat").exists():
             sink = ffi.new_handle(records.append)
             check(lib.aeron_cnc_loss_reporter_read(cnc, lib.seriatim_on_loss_record, sink), "loss report")

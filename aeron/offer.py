@@ -107,10 +107,10 @@ class BufferClaim:
         self._finish(commit=0)
 
     def _finish(self, commit: int) -> None:
-        view, claim, buffer = self.view, self._claim, ref(self._buffer)
+        view, claim, buffer_ref = self.view, self._claim, ref(self._buffer)
         self._view = self._claim = self._buffer = None
         view.release()
-        if buffer() is not None:  # only another view can keep it alive
+        if buffer_ref() is not None:  # only another view can keep it alive
             # A view still points into the log buffer, so it stays mapped forever, and the message is not sent.
             lib.seriatim_gate_enter(self._gate.pointer)
             lib.seriatim_claim_finish(self._gate.pointer, claim, 0)

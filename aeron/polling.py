@@ -41,6 +41,7 @@ class Pollable(ClientResource):
         self._gate = gate
         self._poller = ffi.gc(lib.seriatim_poller_new(gate.pointer), lib.seriatim_poller_free)
         self._block = ffi.new("seriatim_fragments_t *")
+        # Three integers per fragment: payload start, payload end, flags.
         self._spans = memoryview(ffi.buffer(ffi.addressof(self._block, "spans"))).cast("i")
         self._header = Header(self._block)
 
@@ -75,9 +76,9 @@ class Pollable(ClientResource):
 
     def _deliver(self, handler: FragmentHandler, count: int) -> None:
         block, header = self._block, self._header
-        view, buffer = _block_view(block)
+        view, buffer_ref = _block_view(block)
         spans = iter(self._spans[: 3 * count].tolist())
-        consumed = block.position + block.length
+        position = block.position + block.length
         view_escaped = False
         try:
             for index, (start, end, _) in enumerate(zip(spans, spans, spans, strict=False)):
@@ -86,17 +87,17 @@ class Pollable(ClientResource):
                 try:
                     handler(fragment, header)
                 except BaseException:
-                    consumed = block.position + block.ends[index]
+                    position = block.position + block.ends[index]
                     raise
                 finally:
                     fragment.release()
-                fragment = ref(fragment)
+                fragment = ref(fragment)  # drops our reference: only the handler can keep the view alive
                 if fragment() is not None:
                     view_escaped = True
         finally:
-            _commit(self._poller, consumed)
+            _commit(self._poller, position)
         view.release()
-        if view_escaped or buffer() is not None:
+        if view_escaped or buffer_ref() is not None:
             self._keep_mapped()
 
     def controlled_poll(self, handler: ControlledFragmentHandler, limit: int = 10) -> int:
@@ -123,8 +124,8 @@ class Pollable(ClientResource):
     def _deliver_controlled(self, handler: ControlledFragmentHandler, count: int) -> tuple[int, bool]:
         """Deliver one block. Returns the number of fragments consumed, and whether the handler stopped the poll."""
         block, header = self._block, self._header
-        view, buffer = _block_view(block)
-        consumed, index, action, view_escaped = block.position, 0, None, False
+        view, buffer_ref = _block_view(block)
+        position, index, action, view_escaped = block.position, 0, None, False
         try:
             while index < count and action not in _STOP:
                 header._index = index
@@ -135,16 +136,16 @@ class Pollable(ClientResource):
                 finally:
                     fragment.release()
                     if action != Action.ABORT:
-                        consumed = block.position + block.ends[index]
+                        position = block.position + block.ends[index]
                         index += 1
                 fragment = ref(fragment)
                 view_escaped = view_escaped or fragment() is not None
                 if action == Action.COMMIT:
-                    _commit(self._poller, consumed)
+                    _commit(self._poller, position)
         finally:
-            _commit(self._poller, consumed)
+            _commit(self._poller, position)
         view.release()
-        if view_escaped or buffer() is not None:
+        if view_escaped or buffer_ref() is not None:
             self._keep_mapped()
         return index, action in _STOP
 

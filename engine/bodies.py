@@ -20,7 +20,7 @@ from seriatim.engine.sizes import size_parts
 from seriatim.engine.values import U32, checked_int, flag, symbol_bytes, user_name
 from seriatim.schemas.arrays import frames
 
-_FIELDS = {
+_WIRE_NAMES = {
     "quantity": "order_qty",
     "stop_price": "stop_px",
     "display_quantity": "display_qty",
@@ -67,7 +67,7 @@ def command_body(command: Command) -> bytes:
     message = message_of(command)
     frame = frames(message, 1)
     if isinstance(command, Instrument):
-        for name, value in _terms(command).items():
+        for name, value in _instrument_fields(command).items():
             frame[name] = value
         return frame.tobytes()
     if isinstance(command, SetUserStatus):
@@ -75,7 +75,9 @@ def command_body(command: Command) -> bytes:
     integer_fields = _integer_fields(message)
     for field in fields(command):
         name, value = field.name, getattr(command, field.name)
-        wire_name = "reduce_qty" if isinstance(command, ReduceOrder) and name == "quantity" else _FIELDS.get(name, name)
+        wire_name = (
+            "reduce_qty" if isinstance(command, ReduceOrder) and name == "quantity" else _WIRE_NAMES.get(name, name)
+        )
         if isinstance(command, ReplaceOrder) and name == "cl_ord_id" and value is None:
             value = 0  # keeps the id
         # A plain order's message has no fields for the extended attributes, which all have their defaults.
@@ -98,6 +100,6 @@ def _integer_fields(message: type[sbe.Message]) -> dict[str, tuple[tuple[int, in
     return integer_fields
 
 
-def _terms(terms: Instrument) -> dict[str, Any]:
+def _instrument_fields(terms: Instrument) -> dict[str, Any]:
     sizes = {name: size_parts(name, getattr(terms, name)) for name in ("tick_size", "lot_size")}
     return {"instrument": checked_int("id", terms.id, U32), "symbol": symbol_bytes(terms.symbol), **sizes}

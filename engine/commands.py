@@ -167,11 +167,11 @@ class ReplaceOrder:
     @property
     def is_plain(self) -> bool:
         """True if the short message, and a row, can carry it."""
-        return self.cl_ord_id is not None and _checked_fields(self) == _NOTHING_CHECKED
+        return self.cl_ord_id is not None and _keyword_fields(self) == _KEYWORD_DEFAULTS
 
 
-_checked_fields = attrgetter(*(field.name for field in fields(ReplaceOrder) if field.kw_only))
-_NOTHING_CHECKED = _checked_fields(ReplaceOrder())
+_keyword_fields = attrgetter(*(field.name for field in fields(ReplaceOrder) if field.kw_only))
+_KEYWORD_DEFAULTS = _keyword_fields(ReplaceOrder())
 
 
 @dataclass(frozen=True, slots=True)

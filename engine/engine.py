@@ -112,7 +112,7 @@ class Engine:
         return settings_of(self.snapshot())
 
     def follow_logic(self, version: int) -> None:
-        """Switch to this logic version and clear all assignments, as a new epoch of the log does.
+        """Switch to this logic version and clear all results of `assign`, as a new epoch of the log does.
 
         Raises `FieldOutOfRangeError` if the version is unknown, or if the engine has users and the version predates
         them.
@@ -396,7 +396,7 @@ class Engine:
         self,
         commands: NDArray[np.void],
         out: NDArray[np.void],
-        first: int,
+        first_row: int,
         times_ns: NDArray[np.int64] | None = None,
     ) -> tuple[int, NDArray[np.void]]:
         executed = ffi.new("size_t *")
@@ -404,7 +404,7 @@ class Engine:
             ffi.from_buffer("seriatim_command_row_t[]", commands),
             ffi.from_buffer("seriatim_event_row_t[]", out),
         )
-        args = len(commands), first, executed, buffer, len(out)
+        args = len(commands), first_row, executed, buffer, len(out)
         if times_ns is None:
             written = lib.seriatim_engine_apply(self._engine, rows, *args)
         else:

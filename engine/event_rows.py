@@ -196,7 +196,7 @@ def events_of(rows: NDArray[np.void], terms: Callable[[int], Instrument]) -> lis
 def _row_text(row: EventRow) -> str:
     """Format the event, followed by its command number and seq. An instrument is shown by its id only."""
     kind = int(row["kind"])
-    position = " ".join(f"{name}={row[name]}" for name in ("number", "seq") if row[name])
+    number_and_seq = " ".join(f"{name}={row[name]}" for name in ("number", "seq") if row[name])
     if kind == EventKind.INSTRUMENT_DEFINED:
         text = f"InstrumentDefined instrument={row['instrument']} session={row['session']}"
     elif kind in _DECODERS:
@@ -211,7 +211,7 @@ def _row_text(row: EventRow) -> str:
         text = f"EventsMissed {MissedReason(int(row['reason'])).name} count={row['quantity']} session={row['session']}"
     else:
         return np.void.__str__(row)
-    return f"{text} {position}".rstrip()
+    return f"{text} {number_and_seq}".rstrip()
 
 
 def check_event_buffer(out: Any) -> None:

@@ -9,15 +9,15 @@ from seriatim.engine.events import Event
 
 def event_text(event: Event) -> str:
     """Return one line with the event's class name and all fields that are not None."""
-    return f"{type(event).__name__} {_parts(event)}"
+    return f"{type(event).__name__} {_fields_text(event)}"
 
 
-def _parts(block: Any) -> str:
-    values = {field.name: getattr(block, field.name) for field in fields(block)}
-    return " ".join(f"{name}={_value(value)}" for name, value in values.items() if value is not None)
+def _fields_text(record: Any) -> str:
+    values = {field.name: getattr(record, field.name) for field in fields(record)}
+    return " ".join(f"{name}={_value_text(value)}" for name, value in values.items() if value is not None)
 
 
-def _value(value: Any) -> str:
+def _value_text(value: Any) -> str:
     if is_dataclass(value):
-        return "{" + _parts(value) + "}"
+        return "{" + _fields_text(value) + "}"
     return value.name if isinstance(value, Enum) else str(value)

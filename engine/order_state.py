@@ -1,4 +1,4 @@
-"""Order state derived from events, by the model that the gateways use: `engine/src/order_state.rs`."""
+"""Order state derived from events, using the same native code as the gateways: `engine/src/order_state.rs`."""
 
 from collections.abc import Iterable
 from typing import NamedTuple

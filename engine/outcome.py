@@ -40,7 +40,7 @@ _KEYS = (
 )
 SEED = 0x243F6A8885A308D3
 """The hash before the first event."""
-_GROWTH = 0x9E3779B97F4A7C15
+_MULTIPLIER = 0x9E3779B97F4A7C15
 _NONE = 2**63
 
 
@@ -56,7 +56,7 @@ def extend(outcome_hash: int, event: Event) -> int:
 def _chain(outcome_hash: int, digested: int) -> int:
     mixed = outcome_hash ^ digested
     rotated = (mixed << 29 | mixed >> 35) & _MASK
-    return rotated * _GROWTH & _MASK
+    return rotated * _MULTIPLIER & _MASK
 
 
 def digest(words: list[int]) -> int:
@@ -74,6 +74,7 @@ def _or_none(value: int | None) -> int:
 
 
 def _head(kind: EventKind, wide: int, *small: int) -> int:
+    """Pack an event's first word: the kind in byte 0, `small` in bytes 1 to 3, and `wide` in the upper half."""
     head = kind | wide << 32
     for index, value in enumerate(small, start=1):
         head |= (value & 0xFF) << 8 * index

@@ -36,15 +36,15 @@ class Sections:
 
     def open(self, name: bytes) -> SectionReader:
         """Return a reader of one section. Raises `SnapshotError` if the section is missing or corrupt."""
-        start, end = self._checked(name)
+        start, end = self._verified_span(name)
         return SectionReader(self._data, start, end, name.decode())
 
     def payload(self, name: bytes) -> memoryview:
         """Return a section's bytes without copying. Raises `SnapshotError` as `open` does."""
-        start, end = self._checked(name)
+        start, end = self._verified_span(name)
         return self._data[start:end]
 
-    def _checked(self, name: bytes) -> tuple[int, int]:
+    def _verified_span(self, name: bytes) -> tuple[int, int]:
         if name not in self._spans:
             raise SnapshotError(f'the snapshot has no section "{name.decode()}"')
         start, end, crc = self._spans[name]

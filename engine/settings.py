@@ -228,7 +228,7 @@ def _instrument(book: Book) -> InstrumentSettings:
 
 def _owner(state: EngineState, owner: Owner, totals: OpenOrders) -> OwnerSettings:
     (scope, number, user), risk = owner, state.risks[owner[:2]]
-    positions, rate = risk.all_positions(user), risk.counters[user]
+    positions, counters = risk.all_positions(user), risk.counters[user]
     with_position = {instrument for instrument, position in positions.items() if position}
     with_orders = {instrument for instrument, _ in totals.lots}
     holdings = [_holding(positions, totals, instrument_id) for instrument_id in sorted(with_position | with_orders)]
@@ -239,8 +239,8 @@ def _owner(state: EngineState, owner: Owner, totals: OpenOrders) -> OwnerSetting
         risk.killed,
         CancelOn(risk.own_cancel_on),
         totals.orders,
-        rate.messages,
-        rate.window_start_ns,
+        counters.messages,
+        counters.window_start_ns,
         tuple(holdings),
         user,
         risk.own_grace_ns,

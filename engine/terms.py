@@ -22,7 +22,7 @@ TERMS = np.dtype(
 
 
 def without_gaps(terms: np.ndarray) -> np.ndarray:
-    """Return a copy with zeroed padding. numpy's own copies leave the padding uninitialised."""
+    """Return a copy whose padding bytes are zero. numpy's own copies leave them uninitialised."""
     padded = np.zeros(len(terms), TERMS)
     for name in TERMS.names or ():
         padded[name] = terms[name]

@@ -17,6 +17,7 @@ log = Log("seriatim.gateway")
 EAGER_S = 0.005
 """Period after a packet during which more are likely, and polling is faster."""
 EAGER_PAUSE_S, PAUSE_S, IDLE_PAUSE_S = 1e-4, 1e-3, 1e-2
+"""Pause after an empty poll: within `EAGER_S` of a packet, later, and while there are no subscribers."""
 RETRY_S = 1.0
 LOSS_CHECK_S = 1.0
 

@@ -69,7 +69,9 @@ class ReceiverState:
     orders: int
     """The number of visible orders in all books."""
     counts: dict[str, int]
-    """Counters: applied, gaps, skipped, snapshots, malformed, foreign, wrong."""
+    """Counters: applied, gaps, skipped, snapshots, malformed, foreign (packets of another feed), and wrong (messages
+    that were inconsistent with the book).
+    """
 
 
 class Books:
@@ -80,8 +82,8 @@ class Books:
         self._state = ffi.new("seriatim_receiver_state_t *")
 
     def native(self) -> Any:
-        """Return the native receiver, for other native code that reads its books. It lives until these books and all
-        who share it have released it.
+        """Return the native receiver, for other native code that reads its books. It is reference-counted, so it may
+        outlive this object.
         """
         return self._native
 

@@ -41,7 +41,7 @@ class Feed:
         self._outboxes = [Outbox(aeron, channel, MARKET_STREAM) for channel in config.channels]
         snapshots = [Outbox(aeron, channel, SNAPSHOT_STREAM) for channel in config.channels]
         self._all_outboxes = self._outboxes + snapshots
-        self._cycles = [SnapshotCycle(outbox, config.snapshot_interval_s) for outbox in snapshots]
+        self._snapshot_cycles = [SnapshotCycle(outbox, config.snapshot_interval_s) for outbox in snapshots]
         self._requests = RequestService(aeron, config)
         self._heartbeat_interval_s = config.heartbeat_interval_s
         self._sent_at = 0.0
@@ -60,13 +60,13 @@ class Feed:
         worked = sum(outbox.poll() for outbox in self._all_outboxes) > 0
         if not self.is_stalled and time.monotonic() - self._sent_at > self._heartbeat_interval_s:
             self.send(self._market.heartbeat())
-        worked |= sum(cycle.poll(self._market) for cycle in self._cycles) > 0
+        worked |= sum(cycle.poll(self._market) for cycle in self._snapshot_cycles) > 0
         return self._requests.poll(self._history, self._market) or worked
 
     def publish(self, seq: int) -> dict[str, int]:
-        """Update the counters, and return the main ones."""
+        """Update the Aeron counters, and return the main ones for the status log line."""
         sent, dropped = (sum(getattr(outbox, name) for outbox in self._all_outboxes) for name in ("sent", "dropped"))
-        cycles = min(cycle.done for cycle in self._cycles)
+        cycles = min(cycle.done for cycle in self._snapshot_cycles)
         values = (self._market.next_number - 1, seq, sent, dropped, cycles, self._requests.count)
         for counter, value in zip(self._counters, values, strict=True):
             counter.value = value

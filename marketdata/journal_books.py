@@ -48,7 +48,7 @@ class JournalBooks(Closeable):
         run = self._source.run()
         self.has_caught_up = run is None
         if run is not None:
-            packets = self._market.tell(run.data)
+            packets = self._market.tell(run.data)  # executes the blocks
             self.books.take(packets.data, packets.offsets, packets.lengths)
         return self.books.updates()
 

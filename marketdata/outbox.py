@@ -13,7 +13,7 @@ from seriatim.marketdata.replica import Packets
 WAITING_BYTES_MAX = 8 << 20
 STALL_TIMEOUT_S = 2.0
 """Longer than a driver takes to evict a subscriber that does not read."""
-EVICTION_NS = 200_000_000
+EVICTION_TIMEOUT_NS = 200_000_000
 """An untethered subscriber that has not read for this long is evicted at the driver's next timer check."""
 RESTING_TIMEOUT_NS = 1_000_000_000
 """Time until an evicted subscriber may rejoin."""
@@ -24,7 +24,7 @@ TERM_BYTES = 4 << 20
 def publisher_channel(uri: str) -> Channel:
     """Return the channel with a publisher's defaults, under which it waits for no subscriber."""
     channel = Channel.parse(uri).with_defaults(
-        untethered_window_limit_timeout_ns=EVICTION_NS,
+        untethered_window_limit_timeout_ns=EVICTION_TIMEOUT_NS,
         untethered_resting_timeout_ns=RESTING_TIMEOUT_NS,
         term_length_bytes=TERM_BYTES,
     )

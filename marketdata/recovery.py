@@ -21,6 +21,7 @@ SNAPSHOT_RETRY_S = 1.0
 TERM_BYTES = 64 << 10
 """The term length of the request stream. Requests are few and small."""
 RESPONSE_SOURCE = 1
+"""The `source` of responses in `Books.take`, which keeps their snapshot fragments apart from the cycle's."""
 
 
 class GapProgress(NamedTuple):
@@ -33,19 +34,19 @@ class GapProgress(NamedTuple):
 class GapRecovery:
     """Requests missing messages and snapshots. Without a request channel, gaps are given up at once."""
 
-    def __init__(self, aeron: Aeron, books: Books, route: ReceiverChannels, requests_sent: int) -> None:
+    def __init__(self, aeron: Aeron, books: Books, channels: ReceiverChannels, requests_sent: int) -> None:
         self._books = books
         self._publication: ExclusivePublication | None = None
         self.requests_sent = requests_sent
         """The number of requests sent, including those through earlier media drivers."""
         self._correlation_id = 0
         self._gaps: dict[int, GapProgress] = {}  # by the gap's end, which stays fixed while it is filled
-        self._snapshot_at = self._received_at = -SNAPSHOT_RETRY_S
+        self._snapshot_requested_at = self._received_at = -SNAPSHOT_RETRY_S
         self._first_gap_progress = GapProgress(0, 0.0)
-        if route.requests is None:
+        if channels.requests is None:
             return
-        self._subscription, self._response_stream = open_answers(aeron, route.requests, route.response)
-        channel = Channel.parse(route.requests).with_defaults(term_length_bytes=TERM_BYTES)
+        self._subscription, self._response_stream = open_answers(aeron, channels.requests, channels.response)
+        channel = Channel.parse(channels.requests).with_defaults(term_length_bytes=TERM_BYTES)
         self._publication = aeron.add_exclusive_publication(channel, REQUEST_STREAM)
         self._response_channel = self._subscription.resolved_channel or self._subscription.channel
         self._batch = MessageBatch()
@@ -95,9 +96,9 @@ class GapRecovery:
     def _request_snapshot(self) -> None:
         """Request a snapshot, unless one is in flight."""
         now = time.monotonic()
-        is_retry_due = now - max(self._snapshot_at, self._received_at) > SNAPSHOT_RETRY_S
+        is_retry_due = now - max(self._snapshot_requested_at, self._received_at) > SNAPSHOT_RETRY_S
         if is_retry_due and self._request(MarketRequestKind.SNAPSHOT, Gap(0, 0)):
-            self._snapshot_at = now
+            self._snapshot_requested_at = now
 
     def _request(self, kind: MarketRequestKind, gap: Gap) -> bool:
         if self._publication is None:

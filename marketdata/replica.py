@@ -100,7 +100,7 @@ class MarketReplica(Replica):
         return lib.seriatim_market_listed(self._market)
 
     def snapshot(self, place: int) -> Packets:
-        """Return a snapshot of the instrument at this index in the list; no packets if the index is beyond its end."""
+        """Return a snapshot of the instrument at index `place` of the list; no packets if that is beyond its end."""
         if not check(lib.seriatim_market_snapshot(self._market, place, self._output)):
             empty = np.zeros(0, np.int64)
             return Packets(np.zeros(0, np.uint8), empty, empty, self.next_number, self.next_number)
@@ -124,7 +124,7 @@ class MarketReplica(Replica):
 
 def find_packets(data: np.ndarray, from_number: int, to_number: int) -> Packets:
     """Find, among consecutive packets, those with messages from `from_number` up to but excluding `to_number`."""
-    capacity = len(data) // 32 + 1
+    capacity = len(data) // 32 + 1  # a packet has at least 32 bytes
     offsets, lengths = np.zeros(capacity, np.int64), np.zeros(capacity, np.int64)
     count = lib.seriatim_market_find(
         ffi.from_buffer("uint8_t[]", data), len(data), from_number, to_number,

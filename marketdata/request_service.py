@@ -27,7 +27,7 @@ class RequestService:
     def __init__(self, aeron: Aeron, config: PublisherConfig) -> None:
         self._aeron = aeron
         self._config = config
-        self._throttled = ThrottledLog("seriatim.publisher")
+        self._throttled_log = ThrottledLog("seriatim.publisher")
         self._subscriptions = [aeron.add_subscription(channel, REQUEST_STREAM) for channel in config.requests]
         self._received: list[tuple[int, bytes]] = []
         self._requesters: dict[int, Requester] = {}
@@ -77,7 +77,7 @@ class RequestService:
 
     def _open(self, session_id: int, request: MarketRequest) -> Requester | None:
         if not self._ensure_capacity():
-            self._throttled.warning("a request was left out: as many are being answered as may be")
+            self._throttled_log.warning("a request was left out: as many are being answered as may be")
             return None
         try:
             beyond_loopback = self._config.listen_beyond_loopback
@@ -85,7 +85,7 @@ class RequestService:
             publication = self._aeron.add_exclusive_publication(channel, request.response_stream)
         except AeronError as error:
             event = "a requester's channel cannot be opened"
-            self._throttled.warning(event, channel=request.response_channel, error=str(error))
+            self._throttled_log.warning(event, channel=request.response_channel, error=str(error))
             return None
         self._requesters[session_id] = Requester(publication, self._config.requester_bytes_per_s)
         return self._requesters[session_id]
@@ -101,5 +101,5 @@ class RequestService:
 
     def _release(self, requester: Requester) -> None:
         if requester.is_slow_consumer:
-            self._throttled.warning("a requester was cut because it does not read")
+            self._throttled_log.warning("a requester was cut because it does not read")
         requester.close()

@@ -13,6 +13,7 @@ SILENCE_S = 2.0
 POLLS_MAX = 16
 """Maximum batches per stream and duty cycle, so that a receiver that lags still serves its other streams."""
 CYCLE_SOURCE = 0
+"""The `source` of the snapshot cycle in `Books.take`."""
 
 
 class ReceiverStreams:
@@ -20,15 +21,15 @@ class ReceiverStreams:
     errors.
     """
 
-    def __init__(self, aeron: Aeron, books: Books, route: ReceiverChannels, requests_sent: int) -> None:
+    def __init__(self, aeron: Aeron, books: Books, channels: ReceiverChannels, requests_sent: int) -> None:
         # Untethered, so that a receiver that does not read is evicted and delays no other.
-        channel = Channel.parse(route.channel).with_defaults(tether=False)
+        channel = Channel.parse(channels.channel).with_defaults(tether=False)
         self._books = books
         self._messages = aeron.add_subscription(channel, MARKET_STREAM)
         self._snapshots = aeron.add_subscription(channel, SNAPSHOT_STREAM)
-        self._recovery = GapRecovery(aeron, books, route, requests_sent)
+        self._recovery = GapRecovery(aeron, books, channels, requests_sent)
         self._batch = MessageBatch()
-        self._received, self._foreign = books.heard
+        self._received, self._foreign = books.heard  # messages of this feed, and of others
         self._received_at = time.monotonic()
         self._has_received = False
 

@@ -43,7 +43,7 @@ class Endpoints:
         return self._replay is not None and self._replay.do_work()
 
     def publish(self, lag: Lag, agreed: int) -> None:
-        """Update the counters."""
+        """Update the counters. `agreed` is the number of state hash comparisons that matched."""
         values = (lag.seq, lag.behind_seq, lag.behind_ns, agreed, self.followers)
         for counter, value in zip(self._counters, values, strict=True):
             counter.value = value

@@ -62,7 +62,7 @@ class Recorder(LogBuilder):
         self.events += len(recorded.events)
 
     def _begin_serving(self, cluster_id: bytes) -> None:
-        self.watch = HashChecker(self.live)
+        self.watch = HashChecker(self.live)  # `live` has the running node's counters
         link = DriverLink(self.config.aeron_dir, self.who, EndpointOpener(self.config, cluster_id, self._recording))
         self._link = self._stack.enter_context(link)
 

@@ -34,13 +34,13 @@ def render(model: Model, source: str) -> str:
         *_imports("\n".join(body)),
         "",
         "__all__ = [",
-        *(f'{_INDENT}"{name}",' for name in sorted(names, key=_all_order)),
+        *(f'{_INDENT}"{name}",' for name in sorted(names, key=_export_order)),
         "]",
     ]
     return "\n".join((*head, *body)) + "\n"
 
 
-def _all_order(name: str) -> tuple[int, str]:
+def _export_order(name: str) -> tuple[int, str]:
     """Sort key that matches ruff's order for `__all__`: constants, classes, functions."""
     return (0 if name.isupper() else 1 if name[0].isupper() else 2, name)
 
@@ -98,12 +98,12 @@ def _choices(type_spec: ChoicesSpec) -> list[str]:
     base = "IntFlag" if type_spec.is_set else "IntEnum"
     lines = [f"class {type_spec.name}({base}):", *_doc(type_spec.description, type_spec.name, 1), ""]
     for name, value, description in type_spec.values:
-        literal = f"1 << {value.bit_length() - 1}" if type_spec.is_set else _number(value, type_spec)
+        literal = f"1 << {value.bit_length() - 1}" if type_spec.is_set else _enum_literal(value, type_spec)
         lines += _with_description([f"{_INDENT}{name} = {literal}"], description, 1)
     return lines
 
 
-def _number(value: int, type_spec: ChoicesSpec) -> str:
+def _enum_literal(value: int, type_spec: ChoicesSpec) -> str:
     return f'ord("{chr(value)}")' if type_spec.primitive == "char" else str(value)
 
 

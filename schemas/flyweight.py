@@ -26,7 +26,7 @@ class Block:
 
     BLOCK_LENGTH: ClassVar[int]
     DTYPE = ClassDtype(body_dtype)
-    _order: ClassVar[str] = "<"
+    _order: ClassVar[str] = "<"  # byte order
     _version_written: ClassVar[int] = 0
     _members: ClassVar[tuple[Member[Any], ...]] = ()
     _fields: ClassVar[tuple[Field[Any], ...]] = ()
@@ -37,6 +37,7 @@ class Block:
     _header_size: ClassVar[int] = 0
     _conversions: ClassVar[tuple[tuple[int, Any], ...]]
     _required_since: ClassVar[tuple[tuple[int, int], ...]]
+    """The minimum block length by schema version, newest first."""
 
     def __init_subclass__(cls, *, block_length: int | None = None, byte_order: str | None = None) -> None:
         if byte_order is not None:
@@ -152,7 +153,7 @@ class Block:
 
     def as_dict(self) -> dict[str, Any]:
         """Return all values by name, in schema order. Composites become dicts, and groups lists of dicts."""
-        return {member.name: _tree(member.__get__(self)) for member in self._members}
+        return {member.name: _to_tree(member.__get__(self)) for member in self._members}
 
     def as_json(self) -> dict[str, Any]:
         """Like `as_dict`, with JSON types only: enums and flags by name, bytes in hexadecimal, NaN as None. A set with
@@ -199,7 +200,7 @@ class GroupEntry(Block):
         return bytes(reencoded)
 
 
-def _tree(value: Any) -> Any:
+def _to_tree(value: Any) -> Any:
     """Convert blocks to dicts and groups to lists, recursively."""
     if isinstance(value, Block):
         return value.as_dict()

@@ -160,7 +160,7 @@ def _tokens(reader: "_Reader") -> Iterator[Token]:
         name, const, low, high, null = reader.text(), *(reader.raw() for _ in range(4))
         encoding, _epoch, _unit, semantic, description, referenced, _package = (reader.text() for _ in range(7))
         try:
-            kind, present, type_name = Signal(signal), Presence(presence), PRIMITIVES[primitive]
+            kind, presence_value, type_name = Signal(signal), Presence(presence), PRIMITIVES[primitive]
         except (ValueError, IndexError):
             raise CodecError("the IR holds a token of an unknown kind", message="Token", offset=start) from None
         yield Token(
@@ -172,7 +172,7 @@ def _tokens(reader: "_Reader") -> Iterator[Token]:
             signal=kind,
             primitive=type_name,
             byte_order="<>"[order & 1],
-            presence=present,
+            presence=presence_value,
             name=name,
             const_value=const,
             min_value=low,

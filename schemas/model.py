@@ -192,8 +192,8 @@ class _Builder:
         for token in tokens[1:-1]:
             number = int(_number(token.const_value, "uint8" if token.primitive == "char" else token.primitive))
             values.append((upper(token.name), 1 << number if is_set else number, token.description))
-        kind = "uint8" if first.primitive == "char" else first.primitive
-        null = int(_number(first.null_value, kind)) if first.null_value else int(_default_null(first.primitive))
+        primitive = "uint8" if first.primitive == "char" else first.primitive
+        null = int(_number(first.null_value, primitive)) if first.null_value else int(_default_null(first.primitive))
         name = pascal(first.referenced_name or first.name)
         _require_unique(name, [value[0] for value in values])
         return self._register(ChoicesSpec(name, first.primitive, is_set, tuple(values), null, first.description))

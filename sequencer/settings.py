@@ -80,17 +80,17 @@ def _copies(reader: SectionReader) -> dict[int, list[int]]:
 
 def _sessions(reader: SectionReader, copies: dict[int, list[int]], logic_version: int) -> Iterator[SessionSettings]:
     has_numbers, has_tenants = logic_version >= 6, logic_version >= 7
-    reader.take("I")
+    reader.take("I")  # the lowest id for new sessions
     while reader.more:
         session_id, user, roles, _logon, _instance, logged_on, has_ended, _next = reader.take(SESSION)
         last_event, _next_in, _counts_from = reader.take(NUMBERS) if has_numbers else (0, 1, 1)
-        name = _name(reader) if has_numbers else ""
-        tenant = _name(reader) if has_tenants else ""
+        name = _read_name(reader) if has_numbers else ""
+        tenant = _read_name(reader) if has_tenants else ""
         reader.take(TAG_AND_POSITION + SINCE if has_tenants else SINCE)
-        (outcomes,) = reader.take("I")
-        reader.take(f"{outcomes * OUTCOME_BYTES}x")
-        (closed,) = reader.take("I")
-        reader.take(f"{closed * (size_of('Q') + OUTCOME_BYTES)}x")
+        (outcome_count,) = reader.take("I")
+        reader.take(f"{outcome_count * OUTCOME_BYTES}x")
+        (closed_count,) = reader.take("I")
+        reader.take(f"{closed_count * (size_of('Q') + OUTCOME_BYTES)}x")
         owner = user.rstrip(b"\0").decode("ascii")
         copies_of = tuple(copies.get(session_id, ()))
         yield SessionSettings(
@@ -98,7 +98,7 @@ def _sessions(reader: SectionReader, copies: dict[int, list[int]], logic_version
         )
 
 
-def _name(reader: SectionReader) -> str:
+def _read_name(reader: SectionReader) -> str:
     (length,) = reader.take("B")
     (text,) = reader.take(f"{length}s")
     return text.decode()

@@ -25,9 +25,9 @@ def _enum_names(kind: type[IntEnum]) -> dict[int, str]:
     return {value: value.name.lower() for value in kind}
 
 
-NEW = EventKind.ACCEPTED, EventKind.ACCEPTED_EXTENDED
+ACCEPTED_KINDS = EventKind.ACCEPTED, EventKind.ACCEPTED_EXTENDED
 ACTIONS: dict[int, str] = {
-    **dict.fromkeys(NEW, "accepted"),
+    **dict.fromkeys(ACCEPTED_KINDS, "accepted"),
     EventKind.REDUCED: "reduced",
     EventKind.REPLACED: "replaced",
     EventKind.CANCELLED: "cancelled",
@@ -43,13 +43,17 @@ def orders(rows: np.ndarray) -> Columns:
     """
     rows = rows[np.isin(rows["kind"], list(ACTIONS))]
     kind, quantity = rows["kind"], rows["quantity"]
-    is_new, is_cancelled, has_reason = np.isin(kind, NEW), kind == EventKind.CANCELLED, kind != EventKind.REPLACED
+    is_new, is_cancelled, has_reason = (
+        np.isin(kind, ACCEPTED_KINDS),
+        kind == EventKind.CANCELLED,
+        kind != EventKind.REPLACED,
+    )
     has_price = (is_new | (kind == EventKind.REPLACED)) & (rows["price"] != NO_PRICE)
     has_stop_price = is_new & (rows["contra_order_id"] > 0)
     return {
         **_key_columns(rows, 2 * rows["index"]),
         "what": _name_column(kind, ACTIONS),
-        **_copied(rows, "order_id", "session", "cl_ord_id", "instrument"),
+        **_select_columns(rows, "order_id", "session", "cl_ord_id", "instrument"),
         "account": np.ma.array(rows["account"], mask=~is_new),
         "side": _name_column(rows["side"], SIDES, is_new),
         "ord_type": _name_column(rows["ord_type"], ORD_TYPES, is_new),
@@ -70,7 +74,7 @@ def trades(rows: np.ndarray) -> Columns:
     return {
         **_key_columns(rows, 2 * rows["index"]),
         "trade_id": rows["orig_cl_ord_id"],
-        **_copied(rows, "instrument", "price"),
+        **_select_columns(rows, "instrument", "price"),
         "quantity": np.where(is_busted, -rows["quantity"], rows["quantity"]),
         "buy_order": np.where(is_buy, own, contra),
         "sell_order": np.where(is_buy, contra, own),
@@ -80,7 +84,7 @@ def trades(rows: np.ndarray) -> Columns:
 def executions(rows: np.ndarray) -> Columns:
     """Return a row for each side of each trade, and rows with negative quantity for each bust."""
     rows, is_busted = _trades_and_busts(rows)
-    taker, maker = (
+    taker_liquidity, maker_liquidity = (
         rows["liquidity"],
         np.where(rows["liquidity"] == Liquidity.REMOVED, Liquidity.ADDED, rows["liquidity"]),
     )
@@ -95,7 +99,7 @@ def executions(rows: np.ndarray) -> Columns:
         "price": doubled["price"],
         "quantity": np.where(is_trade, doubled["quantity"], -doubled["quantity"]),
         "left": np.ma.array(_interleave(rows["leaves"], rows["contra_leaves"]), mask=~is_trade),
-        "liquidity": _name_column(_interleave(taker, maker), LIQUIDITIES, is_trade),
+        "liquidity": _name_column(_interleave(taker_liquidity, maker_liquidity), LIQUIDITIES, is_trade),
     }
 
 
@@ -112,7 +116,7 @@ def _key_columns(rows: np.ndarray, event: np.ndarray) -> Columns:
     return {"seq": rows["seq"], "event": event, "time_ns": rows["time_ns"]}
 
 
-def _copied(rows: np.ndarray, *names: str) -> Columns:
+def _select_columns(rows: np.ndarray, *names: str) -> Columns:
     return {name: rows[name] for name in names}
 
 

@@ -52,11 +52,11 @@ class ParquetStore(Closeable):
     pause_s = PAUSE_S
 
     def __init__(self, folder: Path, journal: str, decimals: int | None = None) -> None:
-        self._folder, self.location, self._lock = folder, str(folder.resolve()), -1
+        self._folder, self.location, self._directory_fd = folder, str(folder.resolve()), -1
         try:
             with _translated_errors(folder):
                 folder.mkdir(parents=True, exist_ok=True)
-                self._lock = _lock_directory(folder)
+                self._directory_fd = _lock_directory(folder)
                 self._manifest = _read_manifest(folder) or self._initialize(journal, decimals)
                 self._check(journal, decimals)
                 self._move_staged()
@@ -102,7 +102,8 @@ class ParquetStore(Closeable):
                 with open(staged / str(len(moves)), "wb") as file:
                     pq.write_table(table, file, compression="zstd")
                 moves.append(path)
-            _sync_all(self._lock)  # also syncs the previous batch's moves, which the new manifest no longer lists
+            # This also syncs the previous batch's moves, which the new manifest no longer lists.
+            _sync_all(self._directory_fd)
             self._manifest = self._commit({**self._manifest, **checkpoint._asdict(), "moves": moves})
             self._move_staged()
         self.pause_s = max(PAUSE_S, PAUSE_FACTOR * (time.monotonic() - started_at))
@@ -166,7 +167,7 @@ class ParquetStore(Closeable):
             file.flush()
             os.fsync(file.fileno())
         temporary.replace(self._folder / MANIFEST)
-        os.fsync(self._lock)
+        os.fsync(self._directory_fd)
         return manifest
 
     def _move_staged(self) -> None:
@@ -180,9 +181,9 @@ class ParquetStore(Closeable):
 
     def close(self) -> None:
         """Release the directory's lock."""
-        if self._lock >= 0:
-            os.close(self._lock)
-            self._lock = -1
+        if self._directory_fd >= 0:
+            os.close(self._directory_fd)
+            self._directory_fd = -1
 
 
 @contextmanager

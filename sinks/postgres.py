@@ -24,7 +24,7 @@ from seriatim.sinks.store import Checkpoint, StoreUnavailable
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 STATE_COLUMNS = "order_id, cl_ord_id, price, stop_price, quantity, left_to_trade, filled, value, cancel_reason"
 """The columns of an `OrderState`."""
-TERMS = ["seq", "session", "instrument", "account", "side", "ord_type", "time_in_force"]
+IMMUTABLE_COLUMNS = ["seq", "session", "instrument", "account", "side", "ord_type", "time_in_force"]
 """The immutable columns of an order, apart from its time. The event's fields have the same names."""
 TRADE_COLUMNS = "time, trade_id, seq, instrument, price, quantity, buy_order, sell_order"
 CHANGES_TABLE = f"""
@@ -130,9 +130,9 @@ class PostgresStore(Closeable):
         states, accepted = states_after(events, earlier), accepts(events)
         rows = (
             (*states[order_id], time_of(time_ns), *terms)
-            for order_id, time_ns, *terms in accepted[["order_id", "time_ns", *TERMS]].tolist()
+            for order_id, time_ns, *terms in accepted[["order_id", "time_ns", *IMMUTABLE_COLUMNS]].tolist()
         )
-        self._copy(f"seriatim.orders ({STATE_COLUMNS}, time, {', '.join(TERMS)})", rows)
+        self._copy(f"seriatim.orders ({STATE_COLUMNS}, time, {', '.join(IMMUTABLE_COLUMNS)})", rows)
         self._copy("changes", (states[state.order_id] for state in earlier))
         self._connection.execute(APPLY_CHANGES)
 

@@ -31,10 +31,12 @@ from seriatim.sinks.store import Checkpoint, StoreUnavailable
 
 PREFIX = "{seriatim}:"
 """The hash tag in braces keeps all keys on one cluster node, so that one transaction can cover them."""
-CHECKPOINT, INSTRUMENTS, POSITIONS, ORDER = (PREFIX + name for name in ("place", "instruments", "positions", "order:"))
+CHECKPOINT, INSTRUMENTS, POSITIONS, ORDER_KEY_PREFIX = (
+    PREFIX + name for name in ("place", "instruments", "positions", "order:")
+)
 STREAMS = {PREFIX + name: columns_of for name, columns_of in history.TABLES.items()}
 ORDERS, EXECUTIONS = PREFIX + "orders", PREFIX + "executions"
-TERMS = "session", "account", "symbol", "side"
+IMMUTABLE_FIELDS = "session", "account", "symbol", "side"
 """The immutable fields of an open order's hash, copied from the order's first stream entry."""
 TIMEOUT_S = 30.0
 EXACT = Context(prec=100)
@@ -90,9 +92,11 @@ class RedisStore(Closeable):
                 for entry_id, entry in entries:
                     pipe.xadd(name, entry, id="{}-{}".format(*entry_id), maxlen=self._keep)
             _set_open_orders(pipe, orders)
-            _set(pipe, POSITIONS, positions)
-            _set(pipe, INSTRUMENTS, {number: _instrument_text(instrument) for number, instrument in defined.items()})
-            _set(pipe, CHECKPOINT, checkpoint._asdict())
+            _set_fields(pipe, POSITIONS, positions)
+            _set_fields(
+                pipe, INSTRUMENTS, {number: _instrument_text(instrument) for number, instrument in defined.items()}
+            )
+            _set_fields(pipe, CHECKPOINT, checkpoint._asdict())
             pipe.execute()
         self.checkpoint = checkpoint
 
@@ -102,7 +106,7 @@ class RedisStore(Closeable):
         ids = earlier_orders(events)
         with self._redis.pipeline(transaction=False) as pipe:
             for order_id in ids:
-                pipe.hgetall(f"{ORDER}{order_id}")
+                pipe.hgetall(f"{ORDER_KEY_PREFIX}{order_id}")
             stored = {order_id: fields for order_id, fields in zip(ids, pipe.execute(), strict=True) if fields}
         earlier = [_state_of(order_id, fields, instruments[order_id]) for order_id, fields in stored.items()]
         orders = {
@@ -115,7 +119,7 @@ class RedisStore(Closeable):
                 del order["filled"], order["quantity"]
         for _, entry in entries:
             if entry["what"] == "accepted" and (order := orders[entry["order_id"]]):
-                order |= {name: entry[name] for name in TERMS}
+                order |= {name: entry[name] for name in IMMUTABLE_FIELDS}
         return orders
 
     def _instruments_of_orders(self, events: np.ndarray) -> dict[int, Instrument]:
@@ -219,12 +223,12 @@ def _decimal_text(size: Decimal, count: int) -> str:
 def _set_open_orders(pipe: Any, orders: Mapping[int, Order | None]) -> None:
     for order_id, order in orders.items():
         if order:
-            pipe.hset(f"{ORDER}{order_id}", mapping=order)
+            pipe.hset(f"{ORDER_KEY_PREFIX}{order_id}", mapping=order)
         else:
-            pipe.unlink(f"{ORDER}{order_id}")
+            pipe.unlink(f"{ORDER_KEY_PREFIX}{order_id}")
 
 
-def _set(pipe: Any, key: str, values: Mapping[Any, Any]) -> None:
+def _set_fields(pipe: Any, key: str, values: Mapping[Any, Any]) -> None:
     if values:
         pipe.hset(key, mapping=values)
 

@@ -19,7 +19,7 @@ from seriatim.tools.options.shared import FILE, option
 
 ORDER_ENTRY_TYPES = ("D", "F", "G", "q")
 """MsgType (35) values of order entry messages, which need ClOrdID (11) and TransactTime (60)."""
-ORDER_TYPES = ("D", "G")
+HANDL_INST_TYPES = ("D", "G")
 EXECUTION_REPORT, CANCEL_REJECT, BUSINESS_REJECT, MARKET_DATA_REJECT = "8", "9", "j", "Y"
 FIELD_SEPARATOR = re.compile(r"[|\x01](?=\d+=|$)")
 
@@ -134,15 +134,15 @@ def send_command(
           --numbers desk.json --wait 60s
     """
     message = [field for argument in fields for field in argument if field[0] not in RESERVED_TAGS - {35}]
-    kind, body = kind_and_body(message, options["version"]) if message else ("", [])
+    kind, body = msg_type_and_body(message, options["version"]) if message else ("", [])
     client = make_client(address, timeout_s, numbers, **options)
     rejection = None
     client.log_on()
     try:
-        number = client.send(kind, body) if kind else 0
-        for response in responses(client, number, timeout_s, wait_s):
+        seq_num = client.send(kind, body) if kind else 0
+        for response in responses(client, seq_num, timeout_s, wait_s):
             print(message_json(response) if as_json else response, flush=True)
-            rejection = rejection or (response if is_rejection(response, number, dict(body).get(11)) else None)
+            rejection = rejection or (response if is_rejection(response, seq_num, dict(body).get(11)) else None)
     finally:
         client.log_out()
         if numbers:
@@ -151,7 +151,7 @@ def send_command(
         raise FixRejected(f"the venue rejected the message: {rejection.get(58) or 'no reason given'}")
 
 
-def kind_and_body(message: list[tuple[int, str]], version: str) -> tuple[str, list[tuple[int, str]]]:
+def msg_type_and_body(message: list[tuple[int, str]], version: str) -> tuple[str, list[tuple[int, str]]]:
     """The MsgType and the body, with missing fields added. Raises UsageError if the message cannot be sent."""
     kind = dict(message).get(35, "")
     if not kind:
@@ -160,7 +160,7 @@ def kind_and_body(message: list[tuple[int, str]], version: str) -> tuple[str, li
         raise click.UsageError(f"35={kind} is a session-level message, which is sent automatically; -v shows those.")
     now = datetime.now(UTC)
     defaults = {11: f"{now:%Y%m%d-%H%M%S-%f}", 60: text_of(now)} if kind in ORDER_ENTRY_TYPES else {}
-    if kind in ORDER_TYPES and version == "4.2":
+    if kind in HANDL_INST_TYPES and version == "4.2":
         defaults[21] = "1"
     body = [field for field in message if field[0] != 35]
     tags = {tag for tag, _ in body}
@@ -226,9 +226,9 @@ def load_sequence_numbers(file: Path | None) -> dict[str, Any]:
         raise ConfigError(f"{file} holds no valid sequence numbers; delete it to reset them to 1") from error
 
 
-def responses(client: FixClient, number: int, timeout_s: float, wait_s: float) -> Iterator[Message]:
-    """Yield messages until none arrives in time. Raises NoAnswer if message `number` (0: none) gets no response."""
-    has_response = number == 0
+def responses(client: FixClient, seq_num: int, timeout_s: float, wait_s: float) -> Iterator[Message]:
+    """Yield messages until none arrives in time. Raises NoAnswer if message `seq_num` (0: none) gets no response."""
+    has_response = seq_num == 0
     while True:
         try:
             message = client.receive(wait_s if has_response else timeout_s)
@@ -241,12 +241,12 @@ def responses(client: FixClient, number: int, timeout_s: float, wait_s: float) -
     yield from client.log_out()
 
 
-def is_rejection(response: Message, number: int, cl_ord_id: str | None) -> bool:
-    """True if the response rejects message `number` or the request with ClOrdID `cl_ord_id`."""
+def is_rejection(response: Message, seq_num: int, cl_ord_id: str | None) -> bool:
+    """True if the response rejects message `seq_num` or the request with ClOrdID `cl_ord_id`."""
     if response.kind in (REJECT, BUSINESS_REJECT):
-        return response.whole(45) == number > 0 and not response.is_sent_again
+        return response.whole(45) == seq_num > 0 and not response.is_sent_again
     if response.kind == MARKET_DATA_REJECT:
-        return number > 0
+        return seq_num > 0
     is_reject = response.kind == CANCEL_REJECT or (response.kind == EXECUTION_REPORT and response.get(150) == "8")
     return is_reject and cl_ord_id is not None and response.get(11) == cl_ord_id
 

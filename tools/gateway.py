@@ -40,7 +40,7 @@ def refuse_venue_options(cluster_file: Path | None, key_file: Path | None, user:
         raise click.UsageError("with --config, set cluster, user and key-file in the file's [venue] table")
 
 
-def checked_file(path: Path | None, venue: ClientConfig, aeron_dir: str) -> SettingsFile:
+def checked_settings_file(path: Path | None, venue: ClientConfig, aeron_dir: str) -> SettingsFile:
     """The settings file, which `venue` was read from. Raises ConfigError if it contradicts --aeron-dir."""
     file = SettingsFile(path)
     if click.get_current_context().get_parameter_source("aeron_dir") is ParameterSource.COMMANDLINE:
@@ -97,7 +97,7 @@ def fix(
         config = read_config(config_file, aeron_dir)
     else:
         config = FixConfig(venue=venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user))
-    file = checked_file(config_file, config.venue, aeron_dir)
+    file = checked_settings_file(config_file, config.venue, aeron_dir)
     warn(*file.overrides("listen", "--listen", listen), *file.overrides("market-data", "--market-data", market_data))
     config = replace(config, listen=listen or config.listen, market_data=market_data or config.market_data)
     if config.market_data == () or (config.market_data is None and config.listen != (LISTEN,)):
@@ -145,7 +145,7 @@ def http(
         venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user)
         api_key = ApiKey(name="first", hash=hash_of(secret), scopes=frozenset((Scope.TRADE, Scope.OPERATE)))
         config = HttpConfig(venue=venue, keys=(api_key,))
-    file = checked_file(config_file, config.venue, aeron_dir)
+    file = checked_settings_file(config_file, config.venue, aeron_dir)
     warn(*file.overrides("listen", "--listen", listen), *file.overrides("market-listen", "--market-data", market_data))
     config = replace(
         config,
@@ -180,7 +180,7 @@ def grpc(*, config_file: Path | None, listen: str | None, aeron_dir: str, parent
     config = GrpcConfig(venue=ClientConfig(aeron_dir=aeron_dir))
     if config_file is not None:
         config = read_grpc_config(config_file, aeron_dir)
-    warn(*checked_file(config_file, config.venue, aeron_dir).overrides("listen", "--listen", listen))
+    warn(*checked_settings_file(config_file, config.venue, aeron_dir).overrides("listen", "--listen", listen))
     if config.venue.key or config.venue.user:
         warn(f"user and key-file in {config_file} have no effect: each client logs on with its own key")
     if listen is not None:

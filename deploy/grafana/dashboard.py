@@ -23,8 +23,8 @@ def quantile(level: float, metric: str, by: str, selector: str = "") -> str:
 
 def rate(metric: str, by: str = "") -> str:
     """Return the query for a counter's rate per second."""
-    each = f"rate({metric}[$__rate_interval])"
-    return f"sum by ({by}) ({each}) > 0" if by else f"sum({each})"
+    per_series = f"rate({metric}[$__rate_interval])"
+    return f"sum by ({by}) ({per_series}) > 0" if by else f"sum({per_series})"
 
 
 STAGES, FIX_STAGES = "seriatim_node_stage_seconds", "seriatim_fix_stage_seconds"

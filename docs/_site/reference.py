@@ -99,24 +99,26 @@ def public_names(module: ModuleType) -> list[str]:
     return sorted({name for name in names if not name.startswith("_") and name not in former})
 
 
-def class_section(kind: type) -> Iterator[str]:
+def class_section(cls: type) -> Iterator[str]:
     """Yield a class's declaration, docstring, attributes and methods, including those of our base classes."""
-    owners = [base for base in reversed(kind.__mro__) if base.__module__.startswith("seriatim.")]
+    owners = [base for base in reversed(cls.__mro__) if base.__module__.startswith("seriatim.")]
     docs = {name: text for base in owners for name, text in attribute_docs(base.__module__, base.__name__).items()}
-    if issubclass(kind, Enum):
-        yield prose(kind.__doc__)
-        yield from (definition(f"{one.name} = {one.value!r}", docs.get(one.name)) for one in kind.__members__.values())
+    if issubclass(cls, Enum):
+        yield prose(cls.__doc__)
+        yield from (
+            definition(f"{item.name} = {item.value!r}", docs.get(item.name)) for item in cls.__members__.values()
+        )
         return
-    if issubclass(kind, BaseException):
-        yield fenced(f"class {kind.__name__}({', '.join(base.__name__ for base in kind.__bases__)})")
+    if issubclass(cls, BaseException):
+        yield fenced(f"class {cls.__name__}({', '.join(base.__name__ for base in cls.__bases__)})")
     else:
-        yield declaration(f"class {kind.__name__}", kind)
-    yield prose(kind.__doc__)
-    if any("__init__" in vars(base) for base in owners) and not dataclasses.is_dataclass(kind):
-        yield prose(kind.__init__.__doc__)
+        yield declaration(f"class {cls.__name__}", cls)
+    yield prose(cls.__doc__)
+    if any("__init__" in vars(base) for base in owners) and not dataclasses.is_dataclass(cls):
+        yield prose(cls.__init__.__doc__)
     yield from (definition(name, text) for name, text in docs.items() if not name.startswith("_"))
     for name in dict.fromkeys(name for base in owners for name in vars(base) if not name.startswith("_")):
-        member = getattr(kind, name, None)
+        member = getattr(cls, name, None)
         if isinstance(member, property | cached_property):
             yield definition(name, inspect.getdoc(member))
         elif inspect.isfunction(member) or inspect.ismethod(member):
@@ -155,11 +157,13 @@ def constant_doc(name: str, value: object) -> str | None:
 
 def signature(function: Any, max_columns: int | None = None) -> str:
     """Return a signature without `self` and module paths, with one parameter per line if it exceeds `max_columns`."""
-    found = inspect.signature(function)
-    found = found.replace(parameters=[one for one in found.parameters.values() if one.name != "self"])
+    parsed = inspect.signature(function)
+    parsed = parsed.replace(
+        parameters=[parameter for parameter in parsed.parameters.values() if parameter.name != "self"]
+    )
     if inspect.isclass(function):
-        found = found.replace(return_annotation=inspect.Signature.empty)
-    text = re.sub(r"<([A-Z][\w.]+): [^>]+>", r"\1", str(found))  # enum members
+        parsed = parsed.replace(return_annotation=inspect.Signature.empty)
+    text = re.sub(r"<([A-Z][\w.]+): [^>]+>", r"\1", str(parsed))  # enum members
     text = re.sub(r"b'((?:\\x00)+)'", lambda zeros: f"bytes({len(zeros[1]) // 4})", text)
     text = re.sub(r"<[^,]+? at 0x\w+>|<factory>", "...", text)
     text = re.sub(r"(?<![\w.])(?:seriatim|collections|pathlib|typing|decimal)(?:\.[a-z_]\w*)*\.(?=\w)", "", text)

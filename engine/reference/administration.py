@@ -29,7 +29,7 @@ def set_rules(state: EngineState, session: int, rules: SetInstrumentRules) -> No
     book = state.book(rules.instrument)
     check(is_valid_rules(rules), RejectReason.INVALID_RULES)
     book.rules = rules
-    state.emit(Administered(61, rules.instrument, session))
+    state.emit(Administered(61, rules.instrument, session))  # template id of SetInstrumentRules
 
 
 def bust(state: EngineState, command: BustTrade) -> None:

@@ -48,7 +48,7 @@ def _lots(orders: list[Order], price: int) -> int:
     return sum(order.leaves for order in orders if within(order.side, price, order.price))
 
 
-def best(options: list[Candidate], reference: int | None) -> Candidate | None:
+def best_candidate(options: list[Candidate], reference: int | None) -> Candidate | None:
     """Choose by maximum volume, then minimum surplus, then market pressure, then distance to the reference price."""
     if not options:
         return None
@@ -68,7 +68,7 @@ def indicative(state: EngineState, instrument: int) -> tuple[int, int, int] | No
     """Return the price, volume and surplus of an uncross at this moment."""
     sides = [queue(state, instrument, side) for side in (Side.BUY, Side.SELL)]
     buys, sells = ([order for order in orders if not state.is_expired(order)] for orders in sides)
-    chosen = best(candidates(buys, sells), state.books[instrument].reference)
+    chosen = best_candidate(candidates(buys, sells), state.books[instrument].reference)
     return None if chosen is None else (chosen.price, chosen.volume, chosen.surplus)
 
 

@@ -35,7 +35,7 @@ EXTENDED = 15
 CONFIGURE_SESSION = 16
 DEFINE_INSTRUMENT = 60
 REPLACE_EXTENDED = 111
-OLD_LAYOUTS = {
+LAYOUTS_FROM_V1 = {
     NEW_ORDER: "<QqqIIBBB",
     11: "<Q",
     12: "<Qq",
@@ -43,7 +43,7 @@ OLD_LAYOUTS = {
     MASS_CANCEL: "<IB",
     DEFINE_INSTRUMENT: "<I16sqbqb",
 }
-LAYOUTS_FROM_V3 = OLD_LAYOUTS | {
+LAYOUTS_FROM_V3 = LAYOUTS_FROM_V1 | {
     EXTENDED: "<QqqqqqqIIIBBBBB",
     CONFIGURE_SESSION: "<B",
     61: "<Iqqqqqq",
@@ -71,7 +71,7 @@ def new_order(*fields: int) -> NewOrder:
     return NewOrder(cl_ord_id, instrument_id, side, quantity, price, ord_type, time_in_force, account)
 
 
-def extended(*fields: Any) -> NewOrder:
+def new_order_extended(*fields: Any) -> NewOrder:
     """Build an extended order. Unknown instruction bits are kept in `post_only`, so that the order is rejected."""
     cl_ord_id, price, stop, quantity, display, minimum, expire = fields[:7]
     instrument_id, account, group, side, ord_type, time_in_force, instructions, prevention = fields[7:]
@@ -112,7 +112,7 @@ BUILDERS: dict[int, Callable[..., Command]] = {
     12: ReduceOrder,
     13: ReplaceOrder,
     MASS_CANCEL: MassCancel,
-    EXTENDED: extended,
+    EXTENDED: new_order_extended,
     CONFIGURE_SESSION: ConfigureSession,
     DEFINE_INSTRUMENT: instrument,
     61: rules,
@@ -134,7 +134,7 @@ BUILDERS: dict[int, Callable[..., Command]] = {
 def layouts(logic_version: int) -> dict[int, str]:
     """Return the layouts of the commands of this logic version, by template id."""
     if logic_version < 3:
-        return OLD_LAYOUTS
+        return LAYOUTS_FROM_V1
     if logic_version < 4:
         return LAYOUTS_FROM_V3
     return LAYOUTS_FROM_V4 if logic_version < 7 else LAYOUTS_FROM_V7
@@ -143,14 +143,14 @@ def layouts(logic_version: int) -> dict[int, str]:
 def decode(body: bytes, logic_version: int = 4) -> Command:
     """Decode an SBE message to a command. Raises `Rejection` if it is not one."""
     check(len(body) >= 8, RejectReason.MALFORMED)
-    block, template, schema, _version = struct.unpack_from("<HHHH", body)
+    block_length, template, schema, _version = struct.unpack_from("<HHHH", body)
     check(schema == SCHEMA_ID, RejectReason.MALFORMED)
     known = layouts(logic_version)
     check(template in known, RejectReason.UNKNOWN_COMMAND)
     layout = known[template]
-    check(struct.calcsize(layout) <= block <= len(body) - 8, RejectReason.MALFORMED)
-    if template == MASS_CANCEL and block >= 9:
+    check(struct.calcsize(layout) <= block_length <= len(body) - 8, RejectReason.MALFORMED)
+    if template == MASS_CANCEL and block_length >= 9:
         layout = "<IBI"
-    if template == CONFIGURE_SESSION and block >= 9:
+    if template == CONFIGURE_SESSION and block_length >= 9:
         layout = "<Bq"
     return without_nulls(BUILDERS[template](*struct.unpack_from(layout, body, 8)), template)

@@ -18,22 +18,24 @@ from seriatim.engine.commands import (
     SetPhase,
 )
 
-_NUMBERS = "price", "stop_price", "display_quantity", "minimum_quantity", "expire_time_ns", "band_low", "band_high"
-_NUMBERS += "collar", "reference_price", "order_quantity_max", "order_value_max", "position_max", "grace_ns"
-NUMBERS: dict[str, int] = dict.fromkeys(_NUMBERS, NO_PRICE)
-COUNTS: dict[str, int] = dict.fromkeys(("instrument", "account", "messages_max", "open_orders_max"), ALL_INSTRUMENTS)
-EXPECTED: dict[str, int] = dict.fromkeys(("quantity", "account", "self_trade_group"), NO_PRICE)
-EXPECTED |= dict.fromkeys(("ord_type", "time_in_force", "post_only", "self_trade_prevention"), 255)
+_INT64_FIELDS = "price", "stop_price", "display_quantity", "minimum_quantity", "expire_time_ns", "band_low", "band_high"
+_INT64_FIELDS += "collar", "reference_price", "order_quantity_max", "order_value_max", "position_max", "grace_ns"
+INT64_NULLS: dict[str, int] = dict.fromkeys(_INT64_FIELDS, NO_PRICE)
+UINT32_NULLS: dict[str, int] = dict.fromkeys(
+    ("instrument", "account", "messages_max", "open_orders_max"), ALL_INSTRUMENTS
+)
+REPLACE_NULLS: dict[str, int] = dict.fromkeys(("quantity", "account", "self_trade_group"), NO_PRICE)
+REPLACE_NULLS |= dict.fromkeys(("ord_type", "time_in_force", "post_only", "self_trade_prevention"), 255)
 NULLS: dict[type, dict[str, int]] = {
-    NewOrder: NUMBERS,
-    CancelOrder: COUNTS,
-    ReplaceOrder: NUMBERS | COUNTS | EXPECTED,
-    SetInstrumentRules: NUMBERS,
-    SetLimits: NUMBERS | COUNTS,
-    MassCancel: COUNTS,
-    ConfigureSession: NUMBERS,
-    SetPhase: COUNTS,
-    SetHalt: COUNTS,
+    NewOrder: INT64_NULLS,
+    CancelOrder: UINT32_NULLS,
+    ReplaceOrder: INT64_NULLS | UINT32_NULLS | REPLACE_NULLS,
+    SetInstrumentRules: INT64_NULLS,
+    SetLimits: INT64_NULLS | UINT32_NULLS,
+    MassCancel: UINT32_NULLS,
+    ConfigureSession: INT64_NULLS,
+    SetPhase: UINT32_NULLS,
+    SetHalt: UINT32_NULLS,
 }
 """The null value of each field that has one, by command."""
 

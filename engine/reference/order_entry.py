@@ -90,9 +90,11 @@ def check_values(state: EngineState, request: NewOrder) -> None:
         request.time_in_force in (OLD_TIMES_IN_FORCE if is_legacy else set(TimeInForce)),
         RejectReason.INVALID_TIME_IN_FORCE,
     )
-    check(fits(request.price, PRICE_MAX, needed=request.ord_type in PRICED_TYPES), RejectReason.INVALID_PRICE)
+    check(is_valid_price(request.price, PRICE_MAX, needed=request.ord_type in PRICED_TYPES), RejectReason.INVALID_PRICE)
     check(1 <= request.quantity <= QUANTITY_MAX, RejectReason.INVALID_QUANTITY)
-    check(fits(request.stop_price, PRICE_MAX, needed=is_stop(request.ord_type)), RejectReason.INVALID_STOP_PRICE)
+    check(
+        is_valid_price(request.stop_price, PRICE_MAX, needed=is_stop(request.ord_type)), RejectReason.INVALID_STOP_PRICE
+    )
     check(is_valid_display(request), RejectReason.INVALID_DISPLAY_QUANTITY)
     check(is_valid_minimum(request), RejectReason.INVALID_MINIMUM_QUANTITY)
     is_gtd = request.time_in_force == TimeInForce.GOOD_TILL_DATE
@@ -102,7 +104,7 @@ def check_values(state: EngineState, request: NewOrder) -> None:
     check(is_valid_instructions(request), RejectReason.INVALID_INSTRUCTIONS)
 
 
-def fits(price: int | None, maximum: int, *, needed: bool) -> bool:
+def is_valid_price(price: int | None, maximum: int, *, needed: bool) -> bool:
     """Return True if the price is present and in range when `needed`, and absent otherwise."""
     return price is not None and 1 <= price <= maximum if needed else price is None
 

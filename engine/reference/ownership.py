@@ -10,7 +10,7 @@ from seriatim.schemas import AssignedKind, RejectReason, RiskScope
 
 
 def open_session(state: EngineState, session: int, user: str) -> None:
-    """Process a logon. A session without a user is assigned to `user`; unassigned sessions belong to the operator."""
+    """Process a logon. Only a session's first user counts; a session without one belongs to the operator."""
     stop_grace_at_logon(state, session)
     if state.logic_version >= 5 and user != OPERATOR:
         state.users.setdefault(session, user)

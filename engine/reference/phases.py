@@ -99,20 +99,20 @@ def change_halt(state: EngineState, instrument: int, on: bool, session: int) -> 
     book = state.books[instrument]
     phase = book.phase if book.under_halt is None else book.under_halt
     book.under_halt = phase if on else None
-    enter(state, instrument, halted(phase) if on else phase, session)
+    enter_phase(state, instrument, halted(phase) if on else phase, session)
 
 
 def change_phase(state: EngineState, instrument: int, phase: TradingPhase, session: int) -> None:
     """Set the phase, or during a halt the underlying phase."""
     book = state.books[instrument]
     if book.under_halt is None:
-        enter(state, instrument, phase, session)
+        enter_phase(state, instrument, phase, session)
     else:
         book.under_halt = phase
-        enter(state, instrument, halted(phase), session)
+        enter_phase(state, instrument, halted(phase), session)
 
 
-def enter(state: EngineState, instrument: int, phase: TradingPhase, session: int) -> None:
+def enter_phase(state: EngineState, instrument: int, phase: TradingPhase, session: int) -> None:
     """Enter a phase: uncross first if needed, then cancel Day orders or trigger stops."""
     book = state.books[instrument]
     old_phase = book.phase
@@ -141,13 +141,13 @@ def schedule_phase(state: EngineState, session: int, command: SchedulePhase) -> 
     book.schedule.append(
         ScheduleEntry(command.time_ns, command.interval_ns, TradingPhase(command.phase), state.entries)
     )
-    state.emit(Administered(63, command.instrument, session))
+    state.emit(Administered(63, command.instrument, session))  # template id of SchedulePhase
 
 
 def clear_schedule(state: EngineState, session: int, command: ClearSchedule) -> None:
     """Clear the schedule of an instrument."""
     state.book(command.instrument).schedule.clear()
-    state.emit(Administered(64, command.instrument, session))
+    state.emit(Administered(64, command.instrument, session))  # template id of ClearSchedule
 
 
 def next_entry(state: EngineState) -> tuple[int, ScheduleEntry] | None:
@@ -171,7 +171,7 @@ def enter_scheduled(state: EngineState, instrument: int) -> None:
     times = {
         (time_ns, entry.index, entry.phase)
         for entry in due_entries
-        for time_ns in (entry.time_ns, latest(state, entry))
+        for time_ns in (entry.time_ns, latest_occurrence(state, entry))
     }
     *missed, (_, _, phase) = sorted(times)
     for entry in due_entries:
@@ -184,7 +184,7 @@ def enter_scheduled(state: EngineState, instrument: int) -> None:
     change_phase(state, instrument, phase, 0)
 
 
-def latest(state: EngineState, entry: ScheduleEntry) -> int:
+def latest_occurrence(state: EngineState, entry: ScheduleEntry) -> int:
     """Return the entry's most recent occurrence."""
     return entry.time_ns + (
         (state.now_ns - entry.time_ns) // entry.interval_ns * entry.interval_ns if entry.interval_ns else 0

@@ -32,7 +32,7 @@ def set_limits(state: EngineState, session: int, limits: SetLimits) -> None:
     check_scope(limits.scope, limits.id)
     check(is_valid_limits(limits), RejectReason.INVALID_LIMITS)
     entry(state, limits.scope, limits.id).set_limits(limits)
-    state.emit(Administered(66, limits.id, session))
+    state.emit(Administered(66, limits.id, session))  # template id of SetLimits
 
 
 def set_position(state: EngineState, session: int, command: SetPosition) -> None:
@@ -44,7 +44,7 @@ def set_position(state: EngineState, session: int, command: SetPosition) -> None
     risk.positions[command.instrument] = command.position
     for counters in risk.counters.values():
         counters.traded.pop(command.instrument, None)
-    state.emit(Administered(67, command.id, session))
+    state.emit(Administered(67, command.id, session))  # template id of SetPosition
 
 
 def set_kill_switch(state: EngineState, session: int, switch: SetKillSwitch) -> None:
@@ -52,7 +52,7 @@ def set_kill_switch(state: EngineState, session: int, switch: SetKillSwitch) -> 
     check_scope(switch.scope, switch.id)
     check(switch.engaged in (0, 1), RejectReason.INVALID_LIMITS)
     entry(state, switch.scope, switch.id).killed = bool(switch.engaged)
-    state.emit(Administered(68, switch.id, session))
+    state.emit(Administered(68, switch.id, session))  # template id of SetKillSwitch
     if switch.engaged:
         cancelling.kill(state, RiskScope(switch.scope), switch.id)
 
@@ -67,7 +67,7 @@ def configure_session(state: EngineState, session: int, command: ConfigureSessio
         check(not is_new or may_create_entry(state, state.user(session)), RejectReason.TOO_MANY_LIMITS)
         risk = entry(state, RiskScope.SESSION, session)
         risk.own_cancel_on, risk.own_grace_ns, risk.grace_until_ns = command.cancel_on, command.grace_ns, None
-    state.emit(Administered(16, session, session))
+    state.emit(Administered(16, session, session))  # template id of ConfigureSession
 
 
 def may_create_entry(state: EngineState, user: str) -> bool:
@@ -91,7 +91,7 @@ def cancel_grace(state: EngineState, session: int) -> None:
 
 
 def stop_grace_at_logon(state: EngineState, session: int) -> None:
-    """Stop a grace period when a logon begins or ends, unless the session confirms its logons."""
+    """Stop a grace period when a logon begins or ends, unless the session has set `CancelOn.UNCONFIRMED_LOGON`."""
     risk = state.risks.get((RiskScope.SESSION, session))
     if risk is not None and not risk.own_cancel_on & CancelOn.UNCONFIRMED_LOGON:
         cancel_grace(state, session)
@@ -99,8 +99,8 @@ def stop_grace_at_logon(state: EngineState, session: int) -> None:
 
 def move_positions(state: EngineState, trade: Trade, quantity: int) -> None:
     """Update both parties' positions by `quantity` lots; a negative quantity reverses the trade."""
-    taker = quantity if trade.side == Side.BUY else -quantity
-    for bought, session, account in zip((taker, -taker), trade.sessions, trade.accounts, strict=True):
+    taker_bought = quantity if trade.side == Side.BUY else -quantity
+    for bought, session, account in zip((taker_bought, -taker_bought), trade.sessions, trade.accounts, strict=True):
         for key, user in (((RiskScope.SESSION, session), ""), ((RiskScope.ACCOUNT, account), state.user(session))):
             if key in state.risks:
                 traded = state.risks[key].counters[user].traded

@@ -14,6 +14,7 @@ from seriatim.schemas import RejectReason, RiskScope, UserAction
 
 SET_USER_STATUS = 112
 ADMINISTRATION = {*range(60, 70), SET_USER_STATUS}
+"""Template ids of the operator commands."""
 CHANGES: dict[int, dict[str, bool]] = {
     UserAction.DISABLE: {"disabled": True},
     UserAction.ENABLE: {"disabled": False, "removed": False, "killed": False},

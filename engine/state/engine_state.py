@@ -155,7 +155,9 @@ class EngineState:
     now_ns: int = 0
     last_order_id: int = 0
     arrivals: int = 0
+    """The last time priority that was assigned."""
     entries: int = 0
+    """Number of schedule entries ever created."""
     trade_count: int = 0
     """Total number of trades; `trades` needs to hold only those that can be busted."""
     books: dict[int, Book] = field(default_factory=dict)

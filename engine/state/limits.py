@@ -10,7 +10,7 @@ COUNT_MAX = 2**62
 """Bound of the order and trade counts; never reached in practice."""
 ORDERS_MAX = 2**22
 ORDERS_RESERVED = 64
-"""The fraction 1/n of the live orders is reserved for the operator."""
+"""A divisor: 1/64 of the capacity for live orders is reserved for the operator."""
 INSTRUMENTS_MAX = 2**20
 EXPONENT_MAX = 18
 TIME_MAX = 2**63 - 1

@@ -27,6 +27,7 @@ class Order:
     minimum: int | None = None
     expire_ns: int | None = None
     group: int = 0
+    """The self-trade group; 0 for none."""
     post_only: bool = False
     prevention: SelfTradePrevention = SelfTradePrevention.NONE
     waiting: bool = False

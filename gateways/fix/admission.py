@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from seriatim.errors import SeriatimError
 from seriatim.gateways.fix.settings import FixConfig
 
-BEGIN_STRING, SENDER, TARGET = 8, 49, 56
+BEGIN_STRING, SENDER_COMP_ID, TARGET_COMP_ID = 8, 49, 56
 SUB_IDS = 50, 57, 142, 143
 """`SenderSubID`, `TargetSubID` and their `LocationID`s. Each combination has its own session."""
 RAW_DATA, USERNAME, PASSWORD = 96, 553, 554
@@ -43,12 +43,12 @@ class Logon:
     @property
     def comp_id(self) -> str:
         """`SenderCompID` (49): the client."""
-        return self.fields.get(SENDER, "")
+        return self.fields.get(SENDER_COMP_ID, "")
 
     @property
     def target(self) -> str:
         """`TargetCompID` (56): the venue."""
-        return self.fields.get(TARGET, "")
+        return self.fields.get(TARGET_COMP_ID, "")
 
     @property
     def username(self) -> str:

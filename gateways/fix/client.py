@@ -85,10 +85,12 @@ class FixClient:
         ]
         self._logon = [*((tag, value) for tag, value in optional_fields if value), *pairs(logon)]
         self._sent: dict[int, tuple[str, str, list[tuple[int, str]]]] = {}
+        """Messages stored for resends, by MsgSeqNum: SendingTime, MsgType and fields."""
         self._socket: socket.socket | None = None
         self._stream = bytearray()
         self._sent_at = self._received_at = self._test_request_sent_at = 0.0
-        self._requested_below = 0
+        self._gap_end = 0
+        """The MsgSeqNum that revealed the latest gap. A resend is outstanding while `next_in` is below it."""
 
     def __enter__(self) -> Self:
         self.log_on()
@@ -112,7 +114,7 @@ class FixClient:
         if self._reset_on_logon:
             self.next_out = self.next_in = 1
             fields.insert(2, (141, "Y"))
-        self._requested_below, self._test_request_sent_at = 0, 0.0
+        self._gap_end, self._test_request_sent_at = 0, 0.0
         self._send(LOGON, fields)
         response = self._await_logon_response()
         if response.get(141) == "Y" and not self._reset_on_logon:  # the acceptor has reset the sequence numbers
@@ -129,7 +131,7 @@ class FixClient:
         deadline = time.monotonic() + timeout_s
         try:
             self._send(LOGOUT, [])
-            while message := self._next(deadline):
+            while message := self._next_message(deadline):
                 if message.kind == LOGOUT:
                     self.next_in += message.number == self.next_in
                     break
@@ -156,10 +158,10 @@ class FixClient:
         Raises NoAnswer on a timeout, and Disconnected if the counterparty logs out or the connection is lost.
         """
         deadline = time.monotonic() + max(timeout_s, WAIT_MIN_S)
-        while message := self._next(deadline):
+        while message := self._next_message(deadline):
             if self._process(message):
                 return message
-        has_gap = self.next_in < self._requested_below
+        has_gap = self.next_in < self._gap_end
         missing = f", although a resend from {self.next_in} was requested" if has_gap else ""
         raise NoAnswer(f"{self}: no message arrived within {timeout_s:g} s{missing}")
 
@@ -179,7 +181,7 @@ class FixClient:
     def _await_logon_response(self) -> Message:
         text, deadline = "", time.monotonic() + self._timeout_s
         try:
-            while message := self._next(deadline):
+            while message := self._next_message(deadline):
                 if message.kind == LOGON:
                     return message
                 text = message.get(58) or text
@@ -210,7 +212,7 @@ class FixClient:
         if kind == SEQUENCE_RESET and message.get(123) != "Y":
             self.next_in = max(message.whole(36), 1)
             return False
-        if kind == RESEND_REQUEST and number >= self.next_in:  # even if early, or both could wait
+        if kind == RESEND_REQUEST and number >= self.next_in:  # even after a gap, or both sides could deadlock
             self._resend(message.whole(7), message.whole(16))
         if number > self.next_in:
             self._request_resend(number)
@@ -227,9 +229,11 @@ class FixClient:
         return kind not in SESSION_KINDS
 
     def _request_resend(self, number: int) -> None:
-        """Request a resend from the first missing message on, once. Early messages are dropped and resent with it."""
-        if self.next_in >= self._requested_below:
-            self._requested_below = number
+        """Request a resend from the first missing message on, once per gap. Messages after the gap are dropped, because
+        the resend includes them.
+        """
+        if self.next_in >= self._gap_end:
+            self._gap_end = number
             self._send(RESEND_REQUEST, [(7, str(self.next_in)), (16, "0")])
 
     def _resend(self, first: int, last: int) -> None:
@@ -256,9 +260,9 @@ class FixClient:
 
     def _write(self, kind: str, number: int, fields: list[tuple[int, str]]) -> None:
         fields = [*self._header, *fields]
-        head = [(35, kind), *self._comp_ids, (34, str(number)), (52, now())]
-        head += [field for field in fields if field[0] in HEADER_TAGS]
-        message = encode(self._begin_string, [*head, *(field for field in fields if field[0] not in HEADER_TAGS)])
+        header = [(35, kind), *self._comp_ids, (34, str(number)), (52, now())]
+        header += [field for field in fields if field[0] in HEADER_TAGS]
+        message = encode(self._begin_string, [*header, *(field for field in fields if field[0] not in HEADER_TAGS)])
         if self._watch and (parsed := pop_message(bytearray(message))):
             self._watch(parsed)
         assert self._socket is not None
@@ -269,7 +273,7 @@ class FixClient:
             self._fail(f"the connection was lost ({error})")
         self._sent_at = time.monotonic()
 
-    def _next(self, deadline: float) -> Message | None:
+    def _next_message(self, deadline: float) -> Message | None:
         """Return the next message in arrival order, or None at the deadline."""
         while True:
             current_time = time.monotonic()

@@ -57,7 +57,7 @@ HISTORIES_MAX = 8
 """Number of clients that catch up at once. Each holds a connection to the recorder meanwhile."""
 RECONNECT_WAIT_S = 2.0
 """Time that a logon waits for the same client's previous connection to be detected as closed."""
-CONNECT_S = 1.0
+CONNECT_TIMEOUT_S = 1.0
 VENUE_REFUSES = "the venue refuses the session: "
 LOGON_REFUSED = "the logon was refused: "
 MARKET_RESTART_DELAY_S = 1.0
@@ -73,7 +73,9 @@ class _Client:
     tenant: str
     address: str
     instance: int
+    """A random id of this connection, by which the node distinguishes its session claims from others."""
     day: datetime | None
+    """Start of the trading day in which it was admitted; None without [hours]."""
 
 
 class FixGateway:
@@ -92,7 +94,9 @@ class FixGateway:
         """
         self._admit = admission(config) if admit is None else admit
         self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
-        self._custom_dictionaries = [party.comp_id for party in config.counterparties if party.dictionary is not None]
+        self._custom_dictionary_comp_ids = [
+            party.comp_id for party in config.counterparties if party.dictionary is not None
+        ]
         self._connector = Connector(config.venue)
         self._connection: Connection | None = None
         self._clients: dict[int, _Client] = {}
@@ -100,7 +104,7 @@ class FixGateway:
         self._event_queries: dict[int, deque[tuple[int, int, int]]] = {}
         """Pending event queries by client, as (session, first event, last event)."""
         self._histories: dict[int, SessionHistory] = {}
-        self._recorder_lines = RecorderLines()
+        self._recorder_lines = RecorderLines()  # a pool of connections
         self._pending_logons: dict[int, tuple[float, Logon]] = {}
         self._lookup = InstrumentLookup(self._recorder_config, self._recorder_lines, self._deliver_instruments)
         self._needs_connection = self._has_started = False
@@ -166,7 +170,7 @@ class FixGateway:
 
     def run(self, ended: Callable[[], bool]) -> None:
         """Serve the native loops' requests until `ended()` is true. Raises SeriatimError if a loop fails."""
-        request = ffi.new("seriatim_fix_wish_t *")
+        request = ffi.new("seriatim_fix_wish_t *")  # the C ABI's name for a request
         while not ended():
             is_waiting = self._event_queries or self._pending_logons or self._lookup.is_pending
             timeout_s = BUSY_TIMEOUT_S if is_waiting else IDLE_TIMEOUT_S
@@ -222,7 +226,7 @@ class FixGateway:
             self._connection = None
             log.warning("the venue is gone; clients stay while it comes back")
         try:
-            self._connection = self._connector.connect(time.monotonic() + CONNECT_S)
+            self._connection = self._connector.connect(time.monotonic() + CONNECT_TIMEOUT_S)
         except (Disconnected, NoAnswer) as error:
             self._status.venue = f"not reached: {error}"
             log.warning("no venue yet", error=str(error))
@@ -269,6 +273,7 @@ class FixGateway:
             check_user(self.config.venue, user, f"client {logon.comp_id!r}")
             admitted = self._clients.get(client)  # set if the node was lost during an earlier attempt
             instance = secrets.randbits(63) | 1 if admitted is None else admitted.instance
+            # With `yields`, the logon is refused while another client holds the session.
             claim = Claim(
                 instance, name=logon.name, on_behalf_of=user, yields=True, tenant="" if user else logon.tenant
             )
@@ -288,9 +293,10 @@ class FixGateway:
         lib.seriatim_fix_log_on(self._gateway, client, admission, message, len(message), correlation_id)
 
     def _admission(self, client: int, comp_id: str) -> Any:
+        """Return an admitted client's settings for the native loop."""
         counterparty, day = self._counterparties.get(comp_id), self._clients[client].day
         resets = day is not None and self.config.hours is not None and self.config.hours.reset
-        custom_comp_ids = self._custom_dictionaries
+        custom_comp_ids = self._custom_dictionary_comp_ids
         admission = ffi.new("seriatim_fix_admission_t *")
         admission.day_began_ns = round(day.timestamp()) * 1_000_000_000 if resets and day is not None else 0
         admission.cancel_after_ns = 0 if counterparty is None else counterparty.cancel_after_ns

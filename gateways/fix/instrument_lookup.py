@@ -27,7 +27,8 @@ NO_INSTRUMENTS = np.empty(0, TERMS)
 class InstrumentLookup:
     """Completes each `request` by calling `deliver` with a TERMS array of all instruments.
 
-    The array is empty if the recorder is unavailable. `deliver` is also called when the recorder is back.
+    The array is empty if the recorder is unavailable. `deliver` is also called when the recorder is back. `lines` is a
+    pool of recorder connections.
     """
 
     def __init__(self, config: ClientConfig, lines: RecorderLines, deliver: Callable[[np.ndarray], None]) -> None:

@@ -20,10 +20,10 @@ HEADER_TAGS = frozenset(
     [43, 50, 57, 90, 91, 97, 115, 116, 122, 128, 129, 142, 143, 144, 145, 212, 213, 347, 369, 627, 628, 629, 630]
 )
 """Header fields, which are written first wherever the caller lists them."""
-DATA_OF = {90: 91, 93: 89, 95: 96, 212: 213, 445: 446, 618: 619, 621: 622}
-DATA_OF |= {tag: tag + 1 for tag in range(348, 365, 2)}
+DATA_TAG_BY_LENGTH_TAG = {90: 91, 93: 89, 95: 96, 212: 213, 445: 446, 618: 619, 621: 622}
+DATA_TAG_BY_LENGTH_TAG |= {tag: tag + 1 for tag in range(348, 365, 2)}
 """Data field by length field. A data field may contain SOH."""
-SECRETS = frozenset([96, 554, 925])
+PASSWORD_TAGS = frozenset([96, 554, 925])
 """Fields that hold passwords."""
 
 Fields = Mapping[int, object] | Iterable[tuple[int, object]]
@@ -37,19 +37,19 @@ class Message:
     fields: tuple[tuple[int, str], ...]
 
     @cached_property
-    def _first(self) -> dict[int, str]:
+    def _first_values(self) -> dict[int, str]:
         return dict(reversed(self.fields))
 
     def __getitem__(self, tag: int) -> str:
         """Return the first value of a tag. Raises KeyError if there is none."""
-        return self._first[tag]
+        return self._first_values[tag]
 
     def __contains__(self, tag: int) -> bool:
-        return tag in self._first
+        return tag in self._first_values
 
     def get(self, tag: int, default: str = "") -> str:
         """Return the first value of a tag, or `default`."""
-        return self._first.get(tag, default)
+        return self._first_values.get(tag, default)
 
     def all(self, tag: int) -> list[str]:
         """Return every value of a tag, as in a repeating group."""
@@ -76,7 +76,7 @@ class Message:
         return int(value) if UNSIGNED.fullmatch(value) else 0
 
     def __str__(self) -> str:
-        return "".join(f"{tag}={'***' if tag in SECRETS else value}|" for tag, value in self.fields)
+        return "".join(f"{tag}={'***' if tag in PASSWORD_TAGS else value}|" for tag, value in self.fields)
 
 
 def pairs(fields: Fields) -> list[tuple[int, str]]:
@@ -84,7 +84,7 @@ def pairs(fields: Fields) -> list[tuple[int, str]]:
     items = cast("Iterable[tuple[int, object]]", fields.items() if isinstance(fields, Mapping) else fields)
     texts = [(tag, text_of(value)) for tag, value in items]
     for index, (tag, value) in enumerate(texts):
-        is_data = index > 0 and DATA_OF.get(texts[index - 1][0]) == tag
+        is_data = index > 0 and DATA_TAG_BY_LENGTH_TAG.get(texts[index - 1][0]) == tag
         if SOH in value and not is_data:
             raise ConfigError(f"the value of tag {tag} contains SOH (byte 1), the field delimiter; remove it")
     return texts
@@ -119,26 +119,26 @@ def pop_message(stream: bytearray) -> Message | None:
         if head is None:
             if len(stream) < HEAD_BYTES_MAX and stream.startswith(b"8=FIX"[: len(stream)]):
                 return None
-            _drop(stream)
+            _skip_garbled(stream)
             continue
         end = head.end() + int(head[1]) + TRAILER_BYTES
         if len(stream) < end:
             return None
         raw = bytes(stream[:end])
-        if raw.endswith(b"10=%03d\x01" % (sum(raw[:-TRAILER_BYTES]) % 256)) and (message := _read(raw)):
+        if raw.endswith(b"10=%03d\x01" % (sum(raw[:-TRAILER_BYTES]) % 256)) and (message := _parse(raw)):
             del stream[:end]
             return message
-        _drop(stream)
+        _skip_garbled(stream)
     return None
 
 
-def _drop(stream: bytearray) -> None:
+def _skip_garbled(stream: bytearray) -> None:
     """Drop bytes up to the next possible start of a message."""
     start = stream.find(b"8=FIX", 1)
     del stream[: start if start > 0 else len(stream)]
 
 
-def _read(raw: bytes) -> Message | None:
+def _parse(raw: bytes) -> Message | None:
     """Parse a message. Return None if it has an invalid field or no MsgSeqNum."""
     fields: list[tuple[int, str]] = []
     index = 0
@@ -146,7 +146,7 @@ def _read(raw: bytes) -> Message | None:
         tag = TAG.match(raw, index)
         if tag is None:
             return None
-        data_length = fields[-1][1] if fields and DATA_OF.get(fields[-1][0]) == int(tag[1]) else ""
+        data_length = fields[-1][1] if fields and DATA_TAG_BY_LENGTH_TAG.get(fields[-1][0]) == int(tag[1]) else ""
         end = tag.end() + int(data_length) if UNSIGNED.fullmatch(data_length) else raw.find(b"\x01", tag.end())
         if raw[end : end + 1] != b"\x01":
             return None

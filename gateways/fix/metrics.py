@@ -13,6 +13,7 @@ class GatewayMetrics:
     def __init__(self, gateway: Any, counts: Counts) -> None:
         self._gateway, self._counts = gateway, counts
         self._labels: list[str] = []
+        """Labels of the native metrics, which the C ABI calls figures."""
         while label := lib.seriatim_fix_figure_label(len(self._labels)):
             self._labels.append(ffi.string(label).decode())
 

@@ -31,7 +31,7 @@ class RequestKind(IntEnum):
 
 def create_gateway(config: FixConfig) -> tuple[Any, list[int], list[int]]:
     """Return the native handle, which must be released, and the order and market data ports. Raises ConfigError."""
-    texts = [
+    dictionaries = [
         ffi.new("char[]", dictionary_text(counterparty.dictionary, counterparty.transport_dictionary).encode())
         for counterparty in config.counterparties
         if counterparty.dictionary is not None
@@ -40,10 +40,10 @@ def create_gateway(config: FixConfig) -> tuple[Any, list[int], list[int]]:
     raise_open_file_limit()
     sockets = [nonblocking_listener(text) for text in config.listen], _market_sockets(config)
     orders_ports, market_ports = ([listener.getsockname()[1] for listener in listeners] for listeners in sockets)
-    orders, market = ([listener.detach() for listener in listeners] for listeners in sockets)
+    order_fds, market_fds = ([listener.detach() for listener in listeners] for listeners in sockets)
     gateway, logs_messages = ffi.new("seriatim_fix_t **"), config.messages is not None
-    listeners = orders, len(orders), market, len(market)
-    if lib.seriatim_fix_new(*listeners, tls, texts, len(texts), logs_messages, gateway) < 0:
+    listeners = order_fds, len(order_fds), market_fds, len(market_fds)
+    if lib.seriatim_fix_new(*listeners, tls, dictionaries, len(dictionaries), logs_messages, gateway) < 0:
         raise ConfigError(error_message())
     return ffi.gc(gateway[0], lib.seriatim_fix_free), orders_ports, market_ports
 

@@ -36,7 +36,7 @@ class _Dictionary:
         return ConfigError(f"{self.path} is not a usable QuickFIX dictionary: {reason}")
 
     def part(self, name: str) -> str:
-        """Return the line for the header or the trailer."""
+        """Return the line of the native format for the header or the trailer."""
         part = self.root.find(name)
         if part is None or not len(part):
             raise self.error(f"<{name}> is missing or empty")
@@ -57,10 +57,10 @@ class _Dictionary:
                 continue
             if name not in self.fields:
                 raise self.error(f"the field {name} is not defined in <fields>")
-            entry = (
+            members = (
                 "{" + " ".join(self.tokens(child, is_child_required, enclosing)) + "}" if child.tag == "group" else ""
             )
-            yield f"{self.fields[name].get('number')}{'*' if is_child_required else ''}{entry}"
+            yield f"{self.fields[name].get('number')}{'*' if is_child_required else ''}{members}"
 
 
 def dictionary_text(path: Path, transport: Path | None = None) -> str:
@@ -87,13 +87,13 @@ def _lines(dictionaries: list[_Dictionary]) -> Iterator[str]:
     first = dictionaries[0]
     yield f"version {first.root.get('type', 'FIX')}.{first.root.get('major')}.{first.root.get('minor')}"
     yield from (first.part(name) for name in ("header", "trailer"))
-    owners = {kind: dictionary for dictionary in reversed(dictionaries) for kind in dictionary.messages}
-    kinds = dict.fromkeys(chain.from_iterable(dictionary.messages for dictionary in dictionaries))
-    for kind in kinds:
-        if kind in SUPPORTED_KINDS:
-            message = owners[kind].messages[kind]
-            yield " ".join(["message", kind, message.get("name", kind), *owners[kind].tokens(message)])
-    yield " ".join(["known", *(kind for kind in kinds if kind not in SUPPORTED_KINDS)])
+    owners = {msg_type: dictionary for dictionary in reversed(dictionaries) for msg_type in dictionary.messages}
+    msg_types = dict.fromkeys(chain.from_iterable(dictionary.messages for dictionary in dictionaries))
+    for msg_type in msg_types:
+        if msg_type in SUPPORTED_KINDS:
+            message = owners[msg_type].messages[msg_type]
+            yield " ".join(["message", msg_type, message.get("name", msg_type), *owners[msg_type].tokens(message)])
+    yield " ".join(["known", *(msg_type for msg_type in msg_types if msg_type not in SUPPORTED_KINDS)])
     fields: dict[str, list[Element]] = {}
     for field in chain.from_iterable(dictionary.fields.values() for dictionary in dictionaries):
         fields.setdefault(field.get("number", ""), []).append(field)

@@ -10,7 +10,7 @@ from seriatim.gateways.http.venue_link import Owner
 
 Headers = list[tuple[bytes, bytes]]
 """ASGI headers, with lower-case names."""
-SESSION = "http"
+USER_SESSION_NAME = "http"
 
 
 class KeyHolder:
@@ -104,4 +104,4 @@ def header(headers: Headers, name: bytes) -> bytes | None:
 
 def owner_of(key: ApiKey) -> Owner:
     """Return the owner of a key's orders. Keys of the same user share them; a key without a user has its own."""
-    return Owner(key.user, SESSION if key.user else default_name(key))
+    return Owner(key.user, USER_SESSION_NAME if key.user else default_name(key))

@@ -58,7 +58,7 @@ class Connection(HttpToolsProtocol):
         self, fast_path: FastPath, metrics: RequestMetrics, market: tuple[str, int] | None, **uvicorn: Any
     ) -> None:
         super().__init__(**uvicorn)
-        self._fast_path, self._metrics, self._market = fast_path, metrics, market
+        self._fast_path, self._metrics, self._market_address = fast_path, metrics, market
         self._is_parsing = False
         """True while uvicorn's parser is in the middle of a request, and so must get the rest."""
         self._prefix = b""
@@ -153,13 +153,13 @@ class Connection(HttpToolsProtocol):
 
     def _open_websocket(self, rest: bytes) -> None:
         self._cancel_idle_timer()  # a WebSocket has its own timeouts
-        if self._market is None or self.url.partition(b"?")[0] != RELAY_PATH.encode():
+        if self._market_address is None or self.url.partition(b"?")[0] != RELAY_PATH.encode():
             self.scope["method"] = self.parser.get_method().decode()
             self.handle_websocket_upgrade()
             return
         self.connections.discard(self)
         self.transport.pause_reading()
-        task = self.loop.create_task(relay(self.transport, self._head() + rest, self._market))
+        task = self.loop.create_task(relay(self.transport, self._head() + rest, self._market_address))
         self.tasks.add(task)
         task.add_done_callback(self.tasks.discard)
 

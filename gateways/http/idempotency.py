@@ -19,10 +19,10 @@ from seriatim.schemas import Boolean, OutcomeKind, RejectReason, SetNumbers
 
 KEY_LENGTH_MAX = 255
 SCHEMA_VERSION_OF_KEYS = 5
-"""The schema version that commands with a key name, as in `engine/src/logic.rs`."""
+"""The schema version in the header of commands that have a key, as in `engine/src/logic.rs`."""
 _NO_OP_COMMAND = SetNumbers(next_in=None, restarts=Boolean.FALSE).encode()
-NO_EFFECT = _NO_OP_COMMAND[:6] + SCHEMA_VERSION_OF_KEYS.to_bytes(2, "little") + _NO_OP_COMMAND[8:]
-"""A no-op command. Like an order it names that schema version, which keeps its checksum stable across upgrades."""
+NO_OP = _NO_OP_COMMAND[:6] + SCHEMA_VERSION_OF_KEYS.to_bytes(2, "little") + _NO_OP_COMMAND[8:]
+"""A no-op command. Like an order it has that schema version, which keeps its checksum stable across upgrades."""
 PROBE_LIFE_S = 1e-9
 """Lifetime of a key that is only probed, so that it expires at once."""
 
@@ -81,7 +81,7 @@ async def place_all(trader: TradingSession, orders: list[Prepared], digest: byte
         if _is_reused(results[0]):
             raise rejected(RejectReason.KEY_REUSED)
         return results
-    reservation = await trader.submit(NO_EFFECT + b"list=" + digest, key)
+    reservation = await trader.submit(NO_OP + b"list=" + digest, key)
     if isinstance(reservation, HttpError):
         raise venue_busy() if reservation.status == 504 else reservation
     if _is_reused(reservation):
@@ -113,14 +113,14 @@ async def _place_each(trader: TradingSession, orders: list[Prepared], keys: list
 
 async def _retry_old_list(trader: TradingSession, orders: list[Prepared], key: str) -> list[Result]:
     """Return the original results of a list that was sent in the old encoding. Orders are sent only under keys that are
-    in use, so nothing is executed. Raises HttpError if the key belongs to another request.
+    already in use, so nothing new is executed. Raises HttpError if the key belongs to another request.
     """
     first, *others = orders
     if isinstance(first, HttpError):
         raise rejected(RejectReason.KEY_REUSED)
     results = [await _retry_old_order(trader, first, key)]
     keys = [_key_in_list(key, index) for index in range(1, len(orders) + 1)]  # one more, to notice a longer list
-    probes = await asyncio.gather(*(trader.submit(NO_EFFECT, probe_key, PROBE_LIFE_S) for probe_key in keys))
+    probes = await asyncio.gather(*(trader.submit(NO_OP, probe_key, PROBE_LIFE_S) for probe_key in keys))
     if any(isinstance(probe, HttpError) for probe in probes):
         raise venue_busy()
     if [_is_reused(probe) for probe in probes] != [*(isinstance(order, bytes) for order in others), False]:

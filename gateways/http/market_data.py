@@ -59,8 +59,8 @@ class MarketDataServer:
 
     def __enter__(self) -> Self:
         config = self._config
-        readers = [key for key in config.keys if key.scopes & {Scope.READ, Scope.TRADE}]
-        keys = b"".join(bytes.fromhex(key.hash) for key in readers)
+        read_keys = [key for key in config.keys if key.scopes & {Scope.READ, Scope.TRADE}]
+        hash_bytes = b"".join(bytes.fromhex(key.hash) for key in read_keys)
         tls, _pems = native_tls(config.tls)
         raise_open_file_limit()
         listener = self._listener()
@@ -69,8 +69,8 @@ class MarketDataServer:
             self.address = address_of(config.market_listen or MARKET_LISTEN)[0], listener.getsockname()[1]
             sockets.append(listener.detach())
         gateway = ffi.new("seriatim_web_t **")
-        hashes = ffi.from_buffer("uint8_t[]", keys)
-        if lib.seriatim_web_new(sockets, len(sockets), tls, hashes, len(readers), config.market_per_second, gateway):
+        hashes = ffi.from_buffer("uint8_t[]", hash_bytes)
+        if lib.seriatim_web_new(sockets, len(sockets), tls, hashes, len(read_keys), config.market_per_second, gateway):
             raise ConfigError(error_message())
         self._gateway = ffi.gc(gateway[0], lib.seriatim_web_free)
         self._feed = MarketFeed(
@@ -120,6 +120,7 @@ class MarketDataServer:
         """Return the number of subscribers, and the number disconnected as slow consumers."""
         counts = ffi.new("seriatim_web_counts_t *")
         lib.seriatim_web_counts(self._gateway, counts)
+        # `deaf` counts the slow consumers.
         if counts.deaf > self._slow_consumers and time.monotonic() >= self._next_log_at:
             log.info("clients of market data did not read, and were let go", clients=counts.deaf - self._slow_consumers)
             self._slow_consumers, self._next_log_at = counts.deaf, time.monotonic() + LOG_INTERVAL_S
@@ -136,7 +137,7 @@ class MarketDataServer:
             status, text = await loop.run_in_executor(
                 self._query_threads, self._query_once, query, symbol, number, interval_s
             )
-            if status == 1:  # 0 means that there is no market data yet
+            if status == 1:  # 1 is success, 2 an unknown symbol, 0 no market data yet
                 self._has_had_books = True
                 return text
             if status == 2:

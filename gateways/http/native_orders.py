@@ -1,5 +1,7 @@
 """Bindings to the native order core (`src/trading`), which parses requests, tracks session events and writes
 responses.
+
+In the C ABI, `desk` is the `OrderCodec`, `trader` an `OrderTracker`, and `became` a `CommandResult`.
 """
 
 import functools
@@ -21,7 +23,7 @@ RESULT = Struct("=QQQBBB5x")
 NUMBER_MAX = 2**64 - 1
 """The largest event number or order id."""
 RECORD = Struct("=HI")
-"""Kind and length of a record, as `http_orders.h` describes them."""
+"""Kind and length of a record, as `http_orders.h` describes them. The kind of an error record is its HTTP status."""
 COMMAND, LIST_DIGEST, REJECT_REASON = range(3)
 
 Prepared = bytes | HttpError

@@ -10,8 +10,8 @@ from seriatim.gateways.http.addresses import websocket_base
 from seriatim.gateways.http.errors import HttpError
 
 PAGE_DIR = Path(__file__).with_name("page")
-TYPES = {".css": "text/css", ".html": "text/html", ".js": "text/javascript", ".svg": "image/svg+xml"}
-POLICY = (
+MEDIA_TYPES = {".css": "text/css", ".html": "text/html", ".js": "text/javascript", ".svg": "image/svg+xml"}
+CONTENT_SECURITY_POLICY = (
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self' {streams}; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 )
@@ -21,8 +21,8 @@ class PageRoutes:
     """The routes / and /page. `market` returns the market data address for a request's client."""
 
     def __init__(self, market: Callable[[Request], str | None]) -> None:
-        self._market = market
-        self._files = {path.name: path.read_bytes() for path in PAGE_DIR.iterdir() if path.suffix in TYPES}
+        self._market_url = market
+        self._files = {path.name: path.read_bytes() for path in PAGE_DIR.iterdir() if path.suffix in MEDIA_TYPES}
         self._headers = {
             "Cache-Control": "no-cache",
             "Cross-Origin-Opener-Policy": "same-origin",
@@ -45,9 +45,9 @@ class PageRoutes:
         return self._respond(request, name)
 
     def _respond(self, request: Request, name: str) -> Response:
-        streams = f"{websocket_base(request)}/stream", self._market(request)
-        policy = POLICY.format(streams=" ".join(filter(None, streams)))
+        streams = f"{websocket_base(request)}/stream", self._market_url(request)
+        policy = CONTENT_SECURITY_POLICY.format(streams=" ".join(filter(None, streams)))
         headers = {**self._headers, "Content-Security-Policy": policy}
         if request.headers.get("if-none-match") == headers["ETag"]:
             return Response(status_code=304, headers=headers)
-        return Response(self._files[name], headers=headers, media_type=TYPES[Path(name).suffix])
+        return Response(self._files[name], headers=headers, media_type=MEDIA_TYPES[Path(name).suffix])

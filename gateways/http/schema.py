@@ -21,7 +21,7 @@ Amount = Annotated[Decimal, WithJsonSchema(AMOUNT)]
 """A price or quantity. The venue validates it against the tick or lot size."""
 Absent = SkipJsonSchema[None]
 """The field may be left out, but is never null."""
-Number = Annotated[int, Field(ge=0, lt=2**32)]
+Uint32 = Annotated[int, Field(ge=0, lt=2**32)]
 ClientOrderId = Annotated[str, Field(min_length=1, max_length=CLIENT_ORDER_ID_CHARACTERS_MAX)]
 OrderType = Literal["limit", "market", "stop", "stop_limit"]
 SelfTradePrevention = Literal["none", "cancel_newest", "cancel_oldest", "cancel_both", "decrement"]
@@ -70,13 +70,13 @@ class NewOrder(RequestBody):
     display_quantity: Amount | None = Field(None, description="the visible part of an iceberg order")
     minimum_quantity: Amount | None = Field(None, description="at least this much must trade on entry, or nothing does")
     post_only: bool = Field(False, description="reject the order if it would trade on entry")
-    account: Number = 0
+    account: Uint32 = 0
     self_trade_prevention: SelfTradePrevention = Field(
         "none",
         description="the action when two of your orders would trade: none (the default); cancel the incoming order, "
         "the resting order, or both; or reduce both by the quantity that would have traded",
     )
-    self_trade_group: Number = Field(
+    self_trade_group: Uint32 = Field(
         0,
         description="self-trade prevention applies among the user's orders of this group; without a group, among "
         "those of the `account`; without either, among all of your HTTP orders",

@@ -11,7 +11,7 @@ class Throttle:
     def __init__(self, per_second: int) -> None:
         self._interval_ns = SECOND_NS // per_second if per_second else 0
         self._next_at_ns = 0
-        """Theoretical arrival time of the next token, had all been taken evenly."""
+        """Theoretical arrival time of the next token, as in GCRA: when it would be due if all were evenly spaced."""
 
     def take(self, count: int = 1) -> float:
         """Take `count` tokens and return 0, or take none and return the seconds to wait."""

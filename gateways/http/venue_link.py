@@ -39,6 +39,7 @@ RECONNECT_TIMEOUT_S, RECONNECT_PAUSE_S = 2.0, 0.25
 INSTRUMENTS_PAUSE_S = 1.0
 """Minimum interval between instrument queries, which any request with an unknown symbol triggers."""
 HISTORY_PAUSE_S = 0.0005
+"""Pause between polls of the recorder for a session's history."""
 FORBIDDEN: dict[int, str] = {
     RefusalReason.USER_DISABLED: "user_disabled",
     RefusalReason.USER_NOT_LISTED: "user_not_listed",
@@ -66,17 +67,17 @@ class VenueLink:
         """By symbol. In old journals several may share a symbol; the lowest id wins."""
         self._config = config
         self._link = Link(config, waits=False)
-        self._traders: dict[Owner, asyncio.Future[TradingSession]] = {}
+        self._logons: dict[Owner, asyncio.Future[TradingSession]] = {}
         self._key_sessions: dict[str, KeySession] = {}
         self._refused_at: dict[Owner, float] = {}
-        self._refusals = ThrottledLog("seriatim.http")
+        self._refusal_log = ThrottledLog("seriatim.http")
         self._by_session: dict[LinkSession, TradingSession] = {}
         self._queue: list[PendingCommand] = []
         self._link_lock = asyncio.Lock()
         self._reconnecting: asyncio.Task[None] | None = None
         self._is_stopping = False
         self._instrument_query: asyncio.Task[None] | None = None
-        self._instruments_at = 0.0
+        self._next_instrument_query_at = 0.0
         self._watched_fd: int | None = None
 
     async def start(self) -> None:
@@ -148,8 +149,8 @@ class VenueLink:
         return sorted(self.instruments.values(), key=lambda instrument: instrument.symbol)
 
     async def _fetch_instruments(self) -> None:
-        await asyncio.sleep(self._instruments_at - time.monotonic())
-        self._instruments_at = time.monotonic() + INSTRUMENTS_PAUSE_S
+        await asyncio.sleep(self._next_instrument_query_at - time.monotonic())
+        self._next_instrument_query_at = time.monotonic() + INSTRUMENTS_PAUSE_S
         terms = await asyncio.to_thread(instruments, self._config)
         for instrument in map(instrument_of, terms):
             if instrument.id < self.instruments.setdefault(instrument.symbol, instrument).id:
@@ -169,7 +170,7 @@ class VenueLink:
 
     def logged_on(self, owner: Owner) -> TradingSession | None:
         """Return the owner's session if it is logged on."""
-        logon = self._traders.get(owner)
+        logon = self._logons.get(owner)
         if logon is None or not logon.done() or logon.cancelled() or logon.exception():
             return None
         trader = logon.result()
@@ -179,9 +180,9 @@ class VenueLink:
         """Return the owner's session, logging on if necessary. Raises HttpError."""
         if (trader := self.logged_on(owner)) is not None:
             return trader
-        logon = self._traders.get(owner)
+        logon = self._logons.get(owner)
         if logon is None or logon.done():
-            logon = self._traders[owner] = asyncio.ensure_future(self._log_on(owner))
+            logon = self._logons[owner] = asyncio.ensure_future(self._log_on(owner))
         return await asyncio.shield(logon)
 
     async def _log_on(self, owner: Owner) -> TradingSession:
@@ -201,7 +202,7 @@ class VenueLink:
         except SeriatimError as error:
             if isinstance(error, LogonRefused) and error.reason in FORBIDDEN:
                 self._refused_at[owner] = time.monotonic()
-                self._refusals.warning("a key was refused", user=owner.user, session=owner.session, why=str(error))
+                self._refusal_log.warning("a key was refused", user=owner.user, session=owner.session, why=str(error))
                 raise HttpError(403, FORBIDDEN[error.reason], f"the venue refuses this key: {error}") from error
             log.warning("a session cannot be logged on", user=owner.user, session=owner.session, why=str(error))
             raise HttpError(
@@ -216,6 +217,7 @@ class VenueLink:
         return self._open_key_session(self._key_sessions[owner.session], yields=False)
 
     def _open_key_session(self, key_session: KeySession, *, yields: bool) -> LinkSession:
+        """Log on. With `yields`, that is refused while another client holds the session."""
         return self._link.session(
             name=key_session.name, tenant=key_session.name, client_tag=key_session.tag, yields=yields
         )
@@ -325,6 +327,7 @@ class VenueLink:
                     self._loop.call_soon(self._poll)
 
     def _watch(self, enabled: bool) -> None:
+        """Start or stop polling whenever the link becomes readable."""
         if enabled:
             self._watched_fd = self._link.fileno()
             self._loop.add_reader(self._watched_fd, self._poll)

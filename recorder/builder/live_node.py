@@ -71,8 +71,8 @@ class LiveNode:
 
     @property
     def checked(self) -> HashSample | None:
-        """The node's state hash as of the last poll. The node writes seq, hash and their XOR in turn, so a torn read is
-        detected and returns None.
+        """The node's latest state hash sample, as of the last poll. The node writes seq, hash and their XOR in turn, so
+        a torn read is detected and returns None.
         """
         seq, state_hash, checksum = (self._counters.get(f"checked {name}") for name in ("seq", "hash", "sum"))
         if seq is None or state_hash is None or not seq or seq ^ state_hash != checksum:

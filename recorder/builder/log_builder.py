@@ -41,7 +41,7 @@ CATCHING_UP_INTERVAL_S = 1.0
 CYCLE_S = 0.02
 """Maximum time per duty cycle spent reading blocks."""
 HOUSEKEEPING_INTERVAL_S = 0.1
-REPORT_INTERVAL_S = 10.0
+STATUS_INTERVAL_S = 10.0
 FULL_RETRY_S = 0.5
 RECOVERY_TIMEOUT_S = 20.0
 """Time to wait for a node to recover after a crash. Without its recovery, part of the log might be rebuilt
@@ -118,7 +118,7 @@ class LogBuilder(ABC):
         self._on_progress = on_progress
         self._stack = ExitStack()
         self._caught_up = False
-        self._committed_at = self._housekeeping_at = self._report_at = self._logged_at = 0.0
+        self._committed_at = self._housekeeping_at = self._progress_reported_at = self._status_logged_at = 0.0
         self._full = False
         self._end_seq = 0
         self._appended_index = self._committed_index = 0
@@ -152,7 +152,7 @@ class LogBuilder(ABC):
                     f"{self.what} of another release, rebuilt; the old one is set aside", log=str(config.log)
                 )
             self._end_seq = journal_end(config.journal)
-            while not self._resume():
+            while not self._restore_and_replay():
                 self._replica.close()
             self._appended_index = self._committed_index = self._replica.state.index
             snapshot_seq = self._snapshot_seq
@@ -214,7 +214,7 @@ class LogBuilder(ABC):
         behind_seq = 0 if self._caught_up else max(0, max(self.live.persisted_seq or 0, self._end_seq) - self._seq)
         return Lag(self._seq, behind_seq, max(0, time.time_ns() - self._time_ns) if behind_seq else 0)
 
-    def _resume(self) -> bool:
+    def _restore_and_replay(self) -> bool:
         """Restore a replica and replay up to the end of the log. Return False if that must be repeated, because part of
         the log was set aside or a node has just recovered.
         """
@@ -428,10 +428,11 @@ class LogBuilder(ABC):
         self._appended_index = end.index
 
     def _note(self, run: Run) -> None:
+        """Track the position after executed blocks, and report progress."""
         self._seq, self._time_ns = run.end.next_seq - 1, run.end.time_ns
         now = time.monotonic()
-        if self._on_progress and now - self._report_at > HOUSEKEEPING_INTERVAL_S:
-            self._report_at = now
+        if self._on_progress and now - self._progress_reported_at > HOUSEKEEPING_INTERVAL_S:
+            self._progress_reported_at = now
             self._on_progress(self._seq)
 
     def _commit(self) -> bool:
@@ -466,8 +467,8 @@ class LogBuilder(ABC):
             self._end_seq = journal_end(self._settings.journal)
         lag = self.lag
         fields = self._publish(lag)
-        if now - self._logged_at >= REPORT_INTERVAL_S:
-            self._logged_at = now
+        if now - self._status_logged_at >= STATUS_INTERVAL_S:
+            self._status_logged_at = now
             behind_s = round(lag.behind_ns / 1e9, 3)
             self.log.info(self.who, seq=lag.seq, behind_seq=lag.behind_seq, behind_s=behind_s, **fields)
 

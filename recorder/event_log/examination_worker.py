@@ -1,4 +1,4 @@
-"""The child process of `examine`: reads segments record by record and prints one JSON line for each.
+"""The child process of `examine`: reads segments record by record, and prints one JSON line per segment.
 
 LMDB does not validate its pages, so a flipped bit may crash this process. Arguments: DIRECTORY ROW_BYTES FIRST_SEQ...
 """

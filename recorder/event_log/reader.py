@@ -67,7 +67,7 @@ class EventLog(Closeable):
         """The first seq of each segment, ascending. It also identifies the segment."""
         self._last_reads: OrderedDict[int, tuple[int, int]] = OrderedDict()
         """By session: the first event number of the last read, and its segment."""
-        self._folder_time_ns = -1
+        self._folder_mtime_ns = -1
         self._idle_polls = 0
         self._closed = False
         self._scan()
@@ -118,7 +118,7 @@ class EventLog(Closeable):
         """The record that would hold a session's command, according to the index."""
         self._scan()
         for segment in reversed(self._first_seqs):
-            entry = self._find(segment, session_key(session, number), SESSIONS, session)
+            entry = self._find_entry(segment, session_key(session, number), SESSIONS, session)
             if entry is not None:
                 return self._indexed_record(segment, entry[1])
         return None
@@ -134,13 +134,13 @@ class EventLog(Closeable):
         self._scan_if_changed()
         with contextlib.suppress(FileNotFoundError):  # deleted since the last scan
             for segment in self._segments_from_last_read(session, event):
-                entry = self._find(segment, key, EVENTS, session)
+                entry = self._find_entry(segment, key, EVENTS, session)
                 batch = None if entry is None else self._session_events(segment, session, *entry, at_once_bytes)
                 if batch is not None and event < batch.next_event:
                     return batch
         self._scan()
         for segment in reversed(self._first_seqs):
-            entry = self._find(segment, key, EVENTS, session)
+            entry = self._find_entry(segment, key, EVENTS, session)
             if entry is not None:
                 batch = self._session_events(segment, session, *entry, at_once_bytes)
                 return batch if event < batch.next_event else None
@@ -303,7 +303,7 @@ class EventLog(Closeable):
         except EventLogDamaged as error:
             raise EventLogDamaged(f"{error} (in {self.folder}); {self._rebuild_hint}") from None
 
-    def _find(self, segment: int, key: bytes, kind: bytes, session: int) -> tuple[int, int] | None:
+    def _find_entry(self, segment: int, key: bytes, kind: bytes, session: int) -> tuple[int, int] | None:
         """A session's last entry at or before `key` in the index `kind`: its number, and its record's first seq."""
         with self._cursor(segment) as cursor:
             exact = cursor.set_range(key) and bytes(cursor.key()) == key
@@ -345,7 +345,7 @@ class EventLog(Closeable):
         """Rescan if one `stat` shows that segments may have been added or removed. Return True after a scan."""
         self._idle_polls += 1
         with contextlib.suppress(FileNotFoundError):  # the scan reports it
-            if os.stat(self.folder).st_mtime_ns == self._folder_time_ns and self._idle_polls % _POLLS_PER_SCAN:
+            if os.stat(self.folder).st_mtime_ns == self._folder_mtime_ns and self._idle_polls % _POLLS_PER_SCAN:
                 return False
         self._scan()
         return True
@@ -354,7 +354,7 @@ class EventLog(Closeable):
         """List the directory, which must exist, and close the segments that a rebuild has replaced."""
         self._check_open()
         try:
-            self._folder_time_ns = os.stat(self.folder).st_mtime_ns
+            self._folder_mtime_ns = os.stat(self.folder).st_mtime_ns
             self._first_seqs = segments(self.folder)
         except FileNotFoundError:
             raise EventLogDamaged(

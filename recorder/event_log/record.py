@@ -17,9 +17,9 @@ from seriatim.journal.format.block import crc32c
 from seriatim.schemas import SCHEMA, EventRecord
 
 _HEADER_BYTES = 8 + EventRecord.BLOCK_LENGTH
-_HEAD = struct.Struct("<8sQQQqQIIIIII")
-_KIND = struct.pack("<HHH", EventRecord.BLOCK_LENGTH, EventRecord.TEMPLATE_ID, SCHEMA.id)
-_KIND_BYTES = len(_KIND)
+_HEADER = struct.Struct("<8sQQQqQIIIIII")
+_SBE_PREFIX = struct.pack("<HHH", EventRecord.BLOCK_LENGTH, EventRecord.TEMPLATE_ID, SCHEMA.id)
+_SBE_PREFIX_BYTES = len(_SBE_PREFIX)
 _CRC = struct.Struct("<I")
 _CRC_OFFSET = _HEADER_BYTES - _CRC.size
 
@@ -167,9 +167,9 @@ class RecordHeader(NamedTuple):
 
 def check_record(data: Any, row_bytes: int = EVENT.itemsize) -> RecordHeader:
     """Decode a record's header. Raises `EventLogDamaged` if its length or checksum is wrong."""
-    if len(data) < _HEADER_BYTES or data[:_KIND_BYTES] != _KIND:
+    if len(data) < _HEADER_BYTES or data[:_SBE_PREFIX_BYTES] != _SBE_PREFIX:
         raise EventLogDamaged(f"{len(data)} bytes are not a record of the event log")
-    header = RecordHeader._make(_HEAD.unpack_from(data))
+    header = RecordHeader._make(_HEADER.unpack_from(data))
     length = _HEADER_BYTES + header.rows * row_bytes + header.terms * TERMS.itemsize
     if header.row_bytes != row_bytes or len(data) != length:
         raise EventLogDamaged(

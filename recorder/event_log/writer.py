@@ -49,7 +49,7 @@ BATCH_BYTES = 32 << 20
 """Pending bytes at which a commit is due."""
 SPACE_FACTOR = 2
 """Segment space needed per byte of a batch, because pages are not completely filled."""
-TRIES = 3
+COMMIT_ATTEMPTS = 3
 """Commit attempts on EIO, which LMDB also reports for a disk that was only briefly full. A failing disk fails all."""
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)
 
@@ -154,7 +154,7 @@ class EventLogWriter(Closeable):
         any other disk error.
         """
         if self._pending:
-            self._commit(tries=TRIES)
+            self._commit(tries=COMMIT_ATTEMPTS)
             self._pending.clear()
             self.pending_bytes = 0
 
@@ -201,7 +201,7 @@ class EventLogWriter(Closeable):
                 cursor.putmulti(index)
 
     def enter(self) -> None:
-        """Open the last segment for writing, so that `check_place` watches it. Raises `JournalError`, OSError."""
+        """Open the last segment for writing, so that `check_place` detects a move. Raises `JournalError`, OSError."""
         if self._environment is not None:
             return
         first_seqs = segments(self.folder)

@@ -11,7 +11,7 @@ from seriatim.recorder.event_log import SequencedEvent
 from seriatim.recorder.follow.commands import SequencedCommand
 from seriatim.recorder.follow.sources import Batch, Source
 
-POLL_BOUND_S = 0.01
+POLL_TIMEOUT_S = 0.01
 LAG_INTERVAL_S = 1.0
 IDLE_MIN_S, IDLE_MAX_S = 2e-5, 1e-3
 
@@ -43,7 +43,7 @@ class Follower(Closeable):
         if self._closed:
             raise JournalClosed("this follower is closed")
         self._check_lag()
-        deadline = time.monotonic() + POLL_BOUND_S
+        deadline = time.monotonic() + POLL_TIMEOUT_S
         while (batch := self._source.poll()) is not None:
             if len(batch):
                 return batch

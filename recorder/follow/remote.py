@@ -69,8 +69,8 @@ class RemoteSource:
         self.next_seq = self._seq
         self._key, self._user = key, user
         self._timeout_s, self._reconnect_s = timeout_s, reconnect_s
-        self._end_seq = 0
-        self._reached_seq = 0
+        self._end_seq = 0  # as last reported by the service
+        self._returned_seq = 0  # last seq returned to the caller
         self._cluster = NO_CLUSTER
         self._connection: RecorderLine | None = None
         self._batches: deque[tuple[Batch, int]] = deque()
@@ -83,7 +83,7 @@ class RemoteSource:
     @property
     def end_seq(self) -> int:
         """The end of the log, as last reported by the service."""
-        return max(self._end_seq, self._reached_seq)
+        return max(self._end_seq, self._returned_seq)
 
     def poll(self) -> Batch | None:
         if not self._batches:
@@ -94,7 +94,7 @@ class RemoteSource:
         if not self._batches:
             return None
         batch, self.next_seq = self._batches.popleft()
-        self._reached_seq = self.next_seq - 1
+        self._returned_seq = self.next_seq - 1
         return batch
 
     def pause(self) -> None:

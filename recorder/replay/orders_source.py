@@ -17,7 +17,7 @@ from seriatim.recorder.replay.session_source import SessionResponse
 from seriatim.schemas import OrdersRequest, SessionOrders
 from seriatim.sequencer.replica import Replica
 
-READ_S = 0.01
+TIME_SLICE_S = 0.01
 """Maximum time per duty cycle spent reading the log, during which other clients wait."""
 
 
@@ -59,8 +59,8 @@ class OrdersSource(SessionResponse):
         return True
 
     def _search_fills(self) -> bool:
-        """Search for fills for up to `READ_S`. Return True when the search is finished."""
-        deadline = time.monotonic() + READ_S
+        """Search for fills for up to `TIME_SLICE_S`. Return True when the search is finished."""
+        deadline = time.monotonic() + TIME_SLICE_S
         self.has_more = False
         while self._search_event and self._lacks_fills().any():
             if time.monotonic() > deadline:

@@ -76,8 +76,8 @@ class ReplayService(Closeable):
         self._aeron = aeron
         self._config = config
         self._cluster_id = cluster_id
-        self._throttled = ThrottledLog("seriatim.recorder")
-        self._log = EventLog(config.log)
+        self._throttled_log = ThrottledLog("seriatim.recorder")
+        self._event_log = EventLog(config.log)
         self._subscriptions = [aeron.add_subscription(channel, FOLLOW_STREAM) for channel in config.serve]
         self._requests: list[tuple[int, bytes]] = []
         self._followers: dict[int, ReplaySession] = {}
@@ -103,12 +103,12 @@ class ReplayService(Closeable):
             with contextlib.suppress(JournalError, OSError):  # a follower that reaches the damage gets the error
                 self._end_seq = journal_end(self._config.journal)
         self._cycles += 1
-        self._end_disabled()
+        self._end_disabled_users()
         sent = [follower.do_work(self._end_seq, last_index) for follower in self._followers.values()]
         self._remove_ended()
         return bool(requests) or any(sent)
 
-    def _end_disabled(self) -> None:
+    def _end_disabled_users(self) -> None:
         """End the sessions of users who were disabled after they authenticated."""
         for follower in self._followers.values():
             if follower.user and not follower.is_ending and self._replica.is_disabled(follower.user):
@@ -157,8 +157,8 @@ class ReplayService(Closeable):
         is_gateway = credentials is not None and Roles.GATEWAY in credentials[1]
         is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=is_gateway)
         if isinstance(request, OrdersRequest):
-            return OrdersSource(self._log, self._replica, request, is_allowed)
-        return SessionSource(self._log, self._replica, request, is_allowed)
+            return OrdersSource(self._event_log, self._replica, request, is_allowed)
+        return SessionSource(self._event_log, self._replica, request, is_allowed)
 
     def _open(self, session_id: int, connect: Connect) -> None:
         if len(self._followers) >= 2 * self._config.followers_max:
@@ -171,7 +171,7 @@ class ReplayService(Closeable):
             publication = self._aeron.add_exclusive_publication(channel, connect.response_stream)
         except AeronError as error:
             event = "a follower's channel cannot be opened"
-            self._throttled.warning(event, channel=connect.response_channel, error=str(error))
+            self._throttled_log.warning(event, channel=connect.response_channel, error=str(error))
             if isinstance(error, StorageSpaceError):
                 self._reject(session_id, NO_SPACE)
             return
@@ -198,13 +198,13 @@ class ReplayService(Closeable):
         if self._refuses_all:
             follower.end(FollowEnd.DENIED)
         elif credentials is None or not has_valid_proof(request, follower.nonce, credentials[0]):
-            self._throttled.warning("a follower was refused: its key is not its user's", user=request.user)
+            self._throttled_log.warning("a follower was refused: its key is not its user's", user=request.user)
             follower.end(FollowEnd.DENIED)
         elif self._replica.is_disabled(request.user or ""):
-            self._throttled.warning("a follower was refused: its user is disabled", user=request.user)
+            self._throttled_log.warning("a follower was refused: its user is disabled", user=request.user)
             follower.end(FollowEnd.NOT_ALLOWED)
         elif isinstance(request, FollowRequest) and not credentials[1] & Roles.OBSERVE:
-            self._throttled.warning("a follower was refused: it lacks the role `observe`", user=request.user)
+            self._throttled_log.warning("a follower was refused: it lacks the role `observe`", user=request.user)
             follower.end(FollowEnd.NOT_ALLOWED)
         elif not self._has_slot_for(request.user or ""):
             follower.end(FollowEnd.TOO_MANY)
@@ -216,7 +216,7 @@ class ReplayService(Closeable):
         if (request.cluster or NO_CLUSTER) not in (NO_CLUSTER, self._cluster_id):
             follower.end(FollowEnd.OTHER_JOURNAL)
         else:
-            follower.begin(request, self._config.journal, self._log, self._cluster_id)
+            follower.begin(request, self._config.journal, self._event_log, self._cluster_id)
 
     def _has_slot_for(self, user: str) -> bool:
         active_users = [follower.user for follower in self._followers.values() if follower.is_following]
@@ -238,4 +238,4 @@ class ReplayService(Closeable):
             follower.do_work(self._end_seq)
             follower.close()
         self._followers.clear()
-        self._log.close()
+        self._event_log.close()

@@ -20,7 +20,7 @@ log = Log("seriatim.recorder")
 
 CYCLE_BYTES = 2 << 20
 """Maximum bytes sent to one follower per duty cycle, but always at least one message."""
-CYCLE_S = 0.01
+TIME_SLICE_S = 0.01
 """Maximum time per duty cycle spent reading for one follower: a quiet session's events lie far apart in the log."""
 POSITION_INTERVAL_S = 1.0
 STALLED_S = 10.0
@@ -126,7 +126,7 @@ class ReplaySession:
 
     def _offer_queued(self) -> Iterator[int]:
         """Offer queued messages, and yield the length of each one sent."""
-        sent, deadline = 0, time.monotonic() + CYCLE_S
+        sent, deadline = 0, time.monotonic() + TIME_SLICE_S
         is_response = isinstance(self._source, Response)  # exempt from the quota: it is finite, and a client is waiting
         while sent < CYCLE_BYTES and (self._queue or self._read(deadline)):
             if self._quota.is_spent and not is_response:

@@ -12,7 +12,7 @@ from seriatim.recorder.replay.response import Response
 from seriatim.schemas import Boolean, EventsRequest, FollowEnd, SessionEvents
 from seriatim.sequencer.replica import Replica
 
-COMMAND_BYTES = 256 << 10
+COMMAND_BYTES_MAX = 256 << 10
 """Maximum size of the commands in one message, which keeps it below Aeron's limit together with its events."""
 
 
@@ -55,6 +55,7 @@ class SessionSource(SessionResponse):
         super().__init__(request.session, is_allowed)
         self._log, self._replica = log, replica
         self._epoch = request.epoch
+        """The client's epoch, until its last event is verified against the log; then 0."""
         self._next_event, self._to_event = request.from_event, request.to_event
         self._with_commands = request.commands is Boolean.TRUE
 
@@ -72,7 +73,7 @@ class SessionSource(SessionResponse):
             return []
         requested = batch.between(self._next_event, self._to_event)
         self._next_event = requested.next_event
-        return [self._message(piece) for piece in requested.pieces(rows_max, COMMAND_BYTES)]
+        return [self._message(piece) for piece in requested.pieces(rows_max, COMMAND_BYTES_MAX)]
 
     def _read_batch(self, event: int) -> SessionEventBatch | None:
         try:

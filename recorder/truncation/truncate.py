@@ -32,7 +32,7 @@ SNAPSHOTS_MIN = 2
 """Valid snapshots required: with only one, a single damaged file would lose all earlier state."""
 SEGMENTS_MIN = 2
 """Every start reads the last two segments."""
-FULL_SEGMENTS = 3
+FREE_SEGMENTS_MIN = 3
 """A disk without space for this many more segments is nearly full."""
 EVENT_LOG_WRITER = "recorder"
 """A claim with this reader name belongs to an event log."""
@@ -152,11 +152,11 @@ def _claim_limits(folder: Path, log: WarningLogger) -> list[Limit]:
 
 
 def is_nearly_full(folder: Path) -> bool:
-    """True if the disk has no space for `FULL_SEGMENTS` more segments."""
+    """True if the disk has no space for `FREE_SEGMENTS_MIN` more segments."""
     disk = os.statvfs(folder)
     with Meta(folder) as meta:
         next_bytes = grown_bytes(segments_bytes(folder, scan(folder).segments), meta.segment_bytes)
-    return bool(disk.f_blocks) and disk.f_bavail * disk.f_frsize < FULL_SEGMENTS * next_bytes
+    return bool(disk.f_blocks) and disk.f_bavail * disk.f_frsize < FREE_SEGMENTS_MIN * next_bytes
 
 
 def _log_problem(folder: Path, last_seq: int, *, is_archived: bool) -> str:

@@ -14,7 +14,7 @@ from seriatim.errors import OverrideRefused
 from seriatim.journal import JournalReader, Meta
 from seriatim.sequencer.replica import Replica, Skip
 
-_PURPOSE = b"seriatim skip 1"
+_HMAC_CONTEXT = b"seriatim skip 1"
 _SKIP = struct.Struct("<I32s")
 
 
@@ -65,4 +65,4 @@ def seal(key: bytes, cluster_id: bytes, seq: int, crc: int) -> bytes:
 
 
 def _proof(key: bytes, cluster_id: bytes, seq: int, crc: int) -> bytes:
-    return hmac.digest(key, _PURPOSE + cluster_id + struct.pack("<QI", seq, crc), hashlib.sha256)
+    return hmac.digest(key, _HMAC_CONTEXT + cluster_id + struct.pack("<QI", seq, crc), hashlib.sha256)

@@ -18,7 +18,7 @@ from seriatim.sequencer.recovery.overrides import authenticated_skips
 from seriatim.sequencer.recovery.snapshot_file import R, load_snapshot, read_snapshot, write_atomically
 from seriatim.sequencer.replica import Replica, State
 
-KEPT = 3
+SNAPSHOTS_RETAINED = 3
 """Snapshots retained. If the newest is damaged, the previous one only makes recovery a little slower."""
 
 
@@ -48,7 +48,7 @@ def _expired_snapshots(folder: Path) -> set[Path]:
     needed = {
         max((index for index in indices if index <= reader.claimed.index), default=0) for reader in readers(folder)
     }
-    return {snapshot_path(folder, index) for index in set(by_age[:-KEPT]) - needed}
+    return {snapshot_path(folder, index) for index in set(by_age[:-SNAPSHOTS_RETAINED]) - needed}
 
 
 def restore_replica(

@@ -44,7 +44,7 @@ class DriverLink(Closeable, Generic[S]):
         self._stack = ExitStack()
         self._checked_at = 0.0
         self._connected_inode: int | None = None
-        self._throttled = ThrottledLog(f"seriatim.{who}")
+        self._throttled_log = ThrottledLog(f"seriatim.{who}")
         self.service: S | None = None
         """The open service; None without a driver."""
 
@@ -90,7 +90,9 @@ class DriverLink(Closeable, Generic[S]):
         self._connected_inode = cnc_inode
 
     def _disconnect(self, reason: str) -> None:
-        self._throttled.warning(f"{self._service_name} has lost the media driver, and goes on without it", error=reason)
+        self._throttled_log.warning(
+            f"{self._service_name} has lost the media driver, and goes on without it", error=reason
+        )
         self._connected_inode = self.service = None
         self._stack.close()
 

@@ -14,7 +14,7 @@ def main() -> None:
 
 
 def resume_collection() -> None:
-    """Enable the garbage collector. It skips all that was imported, which also shortens its pauses and the exit."""
+    """Enable the garbage collector. Objects that exist by now are frozen, which shortens its pauses and the exit."""
     gc.freeze()
     gc.enable()
 

@@ -39,7 +39,7 @@ PICKLED_MODULES = {
     "seriatim.recorder.follow": ["seriatim.sequencer.follow.following"],
     "seriatim.marketdata": ["seriatim.marketdata.market"],
 }
-"""By offering package: the former internal modules that defined its classes, which stored pickles name."""
+"""By public package: the former internal modules that defined its classes, to which stored pickles refer."""
 
 
 def add_aliases(namespace: dict[str, Any]) -> None:
@@ -53,7 +53,7 @@ def add_aliases(namespace: dict[str, Any]) -> None:
         package, _, name = former.rpartition(".")
         if package == path and current in sys.modules:
             namespace[name] = sys.modules[current]
-    # A pickle names the module that defined a class, not the package that offers it.
+    # A pickle refers to the module that defined a class, not to the package that exports it.
     for former, current in names.items():
         if isinstance(renamed := namespace[current], type):
             setattr(sys.modules[renamed.__module__], former, renamed)

@@ -59,8 +59,8 @@ def check_time(name: str, time_s: float, *, positive: bool = True) -> None:
 def driver_folder(aeron_dir: str | Path) -> str:
     """Resolve `aeron_dir` to the absolute path of a media driver directory.
 
-    A name without a slash refers to shared memory, so that it means the same in every working directory, unless a
-    driver directory of that name exists in the current one.
+    A name without a slash refers to a directory in shared memory, so that it means the same in every working directory.
+    The exception is a driver directory of that name in the current one.
 
     Raises ConfigError if the name is empty (as an unset shell variable gives) or not UTF-8.
     """

@@ -57,7 +57,7 @@ class NodeFailed(SeriatimError):
 
 
 class MemberUnfit(NodeFailed):
-    """A cluster member's journal has lost what it acknowledged, or has another history. It must not rejoin."""
+    """A cluster member's journal has lost acknowledged blocks, or has a different history. It must not rejoin."""
 
 
 class MemberDiverged(NodeFailed):

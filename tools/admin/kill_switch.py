@@ -6,6 +6,7 @@ from seriatim.engine import RiskScope, SetKillSwitch
 from seriatim.tools.admin.execution import sends_command
 from seriatim.tools.admin.param_types import ID
 
+# Help text templates.
 KILL = """Cancel all orders of {subject} and reject new ones until it is released.
 
 This does not stop the user: {workaround}. To stop the user, run `seriatim admin user kill`.

@@ -60,7 +60,7 @@ def describe_result(command: Command, events: Sequence[Event]) -> Iterable[str]:
         case ClearSchedule(instrument):
             yield f"the schedule of instrument {instrument} is cleared"
         case BustTrade(trade_id):
-            yield f"trade {trade_id} is busted{trade(events)}"
+            yield f"trade {trade_id} is busted{bust_details(events)}"
         case SetLimits():
             yield f"limits of {owner_text(command.scope, command.id)}: {join_or_none(limits(command))}"
         case SetPosition(scope, owner, instrument, position):
@@ -120,7 +120,7 @@ def deferred_effects(command: SetPhase | SetHalt, phases: set[int]) -> Iterable[
         yield "instruments still in phase halt were put there by a phase command or schedule; set another phase"
 
 
-def trade(events: Sequence[Event]) -> str:
+def bust_details(events: Sequence[Event]) -> str:
     """Details of the busted trade, if the response has them."""
     for event in events:
         if isinstance(event, TradeBusted):

@@ -28,6 +28,7 @@ ROWS_MAX = 500
 
 Rows = Iterator[tuple[str, ...]]
 
+# Column headers of each table.
 INSTRUMENT = "instrument", "symbol", "phase", "tick size", "lot size", "last price"
 HALT = "halted", "resumes in"
 RULES = "rules of", "band low", "band high", "collar", "reference", "max lots", "max value"
@@ -141,7 +142,7 @@ def stopped_rows(users: Iterable[UserSettings], names: OwnerNames) -> Rows:
 def limits_rows(owners: Iterable[OwnerSettings], names: OwnerNames) -> Rows:
     """Rows of limits. Only an owner's first row has its name."""
     for owner in owners:
-        name = _name(owner, names)
+        name = _owner_name(owner, names)
         for row in limit_rows(owner):
             yield name, *row
             name = ""
@@ -156,10 +157,10 @@ def position_rows(owners: Iterable[OwnerSettings], terms: Mapping[int, Instrumen
                 number(holding.open_buys),
                 number(holding.open_sells),
             )
-            yield _name(owner, names), instrument_text(terms[holding.instrument]), *counts
+            yield _owner_name(owner, names), instrument_text(terms[holding.instrument]), *counts
 
 
-def _name(owner: OwnerSettings, names: OwnerNames) -> str:
+def _owner_name(owner: OwnerSettings, names: OwnerNames) -> str:
     """The name of a session or an account, with its user if account IDs are per user."""
     return (
         f"{owner_text(owner.scope, owner.id)} of {names.of(owner.user)}"
@@ -200,11 +201,11 @@ def _cancel_triggers(owner: OwnerSettings) -> str:
     return flag_names(owner.cancel_on & ~CancelOn.UNCONFIRMED_LOGON).replace("disconnect", grace)
 
 
-def _table(*names: str, left: int = 0, unwrapped: Iterable[int] = ()) -> Table:
+def _table(*headers: str, left: int = 0, unwrapped: Iterable[int] = ()) -> Table:
     """Create a table. After the first column, `left` text columns are left-aligned; the `unwrapped` columns never
     wrap.
     """
-    table = plain_table(*names)
+    table = plain_table(*headers)
     table.columns[0].overflow = "fold"
     for column in table.columns[1 : 1 + left]:
         column.justify = "left"

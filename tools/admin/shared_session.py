@@ -42,7 +42,7 @@ class SavedSession(NamedTuple):
 def operator_client(config: ClientConfig) -> Iterator[Client]:
     """Yield a client logged on to the previous command's session, or to a new one if that is in use or gone."""
     with _session_file(config) as file:
-        client = _logged_on(config, _read(file))
+        client = _log_on(config, _read(file))
         try:
             _write(file, SavedSession(client.session, client.instance))
             yield client
@@ -50,7 +50,7 @@ def operator_client(config: ClientConfig) -> Iterator[Client]:
             client.close()
 
 
-def _logged_on(config: ClientConfig, saved: SavedSession | None) -> Client:
+def _log_on(config: ClientConfig, saved: SavedSession | None) -> Client:
     if saved is not None:
         client = Client(config, session=saved.session, instance=saved.instance)
         try:

@@ -24,6 +24,7 @@ class Flow:
     commands: np.ndarray
     filled_by_exchange: np.ndarray
     rows: int
+    """Number of messages of any type in the file."""
 
     def executions_left_out(self) -> int:
         """Number of executions of orders that the file never submits."""
@@ -42,7 +43,7 @@ def read(path: Path) -> Flow:
     resting_side = np.where(rows["direction"] > 0, Side.BUY, Side.SELL)
     _new_orders(commands, kind == NEW, order, resting_side, TimeInForce.GOOD_TILL_CANCEL)
     takers = TAKER_IDS + np.arange(len(rows))
-    _new_orders(commands, kind == EXECUTE, takers, 3 - resting_side, TimeInForce.IMMEDIATE_OR_CANCEL)
+    _new_orders(commands, kind == EXECUTE, takers, 3 - resting_side, TimeInForce.IMMEDIATE_OR_CANCEL)  # opposite side
     for message_type, command_kind in ((REDUCE, CommandKind.REDUCE_ORDER), (DELETE, CommandKind.CANCEL_ORDER)):
         commands["kind"][kind == message_type] = command_kind
         commands["orig_cl_ord_id"][kind == message_type] = order[kind == message_type]

@@ -22,6 +22,7 @@ LINE_CHARACTERS_MAX = 1 << 16
 DECIMAL_COMMA = re.compile(r"(?![+-]?\d{1,3},\d{3}$)[+-]?\d+,\d+")
 """Excludes 1,000, which may mean a thousand."""
 SHORTENED = re.compile(r"[+-]?\d(?:\.(\d*))?[eE]\+?(\d+)")
+"""A number in scientific notation, as spreadsheets write long integers."""
 
 
 def blocks(file: TextIO) -> Iterator[list[str]]:

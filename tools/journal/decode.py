@@ -35,8 +35,8 @@ def command_writer(folder: Path) -> Callable[[memoryview], str]:
 
 def is_tick(frame: memoryview) -> bool:
     """True if the command frame is a Tick. An idle venue's log consists mostly of those."""
-    body = SBE_HEADER_BYTES + int.from_bytes(frame[:2], "little")
-    return int.from_bytes(frame[body + 2 : body + 4], "little") == Tick.TEMPLATE_ID
+    body_offset = SBE_HEADER_BYTES + int.from_bytes(frame[:2], "little")
+    return int.from_bytes(frame[body_offset + 2 : body_offset + 4], "little") == Tick.TEMPLATE_ID
 
 
 def hexadecimal_json(frame: memoryview) -> str:

@@ -97,14 +97,14 @@ def journal_info(folder: Path) -> JournalInfo:
         committed, inventory = meta.committed(), take_inventory(folder, meta)  # before the scan, which may find more
         contents = scan(folder)
         segments = tuple(_readable_segments(folder, contents, inventory))
-        filled = [segment for segment in segments if segment.last_index]
-        last_index = filled[-1].last_index if filled else 0
+        non_empty = [segment for segment in segments if segment.last_index]
+        last_index = non_empty[-1].last_index if non_empty else 0
         return JournalInfo(
             folder=str(folder),
             cluster_id=meta.cluster_id.hex(),
             node_id=meta.node_id,
             membership=meta.membership,
-            term=max(meta.vote.term, filled[-1].last_term if filled else 0),
+            term=max(meta.vote.term, non_empty[-1].last_term if non_empty else 0),
             voted_for=meta.vote.voted_for,
             commit_index=max(last_index, committed.index) if committed.is_lower_bound else committed.index,
             format_version=meta.format_version,
@@ -112,11 +112,11 @@ def journal_info(folder: Path) -> JournalInfo:
             skipped=tuple(meta.skips()),
             running=is_marked_running(folder),
             missing=tuple(map(str, inventory.gaps)),
-            blocks=last_index - filled[0].first_index + 1 if filled else 0,
-            first_index=filled[0].first_index if filled else 0,
+            blocks=last_index - non_empty[0].first_index + 1 if non_empty else 0,
+            first_index=non_empty[0].first_index if non_empty else 0,
             last_index=last_index,
-            first_seq=filled[0].first_seq if filled else 0,
-            last_seq=filled[-1].last_seq if filled else 0,
+            first_seq=non_empty[0].first_seq if non_empty else 0,
+            last_seq=non_empty[-1].last_seq if non_empty else 0,
             used_bytes=sum(segment.used_bytes for segment in segments),
             file_bytes=sum(path.stat().st_blocks * 512 for path in folder.iterdir()),
             spares=len(contents.spares),

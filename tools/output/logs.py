@@ -43,9 +43,9 @@ class LogStream:
             pass  # the file was closed
         except OSError as error:
             if error.errno in READER_GONE:
-                self._drop()
+                self._redirect_to_devnull()
 
-    def _drop(self) -> None:
+    def _redirect_to_devnull(self) -> None:
         # Python flushes the buffer again at exit, and a failure there would change the exit code.
         devnull = os.open(os.devnull, os.O_WRONLY)
         os.dup2(devnull, self._file.fileno())
@@ -74,16 +74,16 @@ def set_up_logs(as_json: bool) -> None:
 
 def json_line(now: datetime, level: str, event: str, details: dict[str, Any]) -> str:
     """Format an event like structlog's JSONRenderer."""
-    stamp = now.isoformat().replace("+00:00", "Z")
-    return json.dumps({**details, "event": event, "level": level, "timestamp": stamp}, default=repr)
+    timestamp = now.isoformat().replace("+00:00", "Z")
+    return json.dumps({**details, "event": event, "level": level, "timestamp": timestamp}, default=repr)
 
 
 def text_line(
     now: datetime, level: str, event: str, details: dict[str, Any], *, paint: Callable[[str, str], str]
 ) -> str:
     """Format an event like structlog's ConsoleRenderer."""
-    stamp = paint(DIM, f"{now:%Y-%m-%d %H:%M:%S}")
-    head = [stamp, f"[{paint(LEVELS[level] + BRIGHT, f'{level:9}')}]", paint(BRIGHT, event)]
+    timestamp = paint(DIM, f"{now:%Y-%m-%d %H:%M:%S}")
+    head = [timestamp, f"[{paint(LEVELS[level] + BRIGHT, f'{level:9}')}]", paint(BRIGHT, event)]
     pairs = [f"{paint(CYAN, name)}={paint(MAGENTA, bare_or_quoted(value))}" for name, value in details.items()]
     return " ".join(head + pairs).rstrip(" ")
 

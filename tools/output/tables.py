@@ -29,8 +29,8 @@ def print_result(result: Mapping[str, Any], title: str = "") -> None:
 
 def print_results(results: Sequence[Mapping[str, Any]], title: str = "") -> None:
     """Print results with the same keys side by side: a row per field, a column per result, and the units last."""
-    for first in range(0, len(results), COLUMNS_MAX):
-        side_by_side = [list(field_rows(result)) for result in results[first : first + COLUMNS_MAX]]
+    for start in range(0, len(results), COLUMNS_MAX):
+        side_by_side = [list(field_rows(result)) for result in results[start : start + COLUMNS_MAX]]
         table = plain_table("field", *[""] * len(side_by_side), "unit", show_header=False)
         for cells in zip(*side_by_side, strict=True):
             table.add_row(cells[0][0], *(value for _, value, _ in cells), cells[0][2])

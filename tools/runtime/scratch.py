@@ -12,7 +12,7 @@ from pathlib import Path
 LOCK = "scratch.lock"
 """Lock file in each scratch directory. A directory without it is never removed, whatever its name."""
 
-REMOVE_AT_END = """
+CLEANUP_SCRIPT = """
 read -r _
 for try in $(seq 600); do rm -rf -- "$0" 2>/dev/null; [ -e "$0" ] || exit; sleep 0.1; done
 """
@@ -31,7 +31,7 @@ def scratch_folder(prefix: str, where: Path | None = None) -> Iterator[Path]:
     base = where or Path(tempfile.gettempdir())
     remove_stale(prefix, base)
     folder, lock = _locked_folder(prefix, base)
-    remover = ["sh", "-c", REMOVE_AT_END, str(folder)]
+    remover = ["sh", "-c", CLEANUP_SCRIPT, str(folder)]
     with subprocess.Popen(remover, stdin=subprocess.PIPE, stderr=subprocess.DEVNULL, start_new_session=True) as process:
         try:
             yield folder

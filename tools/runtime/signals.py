@@ -30,7 +30,7 @@ def raise_on_terminate() -> Iterator[None]:
 
     previous = {number: signal.getsignal(number) for number in (signal.SIGTERM, signal.SIGHUP)}
     for number, handler in previous.items():
-        if handler is not signal.SIG_IGN:  # as under nohup
+        if handler is not signal.SIG_IGN:  # an ignored signal, as under nohup, stays ignored
             signal.signal(number, terminate)
     try:
         yield
@@ -57,7 +57,7 @@ def stop_signals() -> Iterator[threading.Event]:
             stop()
 
     handlers = {signal.SIGINT: stop, signal.SIGTERM: stop}
-    if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # as under nohup
+    if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # under nohup it stays ignored
         handlers[signal.SIGHUP] = hang_up
     previous = {number: signal.signal(number, handler) for number, handler in handlers.items()}
     try:

@@ -59,21 +59,21 @@ class NodeProcess:
 
     def client(self, *, session: int = 0, **settings: Any) -> Client:
         """Create an unconnected client. `settings` are fields of ClientConfig; others raise ConfigError."""
-        return Client(self._entered().client_config(**settings), session=session)
+        return Client(self._supervised().client_config(**settings), session=session)
 
     def start(self) -> None:
         """Restart the node after `kill` or `stop`. Raises ConfigError if it is running, NodeFailed if it fails to
         start.
         """
-        self._entered().start()
+        self._supervised().start()
 
     def stop(self) -> dict[str, Any]:
         """Stop the node gracefully and return its final state. Raises NodeFailed if it has already exited."""
-        return self._entered().stop()
+        return self._supervised().stop()
 
     def kill(self) -> None:
         """Send SIGKILL, unless the node has already exited."""
-        self._entered().kill()
+        self._supervised().kill()
 
     def pause(self) -> None:
         """Freeze the node with SIGSTOP. If it is paused for more than 2 s, Aeron times it out and it exits."""
@@ -88,24 +88,24 @@ class NodeProcess:
 
     def fill_disk(self) -> None:
         """Simulate a full disk: all further writes fail, because the node's file size limit is set to zero."""
-        self._limit_files(0)
+        self._limit_file_size(0)
 
     def free_disk(self) -> None:
         """Undo `fill_disk`. The node resumes automatically."""
-        self._limit_files(resource.RLIM_INFINITY)
+        self._limit_file_size(resource.RLIM_INFINITY)
 
-    def _entered(self) -> SupervisedNode:
+    def _supervised(self) -> SupervisedNode:
         if self.venue is None:
             raise NodeFailed("this node was not started; use it as a context manager")
         return self.venue
 
     def _process(self) -> subprocess.Popen[str]:
-        venue = self._entered()
+        venue = self._supervised()
         if venue.process is None or not venue.is_running:
             raise NodeFailed("this node is not running; start it again")
         return venue.process
 
-    def _limit_files(self, size_bytes: int) -> None:
+    def _limit_file_size(self, size_bytes: int) -> None:
         resource.prlimit(self._process().pid, resource.RLIMIT_FSIZE, (size_bytes, resource.RLIM_INFINITY))
 
     def _close(self) -> None:

@@ -25,7 +25,7 @@ typedef struct
     aeron_idle_strategy_func_t idle;
     void *idle_state;
     int idle_cycles;
-    seriatim_driver_nap_func_t park;
+    seriatim_driver_nap_func_t park; /* the long park */
     void *agent;
     aeron_agent_do_work_func_t do_work;
     aeron_agent_on_close_func_t on_close;

@@ -1,7 +1,7 @@
 /* Zeroes the consumed part of an IPC term buffer, so that it can be reused.
  *
  * Those bytes are in the caches of the publisher and the subscriber. On an AMD processor whose cores have separate
- * last-level caches, reclaiming them takes 10 ns per line, a tenth of an order's total cost. Non-temporal stores take
+ * last-level caches, reclaiming them takes 10 ns per cache line, a tenth of an order's cost. Non-temporal stores take
  * half as long, and are no slower on cores that share the cache. The build makes Aeron's aeron_ipc_publication.c call
  * this function instead of memset.
  */

@@ -22,8 +22,8 @@ from seriatim.engine.state.snapshot import (
 )
 from seriatim.engine.state.snapshot.packing import HEADER, SECTION, SectionReader, crc32c, pack, size_of
 
-Parts = dict[bytes, tuple[Callable[[EngineState], bytes], Callable[[SectionReader, EngineState], None]]]
-PARTS: Parts = {
+SectionCodecs = dict[bytes, tuple[Callable[[EngineState], bytes], Callable[[SectionReader, EngineState], None]]]
+SECTIONS: SectionCodecs = {
     b"USER": (users.write, users.read),
     b"TENA": (statuses.write_tenants, statuses.read_tenants),
     b"STAT": (statuses.write_statuses, statuses.read_statuses),
@@ -44,16 +44,16 @@ def format_of(logic_version: int) -> int:
     return 1 if logic_version < 5 else 2 if logic_version < 7 else 3
 
 
-def parts(state: EngineState) -> Parts:
+def sections_of(state: EngineState) -> SectionCodecs:
     """Return the sections that the state's logic version has."""
-    return {name: part for name, part in PARTS.items() if state.logic_version >= SINCE.get(name, 1)}
+    return {name: part for name, part in SECTIONS.items() if state.logic_version >= SINCE.get(name, 1)}
 
 
 def save(state: EngineState, outcome_hash: int) -> bytes:
     """Serialise the header and all sections."""
     remaining_fields = state.now_ns, outcome_hash, state.last_order_id, state.trade_count
     sections = _section(b"VENU", pack(VENUE_LAYOUT, state.logic_version, state.orders_max, *remaining_fields))
-    for name, (write, _) in parts(state).items():
+    for name, (write, _) in sections_of(state).items():
         sections += _section(name, write(state))
     return pack(HEADER, MAGIC, format_of(state.logic_version), 0, size_of(HEADER) + len(sections)) + sections
 
@@ -72,7 +72,7 @@ def load(snapshot: bytes) -> tuple[EngineState, int]:
     reader.check(length == len(snapshot), "the snapshot is truncated or has trailing bytes", at=16)
     state, outcome_hash = read_venue(reader.section(b"VENU"))
     reader.check(version == format_of(state.logic_version), "the format version does not match the logic version", at=8)
-    for name, (_, read) in parts(state).items():
+    for name, (_, read) in sections_of(state).items():
         section = reader.section(name)
         read(section, state)
         section.finish()

@@ -103,9 +103,9 @@ def _stops(reader: SectionReader, state: EngineState) -> Task:
 
 
 def _phase(reader: SectionReader, state: EngineState) -> Task:
-    session, phase = reader.take("IB")
-    known = reader.to_enum(TradingPhase, phase)
-    return SetPhaseTask(session, None, *_read_progress(reader, state), phase=known)
+    session, phase_code = reader.take("IB")
+    phase = reader.to_enum(TradingPhase, phase_code)
+    return SetPhaseTask(session, None, *_read_progress(reader, state), phase=phase)
 
 
 def _halt(reader: SectionReader, state: EngineState) -> Task:

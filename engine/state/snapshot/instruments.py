@@ -7,6 +7,7 @@ from seriatim.engine.state.snapshot.packing import SectionReader, decode_optiona
 from seriatim.engine.state.validation import halted, instrument, is_valid_instrument, is_valid_rules, sizes_of
 from seriatim.schemas import TradingPhase
 
+# `struct` layouts, except `RULES`, which names the rules in their stored order.
 TERMS = "I16sqbqb"
 STATE = "q6qB"
 RULES = "band_low", "band_high", "collar", "reference_price", "order_quantity_max", "order_value_max"
@@ -43,15 +44,15 @@ def read(reader: SectionReader, state: EngineState) -> None:
         terms = instrument(*reader.take(TERMS))
         reader.check(is_valid_instrument(terms), "invalid instrument terms")
         phase, under_halt = _read_phase(reader, state.logic_version)
-        last, *rule_values, entries = reader.take(STATE)
+        last, *rule_values, entry_count = reader.take(STATE)
         reader.check(0 <= last <= PRICE_MAX, "a last price out of range")
         rules = SetInstrumentRules(
             instrument=terms.id, **dict(zip(RULES, map(decode_optional, rule_values), strict=True))
         )
         reader.check(is_valid_rules(rules), "invalid instrument rules")
         book = Book(terms, rules, phase, under_halt, last or None)
-        reader.check(entries <= SCHEDULE_MAX, "too many scheduled phases")
-        for _ in range(entries):
+        reader.check(entry_count <= SCHEDULE_MAX, "too many scheduled phases")
+        for _ in range(entry_count):
             book.schedule.append(_entry(reader, state))
         state.books[terms.id] = book
 

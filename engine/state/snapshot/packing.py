@@ -18,7 +18,7 @@ ORDER = "QQqqII"
 ATTRIBUTES = "BBBIqq"
 """Additional fields of stops and of orders with extended attributes."""
 
-Kind = TypeVar("Kind", bound=IntEnum)
+EnumT = TypeVar("EnumT", bound=IntEnum)
 
 
 def pack(layout: str, *values: Any) -> bytes:
@@ -50,17 +50,17 @@ def crc32c(data: bytes | bytearray | memoryview) -> int:
     """Compute the CRC-32C (Castagnoli, reflected) as in RFC 3720."""
     crc = 0xFFFF_FFFF
     for byte in data:
-        crc = _TABLE[(crc ^ byte) & 0xFF] ^ crc >> 8
+        crc = _CRC_TABLE[(crc ^ byte) & 0xFF] ^ crc >> 8
     return crc ^ 0xFFFF_FFFF
 
 
-def _remainder(byte: int) -> int:
+def _crc_of_byte(byte: int) -> int:
     for _ in range(8):
         byte = byte >> 1 ^ (0x82F6_3B78 if byte & 1 else 0)
     return byte
 
 
-_TABLE = [_remainder(byte) for byte in range(256)]
+_CRC_TABLE = [_crc_of_byte(byte) for byte in range(256)]
 
 
 class SectionReader:
@@ -68,7 +68,7 @@ class SectionReader:
 
     def __init__(self, data: bytes | memoryview, offset: int = 0, end: int | None = None, name: str = "") -> None:
         self._data, self._offset, self._name = data, offset, name
-        self._field = offset
+        self._field_offset = offset
         """Offset of the fields read last."""
         self._end = len(data) if end is None else end
 
@@ -79,23 +79,23 @@ class SectionReader:
 
     def take(self, layout: str) -> tuple[Any, ...]:
         """Read the next fields."""
-        self._field = self._offset
+        self._field_offset = self._offset
         self.check(self._offset + size_of(layout) <= self._end, "the section is truncated")
         self._offset += size_of(layout)
-        return struct.unpack_from("<" + layout, self._data, self._field)
+        return struct.unpack_from("<" + layout, self._data, self._field_offset)
 
     def section(self, name: bytes) -> "SectionReader":
         """Read the next section, which must have this name and a valid checksum."""
         actual_name, crc, length = self.take(SECTION)
         start, end = self._offset, self._offset + length
         section = SectionReader(self._data, start, end, name.decode())
-        section.check(actual_name == name, "this section was expected here", at=self._field)
-        section.check(end <= self._end, "the section extends past the end", at=self._field + 8)
-        section.check(crc32c(self._data[start:end]) == crc, "the checksum does not match", at=self._field + 4)
+        section.check(actual_name == name, "this section was expected here", at=self._field_offset)
+        section.check(end <= self._end, "the section extends past the end", at=self._field_offset + 8)
+        section.check(crc32c(self._data[start:end]) == crc, "the checksum does not match", at=self._field_offset + 4)
         self._offset = end
         return section
 
-    def to_enum(self, enum: type[Kind], value: int) -> Kind:
+    def to_enum(self, enum: type[EnumT], value: int) -> EnumT:
         """Convert a value to a member of the enum."""
         self.check(value in set(enum), f"{value} is not a valid {enum.__name__}")
         return enum(value)
@@ -104,7 +104,7 @@ class SectionReader:
         """Raise `SnapshotError` unless `condition` is true. `at` defaults to the offset of the fields read last."""
         if not condition:
             section = f', section "{self._name}"' if self._name else ""
-            offset = self._field if at is None else at
+            offset = self._field_offset if at is None else at
             raise SnapshotError(f"at byte {offset} of the snapshot{section}: {problem}")
 
     def finish(self) -> None:

@@ -8,6 +8,7 @@ from seriatim.engine.state.snapshot.users import NAME, read_name
 from seriatim.engine.state.validation import OPERATOR, is_valid_limits, is_valid_session_config
 from seriatim.schemas import CancelOn, RiskScope
 
+# `struct` layouts of the parts of an entry.
 KEY = "BI"
 LIMITS = "qqqqI?IB"
 KILLED = "?B"

@@ -6,6 +6,7 @@ from seriatim.engine.state.engine_state import Assignment, EngineState
 from seriatim.engine.state.snapshot.packing import SectionReader, pack
 from seriatim.schemas import AssignedKind
 
+# `struct` layouts.
 NAME = "16s"
 RANGE = "II"
 

@@ -18,11 +18,11 @@ export class Account {
     this.orders = new Map();
     this.executions = [];
     this.positions = [];
-    this.last = 0;
-    this.timer = 0;
+    this.lastEvent = 0;
+    this.positionsTimer = 0;
     this.isStale = false;
     this.stream = new Stream({
-      address: () => new URL(`stream?after=${this.last}`, location.href.replace(/^http/, "ws")).href,
+      address: () => new URL(`stream?after=${this.lastEvent}`, location.href.replace(/^http/, "ws")).href,
       greeting: () => {
         this.hasSnapshot = false;
         return { key: gateway.key };
@@ -47,14 +47,14 @@ export class Account {
     if (executions.length || !this.hasSnapshot) this.#loadPositions();
     this.hasSnapshot = true;
     this.isStale = false;
-    this.last = number;
+    this.lastEvent = number;
     this.views.forEach(requestRedraw);
   }
 
   #loadPositions() {
-    this.timer ||= setTimeout(
+    this.positionsTimer ||= setTimeout(
       async () => {
-        this.timer = 0;
+        this.positionsTimer = 0;
         try {
           this.positions = await this.gateway.get("positions");
           this.views.forEach(requestRedraw);
@@ -68,9 +68,9 @@ export class Account {
 
   /** The prices of the live orders in an instrument, by side. */
   prices(symbol) {
-    const found = { buy: new Set(), sell: new Set() };
-    for (const { instrument, side, price } of this.orders.values()) if (instrument === symbol) found[side].add(price);
-    return found;
+    const bySide = { buy: new Set(), sell: new Set() };
+    for (const { instrument, side, price } of this.orders.values()) if (instrument === symbol) bySide[side].add(price);
+    return bySide;
   }
 }
 

@@ -22,7 +22,7 @@ class Ladder {
     body.append(...this.rows);
   }
 
-  /** `max` is the quantity of a full depth bar; `own` has the prices of the user's orders. */
+  /** `max` is the cumulative quantity at which a depth bar fills its row; `own` has the prices of the user's orders. */
   draw(levels, max, own) {
     let total = "0";
     this.rows.forEach((row, index) => {

@@ -1,7 +1,7 @@
 // A canvas with axes, in the colours of the page.
 
 const FONT = "11px system-ui, sans-serif";
-export const GUTTER = 72;
+export const GUTTER = 72; // width of the value axis on the right
 export const TIME_AXIS_HEIGHT = 18;
 
 /** Returns round axis values between `low` and `high`, about `count` at most. */
@@ -38,10 +38,10 @@ export class Canvas {
   begin() {
     const { clientWidth: width, clientHeight: height } = this.element;
     const scale = window.devicePixelRatio;
-    const [wide, high] = [Math.round(width * scale), Math.round(height * scale)];
-    if (this.element.width !== wide || this.element.height !== high) {
-      this.element.width = wide;
-      this.element.height = high;
+    const [pixelWidth, pixelHeight] = [Math.round(width * scale), Math.round(height * scale)];
+    if (this.element.width !== pixelWidth || this.element.height !== pixelHeight) {
+      this.element.width = pixelWidth;
+      this.element.height = pixelHeight;
     }
     this.width = width;
     this.height = height;

@@ -50,13 +50,13 @@ export class Changes {
     this.dialog.showModal();
   }
 
-  #wanted() {
+  #newTerms() {
     const { price, quantity } = this.form.elements;
     return { price: normalized(price.value), quantity: normalized(quantity.value) };
   }
 
   #drawValue() {
-    const { price, quantity } = this.#wanted();
+    const { price, quantity } = this.#newTerms();
     write(
       find("#change-value"),
       price && notionalText({ quantity, [this.#order.price ? "price" : "stop_price"]: price }),
@@ -66,7 +66,7 @@ export class Changes {
   async #send() {
     const order = this.#order;
     this.button.disabled = true;
-    const error = await this.gateway.request("PATCH", `orders/${order.id}`, this.#wanted()).then(() => "", describe);
+    const error = await this.gateway.request("PATCH", `orders/${order.id}`, this.#newTerms()).then(() => "", describe);
     if (this.#order !== order || !this.dialog.open) {
       write(find("#orders-problem"), error && `Order ${order.id}: ${error}`);
       return;

@@ -32,14 +32,14 @@ export class Chart {
     this.canvas = new Canvas(find("#chart canvas"), redraw);
     this.interval = find("#interval");
     this.interval.onchange = () => {
-      this.#begin();
+      this.#startSeries();
       if (this.market.phase) this.bars.load();
     };
-    this.canvas.element.onpointermove = ({ offsetX }) => this.#point(offsetX);
-    this.canvas.element.onpointerleave = () => this.#point(null);
+    this.canvas.element.onpointermove = ({ offsetX }) => this.#setPointer(offsetX);
+    this.canvas.element.onpointerleave = () => this.#setPointer(null);
   }
 
-  #point(x) {
+  #setPointer(x) {
     this.pointer = x;
     requestRedraw(this);
   }
@@ -48,16 +48,17 @@ export class Chart {
   clear() {
     this.canvas.begin();
     write(find("#bar"), "");
-    this.#begin();
+    this.#startSeries();
   }
 
   /** Starts a new series. The old drawing stays until its history has loaded. */
-  #begin() {
+  #startSeries() {
     const { gateway, instrument } = this.market;
     this.bars = new Bars(gateway, instrument.symbol, Number(this.interval.value), () => requestRedraw(this));
   }
 
-  /** Adds trades, oldest first. The stream omitted `skipped` others; in a snapshot their number is unknown. */
+  /** Called with new trades, oldest first. The stream omitted `skipped` others; in a snapshot their number is unknown.
+   * */
   trade(trades, skipped, isSnapshot) {
     this.bars.addTrades(trades, 1 + skipped / trades.length);
     if (skipped || isSnapshot) this.bars.load();
@@ -80,18 +81,18 @@ export class Chart {
     const right = canvas.width - GUTTER;
     const xOf = (index) => right - (bars.length - index) * BAR_WIDTH;
     const digits = decimalPlaces(this.market.instrument.tick_size);
-    const lastAt = yOf(bars.at(-1).close);
+    const lastY = yOf(bars.at(-1).close);
     for (const price of axisTicks(low - margin, high + margin, Math.max(priceHeight / 44, 5))) {
       const y = yOf(price);
-      canvas.gridLine(y, Math.abs(y - lastAt) < 16 ? "" : grouped(price.toFixed(digits)));
+      canvas.gridLine(y, Math.abs(y - lastY) < 16 ? "" : grouped(price.toFixed(digits)));
     }
-    this.#times(bars, xOf);
-    this.#bars(bars, xOf, yOf);
-    this.#last(bars.at(-1), yOf, digits);
+    this.#drawTimeAxis(bars, xOf);
+    this.#drawBars(bars, xOf, yOf);
+    this.#drawLastPrice(bars.at(-1), yOf, digits);
     this.#showValues(bars, xOf, digits);
   }
 
-  #times(bars, xOf) {
+  #drawTimeAxis(bars, xOf) {
     const every = BARS_PER_TIME_LABEL[this.bars.interval] * this.bars.interval;
     const isRound = ({ time }) => time % every === 0;
     const hasRound = bars.some(isRound);
@@ -101,7 +102,7 @@ export class Chart {
     });
   }
 
-  #bars(bars, xOf, yOf) {
+  #drawBars(bars, xOf, yOf) {
     const { canvas } = this;
     const { context } = canvas;
     const maxVolume = Math.max(...bars.map((bar) => bar.volume), 1e-12);
@@ -121,7 +122,7 @@ export class Chart {
   }
 
   /** Highlights the last price in the gutter. */
-  #last({ close, open }, yOf, digits) {
+  #drawLastPrice({ close, open }, yOf, digits) {
     const { canvas } = this;
     const { context, width } = canvas;
     const y = yOf(close);
@@ -135,11 +136,11 @@ export class Chart {
 
   /** Shows the values of the bar under the pointer, or of the last bar. */
   #showValues(bars, xOf, digits) {
-    const found = this.pointer === null ? -1 : bars.findIndex((_, index) => xOf(index) + BAR_WIDTH > this.pointer);
-    const bar = bars.at(found);
-    if (this.pointer !== null && found >= 0) {
+    const hovered = this.pointer === null ? -1 : bars.findIndex((_, index) => xOf(index) + BAR_WIDTH > this.pointer);
+    const bar = bars.at(hovered);
+    if (this.pointer !== null && hovered >= 0) {
       this.canvas.context.fillStyle = this.canvas.colour("muted");
-      this.canvas.context.fillRect(xOf(found) + 2.5, 0, 1, this.canvas.height - TIME_AXIS_HEIGHT);
+      this.canvas.context.fillRect(xOf(hovered) + 2.5, 0, 1, this.canvas.height - TIME_AXIS_HEIGHT);
     }
     const [open, high, low, close] = [bar.open, bar.high, bar.low, bar.close].map((price) =>
       grouped(price.toFixed(digits)),

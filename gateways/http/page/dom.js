@@ -78,18 +78,18 @@ export class Rows {
 
   /** Removes a row, and moves the keyboard focus to its neighbour. */
   #remove(key, row) {
-    const held = row.contains(document.activeElement) && document.activeElement.className;
-    const beside = row.nextElementSibling ?? row.previousElementSibling;
+    const focusedClass = row.contains(document.activeElement) && document.activeElement.className;
+    const neighbour = row.nextElementSibling ?? row.previousElementSibling;
     row.remove();
     this.rows.delete(key);
-    if (held) beside?.getElementsByClassName(held)[0]?.focus();
+    if (focusedClass) neighbour?.getElementsByClassName(focusedClass)[0]?.focus();
   }
 }
 
 /** Writes a row's cells, creating them on first use. Each cell is `[text, classes]`. */
-export function cells(row, ...wanted) {
-  while (row.cells.length < wanted.length) row.append(make("td", wanted[row.cells.length][1]));
-  wanted.forEach(([text], index) => {
+export function cells(row, ...contents) {
+  while (row.cells.length < contents.length) row.append(make("td", contents[row.cells.length][1]));
+  contents.forEach(([text], index) => {
     write(row.cells[index], text);
   });
 }

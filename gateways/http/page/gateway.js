@@ -3,7 +3,7 @@
 const TIMEOUT_MS = 15_000;
 const PAUSE_MS = 500;
 const PAUSE_MS_MAX = 5_000;
-const REFUSED = 1008;
+const REFUSED = 1008; // WebSocket close code: policy violation
 
 /** Waits for `time` milliseconds. */
 export const pause = (time) => new Promise((resolve) => setTimeout(resolve, time));

@@ -4,7 +4,7 @@ import { Canvas, GUTTER, TIME_AXIS_HEIGHT, axisTicks } from "./canvas.js";
 import { requestRedraw, make, write } from "./dom.js";
 import { timeOf } from "./format.js";
 
-const WINDOW_S = [60, 300];
+const WINDOW_S = [60, 300]; // shortest and longest time span shown
 const DASHES = [[], [5, 3], [1, 3]];
 const COLOURS = ["buy", "sell", "text"];
 
@@ -49,21 +49,21 @@ export class LineChart {
     const highest = Math.max(...shown.flatMap((sample) => this.series.map(([, read]) => read(sample))), 1e-9);
     const plotHeight = canvas.height - TIME_AXIS_HEIGHT;
     const right = canvas.width - GUTTER;
-    const scale = axisTicks(0, highest, plotHeight / 34);
-    const top = Math.max(highest, scale.at(-1)) * 1.05;
+    const gridValues = axisTicks(0, highest, plotHeight / 34);
+    const top = Math.max(highest, gridValues.at(-1)) * 1.05;
     const xOf = (time) => right - ((last.time - time) / window) * right;
     const yOf = (value) => plotHeight - (value / top) * (plotHeight - 6);
-    for (const value of scale) canvas.gridLine(yOf(value), this.format(value));
+    for (const value of gridValues) canvas.gridLine(yOf(value), this.format(value));
     const every = window > 120 ? 60 : 20;
     for (let time = Math.ceil((last.time - window * 0.95) / every) * every; time < last.time; time += every) {
       canvas.timeLabel(xOf(time), timeOf(time * 1000));
     }
     this.series.forEach(([, read], index) => {
-      this.#line(shown, read, index, xOf, yOf);
+      this.#drawLine(shown, read, index, xOf, yOf);
     });
   }
 
-  #line(samples, read, index, xOf, yOf) {
+  #drawLine(samples, read, index, xOf, yOf) {
     const { context } = this.canvas;
     context.strokeStyle = this.canvas.colour(COLOURS[index]);
     context.lineWidth = 1.5;

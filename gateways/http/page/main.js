@@ -12,10 +12,10 @@ import { Ticket } from "./ticket.js";
 import { Headline, Trades } from "./trades.js";
 import { OperatorView } from "./operator.js";
 
-const KEY = "key";
-const CHOSEN = "instrument";
+const STORED_KEY = "key";
+const STORED_SYMBOL = "instrument";
 const POLL_MS = 2_000;
-const LIST_MS = 10_000;
+const INSTRUMENTS_POLL_MS = 10_000;
 const TIMEOUT_MS = 5_000;
 const VIEWS = ["trading", "venue"];
 
@@ -36,30 +36,30 @@ async function pollStatus() {
 /** Returns the instruments, waiting until the venue is reachable and lists at least one. */
 async function instruments(gateway) {
   for (;;) {
-    const found = await gateway.get("instruments").catch(() => []);
-    if (found.length) return found;
+    const listed = await gateway.get("instruments").catch(() => []);
+    if (listed.length) return listed;
     await pause(POLL_MS);
   }
 }
 
 /** Inserts new instruments into the selector in symbol order, keeping the existing options. */
-function addOptions(choice, traded) {
-  traded.forEach((instrument, index) => {
-    if (choice.options[index]?.value === instrument.symbol) return;
-    choice.add(Object.assign(make("option", "", instrument.symbol), { instrument }), index);
+function addOptions(selector, listed) {
+  listed.forEach((instrument, index) => {
+    if (selector.options[index]?.value === instrument.symbol) return;
+    selector.add(Object.assign(make("option", "", instrument.symbol), { instrument }), index);
   });
 }
 
 /** Polls for newly listed instruments for as long as the page is open. */
-async function pollInstruments(gateway, choice) {
+async function pollInstruments(gateway, selector) {
   for (;;) {
-    await pause(LIST_MS);
-    addOptions(choice, await gateway.get("instruments").catch(() => []));
+    await pause(INSTRUMENTS_POLL_MS);
+    addOptions(selector, await gateway.get("instruments").catch(() => []));
   }
 }
 
 /** Creates and connects the trading panels. */
-function createPanels(gateway, traded) {
+function createPanels(gateway, listed) {
   const market = new Market(gateway);
   const account = new Account(gateway, () => location.reload());
   const ticket = new Ticket(gateway, market);
@@ -67,27 +67,27 @@ function createPanels(gateway, traded) {
   const book = new Book(market, account, (price) => ticket.choose(price));
   market.views.push(new Headline(market), book, chart, new Trades(market), ticket);
   account.views.push(new Orders(account, new Changes(gateway, account)), new Holdings(account), book);
-  const choice = find("#instrument");
-  addOptions(choice, traded);
-  choice.value = traded.some(({ symbol }) => symbol === sessionStorage.getItem(CHOSEN))
-    ? sessionStorage.getItem(CHOSEN)
-    : traded[0].symbol;
-  choice.onchange = () => {
-    sessionStorage.setItem(CHOSEN, choice.value);
-    market.follow(choice.selectedOptions[0].instrument);
+  const selector = find("#instrument");
+  addOptions(selector, listed);
+  selector.value = listed.some(({ symbol }) => symbol === sessionStorage.getItem(STORED_SYMBOL))
+    ? sessionStorage.getItem(STORED_SYMBOL)
+    : listed[0].symbol;
+  selector.onchange = () => {
+    sessionStorage.setItem(STORED_SYMBOL, selector.value);
+    market.follow(selector.selectedOptions[0].instrument);
     chart.clear();
     book.clear();
     ticket.clear();
   };
-  choice.onchange();
-  pollInstruments(gateway, choice);
+  selector.onchange();
+  pollInstruments(gateway, selector);
 }
 
 /** Logs in with an API key. Throws a Problem if the gateway refuses it. */
 async function logIn(key) {
   const gateway = new Gateway(key);
   const { scopes } = await gateway.get("key");
-  sessionStorage.setItem(KEY, key);
+  sessionStorage.setItem(STORED_KEY, key);
   find("#login").hidden = true;
   find("#app").hidden = false;
   find("#entry").hidden = !scopes.includes("trade");
@@ -99,7 +99,7 @@ async function logIn(key) {
 }
 
 function showLogin(problem) {
-  sessionStorage.removeItem(KEY);
+  sessionStorage.removeItem(STORED_KEY);
   find("#app").hidden = true;
   find("#login").hidden = false;
   write(find("#login-problem"), problem);
@@ -126,11 +126,11 @@ find("#login").onsubmit = async (event) => {
   button.disabled = false;
 };
 find("#logout").onclick = () => {
-  sessionStorage.removeItem(KEY);
+  sessionStorage.removeItem(STORED_KEY);
   location.reload();
 };
 addEventListener("hashchange", showView);
 showView();
-const savedKey = sessionStorage.getItem(KEY);
+const savedKey = sessionStorage.getItem(STORED_KEY);
 if (savedKey) tryLogIn(savedKey);
 else showLogin("");

@@ -82,20 +82,21 @@ export class Market {
 
   #onMessage(message) {
     if (message.instrument !== this.instrument.symbol) return;
+    // `whole` marks a snapshot of the book.
     if (message.whole) {
       this.bids = new Side(-1);
       this.asks = new Side(1);
     }
     if (message.bids) this.bids.change(message.bids);
     if (message.asks) this.asks.change(message.asks);
-    this.#trade(message);
+    this.#addTrades(message);
     this.statistics = message.statistics ?? this.statistics;
     this.phase = message.phase ?? this.phase;
     this.#redraw();
   }
 
   /** Adds a message's trades, except those that are repeated after a reconnect. */
-  #trade({ trades = [], trades_skipped: skipped = 0, whole = false }) {
+  #addTrades({ trades = [], trades_skipped: skipped = 0, whole = false }) {
     const last = this.trades[0]?.number ?? 0;
     const fresh = trades.filter(({ number }) => number > last);
     this.trades = [...fresh.toReversed(), ...this.trades].slice(0, TRADES_MAX);

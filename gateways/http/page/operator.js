@@ -37,21 +37,26 @@ export class OperatorView {
     const charts = make("div", "charts");
     const tables = make("div", "tables");
     find("#venue").append(charts, tables);
-    const second = (name) => (now) => now.per_second[name];
-    const within = (percentile) => (now) => now.latency_us.all?.[percentile] ?? 0;
-    this.lines = [
+    const rateOf = (name) => (sample) => sample.per_second[name];
+    const latency = (percentile) => (sample) => sample.latency_us.all?.[percentile] ?? 0;
+    this.charts = [
       new LineChart(
         charts,
         "Throughput",
-        { commands: second("commands"), trades: second("trades"), rejects: second("rejects") },
+        { commands: rateOf("commands"), trades: rateOf("trades"), rejects: rateOf("rejects") },
         rate,
       ),
-      new LineChart(charts, STAGES.all, { p50: within("p50"), p99: within("p99"), "p99.9": within("p999") }, duration),
-      new LineChart(charts, "Commands not yet on disk", { commands: (now) => lag(now, "on disk") }, abbreviated),
+      new LineChart(
+        charts,
+        STAGES.all,
+        { p50: latency("p50"), p99: latency("p99"), "p99.9": latency("p999") },
+        duration,
+      ),
+      new LineChart(charts, "Commands not yet on disk", { commands: (sample) => lag(sample, "on disk") }, abbreviated),
       new LineChart(
         charts,
         "Lag, in commands",
-        { recorder: (now) => lag(now, "recorder"), "market data": (now) => lag(now, "market data") },
+        { recorder: (sample) => lag(sample, "recorder"), "market data": (sample) => lag(sample, "market data") },
         abbreviated,
       ),
     ];
@@ -66,13 +71,13 @@ export class OperatorView {
 
   async #poll() {
     const activity = await this.gateway.get("activity").catch(() => null); // the page header shows the error
-    const now = activity && { ...activity, time: Date.parse(activity.time) / 1000 };
-    if (!now || now.time === this.samples.at(-1)?.time) return;
-    this.samples = [...this.samples, now].slice(-SAMPLES_MAX);
-    for (const lines of this.lines) lines.show(this.samples);
-    const { positions, latency_us: latencies, state, rejects_per_second: rejects, fix_clients: clients } = now;
+    const sample = activity && { ...activity, time: Date.parse(activity.time) / 1000 };
+    if (!sample || sample.time === this.samples.at(-1)?.time) return;
+    this.samples = [...this.samples, sample].slice(-SAMPLES_MAX);
+    for (const chart of this.charts) chart.show(this.samples);
+    const { positions, latency_us: latencies, state, rejects_per_second: rejects, fix_clients: clients } = sample;
     this.positions.show(
-      Object.entries(positions).map(([name, position]) => [name, grouped(position), grouped(lag(now, name))]),
+      Object.entries(positions).map(([name, position]) => [name, grouped(position), grouped(lag(sample, name))]),
     );
     this.latencies.show(
       Object.entries(STAGES)

@@ -53,9 +53,9 @@ function sweep(levels, quantity) {
 /** Price times quantity; for a market order an estimate from its stop price or the opposite `levels`. */
 export function notionalText({ quantity, price, stop_price: stop }, levels = []) {
   if (!quantity || price === "") return "";
-  const known = price ?? stop;
-  const value = known ? multiply(known, quantity) : sweep(levels, quantity);
+  const orderPrice = price ?? stop;
+  const value = orderPrice ? multiply(orderPrice, quantity) : sweep(levels, quantity);
   if (value === null) return "Value unknown: not enough depth in the book";
-  const scale = decimalPlaces(known ?? levels[0][0]);
+  const scale = decimalPlaces(orderPrice ?? levels[0][0]);
   return `Value ${price ? "" : "about "}${grouped(trimmed(value, scale))}`;
 }

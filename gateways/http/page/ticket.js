@@ -37,7 +37,7 @@ export class Ticket {
       event.preventDefault();
       if (!this.button.disabled) this.#send();
     };
-    // The browser cannot point at an invalid field that is folded away.
+    // The browser cannot focus an invalid field inside a collapsed section.
     const more = find("details", this.form);
     more.addEventListener("invalid", () => (more.open = true), true);
     stepBy(this.fields.price, () => market.instrument.tick_size);

@@ -27,11 +27,11 @@ class MarketRoutes:
         self.router = router = APIRouter(tags=["market data"])
         problems = (404,)
         router.get("/market", **documented(schema.Market))(self.market)
-        instrument = "/instruments/{symbol:path}"
-        router.get(f"{instrument}/book", **documented(schema.Book, problems=problems))(self.book)
-        router.get(f"{instrument}/trades", **documented(list[schema.Trade], problems=problems))(self.trades)
-        router.get(f"{instrument}/bars", **documented(schema.Bars, problems=problems))(self.bars)
-        router.get(f"{instrument}/statistics", **documented(schema.Statistics, problems=problems))(self.statistics)
+        instrument_path = "/instruments/{symbol:path}"
+        router.get(f"{instrument_path}/book", **documented(schema.Book, problems=problems))(self.book)
+        router.get(f"{instrument_path}/trades", **documented(list[schema.Trade], problems=problems))(self.trades)
+        router.get(f"{instrument_path}/bars", **documented(schema.Bars, problems=problems))(self.bars)
+        router.get(f"{instrument_path}/statistics", **documented(schema.Statistics, problems=problems))(self.statistics)
 
     async def market(self, request: Request) -> schema.Market:
         """Get the address of the WebSocket that streams books, trades and statistics."""

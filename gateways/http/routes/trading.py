@@ -25,7 +25,7 @@ from seriatim.schemas import OutcomeKind
 
 log = Log("seriatim.http")
 
-Number = Annotated[int, Path(ge=1, lt=1 << 63)]
+CommandNumber = Annotated[int, Path(ge=1, lt=1 << 63)]
 OrderList = Annotated[list[schema.NewOrder], Field(min_length=1, max_length=schema.ORDERS_MAX)]
 
 
@@ -43,16 +43,16 @@ class TradingRoutes:
     def __init__(self, auth: Authenticator, venue: VenueLink, bodies: BodyReader) -> None:
         self._auth, self._venue, self._bodies = auth, venue, bodies
         self.router = router = APIRouter(tags=["trading"])
-        order = "/orders/{order_id}"
+        order_path = "/orders/{order_id}"
         one_or_many = schema.Order | list[schema.Outcome]
-        body = {"body": schema.NewOrder | OrderList, "problems": (404, 408, 409, 413, 504), "key": True}
-        router.post("/orders", **documented(one_or_many, 201, **body))(self.place_orders)
+        body_options = {"body": schema.NewOrder | OrderList, "problems": (404, 408, 409, 413, 504), "key": True}
+        router.post("/orders", **documented(one_or_many, 201, **body_options))(self.place_orders)
         router.get("/orders", **documented(list[schema.Order]))(self.live_orders)
         router.delete("/orders", **documented(schema.Cancelled, problems=(404, 409, 504), key=True))(self.cancel_orders)
-        router.get(order, **documented(schema.Order, problems=(404,)))(self.one_order)
-        router.delete(order, **documented(schema.Order, problems=(404, 409, 504), key=True))(self.cancel_order)
+        router.get(order_path, **documented(schema.Order, problems=(404,)))(self.one_order)
+        router.delete(order_path, **documented(schema.Order, problems=(404, 409, 504), key=True))(self.cancel_order)
         change = documented(schema.Order, body=schema.Change, problems=(404, 408, 409, 413, 504), key=True)
-        router.patch(order, **change)(self.change_order)
+        router.patch(order_path, **change)(self.change_order)
         router.get("/instruments", **documented(list[schema.Instrument]))(self.instruments)
         router.get("/executions", **documented(list[schema.Execution], problems=(410,)))(self.executions)
         settled = documented(schema.Settled, problems=(404, 504))
@@ -154,7 +154,7 @@ class TradingRoutes:
             return JsonResponse(text)
         raise HttpError(410, "too_long_ago", f"executions after number {after} are no longer retained; omit `after`")
 
-    async def settle(self, request: Request, number: Number) -> Response:
+    async def settle(self, request: Request, number: CommandNumber) -> Response:
         """Get the outcome of a request that timed out with status 504, by the number in that response. The outcome is
         final: a command that has not been executed never will be.
         """

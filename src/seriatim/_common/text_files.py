@@ -17,11 +17,11 @@ from typing import Any, TextIO
 from seriatim._common.deferred import zipfile
 from seriatim.errors import ConfigError
 
-FIRST_BYTES = 8
+PEEK_BYTES = 8
 NAMES_SHOWN = 5
 ENCRYPTED = 1
 """Encryption bit in the flags of a zip member."""
-LAYERS_MAX = 4
+NESTING_MAX = 4
 """Maximum nesting of compressed files."""
 
 BYTE_ORDER_MARKS = {codecs.BOM_UTF8: "utf-8-sig", codecs.BOM_UTF16_LE: "utf-16", codecs.BOM_UTF16_BE: "utf-16"}
@@ -29,7 +29,7 @@ ZSTD = "compression.zstd" if sys.version_info >= (3, 14) else "backports.zstd"
 DECOMPRESSORS = {b"\x1f\x8b": "gzip", b"BZh": "bz2", b"\xfd7zXZ\0": "lzma", b"\x28\xb5\x2f\xfd": ZSTD}
 """Decompression module by magic number; each has an `open`."""
 ZIP = b"PK\x03\x04"
-REFUSED = {
+UNSUPPORTED_FORMATS = {
     b"7z\xbc\xaf\x27\x1c": "a 7z archive: unpack it (`7z x FILE`), and use the extracted file",
     b"Rar!": "a RAR archive: unpack it, and use the extracted file",
     b"PAR1": "a Parquet file: save it as CSV, and use that file",
@@ -47,7 +47,7 @@ def open_text(path: Path, *, errors: str = "strict", wanted: str = "") -> Iterat
     with ExitStack() as stack:
         try:
             file = _decompressed(path, wanted, stack)
-            text = io.TextIOWrapper(file, encoding=encoding_of(file.peek(FIRST_BYTES)), errors=errors)
+            text = io.TextIOWrapper(file, encoding=encoding_of(file.peek(PEEK_BYTES)), errors=errors)
             yield stack.enter_context(text)
         except UnicodeDecodeError as error:
             line = error.object[: error.start].count(b"\n") + 1
@@ -68,9 +68,9 @@ def encoding_of(first: bytes) -> str:
 def _decompressed(path: Path, wanted: str, stack: ExitStack) -> Any:
     """Open the file, and decompress it if necessary."""
     file: Any = stack.enter_context(path.open("rb"))
-    for _ in range(LAYERS_MAX):
-        head = file.peek(FIRST_BYTES)
-        for magic, advice in REFUSED.items():
+    for _ in range(NESTING_MAX):
+        head = file.peek(PEEK_BYTES)
+        for magic, advice in UNSUPPORTED_FORMATS.items():
             if head.startswith(magic):
                 raise ConfigError(f"{path} is {advice}")
         if head.startswith(ZIP):

@@ -54,14 +54,14 @@ def check_types(config: Any, table: str | None = None) -> None:
     """Validate each field of a dataclass against its annotation, and store it as that type. Raises ConfigError.
 
     Only unambiguous conversions are made: a list to a tuple, one string to a tuple of one, a string to a path, 1e6 to
-    an integer. With `table`, such as `[key.desk]` or "" for the top level, errors spell names as files do.
+    an integer. With `table`, such as `[key.desk]` or "" for the top level, errors use the file's hyphenated keys.
     """
     for field in fields(config):
         value = getattr(config, field.name)
         try:
             object.__setattr__(config, field.name, _validator(field.type).validate_python(value))
         except ValidationError:
-            name = field.name if table is None else f"{table}: {_key(field.name)}".removeprefix(": ")
+            name = field.name if table is None else f"{table}: {_toml_key(field.name)}".removeprefix(": ")
             shown = repr(value) if field.repr else f"of type {type(value).__name__}"  # a secret stays out of logs
             raise ConfigError(f"{name} is {shown}; it must be {_describe(field.type)}") from None
 
@@ -125,7 +125,7 @@ def _describe(kind: Any) -> str:
     return DESCRIPTIONS.get(kind, f"of type {kind.__name__}")
 
 
-def _key(name: str) -> str:
+def _toml_key(name: str) -> str:
     return name.replace("_", "-")
 
 
@@ -139,12 +139,12 @@ def read_toml(path: Path, read: Callable[[dict[str, Any]], T]) -> T:
     try:
         return read(tomllib.loads(text))
     except tomllib.TOMLDecodeError as error:
-        raise ConfigError(f"{path} is not valid TOML: {error}{_lookalike(text, error)}") from None
+        raise ConfigError(f"{path} is not valid TOML: {error}{_non_ascii_hint(text, error)}") from None
     except (ConfigError, OSError) as error:
         raise ConfigError(f"{path}: {error}") from None
 
 
-def _lookalike(text: str, error: tomllib.TOMLDecodeError) -> str:
+def _non_ascii_hint(text: str, error: tomllib.TOMLDecodeError) -> str:
     """Name the character at the error if it is not ASCII: a pasted no-break space or curly quote is hard to see."""
     if match := re.search(r"line (\d+), column (\d+)", str(error)):
         character = text.split("\n")[int(match[1]) - 1][int(match[2]) - 1 :][:1]
@@ -176,7 +176,7 @@ def from_table(kind: type[T], table: Any, what: str, folder: Path, /, tables: Co
     and has read the keys in `tables` itself.
     """
     config_class: Any = kind
-    settable = {_key(field.name): field for field in fields(config_class) if field.name not in given}
+    settable = {_toml_key(field.name): field for field in fields(config_class) if field.name not in given}
     check_keys(table, {*settable, *tables}, what)
     for key, field in settable.items():
         if key in table:

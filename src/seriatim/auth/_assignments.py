@@ -48,10 +48,10 @@ def read_numbers(value: Any, what: str) -> tuple[int | range, ...]:
     """Parse a list from a users file: numbers, and ranges such as "100-199". Raises ConfigError."""
     if not isinstance(value, list):
         raise ConfigError(f'{what} is {value!r}; it must be a list, such as [7, "100-199"]')
-    return tuple(_read(item, what) for item in value)
+    return tuple(_parse_item(item, what) for item in value)
 
 
-def _read(value: Any, what: str) -> int | range:
+def _parse_item(value: Any, what: str) -> int | range:
     match = RANGE.fullmatch(value.strip()) if isinstance(value, str) else None
     if match and int(match[1]) <= int(match[2]):
         return range(int(match[1]), int(match[2]) + 1)

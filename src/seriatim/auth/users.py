@@ -3,7 +3,7 @@
 The operator has the node's key, no name, every role, and may log on to any session. A list of users is a TOML file:
 
     [desk]
-    key-file = "desk.key"        # from `seriatim keygen`; a relative path starts at this file's folder
+    key-file = "desk.key"        # from `seriatim keygen`; a relative path starts at this file's directory
     roles = ["trade"]
     accounts = [7, "100-199"]    # reserved for this user; without it, the user may use any unassigned account
     self-trade-groups = [3]      # likewise
@@ -39,7 +39,7 @@ ASSIGNMENTS_LOGIC_VERSION = 5
 
 FIELDS = {"key-file", "roles"}
 OWNED = {"accounts": AssignedKind.ACCOUNT, "self-trade-groups": AssignedKind.SELF_TRADE_GROUP}
-"""Optional keys of a user's table."""
+"""Optional keys of a user's table, and the kind of assignment that each lists."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,11 +146,11 @@ def _read_user(path: Path, name: str, table: Any) -> User:
             f"user {name!r} needs {' and '.join(sorted(FIELDS))}, may have {' and '.join(OWNED)}, and nothing else"
             + (f": remove {unknown[0]!r}" if unknown else "")
         )
-    key_file, value = path_in(path.parent, f"user {name!r}: key-file", table["key-file"]), table["roles"]
-    if not isinstance(value, list) or not all(isinstance(role, str) and role in ROLES for role in value):
-        raise ConfigError(f"user {name!r}: roles is {value!r}; it must be a list of any of {', '.join(ROLES)}")
+    key_file, role_names = path_in(path.parent, f"user {name!r}: key-file", table["key-file"]), table["roles"]
+    if not isinstance(role_names, list) or not all(isinstance(role, str) and role in ROLES for role in role_names):
+        raise ConfigError(f"user {name!r}: roles is {role_names!r}; it must be a list of any of {', '.join(ROLES)}")
     roles = Roles(0)
-    for role in value:
+    for role in role_names:
         roles |= ROLES[role]
     accounts, groups = (read_numbers(table.get(field, []), f"user {name!r}: {field}") for field in OWNED)
     return User(name, read_key(key_file), roles, accounts, groups)
