@@ -38,7 +38,7 @@ fn fill() -> Event {
     })
 }
 
-/// `tests/engine/test_outcome.py` has the same in Python.
+/// `tests/engine/test_outcome.py` builds the same events in Python.
 fn events() -> Vec<Event> {
     let (order_id, cl_ord_id, session, instrument) = (3, 11, 9, 7);
     let stop = Attributes {

@@ -9,7 +9,7 @@ use messages::assigned_kind::AssignedKind;
 pub const HEADER_BYTES: usize = 24;
 const SECTION_HEADER_BYTES: usize = 16;
 
-/// A step of a random session.
+/// A step of a random workload.
 #[derive(Clone, Copy, Debug)]
 pub enum Step {
     /// A command of a session.

@@ -21,7 +21,7 @@ use engine::{Engine, LOGIC_VERSION, Recipient, decode, encode, hash};
 use ledger::Ledger;
 
 const STEPS: usize = 300;
-/// Offset of the outcome hash in the first section.
+/// The bytes of the outcome hash within the first section.
 const HASH: std::ops::Range<usize> = 16..24;
 
 fn env_number(name: &str, default: u64) -> u64 {

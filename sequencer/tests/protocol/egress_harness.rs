@@ -20,7 +20,7 @@ const EVENT_HEADER_BYTES: usize = MESSAGE_HEADER_BYTES + event_codec::SBE_BLOCK_
 #[derive(Default)]
 pub struct RecordingOutboxes {
     sent: Vec<(ConnectionId, Vec<u8>)>,
-    /// Long frames whose events were queued; `dropped` has those whose readers were cut off.
+    /// Long frames whose events were queued. `dropped` holds those whose readers were cut off.
     pub long_frames: Vec<Rc<LongFrame>>,
     pub dropped: Vec<Rc<LongFrame>>,
 }

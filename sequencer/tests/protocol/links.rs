@@ -24,7 +24,7 @@ struct LinkHarness {
 }
 
 impl LinkHarness {
-    /// Creates a link with this many logged-on sessions.
+    /// Creates a link with `sessions` logged-on sessions, and returns it with their slots.
     fn new(sessions: usize) -> (Self, Vec<SessionSlot>) {
         let mut client = Self {
             harness: EgressHarness::new(TestSequencer::new(Fsync)),

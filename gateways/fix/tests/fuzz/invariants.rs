@@ -68,7 +68,7 @@ fn check_splits(stream: &[u8], profile: &Profile) -> Transcript {
     whole
 }
 
-/// Checks the same for market data, while the books change.
+/// However the stream is split, a market data client gets the same messages while the books change.
 fn check_market_data(stream: &[u8], profile: &Profile) {
     let whole = market_data::exchange(stream, &[], profile);
     check_sent(&whole, profile);

@@ -23,7 +23,7 @@ pub const START_NS: i64 = 1_800_000_000_000_000_000;
 const CONNECTION: u32 = 1;
 /// Time between two commands.
 const STEP_NS: i64 = 1_000;
-/// `EventFlags`.
+/// Bits of `EventFlags`.
 const LAST: u8 = 1;
 const REPEATED: u8 = 2;
 

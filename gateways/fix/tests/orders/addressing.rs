@@ -7,7 +7,7 @@ use engine::logic::ORDER_ADDRESSING;
 use fix::trading::execution::Version::Fix50;
 
 const BUY: &str = "35=D 11=X 55=OAK 54=1 38=10 40=2 44=50";
-/// MsgType, ClOrdID, OrigClOrdID, OrderID, OrdStatus and CxlRejReason.
+/// Tags of MsgType, ClOrdID, OrigClOrdID, OrderID, OrdStatus and CxlRejReason.
 const IDS: &[u32] = &[35, 11, 41, 37, 39, 102];
 
 /// Runs a scenario at the current logic version and at the last one without order addressing.

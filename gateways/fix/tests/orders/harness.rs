@@ -29,7 +29,7 @@ pub struct Client {
     reporter: ReportGenerator,
     pub orders: Orders,
     pub events: Vec<SessionEvent>,
-    /// With `|` for SOH.
+    /// The reports received so far, with `|` for SOH.
     pub reports: Vec<String>,
     next_in: u64,
 }
@@ -37,7 +37,7 @@ pub struct Client {
 pub struct OrderFixture {
     pub engine: Engine,
     pub instruments: Instruments,
-    /// The first one has session 1.
+    /// The client at index 0 has session 1.
     pub clients: Vec<Client>,
     seq: u64,
     events: Vec<Event>,

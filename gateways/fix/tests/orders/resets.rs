@@ -3,12 +3,12 @@
 use crate::harness::{OrderFixture, START_NS};
 use fix::trading::execution::Version::Fix44;
 
-/// The test venue's clock starts at 08:00.
+/// `TransactTime` values before and after the test venue's clock, which starts at 08:00.
 const BEFORE: &str = "60=20270115-07:00:00";
 const AFTER: &str = "60=20270115-09:00:00";
 const ORDER: &str = "35=D 11=X 55=OAK 54=1 38=10 40=2 44=50";
 const REPLACE: &str = "35=G 11=Y 41=X 55=OAK 54=1 38=20 40=2 44=51";
-/// ExecType, OrdStatus and OrderID.
+/// Tags of ExecType, OrdStatus and OrderID.
 const STATE: &[u32] = &[150, 39, 37];
 
 fn reset_after(messages: &[&str]) -> OrderFixture {

@@ -21,7 +21,7 @@ const TIMEOUT_NS: i64 = 30_000_000_000;
 pub struct Log {
     next_in: u64,
     sent: Vec<StoredMessage>,
-    /// Pending resends: first and last sequence number, and the number of messages to send before each.
+    /// Pending resends: first and last sequence number, and the number of messages stored when each was requested.
     resends: Vec<(usize, usize, usize)>,
     pub is_closed: bool,
     pub now_ns: i64,
