@@ -88,7 +88,12 @@ pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
     // Walks back from the newest record: each one supplies the blocks before those of its successors.
     let capacity = size_bytes - PAGE_BYTES as u64;
     let mut position = capacity + (record.offset - PAGE_BYTES) as u64;
-    let end = position + newest.padded_bytes() as u64;
+    let mut end = position + newest.padded_bytes() as u64;
+    // The next record must overwrite a torn one that began a lap. Otherwise a later torn write of the same blocks could
+    // complete its body, and it would pass for that next record.
+    if headers.0.iter().any(|(header, offset)| header.sequence > newest.sequence && *offset == PAGE_BYTES) {
+        end = end.next_multiple_of(capacity);
+    }
     let mut live = VecDeque::with_capacity(file.len() / PAGE_BYTES);
     let (mut blocks, mut needed) = (Vec::new(), newest.last_index());
     loop {

@@ -2,6 +2,7 @@
 
 use crate::record::{HEADER_BYTES, HardState, PAGE_BYTES, PREFIX_BYTES, RecordHeader, file_header, padded_bytes};
 use std::collections::VecDeque;
+use std::ops::Range;
 
 /// Minimum size of a file: its header, and a ring of which an eighth is a page.
 pub const SIZE_BYTES_MIN: usize = 9 * PAGE_BYTES;
@@ -92,6 +93,13 @@ impl Ring {
     /// Returns the percentage of the ring that may not be overwritten.
     pub fn used_percent(&self) -> u64 {
         100 * (self.end - self.start()) / self.capacity
+    }
+
+    /// Returns the position of the newest record in the file.
+    pub fn newest_record(&self) -> Range<usize> {
+        let position = self.live.back().map_or(self.end, |record| record.position);
+        let offset = PAGE_BYTES + (position % self.capacity) as usize;
+        offset..offset + (self.end - position) as usize
     }
 
     /// Frees the records whose blocks are all durable in segments. The newest record must be durable.

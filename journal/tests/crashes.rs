@@ -86,17 +86,24 @@ proptest! {
             1..120,
         ),
     ) {
-        let mut wal = Wal::new();
+        // A torn write can complete an earlier attempt at the same record. Neither was acknowledged.
+        let (mut wal, mut attempts) = (Wal::new(), Vec::new());
         for (replaced, lengths, torn_sectors, checkpointed_more) in steps {
             wal.checkpointed = (wal.checkpointed + checkpointed_more / 2).min(wal.model.log.len() as u64);
             let Some((record, next)) = wal.encode(replaced / 2, &lengths) else { continue };
             wal.write(&record, torn_sectors.unwrap_or(u64::MAX));
             if torn_sectors.is_some() {
                 let recovered = wal.recover().expect("a torn write is no damage");
-                prop_assert!(recovered == wal.model || recovered == next);
+                attempts.push(next);
+                let is_recovered = |model: &Model| {
+                    let skipped = wal.checkpointed as usize;
+                    model.state == recovered.state && model.log.iter().skip(skipped).eq(&recovered.log[skipped..])
+                };
+                prop_assert!(recovered == wal.model || attempts.iter().any(is_recovered));
                 wal.model = recovered;
             } else {
                 wal.model = next;
+                attempts.clear();
             }
         }
         prop_assert_eq!(wal.recover(), Ok(wal.model));
