@@ -207,7 +207,7 @@ impl Consensus {
         self.is_disk_healthy && !self.is_stopping
     }
 
-    /// Stops campaigning, and writes the commit index without delay.
+    /// Stops campaigning and accepting blocks, and writes the commit index without delay.
     pub(crate) fn begin_stop(&mut self) {
         self.is_stopping = true;
     }
@@ -231,6 +231,10 @@ impl Consensus {
         work += self.receive(peers)?;
         let is_stalled = |since_ns| now.steady_ns - since_ns > self.config.stall_timeout_ns;
         self.is_disk_healthy = !storage.is_full() && !self.persistence.waiting_since_ns().is_some_and(is_stalled);
+        // Slewing once per tick would set the time back in steps, during which stamps stand still.
+        if self.role() == MemberRole::Leader || self.leader() == 0 {
+            self.clock.follow_wall(now);
+        }
         if now.steady_ns >= self.next_tick_ns {
             self.tick();
         }
@@ -242,8 +246,9 @@ impl Consensus {
         self.next_tick_ns =
             (self.next_tick_ns + self.config.tick_ns()).max(self.now.steady_ns + self.config.tick_ns() / 2);
         let is_leader = self.role() == MemberRole::Leader;
-        if is_leader || self.leader() == 0 {
-            self.clock.follow_wall(self.now);
+        // When all disks stall, the leader notices first. A successor that then reports the same is no better.
+        if self.raft.raft.lead_transferee.is_some_and(|successor| self.healthy_peers().all(|id| id != successor)) {
+            self.raft.raft.abort_leader_transfer();
         }
         // An ineligible member stops short of campaigning. The leader's lease has expired by then, so it still votes.
         let would_campaign = self.raft.raft.election_elapsed + 1 >= self.raft.raft.randomized_election_timeout();
@@ -275,10 +280,12 @@ impl Consensus {
         self.reports.iter().filter(is_healthy).map(|report| report.id)
     }
 
-    /// Starts a transfer to the healthy follower with the longest log. Returns false if there is none.
+    /// Starts a transfer to the healthy follower with the longest log, and among equals to the one that has reported
+    /// last, because another may have died since. Returns false if there is none.
     pub(crate) fn transfer_leadership(&mut self) -> bool {
-        let matched = |id| self.raft.raft.prs().get(id).map_or(0, |progress| progress.matched);
-        let Some(successor) = self.healthy_peers().max_by_key(|id| matched(*id)) else { return false };
+        let reported_ns = |id| Some(self.reports.iter().find(|report| report.id == id)?.status?.1);
+        let successor = self.healthy_peers().max_by_key(|id| (self.matched(*id), reported_ns(*id)));
+        let Some(successor) = successor else { return false };
         self.counts.transfers += 1;
         self.raft.transfer_leader(successor);
         true
@@ -288,6 +295,11 @@ impl Consensus {
     pub(crate) fn compact(&mut self, executed: u64) {
         let index = executed.min(self.persistence.checkpointed).min(self.raft.raft.raft_log.applied);
         self.raft.mut_store().compact(index, self.config.retained_bytes);
+    }
+
+    /// Returns the last block that a follower has acknowledged to this leader.
+    fn matched(&self, id: MemberId) -> u64 {
+        self.raft.raft.prs().get(id).map_or(0, |progress| progress.matched)
     }
 
     fn hard_state(&self) -> HardState {

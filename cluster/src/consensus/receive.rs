@@ -43,8 +43,9 @@ impl Consensus {
     }
 
     fn on_time(&mut self, message: &Message, time_ns: i64) {
-        // Only heartbeats count, because an append may have waited behind others.
-        if message.msg_type == MessageType::MsgHeartbeat && message.term >= self.term() {
+        // Appends count too: a member with a leader's block may succeed it before a heartbeat has arrived.
+        if matches!(message.msg_type, MessageType::MsgHeartbeat | MessageType::MsgAppend) && message.term >= self.term()
+        {
             self.clock.follow_leader(self.now.steady_ns, time_ns, message.term);
         } else {
             self.clock.follow_peer(self.now.steady_ns, time_ns);
@@ -67,9 +68,17 @@ impl Consensus {
                 self.reject(message.from, Rejection::Malformed);
                 return Ok(());
             }
+            // This rejection is stale, or its sender has lost blocks. Raft would refill that log before a heartbeat
+            // exposes the loss.
+            MessageType::MsgAppendResponse
+                if self.leads(message.term) && message.reject && message.reject_hint < self.matched(message.from) =>
+            {
+                return Ok(());
+            }
             MessageType::MsgTimeoutNow if !self.is_eligible() => return Ok(()),
             MessageType::MsgAppend if !block.is_empty() => {
-                if self.has_backlog() {
+                // Under load a stopping member's disk would otherwise never be idle.
+                if self.is_stopping || self.has_backlog() {
                     return Ok(());
                 }
                 self.offered.push(block.into());

@@ -1,9 +1,10 @@
-//! Delays final refusals in a cluster. A leader may have been deposed without knowing it, and would then refuse from
-//! stale state: a session that it does not know may exist. A frame that is stamped after the request and then committed
-//! proves that it was still the leader.
+//! Delays final refusals and moved logons in a cluster. A leader may have been deposed without knowing it, and would
+//! then respond from stale state: a session that it does not know may exist, and one that it knows may have advanced.
+//! A frame that is stamped after the request and then committed proves that it was still the leader.
 
 use super::Node;
 use super::responses::ResponseStreams;
+use crate::egress::PendingLogon;
 use crate::egress::refusal::Refusal;
 use crate::ingress::intake::ConnectionId;
 use crate::limits::HELD_REFUSALS_MAX;
@@ -60,6 +61,15 @@ impl<A: ResponseStreams> Node<A> {
             self.held_refusals.0.push_back(HeldRefusal { seq, connection, refusal });
         }
         has_space
+    }
+
+    /// Moves a logon to its new connection once the stamped frames are executed. The caller must have checked capacity.
+    #[cold]
+    pub(super) fn move_or_hold(&mut self, logon: PendingLogon) {
+        if self.sequencer.durability() == Durability::Quorum {
+            self.sequencer.stamp_tick();
+        }
+        self.egress.expect_move(logon, self.sequencer.positions().stamped);
     }
 
     /// Sends the refusals whose frame has been executed, and stamps a tick if the next one's frame is missing. Returns

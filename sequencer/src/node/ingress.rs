@@ -249,7 +249,7 @@ impl<A: ResponseStreams> Node<A> {
                 let Attached { session, epoch, .. } = attached;
                 let logon = PendingLogon { session, epoch, connection, correlation_id: number };
                 if attached.is_moved {
-                    self.egress.expect_move(logon, self.sequencer.positions().stamped);
+                    self.move_or_hold(logon);
                 } else {
                     observer.attached(connection, &attached);
                     self.egress.expect(logon);
