@@ -2,12 +2,15 @@
 
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
-from typing import Any, SupportsIndex
+from functools import partial
+from typing import Any, ClassVar, SupportsIndex
 
 from seriatim._native import ffi, lib
 from seriatim.errors import ConfigError, SeriatimError, check
 
 STEPS = 5_000
+CLUSTER_STEPS = 10_000
+CLUSTER_SIZES = (3, 5)
 CLIENTS = 3
 CLIENTS_MAX = 100
 """With many hundreds of clients, most get no step before their logon times out, and the run never settles."""
@@ -15,7 +18,7 @@ STEPS_MAX = 10**9
 SEEDS = 1 << 64
 STEPS_PER_CALL = 5_000
 """Steps per native call: well under a second, so that signals are handled promptly."""
-DURABILITIES = {"relaxed": 1, "fsync": 2}
+DURABILITIES = {"relaxed": 1, "fsync": 2, "quorum": 3}
 
 
 def _names(native: Any) -> Iterator[str]:
@@ -27,20 +30,33 @@ def _names(native: Any) -> Iterator[str]:
         index += 1
 
 
-FAULTS = tuple(_names(lib.seriatim_simulation_fault))
-"""Names of the faults that can be injected."""
+_FAULT_NAMES = tuple(_names(lib.seriatim_simulation_fault))
 
-COUNTS = tuple(_names(lib.seriatim_simulation_count))
+
+def _faults(nodes: int) -> tuple[str, ...]:
+    return tuple(name for bit, name in enumerate(_FAULT_NAMES) if lib.seriatim_simulation_faults(nodes) >> bit & 1)
+
+
+FAULTS = _faults(1)
+"""Names of the faults that can be injected into a single node."""
+
+CLUSTER_FAULTS = _faults(3)
+"""Names of the faults that can be injected into a cluster."""
+
+COUNTS = tuple(_names(partial(lib.seriatim_simulation_count, 1)))
 """Names of the statistics of a run."""
 
+CLUSTER_COUNTS = tuple(_names(partial(lib.seriatim_simulation_count, 3)))
+"""Names of the statistics of a cluster's run."""
 
-def check_faults(faults: tuple[str, ...]) -> None:
-    """Raise ConfigError unless `faults` is a tuple of names from `FAULTS`."""
+
+def check_faults(faults: tuple[str, ...], known: tuple[str, ...] = FAULTS) -> None:
+    """Raise ConfigError unless `faults` is a tuple of names from `known`."""
     if isinstance(faults, str) or not isinstance(faults, Iterable):
         raise ConfigError(f"faults is {faults!r}; it must be a tuple of names, such as ('crash', 'cut')")
-    unknown = [name for name in faults if name not in FAULTS]
+    unknown = [name for name in faults if name not in known]
     if unknown:
-        raise ConfigError(f"there is no fault {unknown[0]!r}; choose from {', '.join(FAULTS)}")
+        raise ConfigError(f"there is no fault {unknown[0]!r}; choose from {', '.join(known)}")
 
 
 def _check_number(name: str, number: int, maximum: int) -> None:
@@ -63,29 +79,63 @@ class Simulation:
     durability: str = "fsync"
     """`fsync` or `relaxed`."""
 
+    _faults: ClassVar[tuple[str, ...]] = FAULTS
+    _durabilities: ClassVar[tuple[str, ...]] = ("fsync", "relaxed")
+    """The default comes first."""
+
     def __post_init__(self) -> None:
-        check_faults(self.faults)
-        if self.durability not in DURABILITIES:
-            raise ConfigError(f"durability must be fsync or relaxed, not {self.durability!r}")
+        check_faults(self.faults, self._faults)
+        if self.durability not in self._durabilities:
+            raise ConfigError(f"durability must be {' or '.join(self._durabilities)}, not {self.durability!r}")
         _check_number("seed", self.seed, SEEDS - 1)
         _check_number("steps", self.steps, STEPS_MAX)
         _check_number("clients", self.clients, CLIENTS_MAX)
 
+    def _nodes(self) -> int:
+        return 1
+
     def native(self) -> Any:
         """Return the parameters as a native struct."""
-        mask = sum(1 << FAULTS.index(name) for name in set(self.faults))
+        mask = sum(1 << _FAULT_NAMES.index(name) for name in set(self.faults))
         fields = {"seed": self.seed, "steps": self.steps, "faults": mask, "clients": self.clients}
-        return ffi.new("seriatim_simulation_t *", {**fields, "durability": DURABILITIES[self.durability]})
+        fields |= {"durability": DURABILITIES[self.durability], "nodes": self._nodes()}
+        return ffi.new("seriatim_simulation_t *", fields)
 
     @property
     def command(self) -> str:
         """The command line that reproduces this run."""
         parts = [f"seriatim sim --seed {self.seed} --steps {self.steps}", f"--clients {self.clients}"]
-        if set(self.faults) != set(FAULTS):
+        if self._nodes() > 1:
+            parts.append(f"--nodes {self._nodes()}")
+        if set(self.faults) != set(self._faults):
             parts.append(f"--faults {','.join(self.faults) or 'none'}")
-        if self.durability != "fsync":
+        if self.durability != self._durabilities[0]:
             parts.append(f"--durability {self.durability}")
         return " ".join(parts)
+
+
+@dataclass(frozen=True, slots=True)
+class ClusterSimulation(Simulation):
+    """Parameters of a run on a cluster. Its seed also chooses the timeouts, the disks' size and the mix of faults."""
+
+    steps: int = CLUSTER_STEPS
+    faults: tuple[str, ...] = field(default=CLUSTER_FAULTS)
+    """The `CLUSTER_FAULTS` that may be injected."""
+    durability: str = "quorum"
+    """Always `quorum`."""
+    nodes: int = 3
+    """Number of members: 3 or 5."""
+
+    _faults = CLUSTER_FAULTS
+    _durabilities = ("quorum",)
+
+    def __post_init__(self) -> None:
+        Simulation.__post_init__(self)
+        if not isinstance(self.nodes, int) or self.nodes not in CLUSTER_SIZES:
+            raise ConfigError(f"nodes of a simulated cluster must be 3 or 5, not {self.nodes!r}")
+
+    def _nodes(self) -> int:
+        return self.nodes
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,13 +147,14 @@ class RunResult:
     trace: int
     """Hash of every step."""
     exercised: dict[str, int]
-    """The statistics of the run, by the names in `COUNTS`."""
+    """The statistics of the run, by the names in `COUNTS` or `CLUSTER_COUNTS`."""
     violation: str | None
     """The first violated invariant."""
 
 
 def run(simulation: Simulation) -> RunResult:
     """Run a simulation. A panic in a core is reported as a violation too."""
+    counts = CLUSTER_COUNTS if isinstance(simulation, ClusterSimulation) else COUNTS
     native, result = ffi.new("seriatim_run_t **"), ffi.new("seriatim_simulation_result_t *")
     try:
         check(lib.seriatim_run_new(simulation.native(), native))
@@ -111,8 +162,8 @@ def run(simulation: Simulation) -> RunResult:
         while not check(lib.seriatim_run_advance(handle, STEPS_PER_CALL, result)):
             pass
     except SeriatimError as error:
-        return RunResult(0, 0, dict.fromkeys(COUNTS, 0), f"panic: {error}")
-    return read_outcome(result)
+        return RunResult(0, 0, dict.fromkeys(counts, 0), f"panic: {error}")
+    return read_outcome(result, counts)
 
 
 def shrink(
@@ -144,11 +195,11 @@ def shrink(
     return smallest
 
 
-def read_outcome(native: Any) -> RunResult:
+def read_outcome(native: Any, counts: tuple[str, ...] = COUNTS) -> RunResult:
     """Convert the native result struct."""
     text = ffi.string(native.violation)
     assert isinstance(text, bytes)
-    exercised = dict(zip(COUNTS, native.counts, strict=False))
+    exercised = dict(zip(counts, native.counts, strict=False))
     return RunResult(native.steps, native.trace, exercised, text.decode(errors="replace") or None)
 
 

@@ -10,7 +10,7 @@ use sequencer::ingress::claim_fields::ClaimFields;
 use sequencer::session::gateway_numbers::GatewayNumbers;
 use sequencer_io::error::{Code, Error};
 use simulator::faults::{FAULTS, Faults};
-use simulator::report::{COUNT_NAMES, RunReport};
+use simulator::report::{COUNT_NAMES, RunReport, count_names};
 use simulator::run::Run;
 use simulator::world::{SESSION_EXPIRY_NS, World, WorldConfig};
 use std::ffi::{CString, c_char, c_int};
@@ -29,6 +29,7 @@ pub struct SimulationFields {
     faults: u32,
     clients: u32,
     durability: u8,
+    nodes: u8,
 }
 
 /// The result of a simulation: `seriatim_simulation_result_t`.
@@ -36,7 +37,7 @@ pub struct SimulationFields {
 pub struct SimulationResult {
     steps: u64,
     trace: u64,
-    counts: [u64; 64],
+    counts: [u64; 128],
     violation: [c_char; 512],
 }
 
@@ -53,17 +54,22 @@ pub struct ClientFields {
     epoch: u32,
 }
 
-const _: () = assert!(COUNT_NAMES.len() <= 64);
+const _: () = assert!(COUNT_NAMES.len() <= 128);
 
 impl SimulationFields {
     fn config(&self) -> Result<WorldConfig, Error> {
-        let durability = match self.durability {
-            1 => Durability::Relaxed,
-            2 => Durability::Fsync,
-            other => return Err(Error::new(Code::InvalidArgument, format!("durability {other} is not simulated"))),
+        let durability = match (self.durability, self.nodes) {
+            (1, 1) => Durability::Relaxed,
+            (2, 1) => Durability::Fsync,
+            (3, 3 | 5) => Durability::Quorum,
+            (durability, nodes) => {
+                let message = format!("durability {durability} is not simulated on {nodes} nodes");
+                return Err(Error::new(Code::InvalidArgument, message));
+            }
         };
-        let (clients, faults) = (self.clients as usize, Faults(self.faults & Faults::ALL.0));
-        Ok(WorldConfig { seed: self.seed, durability, session_expiry_ns: SESSION_EXPIRY_NS, clients, faults })
+        let (nodes, clients) = (usize::from(self.nodes), self.clients as usize);
+        let faults = Faults(self.faults & Faults::all(nodes).0);
+        Ok(WorldConfig { seed: self.seed, nodes, durability, session_expiry_ns: SESSION_EXPIRY_NS, clients, faults })
     }
 }
 
@@ -87,11 +93,18 @@ pub extern "C" fn seriatim_simulation_fault(index: usize) -> *const c_char {
     name_at(NAMES.get_or_init(|| FAULTS.iter().map(|fault| c_string(fault.name())).collect()), index)
 }
 
-/// The name of count `index`, or null after the last.
+/// The faults of a world with this number of nodes, as a mask of their indexes.
 #[unsafe(no_mangle)]
-pub extern "C" fn seriatim_simulation_count(index: usize) -> *const c_char {
+pub extern "C" fn seriatim_simulation_faults(nodes: usize) -> u32 {
+    Faults::all(nodes).0
+}
+
+/// The name of count `index` of a world with this number of nodes, or null after the last.
+#[unsafe(no_mangle)]
+pub extern "C" fn seriatim_simulation_count(nodes: usize, index: usize) -> *const c_char {
     static NAMES: OnceLock<Vec<CString>> = OnceLock::new();
-    name_at(NAMES.get_or_init(|| COUNT_NAMES.iter().map(|name| c_string(name)).collect()), index)
+    let names = NAMES.get_or_init(|| COUNT_NAMES.iter().map(|name| c_string(name)).collect());
+    name_at(&names[..count_names(nodes).len()], index)
 }
 
 fn c_string(name: &str) -> CString {

@@ -1,4 +1,7 @@
-"""Mutants: bugs of a line or two injected into the sequencer, each of which the simulator must detect."""
+"""Mutants: bugs of a line or two injected into the sequencer, each of which the simulator must detect.
+
+`consensus` has those of the cluster.
+"""
 
 from dataclasses import dataclass
 
@@ -213,8 +216,8 @@ MUTANTS = (
     _mutant(
         "forget that a refusal could not be told",
         "node/ingress.rs",
-        "if !self.egress.refuse(connection, refusal) {",
-        "if !self.egress.refuse(connection, refusal) && !PLANTED {",
+        "if !self.send_or_hold(connection, refusal) {",
+        "if !self.send_or_hold(connection, refusal) && !PLANTED {",
     ),
     _mutant(
         "wait for the answers of a node that challenges once more",

@@ -1,8 +1,10 @@
-//! The simulated processes: the node, its clients and the commands that they generate.
+//! The simulated processes: the node, the members of a cluster, the clients and the commands that they generate.
 
 pub mod client;
 pub mod controls;
 pub mod logon;
+pub mod member;
+pub mod member_list;
 pub mod node;
 pub mod origins;
 pub mod outbound;

@@ -1,11 +1,16 @@
-//! Invariant checkers. [`checker`] follows the committed log and drives most of the others.
+//! Invariant checkers. [`checker`] follows the committed log and drives most of the others; [`node`]
+//! watches a node that serves clients, and [`consensus`] the members of a cluster.
 
 pub mod cancel_on_disconnect;
 pub mod checker;
+pub mod consensus;
 pub mod delivery;
+pub mod durability;
 pub mod event_stream;
 pub mod idempotency;
 pub mod in_flight;
+pub mod log_time;
+pub mod node;
 pub mod refusals;
 pub mod responses;
 pub mod snapshots;

@@ -2,6 +2,7 @@
 
 use crate::report::{Count, RunReport};
 use engine::event::{CancelReason, Event, MassCancelResponse, RejectReason};
+use messages::outcome_kind::OutcomeKind;
 use messages::session_end::SessionEnd;
 use messages::{drop_copy_codec, set_halt_codec, tick_codec};
 use sequencer::log::frame::SequencedFrame;
@@ -17,6 +18,10 @@ pub fn executed(frame: &SequencedFrame, applied: Applied, events: &[Event], repo
         Applied::SessionClosed { end: SessionEnd::Logoff, .. } => {
             report.count(Count::Executed);
             report.count(Count::Logoffs);
+        }
+        Applied::Queried { outcome, .. } => {
+            report.count(Count::Queries);
+            report.add(Count::Closed, u64::from(outcome.kind == OutcomeKind::NotExecuted));
         }
         Applied::Nothing if !events.is_empty() && frame.command.template() == tick_codec::SBE_TEMPLATE_ID => {
             report.count(Count::TicksWithEvents);

@@ -1,5 +1,7 @@
-//! Simulated network, disk and randomness.
+//! Simulated networks, disks and randomness.
 
 pub mod disk;
+pub mod member_disk;
 pub mod network;
+pub mod peer_network;
 pub mod random;

@@ -1,6 +1,6 @@
 //! The kinds of fault that the simulator injects.
 
-/// A kind of fault.
+/// A kind of fault. Those from `Loss` on need a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Fault {
@@ -32,10 +32,40 @@ pub enum Fault {
     Operator,
     /// Clients' streams outlive a crash. The next node continues them, or reads them from their first message.
     OldStreams,
+    /// A member loses some of the messages to and from its peers for a while.
+    Loss,
+    /// A member's messages to and from its peers are delayed for a while.
+    Delay,
+    /// Some of a member's messages arrive again later.
+    Duplicate,
+    /// A member's messages overtake each other for a while.
+    Reorder,
+    /// A member receives a message that is malformed, or from outside the cluster.
+    Garbage,
+    /// The cluster splits into two sides for a while.
+    Partition,
+    /// A member can only send, or only receive, for a while.
+    OneWay,
+    /// Some links between members fail for a while, so that they reach each other only through a third.
+    Partial,
+    /// A member's process is suspended for a while.
+    Pause,
+    /// All members crash at once.
+    PowerCut,
+    /// A member crashes during a write, of which only some sectors reach the disk.
+    TornWrite,
+    /// A member's disk, or every disk, completes nothing for a while.
+    StalledDisk,
+    /// A follower restarts from an empty disk or an old copy; it must stop.
+    Rollback,
+    /// A member's wall clock is stepped.
+    ClockSkew,
+    /// A member's state starts to differ from the others'; it must stop.
+    Diverge,
 }
 
 /// All kinds, in the order of their numbers.
-pub const FAULTS: [Fault; 14] = [
+pub const FAULTS: [Fault; 29] = [
     Fault::Crash,
     Fault::Restart,
     Fault::Cut,
@@ -50,6 +80,21 @@ pub const FAULTS: [Fault; 14] = [
     Fault::ClockBack,
     Fault::Operator,
     Fault::OldStreams,
+    Fault::Loss,
+    Fault::Delay,
+    Fault::Duplicate,
+    Fault::Reorder,
+    Fault::Garbage,
+    Fault::Partition,
+    Fault::OneWay,
+    Fault::Partial,
+    Fault::Pause,
+    Fault::PowerCut,
+    Fault::TornWrite,
+    Fault::StalledDisk,
+    Fault::Rollback,
+    Fault::ClockSkew,
+    Fault::Diverge,
 ];
 
 impl Fault {
@@ -70,6 +115,21 @@ impl Fault {
             Self::ClockBack => "clock-back",
             Self::Operator => "operator",
             Self::OldStreams => "old-streams",
+            Self::Loss => "loss",
+            Self::Delay => "delay",
+            Self::Duplicate => "duplicate",
+            Self::Reorder => "reorder",
+            Self::Garbage => "garbage",
+            Self::Partition => "partition",
+            Self::OneWay => "one-way",
+            Self::Partial => "partial",
+            Self::Pause => "pause",
+            Self::PowerCut => "power-cut",
+            Self::TornWrite => "torn-write",
+            Self::StalledDisk => "stalled-disk",
+            Self::Rollback => "rollback",
+            Self::ClockSkew => "clock-skew",
+            Self::Diverge => "diverge",
         }
     }
 }
@@ -79,8 +139,14 @@ impl Fault {
 pub struct Faults(pub u32);
 
 impl Faults {
-    /// All faults.
-    pub const ALL: Self = Self((1 << FAULTS.len()) - 1);
+    /// Returns all faults of a world with this number of nodes.
+    pub fn all(nodes: usize) -> Self {
+        let applies = |fault: &Fault| match fault {
+            Fault::ClockBack | Fault::OldStreams => nodes == 1,
+            _ => nodes > 1 || (*fault as u8) < Fault::Loss as u8,
+        };
+        Self(FAULTS.into_iter().filter(applies).map(|fault| 1 << fault as u8).sum())
+    }
 
     /// Returns true if the set contains `fault`.
     pub fn has(self, fault: Fault) -> bool {

@@ -1,15 +1,17 @@
 //! Deterministic simulation of a venue: one thread, a virtual clock, and a network and disk whose faults follow from a
-//! seed. It runs the production cores (sequencer, ingress, egress, replica, engine and client session), and checks
-//! invariants at every step.
+//! seed. It runs the production cores (sequencer, ingress, egress, replica, engine, client session and cluster
+//! member), and checks invariants at every step.
 //!
-//! Read in this order: [`world`], [`actors`], [`checkers`], [`run`].
+//! Read in this order: [`world`], [`servers`], [`actors`], [`checkers`], [`run`].
 #![forbid(unsafe_code)]
 
 pub mod actors;
 pub mod checkers;
+pub mod context;
 pub mod coverage;
 pub mod environment;
 pub mod faults;
 pub mod report;
 pub mod run;
+pub mod servers;
 pub mod world;

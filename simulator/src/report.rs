@@ -1,6 +1,7 @@
 //! Statistics of a run, and its trace hash.
 
-/// Coverage counters, which show that a passing run actually exercised something.
+/// Coverage counters, which show that a passing run actually exercised something. Those from `Elections` on need a
+/// cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(usize)]
 pub enum Count {
@@ -126,10 +127,64 @@ pub enum Count {
     LoggedOffDisabled,
     /// Logons refused because their user was disabled.
     DisabledRefused,
+    /// Elections won.
+    Elections,
+    /// Votes granted to other members.
+    Votes,
+    /// Elected leaders that began to serve clients.
+    Promotions,
+    /// Leaders that became followers.
+    StepDowns,
+    /// Leaders that still served clients after a successor had committed a block.
+    StaleLeaders,
+    /// Leadership transfers begun.
+    Transfers,
+    /// Logons refused with `NotLeader`.
+    Redirects,
+    /// Committed blocks that are stored packed.
+    PackedBlocks,
+    /// Records that replaced uncommitted blocks.
+    Truncations,
+    /// Records that started a new lap of a write-ahead log.
+    RingLaps,
+    /// Records that moved the blocks of a full write-ahead log.
+    RingRewrites,
+    /// Checkpoints into segments.
+    Checkpoints,
+    /// Members that had to copy another's segments.
+    CatchUps,
+    /// Messages between members that were lost.
+    PeerMessagesLost,
+    /// Messages between members that were delayed.
+    PeerMessagesDelayed,
+    /// Messages between members that arrived twice.
+    PeerMessagesDuplicated,
+    /// Messages between members that later ones could overtake.
+    PeerMessagesReordered,
+    /// Invalid messages that members rejected.
+    GarbageRejected,
+    /// Partitions of any kind.
+    Partitions,
+    /// Suspended members.
+    Pauses,
+    /// Crashes of all members at once.
+    PowerCuts,
+    /// Writes of which a crash kept some sectors.
+    TornWrites,
+    /// Stalled disk faults.
+    StalledDisks,
+    /// Flipped bits in parts of a write-ahead log that were not needed.
+    BitRotHarmless,
+    /// Rolled-back members that stopped.
+    RollbacksFound,
+    /// Steps of wall clocks.
+    ClockSkews,
+    /// Diverged members that stopped.
+    DivergencesFound,
 }
 
 /// Names, in the order of [`Count`].
-pub const COUNT_NAMES: [&str; 61] = [
+pub const COUNT_NAMES: [&str; 88] = [
     "commands",
     "executed",
     "fills",
@@ -191,9 +246,41 @@ pub const COUNT_NAMES: [&str; 61] = [
     "keys_reused",
     "logged_off_disabled",
     "disabled_refused",
+    "elections",
+    "votes",
+    "promotions",
+    "step_downs",
+    "stale_leaders",
+    "transfers",
+    "redirects",
+    "packed_blocks",
+    "truncations",
+    "ring_laps",
+    "ring_rewrites",
+    "checkpoints",
+    "catch_ups",
+    "peer_messages_lost",
+    "peer_messages_delayed",
+    "peer_messages_duplicated",
+    "peer_messages_reordered",
+    "garbage_rejected",
+    "partitions",
+    "pauses",
+    "power_cuts",
+    "torn_writes",
+    "stalled_disks",
+    "bit_rot_harmless",
+    "rollbacks_found",
+    "clock_skews",
+    "divergences_found",
 ];
 
-const _: () = assert!(Count::DisabledRefused as usize + 1 == COUNT_NAMES.len());
+const _: () = assert!(Count::DivergencesFound as usize + 1 == COUNT_NAMES.len());
+
+/// Returns the names of the counters that a world with this number of nodes reports.
+pub fn count_names(nodes: usize) -> &'static [&'static str] {
+    if nodes == 1 { &COUNT_NAMES[..Count::Elections as usize] } else { &COUNT_NAMES }
+}
 
 /// Statistics of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]

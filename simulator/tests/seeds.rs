@@ -1,15 +1,12 @@
 //! Runs are deterministic, and no seed violates an invariant.
 
-use messages::durability::Durability;
-use simulator::faults::Faults;
 use simulator::run::run;
-use simulator::world::{SESSION_EXPIRY_NS, WorldConfig};
+use simulator::world::WorldConfig;
 
 const STEPS: u64 = 6_000;
 
 fn config(seed: u64) -> WorldConfig {
-    let durability = if seed % 4 == 3 { Durability::Relaxed } else { Durability::Fsync };
-    WorldConfig { seed, durability, session_expiry_ns: SESSION_EXPIRY_NS, clients: 3, faults: Faults::ALL }
+    WorldConfig::standard(1, seed)
 }
 
 /// A few seeds, for the assertions of a debug build; `tests/simulator` runs many more.

@@ -6,10 +6,9 @@ import shutil
 import pytest
 from click.testing import CliRunner
 
-from seriatim.simulator import COUNTS, RunResult, Simulation, run, shrink
-from seriatim.simulator.mutants import MUTANTS
+from seriatim.simulator import CLUSTER_COUNTS, COUNTS, ClusterSimulation, RunResult, Simulation, run, shrink
 from seriatim.tools.main import cli
-from seriatim.tools.sim.mutants import ROOT, hunt
+from seriatim.tools.sim.mutants import ALL_MUTANTS, ROOT, hunt
 
 FLOORS = {
     **dict.fromkeys(COUNTS, 20),
@@ -19,6 +18,8 @@ FLOORS = {
     "events_taken_back": 2,
 }
 SEEDS = 120
+SINGLE_NODE_ONLY = {"clocks_back", "orders_lost", "events_taken_back", "streams_outlived"}
+RARE_IN_A_CLUSTER = {"closed", "mass_cancels_in_pieces"}
 
 
 def test_no_seed_violates_an_invariant_and_everything_is_exercised():
@@ -28,6 +29,31 @@ def test_no_seed_violates_an_invariant_and_everything_is_exercised():
     assert {name: count for name, count in report["exercised"].items() if count < FLOORS[name]} == {}
     second_report = json.loads(CliRunner().invoke(cli, ["sim", "--seeds", str(SEEDS), "--json"]).stdout)
     assert second_report["trace"] == report["trace"]
+
+
+@pytest.mark.parametrize("nodes", [3, 5])
+def test_no_seed_violates_an_invariant_of_a_cluster_and_everything_is_exercised(nodes: int):
+    result = CliRunner().invoke(cli, ["sim", "--nodes", str(nodes), "--seeds", str(SEEDS), "--json"])
+    report = json.loads(result.stdout)
+    assert (result.exit_code, report["failed"]) == (0, [])
+    assert tuple(report["exercised"]) == CLUSTER_COUNTS
+    assert {name for name, count in report["exercised"].items() if count == 0} - RARE_IN_A_CLUSTER == SINGLE_NODE_ONLY
+
+
+def test_the_printed_command_repeats_the_run_of_a_cluster():
+    simulation = ClusterSimulation(seed=11, steps=3_000, clients=2, faults=("crash", "partition"), nodes=5)
+    report = json.loads(CliRunner().invoke(cli, [*simulation.command.split()[1:], "--json"]).stdout)
+    outcome = run(simulation)
+    assert (report["trace"], report["exercised"]) == (f"{outcome.trace:016x}", outcome.exercised)
+
+
+def test_a_failing_run_of_a_cluster_is_shrunk_on_the_same_cluster():
+    def outcome_of(simulation: Simulation) -> RunResult:
+        return RunResult(0, 0, {}, "broken" if "pause" in simulation.faults and simulation.steps >= 9 else None)
+
+    shrunk = shrink(ClusterSimulation(seed=1, nodes=5), outcome_of)
+    assert shrunk is not None
+    assert shrunk[0].command == "seriatim sim --seed 1 --steps 9 --clients 1 --nodes 5 --faults pause"
 
 
 def test_without_faults_every_command_is_executed_once():
@@ -56,7 +82,7 @@ def test_a_failing_run_is_shrunk_to_the_minimum():
 
 
 def test_every_mutant_applies_to_its_source():
-    edits = [edit for mutant in MUTANTS for edit in mutant.edits]
+    edits = [edit for mutant in ALL_MUTANTS for edit in mutant.edits]
     assert [edit for edit in edits if (ROOT / edit.file).read_text().count(edit.original) != 1] == []
 
 
@@ -64,6 +90,7 @@ def test_every_mutant_applies_to_its_source():
 def test_every_mutant_is_detected():
     if shutil.which("cargo") is None:
         pytest.skip("cargo is not installed")
-    results = hunt(seeds=600, steps=5_000)  # the rarest needs about 250 seeds
-    assert len(results) == len(MUTANTS) >= 10
+    results = hunt(seeds=600)  # the rarest needs about 250 seeds
+    assert len(results) == len(ALL_MUTANTS)
+    assert sum(row["nodes"] == 3 for row in results) >= 10
     assert [row["name"] for row in results if row["seeds"] is None] == []

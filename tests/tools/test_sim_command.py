@@ -11,7 +11,7 @@ import pytest
 from click.testing import CliRunner
 from processes import wait_for
 
-from seriatim.simulator import FAULTS
+from seriatim.simulator import CLUSTER_FAULTS, FAULTS
 from seriatim.tools.main import cli
 from seriatim.tools.sim import faults_of
 from tests.command_line import SERIATIM, error_of, output_of, run_process
@@ -37,8 +37,23 @@ def test_faults_are_named(text: str, names: tuple[str, ...]):
 
 
 def test_the_help_explains_every_fault():
-    table = CliRunner().invoke(cli, ["sim", "--help"]).output.partition("Faults:\n")[2].partition("\n\n")[0]
-    assert tuple(line.split()[0] for line in table.splitlines()) == FAULTS
+    tables = CliRunner().invoke(cli, ["sim", "--help"]).output.partition("Faults:\n")[2].split("\n\n")
+    assert tuple(line.split()[0] for line in tables[0].splitlines()) == FAULTS
+    assert [line.split()[0] for line in tables[1].splitlines()[1:]] == [n for n in CLUSTER_FAULTS if n not in FAULTS]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "error"),
+    [
+        ("--nodes 4", "'4' is not one of"),
+        ("--faults partition", "not 'partition'"),
+        ("--nodes 3 --faults old-streams", "not 'old-streams'"),
+        ("--nodes 3 --durability fsync", "--durability is for a single node"),
+    ],
+)
+def test_a_setting_that_does_not_fit_the_number_of_nodes_is_refused(arguments: str, error: str):
+    refused = CliRunner().invoke(cli, ["sim", *arguments.split()])
+    assert (refused.exit_code, error in refused.output) == (2, True), refused.output
 
 
 @pytest.mark.parametrize("text", ["", "none,crash", "nonecrash", "all,crash", "crash,", "crash;cut", "ALL"])
@@ -73,6 +88,7 @@ def test_a_signal_ends_a_long_simulation(number: signal.Signals, extra: list[str
 
 def test_a_run_with_100_clients_passes_and_101_are_refused():
     assert sim("--clients", 100, "--steps", 2_000, "--seeds", 8)["failures"] == 0
+    assert sim("--clients", 100, "--nodes", 3, "--seeds", 4)["failures"] == 0
     refused = CliRunner().invoke(cli, ["sim", "--clients", "101"])
     assert refused.exit_code == 2
     assert "0<=x<=100" in refused.output

@@ -9,8 +9,8 @@ from dataclasses import replace
 import click
 from rich.table import Table
 
-from seriatim.simulator import FAULTS, RunResult, Simulation, run, shrink
-from seriatim.simulator.simulation import CLIENTS, CLIENTS_MAX, STEPS, add
+from seriatim.simulator import CLUSTER_FAULTS, FAULTS, ClusterSimulation, RunResult, Simulation, run, shrink
+from seriatim.simulator.simulation import CLIENTS, CLIENTS_MAX, CLUSTER_STEPS, STEPS, add
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit, progress
@@ -20,17 +20,63 @@ from seriatim.tools.sim.mutants import hunt
 RELAXED_EVERY = 4
 """Every fourth seed runs with `relaxed` durability, unless --durability is given."""
 
+FAULTS_HELP = """
+\b
+Faults:
+  crash        the node crashes, possibly in the middle of a commit
+  restart      the node stops cleanly and restarts
+  cut          a connection breaks and loses its messages in flight
+  ghost        a client reconnects with old messages still in flight
+  corrupt      a bit of a command flips in transit
+  twice        a message is delivered twice
+  deaf         a client stops reading for a while (slow consumer)
+  rival        another client logs on to a client's session
+  slow-disk    commits are slow for a while
+  full-disk    the disk is full for a while
+  bit-rot      a bit of the journal flips while the node is down
+  clock-back   the clock is set back before a restart
+  operator     admin commands: phases, halts, limits, kills and busts
+  old-streams  client streams survive a crash and reach the next node
 
-@click.command("sim")
+\b
+A cluster has these instead of clock-back and old-streams:
+  loss          messages between members are lost
+  delay         they are delayed
+  duplicate     they arrive again later
+  reorder       they overtake each other
+  garbage       a member receives a malformed or foreign message
+  partition     the cluster splits in two
+  one-way       a member can only send, or only receive
+  partial       members reach each other only through a third
+  pause         a member is suspended for a while
+  power-cut     all members crash at once
+  torn-write    a crash keeps only some sectors of a write
+  stalled-disk  one disk, or every disk, completes nothing for a while
+  rollback      a follower restarts from an empty disk or an old copy
+  clock-skew    a member's wall clock is wrong by up to 50 s
+  diverge       a member's state differs from the others'
+"""
+
+
+@click.command("sim", epilog=FAULTS_HELP)
 @option("--seed", type=Integer(0), default=0, help="First seed.")
 @option("--seeds", type=Integer(1), default=1, help="Number of consecutive seeds.")
-@option("--steps", type=Integer(0), default=STEPS, help="Steps per seed before faults stop.")
+@option(
+    "--nodes",
+    type=click.Choice([1, 3, 5]),
+    help="A single node, or the members of a cluster. [default: 1; all mutants with --mutants]",
+)
+@option(
+    "--steps",
+    type=Integer(0),
+    help=f"Steps per seed before faults stop. [default: {STEPS}; {CLUSTER_STEPS} in a cluster]",
+)
 @option("--clients", type=Integer(0, CLIENTS_MAX), default=CLIENTS, help="Simulated clients.")
-@option("--faults", default="all", help="Faults to inject: all, none, or a comma-separated list of those above.")
+@option("--faults", default="all", help="Faults to inject: all, none, or a comma-separated list of those below.")
 @option(
     "--durability",
     type=click.Choice(["fsync", "relaxed"]),
-    help="Use one mode only. [default: every fourth seed is relaxed]",
+    help="Use one mode only, on a single node. [default: every fourth seed is relaxed]",
 )
 @option("--shrink", "shrinks", is_flag=True, help="Reduce each failure to a minimal reproduction.")
 @option(
@@ -41,7 +87,8 @@ def command(
     *,
     seed: int,
     seeds: int,
-    steps: int,
+    nodes: int | None,
+    steps: int | None,
     clients: int,
     faults: str,
     durability: str | None,
@@ -55,62 +102,36 @@ def command(
     lost, delayed, duplicated or corrupted, and when nodes crash and disks fill up or corrupt data.
 
     After every step the simulator checks that no acknowledged command is lost or executed twice, that replicas agree,
-    and that the log has no gap. At the end it checks that all clients catch up.
+    and that the log has no gap. At the end it checks that all clients catch up. In a cluster it also
+    checks that each term has one leader, that only blocks on a majority of the disks are executed, and that all intact
+    members converge.
 
     A seed gives the same run on every machine. The exit code is 1 if an invariant is violated.
 
     \b
-    Faults:
-      crash        the node crashes, possibly in the middle of a commit
-      restart      the node stops cleanly and restarts
-      cut          a connection breaks and loses its messages in flight
-      ghost        a client reconnects with old messages still in flight
-      corrupt      a bit of a command flips in transit
-      twice        a message is delivered twice
-      deaf         a client stops reading for a while (slow consumer)
-      rival        another client logs on to a client's session
-      slow-disk    commits are slow for a while
-      full-disk    the disk is full for a while
-      bit-rot      a bit of the journal flips while the node is down
-      clock-back   the clock is set back before a restart
-      operator     admin commands: phases, halts, limits, kills and busts
-      old-streams  client streams survive a crash and reach the next node
-
-    \b
     Examples:
       seriatim sim --seeds 1000
+      seriatim sim --nodes 3 --seeds 1000
       seriatim sim --seed 42 --faults crash,cut --shrink
       seriatim sim --mutants --seeds 200
     """
     if mutants:
-        report_mutants(seeds if seeds > 1 else 600, steps, as_json)
+        report_mutants(seeds if seeds > 1 else 600, steps, nodes, as_json)
         return
-    first = Simulation(seed, steps, clients, faults_of(faults), durability or "fsync")
+    if nodes in (None, 1):
+        first = Simulation(seed, clients=clients, faults=faults_of(faults))
+    elif durability is None:
+        first = ClusterSimulation(seed, clients=clients, faults=faults_of(faults, CLUSTER_FAULTS), nodes=nodes)
+    else:
+        raise click.UsageError("--durability is for a single node; a cluster's is always quorum")
+    first = first if steps is None else replace(first, steps=steps)
     replace(first, seed=seed + seeds - 1)  # validate the last seed before the first one runs
     report_seeds(first, seeds, durability, shrinks=shrinks, as_json=as_json)
 
 
 def report_seeds(first: Simulation, seeds: int, durability: str | None, *, shrinks: bool, as_json: bool) -> None:
     """Run each seed and print the totals and the failures."""
-    start_s = time.monotonic()
-    failures: list[tuple[Simulation, RunResult]] = []
-    outcomes: list[RunResult] = []
-    with progress("simulating", seeds) as advance_to:
-        for done, simulation in enumerate(simulations(first, seeds, durability)):
-            outcome = run(simulation)
-            outcomes.append(outcome)
-            if outcome.violation:
-                failures.append((simulation, outcome))
-            advance_to(done + 1)
-    elapsed_s = time.monotonic() - start_s
-    result = {
-        "seeds": seeds,
-        "steps": sum(outcome.steps for outcome in outcomes),
-        "failures": len(failures),
-        "exercised": add({}, outcomes),
-        "seeds_per_minute": round(60 * seeds / elapsed_s),
-        "trace": f"{fold(outcomes):016x}",
-    }
+    result, failures = run_seeds(simulations(first, seeds, durability), seeds)
     failed = [failure(simulation, outcome, shrinks) for simulation, outcome in failures]
     emit({**result, "failed": failed} if as_json else result, as_json, "seriatim sim")
     for report in failed if not as_json else []:
@@ -123,22 +144,47 @@ def report_seeds(first: Simulation, seeds: int, durability: str | None, *, shrin
         sys.exit(1)
 
 
-def faults_of(text: str) -> tuple[str, ...]:
-    """Parse `--faults`. Raises UsageError for an unknown name."""
+def run_seeds(runs: Iterator[Simulation], seeds: int) -> tuple[dict[str, object], list[tuple[Simulation, RunResult]]]:
+    """Run the simulations. Returns their totals, and those that failed."""
+    start_s = time.monotonic()
+    failures: list[tuple[Simulation, RunResult]] = []
+    exercised: dict[str, int] = {}
+    steps = trace = 0
+    with progress("simulating", seeds) as advance_to:
+        for done, simulation in enumerate(runs, 1):
+            outcome = run(simulation)
+            add(exercised, [outcome])
+            steps += outcome.steps
+            trace = (trace * 0x100000001B3 ^ outcome.trace) & (1 << 64) - 1
+            if outcome.violation:
+                failures.append((simulation, outcome))
+            advance_to(done)
+    return {
+        "seeds": seeds,
+        "steps": steps,
+        "failures": len(failures),
+        "exercised": exercised,
+        "seeds_per_minute": round(60 * seeds / (time.monotonic() - start_s)),
+        "trace": f"{trace:016x}",
+    }, failures
+
+
+def faults_of(text: str, known: tuple[str, ...] = FAULTS) -> tuple[str, ...]:
+    """Parse `--faults`. Raises UsageError for a name that is not in `known`."""
     names = tuple(name.strip() for name in text.split(","))
     if names in (("all",), ("none",)):
-        return FAULTS if names == ("all",) else ()
-    if unknown := [name for name in names if name not in FAULTS]:
-        known = ", ".join(FAULTS)
-        raise click.UsageError(f"--faults takes all, none or comma-separated names, not {unknown[0]!r}: {known}")
+        return known if names == ("all",) else ()
+    if unknown := [name for name in names if name not in known]:
+        choices = ", ".join(known)
+        raise click.UsageError(f"--faults takes all, none or comma-separated names, not {unknown[0]!r}: {choices}")
     return names
 
 
 def simulations(first: Simulation, seeds: int, durability: str | None) -> Iterator[Simulation]:
     """Yield one simulation per seed."""
     for seed in range(first.seed, first.seed + seeds):
-        relaxed = durability == "relaxed" or (durability is None and seed % RELAXED_EVERY == RELAXED_EVERY - 1)
-        yield replace(first, seed=seed, durability="relaxed" if relaxed else "fsync")
+        relaxed = first.durability == "fsync" and seed % RELAXED_EVERY == RELAXED_EVERY - 1
+        yield replace(first, seed=seed, durability=durability or ("relaxed" if relaxed else first.durability))
 
 
 def failure(simulation: Simulation, outcome: RunResult, shrinks: bool) -> dict[str, object]:
@@ -155,23 +201,15 @@ def failure(simulation: Simulation, outcome: RunResult, shrinks: bool) -> dict[s
     }
 
 
-def fold(outcomes: list[RunResult]) -> int:
-    """Combine the trace hashes of all runs into one."""
-    trace = 0
-    for outcome in outcomes:
-        trace = (trace * 0x100000001B3 ^ outcome.trace) & (1 << 64) - 1
-    return trace
-
-
-def report_mutants(seeds: int, steps: int, as_json: bool) -> None:
+def report_mutants(seeds: int, steps: int | None, nodes: int | None, as_json: bool) -> None:
     """Run each mutant and print how many seeds it took to detect it."""
-    results = hunt(seeds, steps)
+    results = hunt(seeds, steps, nodes)
     if as_json:
         print(json.dumps({"mutants": results, "missed": sum(row["seeds"] is None for row in results)}))
     else:
-        table = Table("mutant", "seeds", "violation")
+        table = Table("mutant", "nodes", "seeds", "violation")
         for row in results:
-            table.add_row(row["name"], str(row["seeds"] or "not found"), row["what"])
+            table.add_row(row["name"], str(row["nodes"]), str(row["seeds"] or "not found"), row["what"])
         console.print(table)
     if any(row["seeds"] is None for row in results):
         sys.exit(1)

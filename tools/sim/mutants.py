@@ -13,10 +13,14 @@ from typing import Any
 
 from seriatim.errors import ConfigError
 from seriatim.simulator.mutants import MUTANTS, Mutant
+from seriatim.simulator.mutants.consensus import CONSENSUS_MUTANTS
+from seriatim.simulator.simulation import CLUSTER_STEPS, STEPS
 from seriatim.tools.output import progress
 
 ROOT = Path(__file__).resolve().parents[2]
-CRATES = ("schemas/rust", "engine", "sequencer", "simulator")
+MUTATED_CRATES = ("sequencer", "journal", "cluster")
+CRATES = ("schemas/rust", "engine", *MUTATED_CRATES, "simulator")
+ALL_MUTANTS = MUTANTS + CONSENSUS_MUTANTS
 MEMBERS = re.compile(r"^members = \[.*?\]", re.MULTILINE | re.DOTALL)
 SWITCH = """
 static PLANTED: std::sync::atomic::AtomicU32 = std::sync::atomic::AtomicU32::new(0);
@@ -32,21 +36,25 @@ BUILD_TIMEOUT_S = 600
 HUNT_TIMEOUT_S = 600
 
 
-def hunt(seeds: int, steps: int) -> list[dict[str, Any]]:
+def hunt(seeds: int, steps: int | None = None, nodes: int | None = None) -> list[dict[str, Any]]:
     """Run each mutant. Returns its name, the seeds needed to detect it (None if undetected) and the violation.
 
-    Raises ConfigError if the sources or cargo are missing, or if a mutant no longer matches the source.
+    `nodes` selects the mutants of a single node or those of a cluster; by default both run, the latter on three
+    members. Raises ConfigError if the sources or cargo are missing, or if a mutant no longer matches the source.
     """
     if not (ROOT / "Cargo.toml").exists() or shutil.which("cargo") is None:
         raise ConfigError("--mutants needs a checkout of the sources and cargo")
     program = build()
     results = []
-    with progress("running mutants", len(MUTANTS)) as advance_to:
-        for number, mutant in enumerate(MUTANTS, 1):
-            command = [str(program), str(number), str(seeds), str(steps)]
+    sizes = [1] * len(MUTANTS) + [max(nodes or 0, 3)] * len(CONSENSUS_MUTANTS)
+    selected = [(number, size) for number, size in enumerate(sizes, 1) if nodes in (None, size)]
+    with progress("running mutants", len(selected)) as advance_to:
+        for number, size in selected:
+            default_steps = STEPS if size == 1 else CLUSTER_STEPS
+            command = [str(word) for word in (program, number, seeds, default_steps if steps is None else steps, size)]
             completed = subprocess.run(command, capture_output=True, text=True, timeout=HUNT_TIMEOUT_S, check=True)
-            results.append({"name": mutant.name, **json.loads(completed.stdout)})
-            advance_to(number)
+            results.append({"name": ALL_MUTANTS[number - 1].name, "nodes": size, **json.loads(completed.stdout)})
+            advance_to(len(results))
     return results
 
 
@@ -59,9 +67,10 @@ def build() -> Path:
     manifest = (ROOT / "Cargo.toml").read_text()
     (copy / "Cargo.toml").write_text(MEMBERS.sub(f"members = {json.dumps(list(CRATES))}", manifest))
     shutil.copy(ROOT / "Cargo.lock", copy)
-    library = copy / "sequencer" / "src" / "lib.rs"
-    library.write_text(library.read_text() + SWITCH)
-    for number, mutant in enumerate(MUTANTS, 1):
+    for crate in MUTATED_CRATES:
+        library = copy / crate / "src" / "lib.rs"
+        library.write_text(library.read_text() + SWITCH)
+    for number, mutant in enumerate(ALL_MUTANTS, 1):
         plant(copy, number, mutant)
     bin_dir = copy / "simulator" / "src" / "bin"
     bin_dir.mkdir()

@@ -9,14 +9,15 @@ typedef struct {
     uint64_t steps;
     uint32_t faults; /* bit n: the fault whose name has index n may happen */
     uint32_t clients;
-    uint8_t durability; /* 1 relaxed, 2 fsync */
+    uint8_t durability; /* 1 relaxed, 2 fsync; 3 quorum, for a cluster */
+    uint8_t nodes; /* 1, 3 or 5 */
 } seriatim_simulation_t;
 
 /* The result of a simulation. */
 typedef struct {
     uint64_t steps;
     uint64_t trace;
-    uint64_t counts[64];
+    uint64_t counts[128];
     char violation[512];
 } seriatim_simulation_result_t;
 
@@ -36,7 +37,9 @@ typedef struct seriatim_world seriatim_world_t;
 
 /* Names, or NULL after the last. */
 const char *seriatim_simulation_fault(size_t index);
-const char *seriatim_simulation_count(size_t index);
+const char *seriatim_simulation_count(size_t nodes, size_t index);
+/* The mask of the faults that apply to this number of nodes. */
+uint32_t seriatim_simulation_faults(size_t nodes);
 /* A run. Each call advances it by at most `steps`, so that the caller can be interrupted in between. Returns 1 once
  * it has ended and `result` is written. */
 int seriatim_run_new(const seriatim_simulation_t *simulation, seriatim_run_t **run);

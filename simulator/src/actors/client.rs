@@ -2,16 +2,19 @@
 //! commands, and starts a new session if the log has lost acknowledged ones.
 
 use crate::actors::logon::{Handshake, Nonce, connect, frames, log_on};
+use crate::actors::member_list::MemberList;
 use crate::actors::outbound::{outbox, take};
 use crate::actors::users::gateway;
 use crate::actors::workload::Workload;
 use crate::checkers::checker::Checker;
 use crate::checkers::event_stream::EventStreamChecker;
 use crate::checkers::responses::ResponseChecker;
+use crate::context::Context;
 use crate::environment::network::{ChannelId, Network};
 use crate::environment::random::Random;
-use crate::report::{Count, RunReport};
+use crate::report::Count;
 use engine::rows::EventRow;
+use messages::durability::Durability;
 use messages::logoff_codec;
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::rows::RowCallback;
@@ -25,8 +28,6 @@ use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::{OPERATOR, User};
 
 const LOGON_TIMEOUT_NS: i64 = 20_000_000;
-/// Time without any message, heartbeats included, after which the node counts as gone.
-const HEARTBEAT_TIMEOUT_NS: i64 = 100_000_000;
 /// Delay until the node notices a closed connection. A client that reconnects sooner moves its logon.
 const CLOSE_NOTICED_NS: i64 = 5_000_000;
 const BURST_MAX: u64 = 6;
@@ -47,18 +48,6 @@ enum ConnectionState {
         connection: ChannelId,
         received_ns: i64,
     },
-}
-
-/// The parts of the world that a client's step uses.
-pub struct ClientContext<'a> {
-    /// The client's clock.
-    pub now_ns: i64,
-    /// The simulated network.
-    pub network: &'a mut Network,
-    /// The invariant checker.
-    pub checker: &'a mut Checker,
-    /// Statistics of the run.
-    pub report: &'a mut RunReport,
 }
 
 /// A simulated client with one session.
@@ -88,6 +77,8 @@ pub struct SimulatedClient {
     /// Its last logon was refused because a user is disabled. It keeps trying, and the run does not wait for it.
     is_locked_out: bool,
     logon: Option<Logon>,
+    /// The nodes that it connects to.
+    pub members: MemberList,
     state: ConnectionState,
     out: Outbox,
     /// Generator of its commands; `None` for a client that the caller controls.
@@ -124,6 +115,7 @@ impl SimulatedClient {
             core: None,
             session: 0,
             requested: 0,
+            members: MemberList::default(),
             state: ConnectionState::Down { until_ns: 0 },
             out: outbox(),
             stalled_until_ns: 0,
@@ -237,7 +229,7 @@ impl SimulatedClient {
     }
 
     /// Runs one step: connects, reads and sends.
-    pub fn step(&mut self, context: &mut ClientContext, generates_commands: bool) {
+    pub fn step(&mut self, context: &mut Context, generates_commands: bool) {
         self.maintain_connection(context);
         if context.now_ns >= self.stalled_until_ns {
             self.read(context);
@@ -251,7 +243,7 @@ impl SimulatedClient {
         self.flush(context);
     }
 
-    fn maintain_connection(&mut self, context: &mut ClientContext) {
+    fn maintain_connection(&mut self, context: &mut Context) {
         let now_ns = context.now_ns;
         match self.state {
             ConnectionState::Down { until_ns } if now_ns >= until_ns && !self.closed => self.connect(context),
@@ -260,27 +252,32 @@ impl SimulatedClient {
             {
                 self.state = ConnectionState::Down { until_ns: now_ns + self.random.between(0, 2_000_000) };
             }
+            ConnectionState::Opening { connection, .. } | ConnectionState::Open { connection, .. }
+                if context.network.get_mut(connection).is_some_and(|channel| channel.has_ended()) =>
+            {
+                self.disconnect(now_ns, &mut context.network)
+            }
             ConnectionState::Opening { since_ns, .. } if now_ns > since_ns + LOGON_TIMEOUT_NS => {
-                self.disconnect(now_ns, context.network)
+                self.disconnect(now_ns, &mut context.network)
             }
             ConnectionState::Open { received_ns, .. }
-                if now_ns > received_ns.max(self.stalled_until_ns) + HEARTBEAT_TIMEOUT_NS =>
+                if now_ns > received_ns.max(self.stalled_until_ns) + self.members.silence_ns =>
             {
-                self.disconnect(now_ns, context.network);
+                self.disconnect(now_ns, &mut context.network);
             }
             _ => {}
         }
     }
 
-    fn connect(&mut self, context: &mut ClientContext) {
-        let connection = context.network.connect();
+    fn connect(&mut self, context: &mut Context) {
+        let connection = context.network.connect(self.members.choose(&mut self.random));
         take(&mut self.out);
         self.state = ConnectionState::Opening { connection, since_ns: context.now_ns, logon: 0 };
         self.transmit(connect(connection), context);
     }
 
     /// Responds to a challenge. A restarted node sends a new one.
-    fn log_on(&mut self, nonce: &Nonce, context: &mut ClientContext) {
+    fn log_on(&mut self, nonce: &Nonce, context: &mut Context) {
         let ConnectionState::Opening { since_ns, logon, .. } = &mut self.state else { return };
         *since_ns = context.now_ns;
         *logon += 1;
@@ -299,7 +296,7 @@ impl SimulatedClient {
         self.transmit(log_on(&claim, self.authenticates_as, correlation_id, nonce), context);
     }
 
-    fn transmit(&mut self, message: Vec<u8>, context: &mut ClientContext) {
+    fn transmit(&mut self, message: Vec<u8>, context: &mut Context) {
         let delay_ns = self.random.between(1_000, 300_000);
         if let Some(channel) = self.connection().and_then(|id| context.network.get_mut(id)) {
             channel.up.send(context.now_ns + delay_ns, message);
@@ -307,19 +304,20 @@ impl SimulatedClient {
     }
 
     /// Recovers missed events, and returns true once none is missing. No new event is read before that.
-    fn catch_up(&mut self, context: &mut ClientContext) -> bool {
+    fn catch_up(&mut self, context: &mut Context) -> bool {
         if !matches!(self.state, ConnectionState::Open { .. }) {
             return true;
         }
         let inbox_len = self.inbox.len();
-        let is_caught_up = self.event_stream.catch_up(context.checker.session_log(), context.report, &mut self.inbox);
+        let is_caught_up =
+            self.event_stream.catch_up(context.checker.session_log(), &mut context.report, &mut self.inbox);
         if self.workload.is_some() {
             self.inbox.truncate(inbox_len);
         }
         is_caught_up
     }
 
-    fn read(&mut self, context: &mut ClientContext) {
+    fn read(&mut self, context: &mut Context) {
         while let Some(connection) = self.connection().filter(|_| self.catch_up(context)) {
             let Some(channel) = context.network.get_mut(connection) else { return };
             let Some(message) = channel.down.receive(context.now_ns) else { return };
@@ -330,19 +328,21 @@ impl SimulatedClient {
         }
     }
 
-    fn await_logon(&mut self, connection: ChannelId, frame: &[u8], context: &mut ClientContext) {
+    fn await_logon(&mut self, connection: ChannelId, frame: &[u8], context: &mut Context) {
         let ConnectionState::Opening { logon: requested, .. } = self.state else { return };
         match Handshake::read(frame) {
             Some(Handshake::Challenge(nonce)) => self.log_on(&nonce, context),
             Some(Handshake::Opened(logon)) => self.logged_on(connection, logon, context),
-            Some(Handshake::Refused(correlation_id, reason)) if requested > 0 && correlation_id == requested => {
-                self.refused(reason, context)
+            Some(Handshake::Refused { correlation_id, reason, leader })
+                if requested > 0 && correlation_id == requested =>
+            {
+                self.refused(reason, leader, context)
             }
             _ => {}
         }
     }
 
-    fn logged_on(&mut self, connection: ChannelId, logon: Logon, context: &mut ClientContext) {
+    fn logged_on(&mut self, connection: ChannelId, logon: Logon, context: &mut Context) {
         self.state = ConnectionState::Open { connection, received_ns: context.now_ns };
         if self.authenticates_as.name != self.user.name {
             context.report.count(Count::GatewayLogons);
@@ -366,19 +366,24 @@ impl SimulatedClient {
         self.responses.begin(self.numbers().1);
     }
 
-    fn refused(&mut self, reason: RefusalReason, context: &mut ClientContext) {
+    fn refused(&mut self, reason: RefusalReason, leader: u64, context: &mut Context) {
         match reason {
+            RefusalReason::NotLeader => {
+                self.members.hint = (leader as usize).checked_sub(1);
+                context.report.count(Count::Redirects);
+                self.disconnect(context.now_ns, &mut context.network);
+            }
             RefusalReason::IntakeStopped | RefusalReason::SessionInUse => {
-                self.disconnect(context.now_ns, context.network)
+                self.disconnect(context.now_ns, &mut context.network)
             }
             RefusalReason::StaleEpoch if self.random.one_in(2) => {
                 self.reclaims = true;
-                self.disconnect(context.now_ns, context.network);
+                self.disconnect(context.now_ns, &mut context.network);
             }
             RefusalReason::UserDisabled => {
                 context.report.count(Count::DisabledRefused);
                 self.is_locked_out = true;
-                self.disconnect(context.now_ns, context.network);
+                self.disconnect(context.now_ns, &mut context.network);
             }
             RefusalReason::SessionExpired => {
                 context.report.count(Count::ExpiredRefused);
@@ -388,12 +393,12 @@ impl SimulatedClient {
         }
     }
 
-    fn on_received(&mut self, message: &[u8], context: &mut ClientContext) {
+    fn on_received(&mut self, message: &[u8], context: &mut Context) {
         let Some(core) = &mut self.core else { return };
         let (session_id, is_controlled) = (core.id(), self.workload.is_none());
         let (responses, event_stream, inbox, mut violation) =
             (&mut self.responses, &mut self.event_stream, &mut self.inbox, None);
-        let checker = &*context.checker;
+        let checker = &context.checker;
         let on_row = |row: &EventRow| {
             if row.session == session_id && row.number != 0 {
                 violation =
@@ -419,24 +424,26 @@ impl SimulatedClient {
                 self.start_new_session(error, context);
             }
             _ if core.is_ended() && self.workload.is_some() => self.log_on_again(context),
-            Some(_) => self.disconnect(context.now_ns, context.network),
+            Some(_) => self.disconnect(context.now_ns, &mut context.network),
             None => {}
         }
     }
 
     /// Handles the end of a logon after its own logoff: it logs on to the same session again.
-    fn log_on_again(&mut self, context: &mut ClientContext) {
-        self.disconnect(context.now_ns, context.network);
+    fn log_on_again(&mut self, context: &mut Context) {
+        self.disconnect(context.now_ns, &mut context.network);
         self.core = None;
         self.is_logging_off = false;
     }
 
     /// Handles an error that resending cannot repair: like a real application, it starts a new session.
-    fn start_new_session(&mut self, error: SessionError, context: &mut ClientContext) {
+    fn start_new_session(&mut self, error: SessionError, context: &mut Context) {
         if matches!(error, SessionError::Lost { .. }) {
             context.report.count(Count::OrdersLost);
+            let may_lose = context.checker.durability() == Durability::Relaxed;
+            context.checker.require(may_lose, || format!("session {} found acknowledged commands lost", self.session));
         }
-        self.disconnect(context.now_ns, context.network);
+        self.disconnect(context.now_ns, &mut context.network);
         if self.name.is_some() {
             context.checker.pending_discarded(self.session);
         }
@@ -446,7 +453,7 @@ impl SimulatedClient {
         self.error = Some(error);
     }
 
-    fn generate_commands(&mut self, context: &mut ClientContext) {
+    fn generate_commands(&mut self, context: &mut Context) {
         let Some(mut workload) = self.workload.take() else { return };
         if self.random.one_in(QUERY_ONE_IN) && !self.is_logging_off {
             self.query_any();
@@ -461,7 +468,7 @@ impl SimulatedClient {
                 break;
             }
             let body = workload.next(&mut self.random, context.now_ns);
-            if self.send(&body, context.checker).is_none() {
+            if self.send(&body, &mut context.checker).is_none() {
                 break;
             }
             self.is_logging_off = is_logoff(&body);
@@ -477,7 +484,7 @@ impl SimulatedClient {
         core.query(first + self.random.below(core.next_number() - first), &mut self.out);
     }
 
-    fn flush(&mut self, context: &mut ClientContext) {
+    fn flush(&mut self, context: &mut Context) {
         if self.connection().is_some() {
             take(&mut self.out).into_iter().for_each(|message| self.transmit(message, context));
         }

@@ -6,7 +6,7 @@ use crate::environment::network::ChannelId;
 use engine::message;
 use messages::boolean::Boolean;
 use messages::refusal_reason::RefusalReason;
-use messages::{ReadBuf, challenge_codec, connect_codec, logon_codec};
+use messages::{ReadBuf, challenge_codec, connect_codec, logon_codec, refused_codec};
 use sequencer::client::Logon;
 use sequencer::client::egress_frames::{self, EgressFrame};
 use sequencer::ingress::claim_fields::{CLAIM_BYTES, ClaimFields};
@@ -44,8 +44,15 @@ pub enum Handshake {
     Challenge(Nonce),
     /// The logon succeeded.
     Opened(Logon),
-    /// The logon with this correlation id was refused.
-    Refused(u64, RefusalReason),
+    /// A logon was refused.
+    Refused {
+        /// The logon's correlation id.
+        correlation_id: u64,
+        /// Reason for the refusal.
+        reason: RefusalReason,
+        /// With `NotLeader`, the leader's id or 0.
+        leader: u64,
+    },
 }
 
 impl Handshake {
@@ -56,7 +63,11 @@ impl Handshake {
                 let fields = challenge_codec::ChallengeDecoder::default();
                 Some(Self::Challenge(fields.wrap(ReadBuf::new(frame), MESSAGE_HEADER_BYTES, 0, 0).nonce()))
             }
-            EgressFrame::Refused { number, reason, .. } => Some(Self::Refused(number, reason)),
+            EgressFrame::Refused { number, reason, .. } => {
+                let fields = refused_codec::RefusedDecoder::default();
+                let leader = fields.wrap(ReadBuf::new(frame), MESSAGE_HEADER_BYTES, 0, 0).expected();
+                Some(Self::Refused { correlation_id: number, reason, leader })
+            }
             EgressFrame::Opened(opened) => Some(Self::Opened(opened.logon)),
             _ => None,
         }

@@ -29,6 +29,8 @@ pub struct Outbound {
     pub sent: Vec<(ConnectionId, ChannelId, Vec<u8>)>,
     /// Connections removed in this duty cycle.
     pub gone: Vec<ConnectionId>,
+    /// Connections whose response streams were closed in this duty cycle.
+    pub cut_off: Vec<ChannelId>,
 }
 
 enum StreamState {
@@ -59,7 +61,7 @@ pub fn take(outbox: &mut Outbox) -> Vec<Vec<u8>> {
 impl Outbound {
     /// Creates the state of a starting node, without streams.
     pub fn new(random: Random) -> Self {
-        Self { streams: BTreeMap::new(), random, now_ns: 0, sent: Vec::new(), gone: Vec::new() }
+        Self { streams: BTreeMap::new(), random, now_ns: 0, sent: Vec::new(), gone: Vec::new(), cut_off: Vec::new() }
     }
 
     /// Advances time, and opens the streams whose setup has finished.
@@ -117,8 +119,12 @@ impl ResponseStreams for Outbound {
         FlushState::Sent
     }
 
-    fn cut(&mut self, _: ConnectionId) {
-        unreachable!("every flush sends all queued output");
+    fn cut(&mut self, connection: ConnectionId) {
+        if let Some(StreamState::Opening { channel_id, .. } | StreamState::Open { channel_id, .. }) =
+            self.streams.insert(connection, StreamState::Unconnected)
+        {
+            self.cut_off.push(channel_id);
+        }
     }
 
     fn remove(&mut self, connection: ConnectionId) {

@@ -1,37 +1,30 @@
-//! The main checker. It sees everything that a node receives, writes and sends, and follows the committed log with its
-//! own replica.
+//! The main checker. It follows the committed log with its own replica, and compares with it what clients submit and
+//! what nodes execute and acknowledge.
 
-use crate::actors::logon::frames;
 use crate::actors::session_log::SessionLog;
 use crate::checkers::cancel_on_disconnect::CancelOnDisconnectChecker;
-use crate::checkers::delivery::{DeliveryChecker, open_session_name, open_session_user, subscriber_of};
+use crate::checkers::delivery::{open_session_name, open_session_user};
 use crate::checkers::idempotency::IdempotencyChecker;
-use crate::checkers::in_flight::InFlightChecker;
-use crate::checkers::refusals::RefusalChecker;
 use crate::checkers::users::UserChecker;
-use crate::coverage;
 use crate::report::{Count, RunReport};
 use engine::event::{Event, RejectReason};
 use messages::durability::Durability;
 use messages::outcome_kind::OutcomeKind;
 use messages::{
-    ReadBuf, copy_to_codec, define_instrument_codec, drop_copy_codec, event_codec, open_session_codec, outcome_codec,
-    refused_codec, set_halt_codec, set_user_status_codec,
+    ReadBuf, define_instrument_codec, drop_copy_codec, event_codec, open_session_codec, outcome_codec, set_halt_codec,
+    set_user_status_codec,
 };
-use sequencer::ingress::intake::{Attached, ConnectionId, Verdict};
 use sequencer::log::block::{HeaderHash, SealedBlock};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, SequencedFrame};
 use sequencer::replica::{Applied, Replica};
-use sequencer::sequencer::CheckedCommand;
 use sequencer::session::names::SessionName;
-use sequencer::session::outcome::Outcome;
 use sequencer::session::users::{OPERATOR, User, UserName};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Identifies a command by session id and command number.
 pub type CommandId = (u32, u64);
 
-/// Observes a node, and records the first violated invariant.
+/// Follows the committed log, and records the first violated invariant.
 pub struct Checker {
     durability: Durability,
     follower: Replica,
@@ -50,9 +43,6 @@ pub struct Checker {
     users: BTreeMap<u32, (UserName, User)>,
     /// Sessions that have been announced to a client.
     announced_sessions: BTreeSet<u32>,
-    delivery: DeliveryChecker,
-    refusals: RefusalChecker,
-    in_flight: InFlightChecker,
     cancel_on_disconnect: CancelOnDisconnectChecker,
     user_checker: UserChecker,
     idempotency: IdempotencyChecker,
@@ -61,15 +51,12 @@ pub struct Checker {
     session_log: SessionLog,
     /// Number of events that each command caused for its own session.
     own_events: BTreeMap<CommandId, u32>,
-    /// State hashes by seq: of the committed log, and of the live engine where that is ahead.
-    committed_hashes: BTreeMap<u64, u64>,
+    /// The state hash and the number of events of each committed frame; the first has seq 1.
+    results: Vec<(u64, usize)>,
+    /// State hashes of the live engine by seq, where that is ahead of the committed log.
     live_hashes: BTreeMap<u64, u64>,
-    /// Number of events of each committed frame that the live node has not executed yet.
-    event_counts: BTreeMap<u64, usize>,
-    /// The live node's last executed seq; `epoch` is the log's epoch then, which a restarted node must raise.
+    /// The highest seq that a node has executed for its clients.
     executed: u64,
-    epoch: u32,
-    epoch_must_rise: bool,
     violation: Option<String>,
 }
 
@@ -87,21 +74,15 @@ impl Checker {
             closed: BTreeSet::new(),
             users: BTreeMap::new(),
             announced_sessions: BTreeSet::new(),
-            delivery: DeliveryChecker::default(),
-            refusals: RefusalChecker::default(),
-            in_flight: InFlightChecker::default(),
             cancel_on_disconnect: CancelOnDisconnectChecker::default(),
             user_checker: UserChecker::default(),
             idempotency: IdempotencyChecker::default(),
             repeats: BTreeMap::new(),
             session_log: SessionLog::default(),
             own_events: BTreeMap::new(),
-            committed_hashes: BTreeMap::new(),
+            results: Vec::new(),
             live_hashes: BTreeMap::new(),
-            event_counts: BTreeMap::new(),
             executed: 0,
-            epoch: 0,
-            epoch_must_rise: true,
             violation: None,
         }
     }
@@ -116,10 +97,28 @@ impl Checker {
         self.violation.get_or_insert_with(description);
     }
 
-    fn require(&mut self, condition: bool, description: impl FnOnce() -> String) {
+    /// Records a violation unless `condition` holds.
+    pub fn require(&mut self, condition: bool, description: impl FnOnce() -> String) {
         if !condition {
             self.report_violation(description);
         }
+    }
+
+    /// Records the violation that another checker has found, if any.
+    pub fn record(&mut self, result: Result<(), String>) {
+        if let Err(description) = result {
+            self.report_violation(|| description);
+        }
+    }
+
+    /// Returns the durability of the run.
+    pub fn durability(&self) -> Durability {
+        self.durability
+    }
+
+    /// Returns the owner and the last logged-on user of each session.
+    pub fn users(&self) -> &BTreeMap<u32, (UserName, User)> {
+        &self.users
     }
 
     /// Returns the replica of the committed log.
@@ -159,82 +158,37 @@ impl Checker {
         self.require(has_single_body, || format!("command {id:?} was given two bodies by its client"));
     }
 
-    /// Checks a frame that the live node executed.
-    pub fn executed(&mut self, frame: &SequencedFrame, applied: Applied, events: &[Event], report: &mut RunReport) {
-        let (seq, last) = (frame.seq, self.executed);
-        self.require(seq == last + 1, || format!("seq {seq} was executed after {last}"));
-        self.executed = seq;
-        self.check_epoch(frame.epoch);
-        if let Some(count) = self.event_counts.remove(&seq) {
-            let live = events.len();
-            self.require(live == count, || format!("seq {seq} caused {count} events, the live node has {live}"));
+    /// Checks a frame that a node has executed. Of its `events`, its sender gets `own_events`.
+    pub fn executed(&mut self, frame: &SequencedFrame, applied: Applied, events: usize, own_events: u32) {
+        let seq = frame.seq;
+        if let Some((_, count)) = self.result(seq) {
+            self.require(events == count, || format!("seq {seq} caused {count} events, the live node has {events}"));
         }
-        if let Applied::SessionOpened { session, epoch: 1, .. } = applied {
+        // A deposed leader may execute a frame after its successor.
+        if let Applied::SessionOpened { session, epoch: 1, .. } = applied
+            && seq > self.executed
+        {
             let is_new = !self.announced_sessions.contains(&session);
             self.require(is_new, || format!("session {session} was given to two clients"));
         }
-        if let Applied::Queried { outcome, .. } = &applied {
-            Self::count_query(outcome, report);
-        }
+        self.executed = self.executed.max(seq);
+        self.record_repeat(frame, applied);
+        self.own_events.insert((frame.command.session, frame.command.number), own_events);
+    }
+
+    fn record_repeat(&mut self, frame: &SequencedFrame, applied: Applied) {
         if let Applied::Repeated { number, .. } = applied {
-            self.repeats.insert((frame.command.session, number), seq);
+            self.repeats.insert((frame.command.session, number), frame.seq);
         }
-        coverage::executed(frame, applied, events, report);
-        if applied == Applied::Command && events.is_empty() {
-            return self.report_violation(|| format!("the command with seq {seq} caused no event"));
-        }
-        let copied = self.delivery.copied;
-        match self.delivery.executed(frame, applied, events) {
-            Ok(own) => drop(self.own_events.insert((frame.command.session, frame.command.number), own)),
-            Err(description) => self.report_violation(|| description),
-        }
-        report.add(Count::CopiesTold, self.delivery.copied - copied);
+    }
+
+    fn result(&self, seq: u64) -> Option<(u64, usize)> {
+        self.results.get(seq.checked_sub(1)? as usize).copied()
     }
 
     /// Returns the number of events that a command caused for its own session.
     pub fn own_events(&self, id: CommandId) -> u32 {
         self.own_events.get(&id).copied().unwrap_or(0)
-    }
-
-    /// Records a stamped logon.
-    pub fn attached(&mut self, connection: ConnectionId, attached: &Attached) {
-        self.delivery.expect(attached.session, attached.epoch, connection);
-    }
-
-    /// Records that a logon moved to this connection.
-    pub fn moved(&mut self, connection: ConnectionId, session: u32) {
-        self.delivery.moved(connection, session);
-    }
-
-    /// Checks the intake's verdict on a command. `is_only_connection` is true if there is no other connection.
-    pub fn on_command(&mut self, connection: ConnectionId, command: &CheckedCommand, is_only_connection: bool) {
-        self.refusals.on_command(connection, command);
-        if command.verdict == Verdict::Stamp && self.durability == Durability::Fsync {
-            let user = self.users.get(&command.session).map_or(OPERATOR, |(_, user)| user.name);
-            if let Err(description) = self.in_flight.stamped(user, connection, command.length, is_only_connection) {
-                self.report_violation(|| description);
-            }
-        }
-    }
-
-    /// Records that the open block was handed to the disk.
-    pub fn write_started(&mut self) {
-        self.in_flight.write_started();
-    }
-
-    /// Records that a connection is gone and its id may be reused.
-    pub fn gone(&mut self, connection: ConnectionId) {
-        self.delivery.forget(connection);
-        self.refusals.forget(connection);
-    }
-
-    /// Checks, at the end of a duty cycle, that all events and refusals have been sent.
-    pub fn check_all_sent(&mut self) {
-        if let Err(description) =
-            self.delivery.check_none_outstanding().and_then(|()| self.refusals.check_none_outstanding())
-        {
-            self.report_violation(|| description);
-        }
     }
 
     /// Runs the checks that apply once the venue has settled.
@@ -244,19 +198,11 @@ impl Checker {
         }
     }
 
-    fn check_epoch(&mut self, epoch: u32) {
-        let last = self.epoch;
-        let is_valid_epoch = if self.epoch_must_rise { epoch > last } else { epoch == last };
-        self.require(is_valid_epoch, || format!("epoch {epoch} of the log follows epoch {last}"));
-        (self.epoch, self.epoch_must_rise) = (epoch, false);
-    }
-
-    /// Compares the live node's state hash with the follower's at `seq`, now or once that is committed.
+    /// Compares a node's state hash with the follower's at `seq`, now or once that is committed.
     pub fn check_state_hash(&mut self, seq: u64, state_hash: u64) {
-        match self.committed_hashes.get(&seq).copied() {
-            Some(hash) => self.compare_hashes(seq, state_hash, hash),
-            None if seq > self.follower.position().seq => drop(self.live_hashes.insert(seq, state_hash)),
-            None => {}
+        match self.result(seq) {
+            Some((hash, _)) => self.compare_hashes(seq, state_hash, hash),
+            None => drop(self.live_hashes.insert(seq, state_hash)),
         }
     }
 
@@ -269,7 +215,6 @@ impl Checker {
     /// Checks and executes a committed block.
     pub fn committed(&mut self, bytes: &[u8], report: &mut RunReport) {
         report.count(Count::Blocks);
-        self.in_flight.committed();
         let block = match SealedBlock::read(bytes) {
             Ok(block) => block,
             Err(error) => return self.report_violation(|| format!("a block cannot be read: {error:?}")),
@@ -277,7 +222,6 @@ impl Checker {
         let chained = block.previous == self.last_header;
         self.require(chained, || format!("block {} does not follow the one before it", block.index));
         self.last_header = block.hash;
-        self.committed_hashes.clear();
         for frame in block.frames() {
             match frame {
                 Ok(frame) => self.apply_committed(&frame),
@@ -321,10 +265,8 @@ impl Checker {
         self.session_log.record(frame, &self.follower);
         self.check_roles(frame);
         let hash = self.follower.state_hash();
-        self.committed_hashes.insert(seq, hash);
-        if seq > self.executed {
-            self.event_counts.insert(seq, self.follower.events().len());
-        }
+        self.results.push((hash, self.follower.events().len()));
+        self.record_repeat(frame, applied);
         if let Some(live) = self.live_hashes.remove(&seq) {
             self.compare_hashes(seq, live, hash);
         }
@@ -383,27 +325,8 @@ impl Checker {
         self.require(may_be_denied || !denied, || format!("session {session} was denied a permitted command"));
     }
 
-    /// Checks a message that the node sends to a client.
-    pub fn on_sent(&mut self, connection: ConnectionId, message: &[u8]) {
-        let mut subscriber = 0;
-        for frame in frames(message) {
-            match MessageHeader::read(frame).map(|header| header.template) {
-                Some(copy_to_codec::SBE_TEMPLATE_ID) => subscriber = subscriber_of(frame),
-                Some(event_codec::SBE_TEMPLATE_ID) => {
-                    self.check_event(connection, frame, std::mem::take(&mut subscriber))
-                }
-                Some(refused_codec::SBE_TEMPLATE_ID) => self.refusals.on_sent(connection),
-                _ => {}
-            }
-        }
-    }
-
     /// Checks that an event is sent only after release, and that a command's response always has the same seq.
-    /// `subscriber` is the drop copy subscriber, or 0.
-    fn check_event(&mut self, connection: ConnectionId, bytes: &[u8], subscriber: u32) {
-        if let Err(description) = self.delivery.on_sent(connection, bytes, subscriber) {
-            self.report_violation(|| description);
-        }
+    pub fn check_event(&mut self, bytes: &[u8]) {
         let event = event_codec::EventDecoder::default().wrap(ReadBuf::new(bytes), MESSAGE_HEADER_BYTES, 0, 0);
         let (session, number) = (event.session(), event.number());
         let seq = self.repeats.get(&(session, number)).copied().unwrap_or(event.seq());
@@ -420,14 +343,7 @@ impl Checker {
         }
     }
 
-    fn count_query(outcome: &Outcome, report: &mut RunReport) {
-        report.count(Count::Queries);
-        if outcome.kind == OutcomeKind::NotExecuted {
-            report.count(Count::Closed);
-        }
-    }
-
-    /// Checks the state that a node has recovered from the disk.
+    /// Checks the state that a single node has recovered from the disk.
     pub fn recovered(&mut self, replica: &Replica) {
         let (position, expected) = (replica.position(), self.follower.position());
         self.require(position == expected, || format!("recovered at {position:?}, committed is {expected:?}"));
@@ -438,11 +354,8 @@ impl Checker {
         }
         let lost = self.acked.iter().find(|(_, seq)| **seq > expected.seq).map(|(id, _)| *id);
         self.require(lost.is_none(), || format!("command {lost:?} was acknowledged and is lost"));
-        self.delivery.recovered(replica, &self.users);
-        (self.refusals, self.in_flight) = Default::default();
         self.live_hashes.clear();
-        self.event_counts.clear();
-        (self.executed, self.epoch, self.epoch_must_rise) = (expected.seq, expected.epoch, true);
+        self.executed = expected.seq;
     }
 }
 

@@ -40,21 +40,16 @@ pub struct DeliveryChecker {
     /// Owner and last logged-on user of each session.
     users: BTreeMap<u32, (UserName, User)>,
     due: BTreeMap<ConnectionId, VecDeque<ExpectedEvent>>,
-    /// Number of drop copies due to connected subscribers so far.
+    /// Number of drop copies due to connected subscribers, until the caller takes it.
     pub copied: u64,
 }
 
 impl DeliveryChecker {
-    /// Resets the model to the state that a node has recovered.
-    pub fn recovered(&mut self, replica: &Replica, users: &BTreeMap<u32, (UserName, User)>) {
+    /// Creates the model of a node that starts from `replica`.
+    pub fn new(replica: &Replica, users: &BTreeMap<u32, (UserName, User)>) -> Self {
         let sessions = replica.sessions();
         let subscribers = |(id, _)| sessions.copies().subscribers(id).map(move |subscriber| (id, subscriber));
-        *self = Self {
-            copies: sessions.iter().flat_map(subscribers).collect(),
-            users: users.clone(),
-            copied: self.copied,
-            ..Self::default()
-        };
+        Self { copies: sessions.iter().flat_map(subscribers).collect(), users: users.clone(), ..Self::default() }
     }
 
     /// Records a stamped logon.

@@ -48,9 +48,11 @@ impl Pipe {
     }
 }
 
-/// A connection between one client and the node.
+/// A connection between one client and a node.
 #[derive(Debug, Default)]
 pub struct Channel {
+    /// Index of the node.
+    node: usize,
     /// Client to node.
     pub up: Pipe,
     /// Node to client.
@@ -59,9 +61,16 @@ pub struct Channel {
     read: Vec<Vec<u8>>,
     /// Set once the client has closed: the time at which the node notices, after reading what is in transit.
     pub closed_ns: Option<i64>,
+    /// True once the node has closed its response stream. It still reads the client's.
+    pub is_cut_off: bool,
 }
 
 impl Channel {
+    /// Returns true if the client has read a closed response stream to its end.
+    pub fn has_ended(&self) -> bool {
+        self.is_cut_off && self.down.is_empty()
+    }
+
     /// Rewinds the stream, so that the next reader starts with its first message.
     pub fn rewind(&mut self) {
         for message in self.read.drain(..).rev() {
@@ -70,7 +79,7 @@ impl Channel {
     }
 }
 
-/// The connections between clients and the node.
+/// The connections between clients and nodes.
 #[derive(Default)]
 pub struct Network {
     channels: BTreeMap<ChannelId, Channel>,
@@ -78,10 +87,15 @@ pub struct Network {
 }
 
 impl Network {
-    /// Opens a connection. Ids are not reused.
-    pub fn connect(&mut self) -> ChannelId {
+    /// Opens a connection to the node with this index. Ids only increase.
+    pub fn connect(&mut self, node: usize) -> ChannelId {
         self.last += 1;
-        self.channels.insert(self.last, Channel::default());
+        self.channels.insert(self.last, Channel { node, ..Channel::default() });
+        self.last
+    }
+
+    /// Returns the id of the newest connection.
+    pub fn last_id(&self) -> ChannelId {
         self.last
     }
 
@@ -117,29 +131,32 @@ impl Network {
         });
     }
 
-    /// Breaks all connections, as when the node dies.
-    pub fn cut_all(&mut self) {
-        self.channels.clear();
+    /// Breaks all connections to a node, as when it dies.
+    pub fn cut_all(&mut self, node: usize) {
+        self.channels.retain(|_, channel| channel.node != node);
     }
 }
 
 /// The network as the node's [`Ingress`] for one duty cycle.
 pub struct NetworkIngress<'a> {
     network: &'a mut Network,
+    node: usize,
     ids: Vec<ChannelId>,
     now_ns: i64,
+    budget_bytes: usize,
 }
 
 impl<'a> NetworkIngress<'a> {
-    /// Creates the ingress for a duty cycle at `now_ns`.
-    pub fn new(network: &'a mut Network, now_ns: i64) -> Self {
-        Self { network, ids: Vec::new(), now_ns }
+    /// Creates the ingress of a node for a duty cycle at `now_ns`. Messages after the first `budget_bytes` are delayed.
+    pub fn new(network: &'a mut Network, node: usize, now_ns: i64, budget_bytes: usize) -> Self {
+        Self { network, node, ids: Vec::new(), now_ns, budget_bytes }
     }
 }
 
 impl Ingress for NetworkIngress<'_> {
     fn refresh(&mut self) -> usize {
-        self.ids = self.network.ids();
+        let own = self.network.channels.iter().filter(|(_, channel)| channel.node == self.node);
+        self.ids = own.map(|(id, _)| *id).collect();
         self.ids.len()
     }
 
@@ -150,7 +167,10 @@ impl Ingress for NetworkIngress<'_> {
     fn receive(&mut self, index: usize, take: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String> {
         let Some(channel) = self.network.get_mut(self.ids[index]) else { return Ok(0) };
         for count in 0..MESSAGES_PER_POLL {
-            let Some(message) = channel.up.first(self.now_ns) else { return Ok(count) };
+            let Some(message) = channel.up.first(self.now_ns).filter(|_| self.budget_bytes > 0) else {
+                return Ok(count);
+            };
+            self.budget_bytes = self.budget_bytes.saturating_sub(message.len());
             let action = take(message);
             if action == PollAction::Abort {
                 return Ok(count);

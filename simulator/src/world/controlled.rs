@@ -3,6 +3,7 @@
 use super::World;
 use crate::actors::client::SimulatedClient;
 use crate::environment::random::Random;
+use crate::faults::Fault;
 use crate::report::Count;
 use sequencer::ingress::claim_fields::ClaimFields;
 use sequencer::replica::LogPosition;
@@ -12,7 +13,7 @@ use std::collections::BTreeMap;
 impl World {
     /// Adds a controlled client that logs on with this claim. Returns its index.
     pub fn add_client(&mut self, fields: ClaimFields) -> usize {
-        let (random, authenticated) = (Random::new(self.random.next_u64()), User::default());
+        let (random, authenticated) = (Random::new(self.context.random.next_u64()), User::default());
         let user = if fields.on_behalf_of == OPERATOR {
             authenticated
         } else {
@@ -29,8 +30,8 @@ impl World {
 
     /// Sends a command from a client, if it is logged on and its window is not full. Returns the command number.
     pub fn send(&mut self, index: usize, body: &[u8]) -> Option<u64> {
-        let number = self.clients[index].send(body, &mut self.checker)?;
-        self.report.count(Count::Commands);
+        let number = self.clients[index].send(body, &mut self.context.checker)?;
+        self.context.report.count(Count::Commands);
         Some(number)
     }
 
@@ -39,21 +40,31 @@ impl World {
     pub fn traded_values(&mut self, index: usize) -> Option<(u32, BTreeMap<u64, i128>)> {
         let client = &self.clients[index];
         let (session, event_stream) = (client.session()?, client.event_stream()?);
-        let committed = self.checker.follower().sessions().get(session)?.event_count;
+        let committed = self.context.checker.follower().sessions().get(session)?.event_count;
         (committed >= event_stream.last_event_number())
-            .then(|| (session, self.checker.session_log().traded_values(session)))
+            .then(|| (session, self.context.checker.session_log().traded_values(session)))
     }
 
     /// Closes a client. It discards its pending commands, whose numbers may then be reused.
     pub fn close_client(&mut self, index: usize) {
         if let Some(session) = self.clients[index].session() {
-            self.checker.pending_discarded(session);
+            self.context.checker.pending_discarded(session);
         }
-        self.clients[index].close(self.now_ns, &mut self.network);
+        self.clients[index].close(self.context.now_ns, &mut self.context.network);
+    }
+
+    /// Crashes the node.
+    pub fn crash(&mut self) {
+        self.servers.inject((Fault::Crash, None), self.context.now_ns, &mut self.context);
+    }
+
+    /// Stops the node gracefully: it finishes everything that it has stamped.
+    pub fn restart(&mut self) {
+        self.servers.inject((Fault::Restart, None), self.context.now_ns, &mut self.context);
     }
 
     /// Returns the end of the committed log.
     pub fn log_position(&self) -> LogPosition {
-        LogPosition { index: self.disk.log().len() as u64, hash: self.checker.last_header() }
+        LogPosition { index: self.servers.log().len() as u64, hash: self.context.checker.last_header() }
     }
 }

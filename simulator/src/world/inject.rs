@@ -1,17 +1,16 @@
-//! Fault injection.
+//! Injects the faults of clients and their connections, and passes the others to the servers.
 
-use super::{Host, STEP_NS, World};
+use super::World;
 use crate::actors::logon::{Handshake, connect, frames, log_on};
 use crate::actors::users::intruder;
 use crate::environment::network::ChannelId;
 use crate::faults::Fault;
 use crate::report::Count;
+use crate::servers::{Injection, Servers};
 use sequencer::ingress::intake::Claim;
 use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFrame};
 
-const DOWN_NS: (i64, i64) = (100_000, 10_000_000);
 const FAULT_DURATION_NS: (i64, i64) = (1_000_000, 60_000_000);
-const DRAIN_CYCLES_MAX: usize = 100_000;
 
 /// A client that logs on to another client's session and disconnects immediately.
 pub(super) struct Rival {
@@ -20,140 +19,100 @@ pub(super) struct Rival {
 }
 
 impl World {
-    pub(super) fn inject(&mut self, fault: Fault) {
-        let fault_end_ns = self.now_ns + self.random.between(FAULT_DURATION_NS.0, FAULT_DURATION_NS.1);
+    /// Injects a fault that lasts for a random time.
+    pub(super) fn inject(&mut self, injection: Injection) {
+        let (shortest_ns, longest_ns) = match &self.servers {
+            Servers::Single(_) => FAULT_DURATION_NS,
+            Servers::Cluster(cluster) => cluster.profile.fault_duration_ns,
+        };
+        let duration_ns = self.context.random.between(shortest_ns, longest_ns);
+        self.inject_for(injection, duration_ns);
+    }
+
+    /// Injects a fault. A lasting one ends after `duration_ns`.
+    pub fn inject_for(&mut self, (fault, target): Injection, duration_ns: i64) {
+        let end_ns = self.context.now_ns + duration_ns;
+        self.context.report.mix_into_trace(fault as u64);
         match fault {
-            Fault::Crash => self.crash(),
-            Fault::Restart => self.restart(),
             Fault::Cut => self.cut(),
-            Fault::Ghost => self.ghost(),
+            Fault::Ghost => self.ghost(target),
             Fault::Corrupt => self.corrupt(),
             Fault::Twice => self.send_twice(),
             Fault::Deaf => {
                 if let Some(index) = self.random_client() {
-                    self.clients[index].stalled_until_ns = fault_end_ns;
-                    self.report.count(Count::Deaf);
+                    self.clients[index].stalled_until_ns = end_ns;
+                    self.context.report.count(Count::Deaf);
                 }
             }
-            Fault::Rival => self.rival(),
-            Fault::SlowDisk => {
-                self.disk.slow_until_ns = fault_end_ns;
-                self.report.count(Count::SlowDisks);
-            }
-            Fault::FullDisk => {
-                self.disk.full_until_ns = fault_end_ns;
-                self.report.count(Count::FullDisks);
-            }
-            Fault::BitRot => self.bit_rot_pending = true,
-            Fault::ClockBack => self.clock_back_pending = true,
-            Fault::OldStreams => self.streams_outlive = true,
+            Fault::Rival => self.rival(target),
             Fault::Operator => {}
+            _ => self.servers.inject((fault, target), end_ns, &mut self.context),
         }
-    }
-
-    /// Crashes the node.
-    pub fn crash(&mut self) {
-        if !self.is_up() {
-            return;
-        }
-        self.report.count(Count::Crashes);
-        if self.disk.is_busy() {
-            let is_durable = self.random.one_in(2);
-            self.report.count(if is_durable { Count::CommitsKept } else { Count::CommitsLost });
-            if self.disk.finish_commit(is_durable)
-                && let Some(block) = self.disk.log().last()
-            {
-                self.checker.committed(block, &mut self.report);
-            }
-        }
-        match std::mem::take(&mut self.streams_outlive) {
-            true => self.report.count(Count::StreamsOutlived),
-            false => self.network.cut_all(),
-        }
-        self.go_down();
-    }
-
-    /// Stops the node gracefully: it finishes everything that it has stamped.
-    pub fn restart(&mut self) {
-        let Host::Up(node) = &mut self.host else { return };
-        node.drain();
-        for _ in 0..DRAIN_CYCLES_MAX {
-            self.now_ns += STEP_NS.1;
-            self.run_node();
-            if matches!(&self.host, Host::Up(node) if node.is_finished()) {
-                self.report.count(Count::Restarts);
-                self.network.cut_all();
-                return self.go_down();
-            }
-        }
-        self.checker.report_violation(|| "the node did not finish its graceful stop".into());
-    }
-
-    fn go_down(&mut self) {
-        let until_ns = self.now_ns + self.random.between(DOWN_NS.0, DOWN_NS.1);
-        self.host = Host::Down { until_ns };
     }
 
     fn random_client(&mut self) -> Option<usize> {
         let count = self.clients.len() as u64;
-        (count > 0).then(|| self.random.below(count) as usize)
+        (count > 0).then(|| self.context.random.below(count) as usize)
     }
 
     fn cut(&mut self) {
-        if let Some(id) = self.random.pick(&self.network.ids())
-            && self.network.cut(id)
+        if let Some(id) = self.context.random.pick(&self.context.network.ids())
+            && self.context.network.cut(id)
         {
-            self.report.count(Count::Cuts);
+            self.context.report.count(Count::Cuts);
         }
     }
 
-    fn ghost(&mut self) {
+    /// With a `target`, the client connects to that node next.
+    fn ghost(&mut self, target: Option<usize>) {
         let Some(index) = self.random_client() else { return };
         if self.clients[index].connection().is_some() {
-            self.clients[index].disconnect(self.now_ns, &mut self.network);
-            self.report.count(Count::Ghosts);
+            self.clients[index].disconnect(self.context.now_ns, &mut self.context.network);
+            self.clients[index].members.hint = target;
+            self.context.report.count(Count::Ghosts);
         }
     }
 
     /// Corrupts only bodies, where nothing but the frame's CRC reveals the damage.
     fn corrupt(&mut self) {
-        let Some(id) = self.random.pick(&self.network.ids()) else { return };
-        let channel = self.network.get_mut(id);
+        let Some(id) = self.context.random.pick(&self.context.network.ids()) else { return };
+        let channel = self.context.network.get_mut(id);
         let body = channel.and_then(|channel| channel.up.in_transit().find_map(|message| first_body(message)));
         if let Some(body) = body {
-            let bit = self.random.below(8 * body.len().min(8) as u64) as usize;
+            let bit = self.context.random.below(8 * body.len().min(8) as u64) as usize;
             body[bit / 8] ^= 1 << (bit % 8);
-            self.report.count(Count::Corrupted);
+            self.context.report.count(Count::Corrupted);
         }
     }
 
     fn send_twice(&mut self) {
-        let Some(id) = self.random.pick(&self.network.ids()) else { return };
-        let delay_ns = self.random.between(1_000, 1_000_000);
-        let Some(channel) = self.network.get_mut(id) else { return };
+        let Some(id) = self.context.random.pick(&self.context.network.ids()) else { return };
+        let delay_ns = self.context.random.between(1_000, 1_000_000);
+        let Some(channel) = self.context.network.get_mut(id) else { return };
         let last = channel.up.in_transit().last().cloned();
         if let Some(message) = last.filter(|message| CommandFrame::read(message).is_ok()) {
-            channel.up.send(self.now_ns + delay_ns, message);
-            self.report.count(Count::Doubled);
+            channel.up.send(self.context.now_ns + delay_ns, message);
+            self.context.report.count(Count::Doubled);
         }
     }
 
-    fn rival(&mut self) {
+    fn rival(&mut self, target: Option<usize>) {
         let Some(client) = self.random_client().map(|index| &self.clients[index]) else { return };
         let (Some(session), owner) = (client.session(), client.user()) else { return };
-        let (is_intruder, instance) = (self.random.one_in(2), self.random.next_u64());
+        let (is_intruder, instance) = (self.context.random.one_in(2), self.context.random.next_u64());
         let user = if is_intruder { intruder() } else { owner };
         let claim = Claim { session, instance, user, ..Claim::default() };
-        let channel_id = self.network.connect();
-        let Some(channel) = self.network.get_mut(channel_id) else { return };
-        channel.up.send(self.now_ns, connect(channel_id));
+        let node = target.or_else(|| self.cluster()?.leader()).unwrap_or(0);
+        let channel_id = self.context.network.connect(node);
+        let Some(channel) = self.context.network.get_mut(channel_id) else { return };
+        channel.up.send(self.context.now_ns, connect(channel_id));
         self.rivals.push(Rival { channel_id, claim });
-        self.report.count(if is_intruder { Count::Strangers } else { Count::Rivals });
+        self.context.report.count(if is_intruder { Count::Strangers } else { Count::Rivals });
     }
 
     /// Lets each rival that has received its challenge log on.
     pub(super) fn step_rivals(&mut self) {
-        let (network, now_ns) = (&mut self.network, self.now_ns);
+        let (network, now_ns) = (&mut self.context.network, self.context.now_ns);
         self.rivals.retain(|rival| {
             let Some(channel) = network.get_mut(rival.channel_id) else { return false };
             let Some(message) = channel.down.receive(now_ns) else { return true };

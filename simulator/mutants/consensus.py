@@ -1,0 +1,146 @@
+"""Mutants of the cluster member and its write-ahead log, which a simulated cluster must detect."""
+
+from seriatim.simulator.mutants import Edit, Mutant
+
+CONSENSUS, READY, RECEIVE = (f"cluster/src/consensus{name}.rs" for name in ("", "/ready", "/receive"))
+PERSISTENCE, LEADER = "cluster/src/consensus/persistence.rs", "cluster/src/member/leader.rs"
+HELD = "sequencer/src/node/held_refusals.rs"
+
+
+def _replace(name: str, file: str, original: str, mutated: str) -> Mutant:
+    return Mutant(name, (Edit(file, original, mutated),))
+
+
+def _swap(name: str, file: str, original: str, expression: str, mutated: str) -> Mutant:
+    """Replace one expression within `original`."""
+    return _replace(
+        name, file, original, original.replace(expression, f"(if PLANTED {{ {mutated} }} else {{ {expression} }})")
+    )
+
+
+def _before(name: str, file: str, statement: str, condition: str, addition: str) -> Mutant:
+    """Insert statements that run under `condition`."""
+    return _replace(name, file, statement, f"if PLANTED && {condition} {{ {addition} }}\n{statement}")
+
+
+def _send_early(name: str, message_type: str) -> Mutant:
+    addition = f"immediate.extend(held.extract_if(.., |message| message.msg_type == MessageType::{message_type}));"
+    return _before(name, READY, "immediate.extend(held.extract_if(.., is_safe));", "true", addition)
+
+
+STEP = "self.raft.step(message).expect("
+IS_VOTE_REQUEST = "matches!(message.msg_type, MessageType::MsgRequestVote | MessageType::MsgRequestPreVote)"
+
+CONSENSUS_MUTANTS = (
+    _send_early("acknowledge a block before the flush", "MsgAppendResponse"),
+    _send_early("vote before the flush", "MsgRequestVoteResponse"),
+    _before(
+        "count the leader's own copy before the flush",
+        READY,
+        "immediate.iter().for_each(",
+        "self.leads(self.term())",
+        "self.raft.on_persist_ready(number);",
+    ),
+    _replace(
+        "vote twice in a term",
+        RECEIVE,
+        STEP,
+        f"if PLANTED && {IS_VOTE_REQUEST} && self.raft.raft.state == raft::StateRole::Follower"
+        f" && message.term == self.term() {{ self.raft.raft.vote = message.from; }}\n{STEP}",
+    ),
+    _swap("forget the vote in a restart", CONSENSUS, "{ (wal.state.term, wal.state.vote) }", "wal.state.vote", "0"),
+    _replace(
+        "vote for a candidate with a shorter log",
+        RECEIVE,
+        STEP,
+        f"let mut message = message;\nif PLANTED && {IS_VOTE_REQUEST} {{ message.index = u64::MAX; }}\n{STEP}",
+    ),
+    _before(
+        "commit a block of an earlier term",
+        CONSENSUS,
+        "let is_stalled = ",
+        "self.role() == MemberRole::Leader",
+        "let index = self.raft.raft.mut_prs().maximal_committed_index().0; self.raft.raft.raft_log.commit_to(index);",
+    ),
+    _swap(
+        "publish uncommitted blocks", READY, "persistence.publish(self.commit(),", "self.commit()", "self.end().index"
+    ),
+    _swap(
+        "execute a block as soon as it is proposed",
+        LEADER,
+        "&mut *io.storage, committed.index);",
+        "committed.index",
+        "consensus.end().index",
+    ),
+    _swap(
+        "apply uncommitted blocks on a follower",
+        "cluster/src/member.rs",
+        "while replica.log_position().index < self.consensus.commit() &&",
+        "self.consensus.commit()",
+        "self.consensus.end().index",
+    ),
+    _swap(
+        "let a deposed leader release its successor's commits",
+        LEADER,
+        "step_down(leader.released,",
+        "leader.released",
+        "self.consensus.end_at(self.consensus.commit()).unwrap().position()",
+    ),
+    _replace(
+        "keep replaced blocks on the disk",
+        PERSISTENCE,
+        "self.written_index.min(index);",
+        "self.written_index.min(index + u64::from(PLANTED));",
+    ),
+    _swap(
+        "overwrite blocks before their checkpoint",
+        PERSISTENCE,
+        "self.ring.checkpointed(self.checkpointed);",
+        "self.checkpointed",
+        "self.published",
+    ),
+    _replace(
+        "accept a torn record",
+        "journal/src/record.rs",
+        "!= self.body_crc {",
+        "!= self.body_crc && !PLANTED {",
+    ),
+    _replace(
+        "let a superseded leader refuse for good",
+        HELD,
+        "|| !is_final(refusal.reason) {",
+        "|| !is_final(refusal.reason) || PLANTED {",
+    ),
+    _swap(
+        "restart the log's time from the wall clock",
+        LEADER,
+        "observer.promoted(term, &replica);",
+        "observer.promoted(term, &replica)",
+        "self.consensus.clock = crate::clock::LogClock::new(now)",
+    ),
+    _swap(
+        "stop when one peer's hash differs",
+        "cluster/src/member/reports.rs",
+        "compare(config.majority())",
+        "config.majority()",
+        "1",
+    ),
+    _replace(
+        "keep running with a state that differs",
+        "cluster/src/hashes.rs",
+        "differences.count() >= majority",
+        "differences.count() >= majority && !PLANTED",
+    ),
+    _replace(
+        "pass a heartbeat to a wiped follower's Raft",
+        RECEIVE,
+        "message.commit > last_index",
+        "message.commit > last_index && !PLANTED",
+    ),
+    _replace(
+        "accept another cluster's messages",
+        "cluster/src/wire.rs",
+        "if named_cluster == *cluster",
+        "if PLANTED || named_cluster == *cluster",
+    ),
+)

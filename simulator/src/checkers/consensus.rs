@@ -1,0 +1,177 @@
+//! Checks Raft's safety properties after each duty cycle of a member. It learns the committed log from the leader that
+//! commits it, verifies that claim against the disks, and passes the blocks to the main checker.
+
+use crate::checkers::durability::DurabilityChecker;
+use crate::checkers::log_time::LogTimeChecker;
+use crate::context::Context;
+use crate::environment::member_disk::DiskImage;
+use crate::environment::peer_network::PeerMessage;
+use crate::report::Count;
+use cluster::config::{ClusterId, MemberId};
+use cluster::consensus::Consensus;
+use cluster::wire::{self, Received};
+use journal::ring::Location;
+use messages::member_role::MemberRole;
+use raft::eraftpb::{Message, MessageType};
+use sequencer::log::end::LogEnd;
+use sequencer::log::stored::BlockCodec;
+use std::collections::BTreeMap;
+
+/// The id of the simulated cluster.
+pub const CLUSTER_ID: ClusterId = *b"simulated venue.";
+
+/// A heartbeat, which shows that its receiver has acknowledged the blocks through `commit`.
+#[derive(Clone, Copy, Default)]
+pub struct Heartbeat {
+    /// The sender's id.
+    pub leader: MemberId,
+    /// Its term.
+    pub term: u64,
+    /// The commit index for the receiver.
+    pub commit: u64,
+}
+
+/// The committed log of a cluster, and its leaders.
+pub struct ConsensusChecker {
+    /// The leader of each term.
+    leaders: BTreeMap<u64, MemberId>,
+    /// Each committed block as stored, and the end of the log after it.
+    stored: Vec<(Vec<u8>, LogEnd)>,
+    unpacked: Vec<Vec<u8>>,
+    codec: BlockCodec,
+    durability: DurabilityChecker,
+    /// The checker of the log's time.
+    pub time: LogTimeChecker,
+    /// The last heartbeat that was sent to each member.
+    pub heartbeats: Vec<Heartbeat>,
+}
+
+impl ConsensusChecker {
+    /// Creates a checker for an empty log.
+    pub fn new(members: usize) -> Self {
+        Self {
+            leaders: BTreeMap::new(),
+            stored: Vec::new(),
+            unpacked: Vec::new(),
+            codec: BlockCodec::default(),
+            durability: DurabilityChecker::new(members),
+            time: LogTimeChecker::new(members),
+            heartbeats: vec![Heartbeat::default(); members],
+        }
+    }
+
+    /// Returns the committed blocks, unpacked; the first has index 1.
+    pub fn log(&self) -> &[Vec<u8>] {
+        &self.unpacked
+    }
+
+    /// Returns the end of the committed log.
+    pub fn end(&self) -> LogEnd {
+        self.end_at(self.stored.len() as u64)
+    }
+
+    /// Returns the end of the log after a committed block.
+    pub fn end_at(&self, index: u64) -> LogEnd {
+        index.checked_sub(1).map_or(LogEnd::START, |slot| self.stored[slot as usize].1)
+    }
+
+    /// Checks a member's Raft after a duty cycle that it began in `term_before`.
+    pub fn check(&mut self, consensus: &Consensus, term_before: u64, context: &mut Context) -> Result<(), String> {
+        let (id, commit) = (consensus.config().id, consensus.commit());
+        if consensus.role() == MemberRole::Leader {
+            self.check_leader(consensus, context)?;
+        }
+        let known = commit.min(self.end().index);
+        if consensus.end_at(known) != Some(self.end_at(known)) {
+            return Err(format!("member {id} has committed another block {known} than the others"));
+        }
+        if commit > known {
+            // A block of an earlier term can still be replaced although a majority has it: figure 8 of the Raft paper.
+            let term = consensus.end_at(commit).map_or(0, |end| end.term);
+            if self.leaders.get(&term) != Some(&id) || term < term_before {
+                return Err(format!("member {id} in term {term_before} committed block {commit} of term {term}"));
+            }
+            (known + 1..=commit).try_for_each(|index| self.commit(consensus, index, context))?;
+        }
+        Ok(())
+    }
+
+    fn check_leader(&mut self, consensus: &Consensus, context: &mut Context) -> Result<(), String> {
+        let (id, term, committed) = (consensus.config().id, consensus.term(), self.end());
+        match self.leaders.insert(term, id) {
+            Some(other) if other != id => Err(format!("members {other} and {id} both lead term {term}")),
+            Some(_) => Ok(()),
+            None if term > committed.term && consensus.end_at(committed.index) != Some(committed) => {
+                Err(format!("member {id} leads term {term} without committed block {}", committed.index))
+            }
+            None => {
+                context.report.count(Count::Elections);
+                Ok(())
+            }
+        }
+    }
+
+    fn commit(&mut self, consensus: &Consensus, index: u64, context: &mut Context) -> Result<(), String> {
+        let missing = || format!("committed block {index} is not in its leader's memory");
+        let (stored, end) = consensus.block(index).zip(consensus.end_at(index)).ok_or_else(missing)?;
+        self.durability.check_majority(index, stored)?;
+        let block = self.codec.unpack(stored).map_err(|error| format!("block {index} is invalid: {error:?}"))?;
+        context.report.add(Count::PackedBlocks, u64::from(stored.len() < block.len()));
+        context.checker.committed(block, &mut context.report);
+        self.unpacked.push(block.to_vec());
+        self.stored.push((stored.to_vec(), end));
+        if end.next_seq == 1 { Ok(()) } else { self.time.check(end.time_ns, context.now_ns) }
+    }
+
+    /// Checks a disk that has changed: the committed log must still be on a majority.
+    pub fn on_disk(&mut self, member: usize, image: &DiskImage, context: &mut Context) {
+        context.checker.record(self.durability.on_disk(member, image, &mut context.report));
+        if let Some((block, end)) = self.stored.last() {
+            context.checker.record(self.durability.check_majority(end.index, block));
+        }
+    }
+
+    /// Checks a block that a reader or a checkpoint finds at a published location.
+    pub fn check_published(&self, member: usize, image: &DiskImage, location: Location) -> Result<(), String> {
+        let (id, index) = (member + 1, location.index);
+        match self.stored.get(index as usize - 1) {
+            Some((block, _)) if block == image.read(location) => Ok(()),
+            Some(_) => Err(format!("member {id} shows its readers another block {index} than the committed one")),
+            None => Err(format!("member {id} shows its readers block {index}, which is not committed")),
+        }
+    }
+
+    /// Records a message that a member has read.
+    pub fn on_received(&mut self, member: usize, received: &PeerMessage) {
+        if !received.is_garbage && self.time.is_missing(member) && matches!(decode(received), Some((_, Some(_)))) {
+            self.time.received(member);
+        }
+    }
+
+    /// Checks a message that a member has sent. A leader that serves clients passes the time of its last stamp.
+    pub fn on_sent(&mut self, sent: &PeerMessage, last_stamp_ns: Option<i64>, context: &mut Context) {
+        let Some((message, time_ns)) = decode(sent) else { return };
+        let (member, checker) = (sent.from as usize - 1, &mut context.checker);
+        checker.record(self.durability.on_sent(member, &message));
+        if let Some(time_ns) = time_ns {
+            checker.record(self.time.on_sent(member, time_ns, context.now_ns));
+            checker.require(Some(time_ns) >= last_stamp_ns, || format!("leader {}'s timestamps are frozen", sent.from));
+        }
+        match message.msg_type {
+            MessageType::MsgHeartbeat => {
+                let heartbeat = Heartbeat { leader: sent.from, term: message.term, commit: message.commit };
+                self.heartbeats[sent.to as usize - 1] = heartbeat;
+            }
+            MessageType::MsgRequestVoteResponse if !message.reject => context.report.count(Count::Votes),
+            _ => {}
+        }
+    }
+}
+
+/// Decodes a Raft message, and the log's time in it.
+pub fn decode(peer_message: &PeerMessage) -> Option<(Message, Option<i64>)> {
+    let Ok(Received::Raft { message, time_ns, .. }) = wire::decode(&CLUSTER_ID, &peer_message.bytes) else {
+        return None;
+    };
+    Some((Message { from: peer_message.from, to: peer_message.to, ..message }, time_ns))
+}

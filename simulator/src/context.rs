@@ -1,0 +1,27 @@
+//! The parts of the world that all actors share.
+
+use crate::checkers::checker::Checker;
+use crate::environment::network::Network;
+use crate::environment::random::Random;
+use crate::report::RunReport;
+
+/// Virtual time at the start of a run.
+pub const START_NS: i64 = 1_700_000_000_000_000_000;
+/// Range of the virtual time that one step takes.
+pub const STEP_NS: (i64, i64) = (500, 60_000);
+/// Weight of a node when a step picks its actor; each client has weight 1.
+pub const NODE_WEIGHT: u64 = 2;
+
+/// The surroundings of an actor's step.
+pub struct Context {
+    /// Virtual time, in nanoseconds since the Unix epoch.
+    pub now_ns: i64,
+    /// Source of randomness.
+    pub random: Random,
+    /// The clients' connections.
+    pub network: Network,
+    /// The checker of the committed log, which also records violations.
+    pub checker: Checker,
+    /// Statistics of the run.
+    pub report: RunReport,
+}

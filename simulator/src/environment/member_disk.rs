@@ -1,0 +1,162 @@
+//! A member's simulated disk: the bytes of its write-ahead log, and segments that a lagging checkpointer fills.
+
+use crate::environment::random::Random;
+use cluster::ports::Storage;
+use journal::record::HardState;
+use journal::recovery::{Damage, Recovered, recover};
+use journal::ring::{Location, Record, Ring};
+use std::collections::VecDeque;
+
+const FLUSH_NS: (i64, i64) = (100_000, 600_000);
+const SLOWDOWN_FACTOR: i64 = 10;
+const SECTOR_BYTES: usize = 512;
+
+/// The contents of a disk that outlive its member.
+#[derive(Clone)]
+pub struct DiskImage {
+    /// The write-ahead log's file.
+    pub file: Vec<u8>,
+    /// Number of blocks in the segments. Each is compared with the committed log as it enters them, so their bytes are
+    /// not kept a second time.
+    pub checkpointed: u64,
+}
+
+impl DiskImage {
+    /// Returns the contents of a new member's disk.
+    pub fn empty(wal_bytes: usize, salt: u64) -> Self {
+        let (_, mut file) = Ring::create(wal_bytes, salt, HardState::default(), 0);
+        file.resize(wal_bytes, 0);
+        Self { file, checkpointed: 0 }
+    }
+
+    /// Reads the write-ahead log with the production code.
+    pub fn recover(&self) -> Result<Recovered, Damage> {
+        recover(&self.file, self.checkpointed)
+    }
+
+    /// Returns the bytes at a location.
+    pub fn read(&self, location: Location) -> &[u8] {
+        &self.file[location.offset as usize..][..location.length as usize]
+    }
+}
+
+/// The result of a write that a crash interrupts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Interrupted {
+    /// All of it reaches the disk.
+    Kept,
+    /// None of it does.
+    Lost,
+    /// Each sector is written, left as it was, or garbled.
+    Torn,
+}
+
+/// The times until which a disk's faults last.
+#[derive(Clone, Copy, Default)]
+pub struct DiskFaults {
+    /// Flushes take ten times as long.
+    pub slow_until_ns: i64,
+    /// Checkpoints fail for lack of space. The write-ahead log is preallocated.
+    pub full_until_ns: i64,
+    /// Nothing completes.
+    pub stalled_until_ns: i64,
+}
+
+/// A member's disk.
+pub struct MemberDisk {
+    /// Its durable contents.
+    pub image: DiskImage,
+    /// Its faults.
+    pub faults: DiskFaults,
+    /// The blocks that readers see in the write-ahead log.
+    pub published: VecDeque<Location>,
+    random: Random,
+    now_ns: i64,
+    checkpoint_lag_ns: i64,
+    /// The record being written, and the time at which it is durable.
+    writing: Option<(Record, i64)>,
+    written: Option<Record>,
+    /// The number of blocks in the running checkpoint, and the time at which it ends.
+    checkpoint: Option<(usize, i64)>,
+}
+
+impl MemberDisk {
+    /// Creates an idle disk whose checkpoints take up to `checkpoint_lag_ns`.
+    pub fn new(image: DiskImage, checkpoint_lag_ns: i64, random: Random) -> Self {
+        let (faults, published, now_ns, writing, written, checkpoint) = Default::default();
+        Self { image, faults, published, random, now_ns, checkpoint_lag_ns, writing, written, checkpoint }
+    }
+
+    /// Returns true if a write is in progress.
+    pub fn is_writing(&self) -> bool {
+        self.writing.is_some()
+    }
+
+    /// Returns true if blocks can enter the segments.
+    pub fn can_checkpoint(&self) -> bool {
+        self.now_ns >= self.faults.full_until_ns.max(self.faults.stalled_until_ns)
+    }
+
+    /// Advances time, and completes the write in progress if it is due. Returns its offset then.
+    pub fn advance(&mut self, now_ns: i64) -> Option<usize> {
+        self.now_ns = now_ns;
+        let (record, _) = self.writing.take_if(|(_, due_ns)| now_ns >= self.faults.stalled_until_ns.max(*due_ns))?;
+        self.image.file[record.offset..][..record.bytes.len()].copy_from_slice(&record.bytes);
+        Some(self.written.insert(record).offset)
+    }
+
+    /// Starts or continues a checkpoint. Returns the blocks that it has moved to the segments.
+    pub fn poll_checkpoint(&mut self) -> Vec<Location> {
+        if self.checkpoint.is_none() && !self.published.is_empty() {
+            let due_ns = self.now_ns + self.random.between(0, self.checkpoint_lag_ns);
+            self.checkpoint = Some((self.published.len(), due_ns));
+        }
+        let is_possible = self.can_checkpoint();
+        let Some((count, _)) = self.checkpoint.take_if(|(_, due_ns)| is_possible && *due_ns <= self.now_ns) else {
+            return Vec::new();
+        };
+        self.image.checkpointed += count as u64;
+        self.published.drain(..count).collect()
+    }
+
+    /// Drops everything that is not durable.
+    pub fn crash(&mut self, interrupted: Interrupted) {
+        (self.written, self.checkpoint) = (None, None);
+        self.published.clear();
+        let Some((record, _)) = self.writing.take() else { return };
+        let sectors = self.image.file[record.offset..].chunks_mut(SECTOR_BYTES);
+        for (sector, bytes) in sectors.zip(record.bytes.chunks(SECTOR_BYTES)) {
+            match (interrupted, self.random.below(8)) {
+                (Interrupted::Kept, _) | (Interrupted::Torn, 0..5) => sector.copy_from_slice(bytes),
+                (Interrupted::Torn, 5) => sector.fill_with(|| self.random.next_u64() as u8),
+                _ => {}
+            }
+        }
+    }
+}
+
+impl Storage for MemberDisk {
+    fn write(&mut self, record: Record) {
+        assert!(self.writing.is_none() && self.written.is_none(), "one record is written at a time");
+        let slowdown = if self.now_ns < self.faults.slow_until_ns { SLOWDOWN_FACTOR } else { 1 };
+        self.writing = Some((record, self.now_ns + self.random.between(FLUSH_NS.0, FLUSH_NS.1) * slowdown));
+    }
+
+    fn poll_written(&mut self) -> Option<Record> {
+        self.written.take()
+    }
+
+    fn publish(&mut self, location: Location) {
+        let next = self.image.checkpointed + self.published.len() as u64 + 1;
+        assert_eq!(location.index, next, "blocks are published in order");
+        self.published.push_back(location);
+    }
+
+    fn checkpointed(&mut self) -> u64 {
+        self.image.checkpointed
+    }
+
+    fn is_full(&self) -> bool {
+        self.checkpoint.is_some() && self.now_ns < self.faults.full_until_ns
+    }
+}

@@ -1,0 +1,267 @@
+//! The machines of a cluster, and the network between them. The member with index n has id n + 1.
+
+mod damage;
+mod inject;
+mod lifecycle;
+
+use crate::actors::member::SimulatedMember;
+use crate::actors::outbound::Outbound;
+use crate::checkers::consensus::{ConsensusChecker, Heartbeat};
+use crate::context::{Context, START_NS};
+use crate::environment::member_disk::{DiskImage, MemberDisk};
+use crate::environment::peer_network::PeerNetwork;
+use crate::environment::random::Random;
+use crate::faults::Fault;
+use crate::report::{Count, RunReport};
+use crate::servers::profile::Profile;
+use cluster::member::Member;
+use cluster::ports::Now;
+use journal::record::PAGE_BYTES;
+use sequencer::node::Node;
+use sequencer::sequencer::SequencerConfig;
+
+/// The counters that mark a critical moment of a member.
+const TRANSITIONS: [Count; 8] = [
+    Count::Votes,
+    Count::Elections,
+    Count::Promotions,
+    Count::StepDowns,
+    Count::Transfers,
+    Count::Truncations,
+    Count::RingRewrites,
+    Count::CatchUps,
+];
+/// The faults that are aimed at a member at such a moment.
+const AIMED: [Fault; 9] = [
+    Fault::Crash,
+    Fault::Crash,
+    Fault::TornWrite,
+    Fault::PowerCut,
+    Fault::Restart,
+    Fault::Pause,
+    Fault::Partition,
+    Fault::OneWay,
+    Fault::StalledDisk,
+];
+/// The faults that lead clients to a superseded leader.
+const AIMED_AT_STALE_LEADER: [Fault; 2] = [Fault::Ghost, Fault::Rival];
+
+enum Process {
+    Down {
+        until_ns: i64,
+    },
+    Running(Box<SimulatedMember>),
+    /// It copies segments through this block, or until no member has offered any by that time.
+    CatchingUp {
+        through: u64,
+        until_ns: i64,
+    },
+}
+
+/// The permanent damage of a member. A majority stays intact.
+enum Condition {
+    Intact,
+    /// Its state hash is wrong from this seq on.
+    Diverged(u64),
+    /// It runs from an old disk that lacks the blocks of a heartbeat, and hears only that leader. If that has not
+    /// exposed it by `until_ns` it gets its own disk back, because Raft is not safe with such a member.
+    RolledBack {
+        intact: DiskImage,
+        heartbeat: Heartbeat,
+        until_ns: i64,
+    },
+    /// It has stopped, and waits to be replaced.
+    Out,
+}
+
+/// One member's machine.
+struct Host {
+    process: Process,
+    condition: Condition,
+    disk: MemberDisk,
+    /// An earlier state of the disk, for a rollback.
+    backup: Option<DiskImage>,
+    paused_until_ns: i64,
+    /// Earliest start after a graceful stop.
+    restart_ns: i64,
+    /// Lead of the wall clock over virtual time.
+    skew_ns: i64,
+    /// Virtual time at which the steady clock showed 0.
+    booted_ns: i64,
+}
+
+impl Host {
+    fn now(&self, now_ns: i64) -> Now {
+        Now { steady_ns: now_ns - self.booted_ns, wall_ns: now_ns + self.skew_ns }
+    }
+
+    fn member(&self) -> Option<&Member<Outbound>> {
+        if let Process::Running(member) = &self.process { Some(&member.core) } else { None }
+    }
+
+    fn is_rolled_back(&self) -> bool {
+        matches!(self.condition, Condition::RolledBack { .. })
+    }
+}
+
+/// The members of a cluster.
+pub struct Cluster {
+    /// The settings of the run.
+    pub profile: Profile,
+    /// The network between the members.
+    pub network: PeerNetwork,
+    /// The checker of their consensus.
+    pub checker: ConsensusChecker,
+    hosts: Vec<Host>,
+    sequencer: SequencerConfig,
+}
+
+impl Cluster {
+    /// Creates members that are about to start on empty disks.
+    pub fn new(members: usize, profile: Profile, sequencer: SequencerConfig, random: &mut Random) -> Self {
+        let mut host = |_| {
+            let image = DiskImage::empty(profile.wal_bytes, random.next_u64());
+            Host {
+                process: Process::Down { until_ns: START_NS },
+                condition: Condition::Intact,
+                disk: MemberDisk::new(image, profile.checkpoint_lag_ns, Random::new(random.next_u64())),
+                backup: None,
+                paused_until_ns: 0,
+                restart_ns: 0,
+                skew_ns: 0,
+                booted_ns: START_NS,
+            }
+        };
+        Self {
+            hosts: (0..members).map(&mut host).collect(),
+            network: PeerNetwork::new(members, profile.fault_duration_ns.1 / 2),
+            checker: ConsensusChecker::new(members),
+            sequencer: SequencerConfig { tick_interval_ns: profile.tick_interval_ns, ..sequencer },
+            profile,
+        }
+    }
+
+    /// Returns a member, while it is running.
+    pub fn member(&self, index: usize) -> Option<&Member<Outbound>> {
+        self.hosts[index].member()
+    }
+
+    /// Returns a member's disk.
+    pub fn disk(&mut self, index: usize) -> &mut MemberDisk {
+        &mut self.hosts[index].disk
+    }
+
+    /// Sets the lead of a member's wall clock over virtual time.
+    pub fn set_skew(&mut self, index: usize, skew_ns: i64) {
+        self.hosts[index].skew_ns = skew_ns;
+    }
+
+    /// Returns true if a member has stopped for good.
+    pub fn is_out(&self, index: usize) -> bool {
+        matches!(self.hosts[index].condition, Condition::Out)
+    }
+
+    /// Returns the index of the member that serves clients in the highest term.
+    pub fn leader(&self) -> Option<usize> {
+        let term = |index| Some(self.member(index).filter(|member| member.node().is_some())?.consensus.term());
+        (0..self.hosts.len()).filter_map(|index| Some((term(index)?, index))).max().map(|(_, index)| index)
+    }
+
+    /// Returns the leader's node, if each member is out or has executed and published the whole log.
+    pub fn converged_node(&self) -> Option<&Node<Outbound>> {
+        let (leader, end) = (self.member(self.leader()?)?, self.checker.end());
+        let has_converged = |host: &Host| match (&host.condition, host.member()) {
+            (Condition::Intact, Some(member)) => {
+                let published = host.disk.image.checkpointed + host.disk.published.len() as u64;
+                let is_current = member.consensus.term() == leader.consensus.term() && member.status().is_healthy;
+                is_current && member.consensus.end() == end && [member.executed().index, published] == [end.index; 2]
+            }
+            (condition, _) => matches!(condition, Condition::Out),
+        };
+        leader.node().filter(|_| self.hosts.iter().all(has_converged))
+    }
+
+    /// Describes each member's state.
+    pub fn describe(&self) -> String {
+        let describe = |(id, host): (u64, &Host)| match (&host.condition, &host.process) {
+            (Condition::Out, _) => format!("member {id} is out"),
+            (Condition::Diverged(_) | Condition::RolledBack { .. }, _) => {
+                format!("damaged member {id} has not stopped")
+            }
+            (_, Process::Down { .. }) => format!("member {id} is down"),
+            (_, Process::CatchingUp { through, .. }) => format!("member {id} copies through block {through}"),
+            (_, Process::Running(member)) => {
+                let status = member.core.status();
+                let (role, term, commit, last) = (status.role, status.term, status.commit, status.last_index);
+                format!("member {id} is {role:?} in term {term} with {commit} of {last} blocks committed")
+            }
+        };
+        (1..).zip(&self.hosts).map(describe).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Runs one step of a machine. Returns a fault to aim at it, if it has reached a critical moment.
+    pub fn step(&mut self, index: usize, context: &mut Context) -> Option<Fault> {
+        let transitions = |report: &RunReport| TRANSITIONS.map(|counter| report.get(counter));
+        let transitions_before = transitions(&context.report);
+        self.advance_disk(index, context);
+        self.end_rollback_if_due(index, context);
+        let host = &mut self.hosts[index];
+        let mut is_superseded = false;
+        if let Process::Running(member) = &mut host.process {
+            member.watch_successor(&self.checker, context);
+            is_superseded = member.is_superseded();
+        }
+        match host.process {
+            _ if context.now_ns < host.paused_until_ns => {}
+            Process::Running(_) => self.run(index, context),
+            _ => self.recover(index, context),
+        }
+        if transitions(&context.report) != transitions_before {
+            return self.profile.aim(&AIMED, &mut context.random);
+        }
+        is_superseded.then(|| self.profile.aim(&AIMED_AT_STALE_LEADER, &mut context.random))?
+    }
+
+    fn advance_disk(&mut self, index: usize, context: &mut Context) {
+        let disk = &mut self.hosts[index].disk;
+        let written_offset = disk.advance(context.now_ns);
+        let checkpointed = disk.poll_checkpoint();
+        context.report.add(Count::Checkpoints, u64::from(!checkpointed.is_empty()));
+        for location in checkpointed {
+            context.checker.record(self.checker.check_published(index, &disk.image, location));
+        }
+        if let Some(offset) = written_offset {
+            context.report.add(Count::RingLaps, u64::from(offset == PAGE_BYTES));
+            self.check_disk(index, context);
+        }
+    }
+
+    fn check_disk(&mut self, index: usize, context: &mut Context) {
+        if !self.hosts[index].is_rolled_back() {
+            self.checker.on_disk(index, &self.hosts[index].disk.image, context);
+        }
+    }
+
+    /// Runs a member's duty cycle, and sends its messages.
+    fn run(&mut self, index: usize, context: &mut Context) {
+        let host = &mut self.hosts[index];
+        let (now, is_rolled_back) = (host.now(context.now_ns), host.is_rolled_back());
+        let Process::Running(member) = &mut host.process else { return };
+        let mut port = self.network.port(index, context.now_ns);
+        damage::confine(&host.condition, &member.core, &mut port, context);
+        let has_served = member.core.node().is_some();
+        let result = member.step(now, &mut port, &mut host.disk, &mut self.checker, context);
+        let last_stamp_ns = member.core.node().filter(|_| has_served).map(|_| member.core.consensus.end().time_ns);
+        for message in port.sent {
+            if !is_rolled_back {
+                self.checker.on_sent(&message, last_stamp_ns, context);
+            }
+            self.network.transmit(message, context.now_ns, &mut context.random, &mut context.report);
+        }
+        match result {
+            Err(error) => self.fail(index, error, context),
+            Ok(()) if member.core.has_stopped(now) => self.finish_stop(index, context),
+            Ok(()) => {}
+        }
+    }
+}

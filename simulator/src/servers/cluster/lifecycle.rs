@@ -1,0 +1,170 @@
+//! The life of a member's process: it starts, stops, crashes, fails, and copies segments when it is behind.
+
+use super::{Cluster, Condition, Host, Process, damage};
+use crate::actors::member::SimulatedMember;
+use crate::actors::outbound::Outbound;
+use crate::actors::users::assignments;
+use crate::checkers::consensus::CLUSTER_ID;
+use crate::context::Context;
+use crate::environment::member_disk::Interrupted;
+use crate::environment::random::Random;
+use crate::faults::Fault;
+use crate::report::Count;
+use cluster::config::{ClusterConfig, EpochConfig};
+use cluster::consensus::StoredLog;
+use cluster::error::MemberError;
+use cluster::member::Member;
+use sequencer::replica::Replica;
+
+/// The stall timeout, in election timeouts, as by default in production.
+const STALL_TIMEOUTS: i64 = 2;
+/// Maximum blocks that a member copies in one step.
+const COPIED_BLOCKS_MAX: i64 = 16;
+
+impl Cluster {
+    /// Runs one step of a machine whose member is not running.
+    pub(super) fn recover(&mut self, index: usize, context: &mut Context) {
+        context.network.cut_all(index);
+        self.network.discard(index, context.now_ns);
+        match self.hosts[index].process {
+            _ if self.is_out(index) => {}
+            Process::Down { until_ns } if context.now_ns >= until_ns => self.start(index, context),
+            Process::CatchingUp { through, until_ns } => self.catch_up(index, through, until_ns, context),
+            _ => {}
+        }
+    }
+
+    fn start(&mut self, index: usize, context: &mut Context) {
+        if context.random.one_in(2) {
+            self.checkpoint_committed(index, context);
+        }
+        self.check_disk(index, context);
+        let (config, epoch_config) = self.configs(index);
+        let host = &mut self.hosts[index];
+        let image = &host.disk.image;
+        let Ok(wal) = image.recover() else { return };
+        let segments = &self.checker.log()[..image.checkpointed as usize];
+        let (replica, has_valid_hash) = match host.condition {
+            Condition::Diverged(seq) => (damage::replay_diverging(segments, seq, self.sequencer), false),
+            _ => (replay(segments), true),
+        };
+        let stored = StoredLog { checkpointed: self.checker.end_at(image.checkpointed), file: &image.file, wal };
+        host.booted_ns = context.now_ns - context.random.between(0, 1_000_000_000_000);
+        let outbound = Outbound::new(Random::new(context.random.next_u64()));
+        let core = Member::new(config, epoch_config, stored, replica, outbound, host.now(context.now_ns));
+        host.process = Process::Running(SimulatedMember::new(core, self.profile.block_bytes, has_valid_hash).into());
+        self.checker.time.started(index);
+    }
+
+    fn configs(&self, index: usize) -> (ClusterConfig, EpochConfig) {
+        let config = ClusterConfig {
+            cluster: CLUSTER_ID,
+            id: index as u64 + 1,
+            members: (1..=self.hosts.len() as u64).collect(),
+            election_timeout_ns: self.profile.election_timeout_ns,
+            stall_timeout_ns: STALL_TIMEOUTS * self.profile.election_timeout_ns,
+            retained_bytes: self.profile.retained_bytes,
+            settings_digest: 0,
+        };
+        let (sequencer, assigned) = (self.sequencer, assignments().to_vec());
+        (config, EpochConfig { sequencer, assigned, users: Vec::new(), listed_users_only: false })
+    }
+
+    /// Moves the blocks through the newest record's commit index to the segments, as opening a journal does.
+    fn checkpoint_committed(&mut self, index: usize, context: &mut Context) {
+        let image = &mut self.hosts[index].disk.image;
+        let Ok(wal) = image.recover() else { return };
+        for location in wal.blocks.into_iter().take_while(|location| location.index <= wal.state.commit) {
+            if let Err(description) = self.checker.check_published(index, image, location) {
+                return context.checker.report_violation(|| description);
+            }
+            image.checkpointed = location.index;
+        }
+    }
+
+    /// Copies some blocks from the segments of any reachable member. It rejoins without them if none has more: the
+    /// others may need its vote before they can commit them.
+    fn catch_up(&mut self, index: usize, through: u64, until_ns: i64, context: &mut Context) {
+        let (now_ns, own) = (context.now_ns, self.hosts[index].disk.image.checkpointed);
+        let offer = |(other, host): (usize, &Host)| {
+            let is_serving = !matches!(host.process, Process::Down { .. }) && now_ns >= host.paused_until_ns;
+            let last = host.disk.image.checkpointed;
+            (is_serving && last > own && self.network.connects(index, other, now_ns)).then_some(last)
+        };
+        let offers: Vec<_> = self.hosts.iter().enumerate().filter_map(offer).collect();
+        let host = &mut self.hosts[index];
+        match context.random.pick(&offers) {
+            _ if own >= through || offers.is_empty() && now_ns >= until_ns => self.start(index, context),
+            Some(last) if host.disk.can_checkpoint() => {
+                host.disk.image.checkpointed = last.min(own + context.random.between(1, COPIED_BLOCKS_MAX) as u64);
+            }
+            _ => {}
+        }
+    }
+
+    /// Kills a member's process, which starts again at `until_ns`. A write in progress is kept, lost or torn.
+    pub(super) fn crash(&mut self, index: usize, until_ns: i64, context: &mut Context) {
+        let outcomes = [Interrupted::Kept, Interrupted::Lost, Interrupted::Torn];
+        let count = if self.profile.faults.has(Fault::TornWrite) { 3 } else { 2 };
+        self.crash_with(outcomes[context.random.below(count) as usize], index, until_ns, context);
+    }
+
+    pub(super) fn crash_with(&mut self, outcome: Interrupted, index: usize, until_ns: i64, context: &mut Context) {
+        if matches!(self.hosts[index].process, Process::Down { .. }) {
+            return;
+        }
+        context.report.count(Count::Crashes);
+        if self.hosts[index].disk.is_writing() {
+            context.report.count(match outcome {
+                Interrupted::Kept => Count::CommitsKept,
+                Interrupted::Lost => Count::CommitsLost,
+                Interrupted::Torn => Count::TornWrites,
+            });
+        }
+        self.end_process(index, outcome, Process::Down { until_ns }, context);
+    }
+
+    pub(super) fn finish_stop(&mut self, index: usize, context: &mut Context) {
+        context.report.count(Count::Restarts);
+        self.end_process(index, Interrupted::Lost, Process::Down { until_ns: self.hosts[index].restart_ns }, context);
+    }
+
+    fn end_process(&mut self, index: usize, outcome: Interrupted, next: Process, context: &mut Context) {
+        let host = &mut self.hosts[index];
+        host.disk.crash(outcome);
+        (host.process, host.paused_until_ns) = (next, 0);
+        context.network.cut_all(index);
+        self.check_disk(index, context);
+    }
+
+    /// Handles the error that has ended a member's duty cycles. Only a damaged member may stop.
+    pub(super) fn fail(&mut self, index: usize, error: MemberError, context: &mut Context) {
+        let found = match (&error, &self.hosts[index].condition) {
+            (MemberError::Behind { index: through, .. }, Condition::Intact | Condition::Diverged(_)) => {
+                context.report.count(Count::CatchUps);
+                let until_ns = context.now_ns + self.profile.election_timeout_ns;
+                let next = Process::CatchingUp { through: *through, until_ns };
+                return self.end_process(index, Interrupted::Kept, next, context);
+            }
+            (MemberError::Behind { .. }, Condition::RolledBack { .. }) => return self.end_rollback(index, context),
+            (MemberError::LostBlocks { .. }, Condition::RolledBack { .. }) => Count::RollbacksFound,
+            (MemberError::Diverged { agreed_seq, seq }, Condition::Diverged(first))
+                if (agreed_seq + 1..=*seq).contains(first) =>
+            {
+                Count::DivergencesFound
+            }
+            _ => return context.checker.report_violation(|| format!("member {} failed: {error:?}", index + 1)),
+        };
+        context.report.count(found);
+        self.end_process(index, Interrupted::Kept, Process::Down { until_ns: 0 }, context);
+        self.hosts[index].condition = Condition::Out;
+    }
+}
+
+fn replay(blocks: &[Vec<u8>]) -> Replica {
+    let mut replica = Replica::default();
+    for block in blocks {
+        replica.apply_block(block, |_, _, _| {}).expect("the checker has executed the block");
+    }
+    replica
+}

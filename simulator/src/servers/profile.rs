@@ -1,0 +1,100 @@
+//! The settings of a simulated cluster and its mix of faults. Both vary by seed: a run with few kinds of fault drives
+//! each of them further than one with all (swarm testing, Groce et al. 2012).
+
+use crate::context::{NODE_WEIGHT, STEP_NS};
+use crate::environment::random::Random;
+use crate::faults::{Fault, Faults};
+use journal::record::PAGE_BYTES;
+
+/// Long enough for an election's two flushes and four messages.
+const ELECTION_TIMEOUT_NS_MIN: i64 = 4_000_000;
+/// Range of the election timeout, in duty cycles of one member.
+const ELECTION_TIMEOUT_CYCLES: (i64, i64) = (25, 45);
+/// Choices of the ring's pages, of the block size and of [`Profile::commands_one_in`]. Two blocks must fit into one
+/// record, an eighth of the ring, and the clients must not outrun small blocks.
+const SIZES: [(usize, usize, u64); 4] = [(16, 1_500, 16), (16, 1_500, 128), (32, 4_000, 8), (64, 10_000, 4)];
+
+/// The settings of one run.
+#[derive(Clone, Debug)]
+pub struct Profile {
+    /// The members' election timeout.
+    pub election_timeout_ns: i64,
+    /// Idle time after which a leader stamps a tick.
+    pub tick_interval_ns: i64,
+    /// Size of each write-ahead log.
+    pub wal_bytes: usize,
+    /// Size of the open block from which a leader gets no more messages from clients.
+    pub block_bytes: usize,
+    /// A member's memory for recent blocks.
+    pub retained_bytes: usize,
+    /// Maximum duration of a checkpoint.
+    pub checkpoint_lag_ns: i64,
+    /// A client generates commands in one of this many of its steps.
+    pub commands_one_in: u64,
+    /// Range of the duration of a lasting fault.
+    pub fault_duration_ns: (i64, i64),
+    /// The faults that may be injected.
+    pub faults: Faults,
+    /// The seed's faults, each as often as its weight. It is independent of `faults`, so that removing one kind from a
+    /// failing run leaves the schedule of the others.
+    mix: Vec<Fault>,
+    fault_one_in: u64,
+    aimed_one_in: u64,
+    random: Random,
+}
+
+impl Profile {
+    /// Derives the settings of a world with `nodes` members and `clients` clients from its seed.
+    pub fn new(seed: u64, nodes: usize, clients: usize, faults: Faults) -> Self {
+        let mut random = Random::new(!seed);
+        let actors = (NODE_WEIGHT * nodes as u64 + clients as u64) as i64;
+        let cycle_ns = STEP_NS.0.midpoint(STEP_NS.1) * actors / NODE_WEIGHT as i64;
+        let cycles = random.between(ELECTION_TIMEOUT_CYCLES.0, ELECTION_TIMEOUT_CYCLES.1);
+        let election_timeout_ns = (cycles * cycle_ns).max(ELECTION_TIMEOUT_NS_MIN);
+        let (pages, block_bytes, commands_one_in) = choose(&mut random, SIZES);
+        let mut mix = Vec::new();
+        for fault in Faults::all(nodes).injectable() {
+            mix.extend(vec![fault; weight(fault) * choose(&mut random, [0, 0, 1, 1, 4])]);
+        }
+        Self {
+            election_timeout_ns,
+            tick_interval_ns: choose(&mut random, [10_000_000, 1_000_000_000]),
+            wal_bytes: (1 + pages) * PAGE_BYTES,
+            block_bytes,
+            retained_bytes: block_bytes * choose(&mut random, [1, 4, 16, 1_000]),
+            checkpoint_lag_ns: election_timeout_ns / choose(&mut random, [1, 4, 16]),
+            commands_one_in,
+            fault_duration_ns: (election_timeout_ns / 20, election_timeout_ns * choose(&mut random, [1, 2, 3, 6])),
+            faults,
+            mix,
+            fault_one_in: choose(&mut random, [50, 100, 200, 400]),
+            aimed_one_in: choose(&mut random, [3, 6, 12, 100]),
+            random,
+        }
+    }
+
+    /// Chooses the fault to inject before the next step, if any.
+    pub fn next_fault(&mut self) -> Option<Fault> {
+        let fault = self.random.one_in(self.fault_one_in).then(|| self.random.pick(&self.mix))?;
+        fault.filter(|fault| self.faults.has(*fault))
+    }
+
+    /// Chooses whether to aim one of `candidates` at a member that has reached a critical moment.
+    pub fn aim(&self, candidates: &[Fault], random: &mut Random) -> Option<Fault> {
+        random.pick(candidates).filter(|fault| random.one_in(self.aimed_one_in) && self.faults.has(*fault))
+    }
+}
+
+fn choose<T: Copy, const N: usize>(random: &mut Random, choices: [T; N]) -> T {
+    choices[random.below(N as u64) as usize]
+}
+
+/// Returns a fault's relative frequency. Those that stop the whole cluster, or a member for good, are rare.
+fn weight(fault: Fault) -> usize {
+    match fault {
+        Fault::PowerCut | Fault::Diverge | Fault::Rollback => 1,
+        Fault::BitRot | Fault::Deaf => 2,
+        Fault::Crash | Fault::Partition | Fault::Pause => 8,
+        _ => 4,
+    }
+}

@@ -1,0 +1,5 @@
+//! Directed scenarios on a simulated cluster. All checkers run after every step, as in a random run.
+
+mod bug_reports;
+mod scenario;
+mod traps;

@@ -1,0 +1,124 @@
+//! A cluster under load whose faults the test injects. Durations are in election timeouts.
+
+use cluster::consensus::Consensus;
+use simulator::faults::{Fault, Faults};
+use simulator::report::Count;
+use simulator::servers::cluster::Cluster;
+use simulator::servers::profile::Profile;
+use simulator::world::{World, WorldConfig};
+
+/// A duration that outlasts every scenario.
+pub const FOR_EVER: i64 = 10_000;
+/// Time within which a majority has a leader again.
+pub const FAILOVER: i64 = 5;
+
+pub struct Scenario {
+    pub world: World,
+    nodes: usize,
+    pub timeout_ns: i64,
+}
+
+impl Scenario {
+    /// Starts a cluster, and runs it until it has served clients for a while.
+    pub fn new(nodes: usize) -> Self {
+        Self::with(nodes, 0, |_| {})
+    }
+
+    pub fn with(nodes: usize, seed: u64, adjust: impl FnOnce(&mut Profile)) -> Self {
+        let config = WorldConfig { faults: Faults(0), ..WorldConfig::standard(nodes, seed) };
+        let mut profile = Profile::new(seed, nodes, config.clients, config.faults);
+        (profile.election_timeout_ns, profile.tick_interval_ns, profile.commands_one_in) = (8_000_000, 10_000_000, 16);
+        (profile.wal_bytes, profile.block_bytes, profile.retained_bytes) = (65 * 4096, 4_000, 1 << 20);
+        profile.checkpoint_lag_ns = 1_000_000;
+        adjust(&mut profile);
+        let timeout_ns = profile.election_timeout_ns;
+        let mut scenario = Self { world: World::with_profile(config, profile), nodes, timeout_ns };
+        scenario.expect_progress();
+        scenario.run(1);
+        scenario
+    }
+
+    pub fn cluster(&mut self) -> &mut Cluster {
+        self.world.cluster().expect("a cluster")
+    }
+
+    pub fn consensus(&mut self, member: usize) -> &Consensus {
+        &self.cluster().member(member).expect("the member is running").consensus
+    }
+
+    pub fn count(&self, counter: Count) -> u64 {
+        self.world.report().get(counter)
+    }
+
+    /// Returns the leader, followed by the other members.
+    pub fn roles<const N: usize>(&mut self) -> [usize; N] {
+        let leader = self.cluster().leader().expect("a leader");
+        std::array::from_fn(|offset| (leader + offset) % self.nodes)
+    }
+
+    /// Returns the number of committed blocks.
+    pub fn committed(&self) -> u64 {
+        self.world.log_position().index
+    }
+
+    pub fn inject(&mut self, fault: Fault, member: usize, timeouts: i64) {
+        self.world.inject_for((fault, Some(member)), timeouts * self.timeout_ns);
+    }
+
+    /// Blocks one direction between two members.
+    pub fn block(&mut self, from: usize, to: usize, timeouts: i64) {
+        let until_ns = self.world.now_ns() + timeouts * self.timeout_ns;
+        self.cluster().network.links[from][to].blocked_until_ns = until_ns;
+    }
+
+    pub fn run(&mut self, timeouts: i64) {
+        self.runs_until(timeouts, World::step, |_| false);
+    }
+
+    #[track_caller]
+    pub fn until(&mut self, timeouts: i64, condition: impl FnMut(&mut Self) -> bool) {
+        assert!(self.runs_until(timeouts, World::step, condition), "timed out: {}", self.world.unsettled());
+    }
+
+    /// Runs until a member other than `old` serves clients, and returns it.
+    #[track_caller]
+    pub fn expect_successor(&mut self, old: usize, timeouts: i64) -> usize {
+        self.until(timeouts, |scenario| scenario.cluster().leader().is_some_and(|leader| leader != old));
+        self.roles::<1>()[0]
+    }
+
+    /// Runs until further commands of clients have been executed.
+    #[track_caller]
+    pub fn expect_progress(&mut self) {
+        let executed = self.count(Count::Executed);
+        self.until(4 * FAILOVER, |scenario| scenario.count(Count::Executed) > executed + 20);
+    }
+
+    /// Runs without new commands until every member and client has caught up.
+    #[track_caller]
+    pub fn settle(&mut self) {
+        let has_settled = self.runs_until(30, World::step_without_faults, |scenario| scenario.world.is_settled());
+        assert!(has_settled, "not settled: {}", self.world.unsettled());
+    }
+
+    /// Ends the faults, and checks that the members converge on a log with every acknowledged command.
+    #[track_caller]
+    pub fn finish(mut self) {
+        self.world.clear_faults();
+        self.settle();
+        self.world.check_end();
+        assert_eq!(self.world.violation(), None);
+    }
+
+    pub fn runs_until(&mut self, timeouts: i64, step: fn(&mut World), mut done: impl FnMut(&mut Self) -> bool) -> bool {
+        let end_ns = self.world.now_ns() + timeouts * self.timeout_ns;
+        while self.world.now_ns() < end_ns {
+            step(&mut self.world);
+            assert_eq!(self.world.violation(), None);
+            if done(self) {
+                return true;
+            }
+        }
+        false
+    }
+}

@@ -1,0 +1,171 @@
+//! The situations that Raft alone does not handle well.
+
+use crate::scenario::{FAILOVER, FOR_EVER, Scenario};
+use simulator::faults::Fault;
+use simulator::report::Count;
+use simulator::run::run;
+use simulator::world::{World, WorldConfig};
+
+/// A few seeds, for the assertions of a debug build; `tests/simulator` runs many more.
+#[test]
+fn random_runs_pass_and_repeat() {
+    for (nodes, seed) in [(3, 0), (3, 1), (5, 2)] {
+        let outcome = run(WorldConfig::standard(nodes, seed), 5_000);
+        assert_eq!(outcome.1, None, "seed {seed}");
+        assert_eq!(run(WorldConfig::standard(nodes, seed), 5_000), outcome);
+    }
+}
+
+/// The stalls end before, during and after the transfer that the leader begins at the stall timeout.
+#[test]
+fn a_stall_of_all_disks_does_not_depose_the_leader() {
+    for stall in [1, 3, 6] {
+        let mut scenario = Scenario::new(3);
+        (0..3).for_each(|member| scenario.inject(Fault::StalledDisk, member, stall));
+        scenario.run(stall);
+        scenario.expect_progress();
+        scenario.run(2);
+        assert_eq!(scenario.count(Count::Elections), 1, "a stall of {stall} election timeouts");
+        scenario.finish();
+    }
+}
+
+#[test]
+fn a_leader_with_a_hung_disk_commits_through_its_followers_and_then_hands_over() {
+    let mut scenario = Scenario::new(3);
+    let [leader] = scenario.roles();
+    let last_index = scenario.consensus(leader).end().index;
+    scenario.inject(Fault::StalledDisk, leader, FOR_EVER);
+    scenario.until(2, |scenario| scenario.committed() > last_index);
+    assert_eq!(scenario.count(Count::Elections), 1);
+    scenario.expect_successor(leader, 3);
+    scenario.expect_progress();
+    scenario.finish();
+}
+
+#[test]
+fn a_stopping_leader_hands_over_within_an_election_timeout() {
+    let mut scenario = Scenario::new(5);
+    let [leader] = scenario.roles();
+    scenario.inject(Fault::Restart, leader, FOR_EVER);
+    scenario.expect_successor(leader, 1);
+    scenario.until(1, |scenario| scenario.count(Count::Restarts) == 1);
+    scenario.finish();
+}
+
+#[test]
+fn a_stopping_leader_does_not_choose_a_follower_that_has_just_died() {
+    for dead in 1..3 {
+        let mut scenario = Scenario::with(3, 0, |profile| profile.tick_interval_ns = 1_000_000_000);
+        let members: [usize; 3] = scenario.roles();
+        scenario.settle();
+        scenario.inject(Fault::Crash, members[dead], FOR_EVER);
+        scenario.runs_until(1, World::step_without_faults, |_| false);
+        scenario.inject(Fault::Restart, members[0], FOR_EVER);
+        scenario.until(1, |scenario| scenario.count(Count::Elections) == 2);
+        scenario.finish();
+    }
+}
+
+#[test]
+fn a_follower_stops_promptly_under_load() {
+    let mut scenario = Scenario::with(3, 0, |profile| profile.commands_one_in = 2);
+    let [_, follower] = scenario.roles();
+    scenario.inject(Fault::SlowDisk, follower, FOR_EVER);
+    scenario.inject(Fault::Restart, follower, FOR_EVER);
+    scenario.until(3, |scenario| scenario.count(Count::Restarts) == 1);
+}
+
+/// Heartbeats are rare here, so appends reach the wiped member first.
+#[test]
+fn a_wiped_follower_stops_and_is_not_refilled() {
+    let mut scenario = Scenario::with(3, 0, |profile| profile.election_timeout_ns = 60_000_000);
+    let [_, follower] = scenario.roles();
+    let commit = scenario.cluster().checker.heartbeats[follower].commit;
+    scenario.until(1, |scenario| scenario.cluster().checker.heartbeats[follower].commit > commit);
+    scenario.inject(Fault::Rollback, follower, 0);
+    scenario.until(1, |scenario| scenario.cluster().is_out(follower));
+    scenario.finish();
+}
+
+#[test]
+fn only_the_member_whose_state_differs_stops_even_if_it_leads() {
+    let mut scenario = Scenario::new(3);
+    let [leader, follower, other] = scenario.roles();
+    scenario.inject(Fault::Crash, other, 2 * FAILOVER);
+    scenario.inject(Fault::Diverge, leader, 0);
+    scenario.inject(Fault::Restart, follower, 1);
+    scenario.until(2 * FAILOVER, |scenario| scenario.count(Count::Promotions) == 2);
+    assert_eq!(scenario.roles(), [leader]);
+    scenario.until(3 * FAILOVER, |scenario| scenario.cluster().is_out(leader));
+    scenario.expect_progress();
+    scenario.finish();
+}
+
+#[test]
+fn the_log_time_continues_under_a_leader_whose_clock_is_wrong() {
+    for skew_ns in [-30_000_000_000, 30_000_000_000] {
+        let mut scenario = Scenario::new(3);
+        let [leader, followers @ ..] = scenario.roles::<3>();
+        followers.into_iter().for_each(|follower| scenario.cluster().set_skew(follower, skew_ns));
+        scenario.inject(Fault::Crash, leader, FOR_EVER);
+        let start_ns = scenario.world.now_ns();
+        scenario.run(2 * FAILOVER);
+        scenario.expect_progress();
+        let now_ns = scenario.world.now_ns();
+        let lead_ns = scenario.world.committed().position().time_ns - now_ns;
+        assert_eq!(lead_ns.signum(), skew_ns.signum(), "it slews towards the wall clock");
+        assert!(lead_ns.abs() < (now_ns - start_ns) / 8, "the log's time is off by {lead_ns} ns");
+        scenario.finish();
+    }
+}
+
+/// An idle leader has no uncommitted frame that would hold the response back.
+#[test]
+fn a_superseded_leader_does_not_move_a_logon() {
+    let mut scenario = Scenario::with(3, 0, |profile| {
+        (profile.election_timeout_ns, profile.tick_interval_ns) = (20_000_000, 1_000_000_000);
+    });
+    let [leader] = scenario.roles();
+    scenario.settle();
+    scenario.inject(Fault::Partition, leader, FOR_EVER);
+    scenario.inject(Fault::Pause, leader, 2);
+    scenario.runs_until(2, World::step_without_faults, |_| false);
+    assert_eq!(scenario.count(Count::StaleLeaders), 1);
+    (0..8).for_each(|_| scenario.inject(Fault::Ghost, leader, 0));
+    scenario.runs_until(2, World::step_without_faults, |_| false);
+    scenario.finish();
+}
+
+/// Each start writes a record, and no checkpoint can free the ring behind an uncommitted block.
+#[test]
+fn a_ring_that_fills_behind_an_uncommitted_block_is_rewritten() {
+    let mut scenario = Scenario::with(3, 0, |profile| (profile.wal_bytes, profile.block_bytes) = (17 * 4096, 1_500));
+    let [leader, followers @ ..] = scenario.roles::<3>();
+    scenario.inject(Fault::Crash, followers[0], FOR_EVER);
+    scenario.inject(Fault::Crash, followers[1], FOR_EVER);
+    scenario.run(2);
+    for _ in 0..16 {
+        scenario.inject(Fault::Crash, leader, 0);
+        scenario.run(1);
+    }
+    assert!(scenario.count(Count::RingRewrites) > 0);
+    assert!(scenario.consensus(leader).is_disk_healthy());
+    scenario.finish();
+}
+
+/// Corruption of the newest record passes for a torn write, so an idle member ends its log with one that it can lose.
+#[test]
+fn rot_in_the_newest_record_of_an_idle_member_loses_nothing() {
+    let mut scenario = Scenario::with(3, 0, |profile| profile.tick_interval_ns = 1_000_000_000);
+    scenario.settle();
+    scenario.runs_until(1, World::step_without_faults, |_| false);
+    for member in 0..3 {
+        let mut image = scenario.cluster().disk(member).image.clone();
+        image.checkpointed -= 1;
+        let before = image.recover().expect("an intact log");
+        image.file[before.ring.newest_record().start] ^= 1;
+        assert_eq!(image.recover().expect("a log with a torn end").blocks, before.blocks);
+        assert_eq!(before.blocks.len(), 1);
+    }
+}
