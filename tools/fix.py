@@ -160,7 +160,7 @@ def msg_type_and_body(message: list[tuple[int, str]], version: str) -> tuple[str
         raise click.UsageError(f"35={kind} is a session-level message, which is sent automatically; -v shows those.")
     now = datetime.now(UTC)
     defaults = {11: f"{now:%Y%m%d-%H%M%S-%f}", 60: text_of(now)} if kind in ORDER_ENTRY_TYPES else {}
-    if kind in HANDL_INST_TYPES and version == "4.2":
+    if kind in HANDL_INST_TYPES and version.removeprefix("FIX.") == "4.2":
         defaults[21] = "1"
     body = [field for field in message if field[0] != 35]
     tags = {tag for tag, _ in body}

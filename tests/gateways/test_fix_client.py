@@ -204,8 +204,9 @@ def test_the_command_sends_an_order_and_prints_each_report(port: int):
     assert (report["8"], report["11"], report["39"]) == ("FIX.4.2", "one", "0")
 
 
-def test_the_command_adds_only_the_missing_required_fields(port: int):
-    output = fix_send(port, "35=D", "55=OAK", "-v", "--fix", "4.2", "--header", "50=JANE")
+@pytest.mark.parametrize("version", ["4.2", "FIX.4.2"])
+def test_the_command_adds_only_the_missing_required_fields(port: int, version: str):
+    output = fix_send(port, "35=D", "55=OAK", "-v", "--fix", version, "--header", "50=JANE")
     order = next(line for line in output.splitlines() if line.startswith("> ") and "|35=D|" in line)
     assert " ".join(field.split("=")[0] for field in order.split("|")[2:-2]) == "35 49 56 34 52 50 11 60 21 55"
     pasted = next(line for line in fix_send(port, order[2:], "-v").splitlines() if "|35=D|" in line)
