@@ -9,7 +9,9 @@ SIZE = 'a decimal.Decimal above 0 of at most 18 digits, with an exponent from -1
 
 
 def size_parts(field: str, size: Decimal) -> tuple[int, int]:
-    """Return mantissa and exponent of a size. Raises `FieldOutOfRangeError` if they do not fit 64 and 8 bits."""
+    """Return mantissa and exponent of a size. Raises `FieldOutOfRangeError` if they do not fit 64 and 8 bits. The sign
+    and the narrower exponent range in `SIZE` are checked by the engine.
+    """
     if not isinstance(size, Decimal):
         raise FieldOutOfRangeError(field, size, SIZE)
     sign, digits, exponent = size.as_tuple()

@@ -16,7 +16,9 @@ from seriatim.sequencer.recovery.snapshot_file import MAGIC
 from seriatim.sequencer.replica import CLUSTER_ID_BYTES, Replica
 
 SESSION, NUMBERS, TAG_AND_POSITION, SINCE = "I16sBIQ??Q", "QQQ", "16sQ", "q"
-"""`struct` formats of the parts of a session's entry in a snapshot."""
+"""`struct` formats of the parts of a session's entry in a snapshot: the fixed fields; the last event number and the
+gateway's sequence numbers; the client tag and the digest of positions; the start of its idle time.
+"""
 OUTCOME_BYTES = size_of("QqQQIIBB")
 COPY = "II"
 """`struct` format of a drop copy subscription: recipient and source."""

@@ -42,10 +42,11 @@ class ServerSettings:
 
 
 class CopyService:
-    """Serves this member's segments, snapshots and status to the other members, and keeps their claims on its journal.
+    """Serves this member's segments, snapshots and status to the other members. It also holds a retention claim for
+    each of them, so that journal truncation keeps the blocks that they have not stored yet.
 
-    A context manager. The child exits when this process does. Raises ConfigError if the member's address or
-    certificate cannot be used.
+    A context manager. The child exits when this process does. Raises ConfigError if the member's address or certificate
+    cannot be used.
     """
 
     def __init__(self, cluster: ClusterConfig, member_id: int) -> None:
@@ -72,7 +73,8 @@ class CopyService:
             peers = [other.id for other in cluster.members if other.id != member.id]
             settings = json.dumps(asdict(ServerSettings(*paths, names, peers, *fds)))  # pyright: ignore[reportCallIssue]
             command = [sys.executable, "-m", "seriatim.cluster.catch_up.server", settings]
-            # Its own process group spares it a Ctrl-C. Its own session would undo the niceness, through autogrouping.
+            # A separate process group shields the child from Ctrl-C. `setsid` would too, but the kernel's autogrouping
+            # would then cancel the effect of its niceness.
             self._child = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, pass_fds=fds, process_group=0
             )
@@ -80,7 +82,8 @@ class CopyService:
             os.setpriority(os.PRIO_PROCESS, self._child.pid, os.getpriority(os.PRIO_PROCESS, 0) + NICENESS)
 
     def set_status(self, status: dict[str, Any]) -> None:
-        """Publish the member's status, whose `peers` move the claims. Never blocks; call it several times a second.
+        """Publish the member's status. The progress of its `peers` advances their retention claims. Never blocks; call
+        it several times a second.
 
         It also forwards the child's log, and restarts a child that has died.
         """

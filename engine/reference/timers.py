@@ -13,7 +13,7 @@ def tick(state: EngineState) -> None:
     """Run up to one frame's steps: due phase changes, then ended grace periods and expiries up to half of the steps,
     then unfinished tasks, then further expiries.
     """
-    state.started = state.tasks
+    state.started = state.tasks  # tasks that this tick starts are queued after the unfinished ones
     if state.logic_version < 5:
         tick_tasks_first(state)
         return
@@ -71,7 +71,7 @@ def session_closed(state: EngineState, session: int, end: SessionEnd) -> None:
     """Process the end of a logon: if so configured, cancel the session's orders or start its grace period."""
     if end == SessionEnd.EXPIRED:
         cancel_grace(state, session)
-    stop_grace_at_logon(state, session)
+    stop_grace_at_logon(state, session)  # applies to the end of a logon as to its start
     logoff = end == SessionEnd.LOGOFF
     if not cancels_on(state, session, CancelOn.LOGOFF if logoff else CancelOn.DISCONNECT):
         return

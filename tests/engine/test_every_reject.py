@@ -48,7 +48,7 @@ CLOSED, HALT = TradingPhase.CLOSED, TradingPhase.HALT
 
 NON_ENGINE_REASONS = {
     R.NONE: "not a reject",
-    R.SKIPPED: "an override of the sequencer",
+    R.SKIPPED: "the sequencer skips a command that an operator's override names",
     R.NOT_ALLOWED: "the sequencer checks roles",
     R.UNKNOWN_SESSION: "the sequencer checks sessions",
     R.KEY_REUSED: "the sequencer checks idempotency keys",
@@ -302,7 +302,7 @@ def test_state_checks_apply_in_order(new_harness):
     assert harness.do(command, ME) == ["5 accepted"]
 
 
-def test_the_client_id_is_checked_before_the_phase(harness):
+def test_a_duplicate_cl_ord_id_is_checked_before_the_phase(harness):
     harness.do(VALID)
     harness.phase(HALT)
     assert harness.do(VALID) == [f"rejected: {R.DUPLICATE_CL_ORD_ID.name}"]

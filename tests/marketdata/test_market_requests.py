@@ -25,7 +25,7 @@ def test_a_gap_that_is_being_filled_is_requested_once(tmp_path: Path, aeron_dir:
 def test_idle_requesters_are_evicted_for_new_ones(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir, *NO_SNAPSHOT_CYCLE) as venue, ExitStack() as stack:
         venue.trade(100)
-        venue.next_number()
+        venue.next_number()  # waits until the trades are published
         for _ in range(REQUESTERS_MAX + 3):
             receiver = stack.enter_context(Receiver(aeron_dir=aeron_dir))
             receiver.wait_until_current(5.0)

@@ -22,7 +22,7 @@ COMMAND_MENTION = r"seriatim ((?:node|driver|demo|(?:flow|journal|bench) [a-z]+|
 def test_the_first_example_of_a_page_prints_the_same_however_often_it_runs(page: str, tmp_path: Path):
     example = next(block for block in blocks(pages()[page].read_text()) if block.language == "python")
     assert example.prints
-    with Reader(tmp_path) as reader:
+    with Reader(tmp_path) as reader:  # runs examples as a reader of the page would
         for _ in range(3):
             reader.run(example)
 
@@ -66,5 +66,5 @@ def anchors(page: Path) -> set[str]:
 
 
 def test_the_logon_proof_on_the_protocol_page_is_correct():
-    proof = prove(b"0123456789abcdef" * 4, bytes(range(32)), Claim(instance=1), "desk")
+    proof = prove(b"0123456789abcdef" * 4, bytes(range(32)), Claim(instance=1), user="desk")
     assert f"`{proof.hex()}`" in pages()["reference/protocol"].read_text()

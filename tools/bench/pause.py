@@ -43,7 +43,7 @@ def measure_node(durability: str, idle_mode: str, pause_s: float, seconds: float
     with SupervisedNode(folder / "journal", durability=durability, low_latency=idle_mode == "hot") as venue:
         assert venue.process is not None
         with Client(venue.client_config()) as client:
-            administer(client, terms())
+            administer(client, terms())  # defines the instrument
             wait_prepared(venue.journal)  # segment preallocation would count as idle CPU use
             idle_percent = cpu_percent(venue.process.pid, seconds)
             calls_ns, writes_ns = alternate(client, PageWriter(folder / "written"), pause_s, seconds)

@@ -158,8 +158,8 @@ impl Session {
         self.state == State::LoggedOn
     }
 
-    /// Returns the next expected inbound sequence number. The log learns it with the next command, so it may lag after
-    /// heartbeats.
+    /// Returns the next expected inbound sequence number. The number in the log is only updated with the next command,
+    /// so after heartbeats it may be lower than this one.
     pub fn next_in(&self) -> u64 {
         self.next_in
     }

@@ -59,9 +59,10 @@ impl Resender {
 
 /// Writes a `SequenceReset` that changes nothing, to show that the gateway is alive while it cannot log a heartbeat.
 ///
-/// QuickFIX restarts its silence timer only for one in reset mode, which would make a client skip whatever it still
-/// lacks. So that mode is used only if the number that the client expects is known. Otherwise it is a gap fill. Both
-/// are duplicates of message 1, which is never a report.
+/// QuickFIX restarts its heartbeat timeout only for a `SequenceReset` in reset mode, but that mode makes a client skip
+/// any messages that it has missed. It is therefore used only if `expected`, the client's next inbound number, is
+/// known; otherwise a gap fill is written. Either is sent as a possible duplicate of message 1, which is never a
+/// report, so no report is replaced.
 pub fn write_keep_alive(expected: Option<u64>, comp_ids: &CompIds, now_ns: i64, writer: &mut Writer) {
     let Some(next) = expected else {
         return Resender { gap: Some((1, now_ns)), next: 2 }.end(comp_ids, now_ns, writer);

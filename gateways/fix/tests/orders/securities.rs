@@ -14,6 +14,7 @@ fn respond(fixture: &mut OrderFixture, message: &str) -> Vec<String> {
     fixture.clients[0].reports[before..].iter().map(without_response_id).collect()
 }
 
+/// A `SecurityList` has either all instruments or the one requested by symbol, each with its tick and lot size.
 #[test]
 fn a_list_has_all_instruments_or_that_of_one_symbol_with_tick_and_lot() {
     for (version, oak, elm) in
