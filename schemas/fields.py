@@ -16,7 +16,8 @@ Getter = Callable[["Block"], Any]
 
 
 class Member(property, Generic[T]):
-    """Descriptor of a block member. On an instance it gives the value, on the class itself: `NewOrder.price.offset`.
+    """Descriptor of a block member. Read from an instance, it returns the member's value. Read from the class, it
+    returns the descriptor, as in `NewOrder.price.offset`.
 
     It subclasses `property` so that CPython calls the getter without an intermediate Python call.
     """

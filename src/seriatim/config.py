@@ -142,7 +142,7 @@ class NodeConfig:
         if not self.ingress:
             raise ConfigError("ingress is empty; name at least one Aeron channel, such as aeron:ipc")
         check_users(self.users, self.key)
-        check_owned(self.users, self.logic_version)
+        check_owned(self.users, self.logic_version)  # assigned accounts and groups need a recent logic version
         check_listening(self.ingress, self.key, self.listen_beyond_loopback)
         if self.archive is not None and self.keep_bytes is None:
             raise ConfigError("archive (--archive) receives truncated segments, so it needs keep_bytes (--keep)")

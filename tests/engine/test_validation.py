@@ -1,4 +1,6 @@
-"""Validation of plain commands. A rejected command changes nothing but the hash."""
+"""Validation of instruments, and of orders without optional attributes. A rejected command changes nothing but the
+outcome hash.
+"""
 
 import struct
 from dataclasses import replace

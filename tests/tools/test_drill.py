@@ -157,7 +157,7 @@ def name_record(kind: RecordKind, number: int, name: str, inode: int = 0) -> Tra
 
 
 def disk_of(*records: TraceRecord) -> Disk:
-    """A disk with a durable empty file `a`, after `records`."""
+    """A disk with a durable empty file `a`, to which `Disk.take` has applied `records`."""
     disk = Disk()
     created = name_record(RecordKind.CREATE, 1, "a", inode=5)
     for record in (
@@ -172,6 +172,7 @@ def disk_of(*records: TraceRecord) -> Disk:
 
 
 def content(disk: Disk, image: DiskImage, folder: Path) -> dict[str, bytes]:
+    """Write an image of the disk to `folder` and return its files. The "certain" image has only durable data."""
     disk.make(image, folder)
     return {path.name: path.read_bytes() for path in folder.iterdir()}
 

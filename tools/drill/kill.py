@@ -69,6 +69,7 @@ class KillRun:
 
     venue: SupervisedNode
     records: list[Path]
+    """One file per client, in which it records the events that it receives."""
     traders: list["subprocess.Popen[str]"]
     kills: list[tuple[int, int]] = field(default_factory=list)
     """Wall-clock and monotonic time of each kill, in ns."""
@@ -213,7 +214,8 @@ def _check_run(
 def recovery_ms(history: JournalHistory, received: np.ndarray, kills: list[tuple[int, int]]) -> list[float]:
     """Milliseconds from each kill to the next node's first response. Kills too close to the next one give no value.
 
-    Events that a client reads late from the dead node are recognised by a seq before the new node's epoch.
+    Events that a client reads late from the dead node are recognised by a seq before the new node's epoch. The response
+    to a resent command (`REPEATED_FLAG`) has such a seq too, but comes from the new node, so it counts.
     """
     received = np.sort(received, order="time_ns")
     durations_ms = []

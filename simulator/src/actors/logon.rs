@@ -82,6 +82,7 @@ pub fn log_on(claim: &Claim, authenticated: User, correlation_id: u64, nonce: &N
         logon.correlation_id(correlation_id).session(claim.session).instance(claim.instance).resumes(resumes);
         logon.proof(nonce).user(&authenticated.name)
     });
+    // The operator's name is empty, which in this field means that the user logs on as itself.
     let on_behalf_of = if claim.user.name == authenticated.name { OPERATOR } else { claim.user.name };
     let fields =
         ClaimFields { name: claim.name, yields: claim.yields, on_behalf_of, tenant: claim.tenant, tag: claim.tag };

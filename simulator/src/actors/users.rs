@@ -30,7 +30,7 @@ pub fn find_user(name: UserName) -> Option<User> {
     (0..=26).map(user).chain([intruder(), gateway()]).find(|user| user.name == name)
 }
 
-/// Returns one account and one self-trade group that belong to the first users, although all clients use them.
+/// Assigns one account to the first trader and one self-trade group to the second, although all clients use both.
 pub fn assignments() -> [Assigned; 2] {
     let assignment =
         |index: usize, kind, number| Assigned { user: user(index).name, kind, first: number, last: number };

@@ -52,7 +52,7 @@ impl Parser {
         let mut start = 0;
         let mut data_length = None;
         while start < bytes.len() {
-            let (tag, value) = read_tag(bytes, start)?;
+            let (tag, value) = read_tag(bytes, start)?; // `value` is the offset at which the value starts
             let end = match data_length.take() {
                 Some((data_tag, length)) if data_tag == tag && bytes.get(value + length) == Some(&SOH) => {
                     value + length

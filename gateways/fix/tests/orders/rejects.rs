@@ -49,6 +49,7 @@ fn fix_4_2_falls_back_to_the_generic_reject_reason() {
     assert_eq!(respond(&mut fixture, order, &[35, 20, 103, 58]), "8|0|0|Side (54) must be 1 or 2");
 }
 
+/// A fixed term is a field of the order that a replace cannot change.
 #[test]
 fn a_replace_of_a_fixed_term_is_rejected_with_the_orders_status() {
     let mut fixture = OrderFixture::new(&[Fix44]);
@@ -67,6 +68,8 @@ fn a_replace_of_a_fixed_term_is_rejected_with_the_orders_status() {
     assert_eq!(respond(&mut fixture, "35=G 11=Y 41=X 38=20 55=OAK 40=4 99=60 44=61 59=1", &[150, 44, 99]), "5|61|60");
 }
 
+/// A mass cancel that takes several frames gets one report, after the cancels of its first frame and without a total.
+/// The event for its completion has no FIX equivalent, and becomes a `Heartbeat`.
 #[test]
 fn a_mass_cancel_is_reported_after_the_cancels() {
     let mut fixture = OrderFixture::new(&[Fix44]);
@@ -84,7 +87,11 @@ fn a_mass_cancel_is_reported_after_the_cancels() {
     }
     let reports = &fixture.clients[0].reports[before..];
     let kinds = |kind: &str| reports.iter().filter(|report| field(report, 35) == kind).count();
-    assert_eq!((kinds("8"), kinds("r"), kinds("0")), (300, 1, 1), "the last cancel marks its end");
+    assert_eq!(
+        (kinds("8"), kinds("r"), kinds("0")),
+        (300, 1, 1),
+        "the cancels, the report, and a heartbeat at the end"
+    );
     let response = reports.iter().find(|report| field(report, 35) == "r").expect("a report");
     assert_eq!(
         [11, 530, 531, 533].map(|tag| field(response, tag)),

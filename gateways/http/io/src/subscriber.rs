@@ -19,7 +19,7 @@ const TIMEOUT_NS: i64 = 10 * SECOND_NS;
 const SILENCE_NS: i64 = 19 * SECOND_NS / 2;
 /// Minimum interval between a client's subscription changes.
 const RESUBSCRIBE_INTERVAL_NS: i64 = SECOND_NS / 10;
-/// Reads from one client before the other clients are served.
+/// Maximum number of socket reads from one client before the other clients are served.
 const READS_MAX: usize = 16;
 /// Small frames are coalesced into writes of about this size.
 const COALESCE_BYTES: usize = 64 * 1024;
