@@ -45,7 +45,7 @@ class JournalBooks(Closeable):
 
     def poll(self) -> np.ndarray:
         """Execute the next blocks, if there are any, and return their public messages as an UPDATE array."""
-        run = self._source.run()
+        run = self._source.run()  # reads a run of consecutive blocks
         self.has_caught_up = run is None
         if run is not None:
             packets = self._market.tell(run.data)  # executes the blocks

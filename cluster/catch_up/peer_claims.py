@@ -6,8 +6,9 @@ from seriatim.journal.storage.claims import Claim
 
 
 class PeerClaims:
-    """One claim per peer, named `member-N`. It is locked only while the peer is connected, so the claim of an absent
-    peer lapses when the disk is nearly full, or can be released. That peer then catches up from a snapshot.
+    """One claim per peer, named `member-N`. A claim's file is locked only while its peer is connected. An unlocked
+    claim lapses when the disk is nearly full, and the operator can release it. That peer then catches up from a
+    snapshot.
     """
 
     def __init__(self, journal: Path) -> None:

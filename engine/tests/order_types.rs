@@ -251,6 +251,7 @@ fn a_long_mass_cancel_continues_in_ticks_and_skips_newer_orders() {
         order.order.account = (id % 2) as u32;
         enter(&mut engine, 1, order);
     }
+    // Selects all orders of account 1, which is every second one.
     let all = MassCancel { instrument: None, side: OptionalSide::Both, account: Some(1) };
     assert_eq!(apply(&mut engine, 1, &Command::MassCancel(all)).last().expect("an event"), "128 cancelled, Accepted");
     // Cancel the order at the task's cursor.

@@ -208,7 +208,10 @@ def last_published_in_tail(folder: Path) -> int:
 
 
 def read_tail(folder: Path, index: int, last_index: int) -> tuple[bytes | None, int]:
-    """`recent.read_recent` for a tail."""
+    """Read the published blocks from `index` to at most `last_index` from the tail, and return them with the index of
+    the last published block. They are empty if block `index` is not published yet, and None if it can only be in a
+    segment.
+    """
     published = _published(folder)
     if published is None:
         return None, 0

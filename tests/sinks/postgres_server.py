@@ -26,7 +26,8 @@ class PostgresServer:
         if BIN is None:
             pytest.skip("there is no PostgreSQL server on this machine")
         self._host = host
-        self._scratch = tempfile.TemporaryDirectory(prefix="seriatim-postgres-")  # pytest's are private to its user
+        # Not one of pytest's temporary directories, which the user `postgres` cannot enter.
+        self._scratch = tempfile.TemporaryDirectory(prefix="seriatim-postgres-")
         self.folder = Path(self._scratch.name)
         with socket.create_server((host, 0)) as probe:
             self.port = probe.getsockname()[1]

@@ -1,4 +1,7 @@
-"""The Redis sink: stream entries, trimming, connection options and server requirements."""
+"""The Redis sink: stream entries, trimming, connection options and server requirements.
+
+`write(log, store)` runs the sink into the database that `store`, a `RedisReader`, then reads.
+"""
 
 import socket
 from pathlib import Path

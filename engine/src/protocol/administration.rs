@@ -7,13 +7,15 @@ pub use messages::{cancel_on::CancelOn, risk_scope::RiskScope, session_end::Sess
 /// Sets when the sending session's orders are cancelled automatically.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConfigureSession {
-    /// Logon ends that cancel the orders. Unknown bits are preserved, so that validation can reject them.
+    /// The ways of ending a logon that cancel the orders. Unknown bits are preserved, so that validation can reject
+    /// them.
     pub cancel_on: CancelOn,
     /// Time for which orders survive a disconnect without a new logon.
     pub grace_ns: Optional,
 }
 
-/// Subscribes to a copy of another session's events. The sequencer executes it; the engine alone rejects it.
+/// Subscribes to a copy of another session's events. The sequencer executes it; an engine without a sequencer rejects
+/// it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DropCopy {
     /// The session to copy.
@@ -105,7 +107,8 @@ pub struct SetLimits {
     pub messages_max: Option<u32>,
     /// Maximum live orders.
     pub open_orders_max: Option<u32>,
-    /// Logon ends that cancel the orders. Unknown bits are preserved, so that validation can reject them.
+    /// The ways of ending a logon that cancel the orders. Unknown bits are preserved, so that validation can reject
+    /// them.
     pub cancel_on: CancelOn,
 }
 

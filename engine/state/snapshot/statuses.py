@@ -16,7 +16,7 @@ def write_tenants(state: EngineState) -> bytes:
 
 
 def read_tenants(reader: SectionReader, state: EngineState) -> None:
-    """Read the tenants, each of which must have a session."""
+    """Read the tenants. Each must have a session, and a name with a space, which distinguishes it from a user's."""
     owners = set(state.users.values())
     while reader.more:
         tenant = read_name(reader)

@@ -30,7 +30,8 @@ use std::rc::Rc;
 
 /// The node counts as stalled when it acknowledges no command for this long, or for half of a shorter `HeartBtInt`.
 const STALL_NS: i64 = 1_000_000_000;
-/// Minimum interval between receipt requests if heartbeats are off; otherwise the interval is `HeartBtInt`.
+/// Minimum interval between receipt requests if heartbeats are off; otherwise the interval is `HeartBtInt`. A receipt
+/// request is a `TestRequest`, whose response proves that the client has received the messages before it.
 const RECEIPT_INTERVAL_NS: i64 = 30_000_000_000;
 
 /// A connected client whose session is logged on at the node.

@@ -5,7 +5,8 @@ use messages::durability::Durability::{self, Fsync, Relaxed};
 use sequencer::ingress::in_flight::{InFlightBytes, InFlightTable};
 use sequencer::limits::CONNECTION_IN_FLIGHT_BYTES_MAX;
 
-/// Sends orders until the limit, or twice the limit, is reached. Returns their bytes.
+/// Sends orders until the in-flight limit stops them, and returns their bytes. If it never does, gives up at twice the
+/// limit.
 fn flood(node: &mut TestSequencer, in_flight: &mut InFlightBytes) -> usize {
     let logon = node.log_on();
     let mut sent_bytes = 0;

@@ -18,7 +18,7 @@ pub struct SimulatedMember {
     /// The production code.
     pub core: Member<Outbound>,
     leadership: Option<NodeChecker>,
-    /// Size of the open block from which the clients' messages are delayed, so that blocks fit a small disk.
+    /// Limit on the size of the open block, so that blocks fit a small disk. Client messages beyond it are delayed.
     block_bytes: usize,
     /// False if its state was made to diverge.
     has_valid_hash: bool,
@@ -98,7 +98,8 @@ impl SimulatedMember {
             outbound.advance(*now_ns);
         }
         let open_bytes = self.core.node().map_or(0, |node| node.sequencer.upcoming_block().1.len());
-        let budget_bytes = self.block_bytes.saturating_sub(open_bytes) / 2; // stamping less than doubles a message
+        // Halved, because a stamped message is up to twice as long as the one received.
+        let budget_bytes = self.block_bytes.saturating_sub(open_bytes) / 2;
         let io = &mut Io { ingress: &mut NetworkIngress::new(network, member, *now_ns, budget_bytes), peers, storage };
         match &mut self.leadership {
             Some(node) => {
@@ -122,6 +123,7 @@ impl SimulatedMember {
 
     /// Starts or ends the checks of a leader. A promoted member's node first runs in the next duty cycle.
     fn track_role(&mut self, cluster: &mut ConsensusChecker, context: &mut Context) {
+        // The node sends heartbeats to its clients once per election timeout, so that short runs have some.
         let (member, heartbeat_interval_ns) = (self.index(), self.core.consensus.config().election_timeout_ns);
         match (self.core.node_mut(), &self.leadership) {
             (Some(node), None) => {

@@ -2,4 +2,4 @@
 
 mod bug_reports;
 mod scenario;
-mod traps;
+mod traps; // situations that Raft alone does not handle well

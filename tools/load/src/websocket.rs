@@ -83,7 +83,7 @@ impl WebSocketLoad {
             let client = connect(index, &load.poll).map_err(|error| client_error(&error))?;
             load.clients.push(client);
             if index % CONNECT_BATCH == 0 {
-                load.poll_sockets(Duration::ZERO)?; // a client that stays silent is disconnected
+                load.poll_sockets(Duration::ZERO)?; // subscribes and responds to pings before the gateway times out
             }
         }
         Ok(load)
