@@ -33,6 +33,7 @@ TIMESTAMP_TAGS = frozenset([52, 60, 122])
 """Timestamps, whose values are not compared. BodyLength (9) and CheckSum (10) are ignored altogether."""
 HEADER_TAGS = frozenset([8, 34, 43, 49, 56, 52, 122])
 SESSION_KINDS = frozenset("012345Aj")
+"""Message types that are compared in full: the session messages, and BusinessMessageReject (j)."""
 TIMEOUT_S = 60.0
 
 Pairs = list[tuple[int, str]]

@@ -36,7 +36,7 @@ def network() -> Iterator[Machines]:
 
 @contextmanager
 def remote_server(network: Machines, make: Callable[[], AbstractContextManager[T]]) -> Iterator[T]:
-    """Run a server in the other namespace."""
+    """Run a server in the other namespace, `network.desk`, whose address is `DESK`."""
     with ExitStack() as stack:
         with inside(network.desk):
             server = stack.enter_context(make())

@@ -41,7 +41,8 @@ impl Books {
         remaining_value < 0
     }
 
-    /// Returns true if level totals suffice: no self-trade prevention, and no special order on the opposite side.
+    /// Returns true if level totals suffice: the taker has no self-trade prevention, and the opposite side has only
+    /// `GoodTillCancel` limit orders without attributes.
     fn is_plain(&self, taker: &Taker) -> bool {
         !taker.prevents_self_trades() && !self.specials.has_resting(opposite(taker.ladder))
     }

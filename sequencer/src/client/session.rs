@@ -54,8 +54,8 @@ pub struct ClientSession {
     next_number: u64,
     acked_through: u64,
     pending: PendingCommands,
-    /// Pending numbers that a query has closed out of order: they will never be executed. If a number is also in
-    /// `queried`, the log may have lost that it is closed.
+    /// Pending numbers that a query has closed out of order: they will never be executed. A number that is also in
+    /// `queried` is being queried again, because a crash may have removed the first query from the log.
     closed: BTreeSet<u64>,
     /// Numbers with an outstanding outcome query.
     queried: BTreeSet<u64>,
@@ -266,7 +266,7 @@ impl ClientSession {
                 event_codec::SBE_TEMPLATE_ID => self.event(rest, now_ns, rows),
                 refused_codec::SBE_TEMPLATE_ID => self.refused(rest, now_ns),
                 challenge_codec::SBE_TEMPLATE_ID => {
-                    // A node that does not know this logon has read the connection's first message again.
+                    // A new node has read this connection's stream from its `Connect` on, and does not know this logon.
                     self.error = self.error.or(Some(SessionError::LoggedOff));
                     Some(MESSAGE_HEADER_BYTES + header.block_length as usize)
                 }

@@ -1,4 +1,4 @@
-//! Outcome queries.
+//! Outcome queries. A query of a command that has not arrived *closes* its number: that command is never executed.
 
 use crate::client::{Frames, logon, outcome};
 use crate::harness::{CONNECTION, TestSequencer, command, new_order, takeover};

@@ -1,4 +1,6 @@
 //! Clients reuse their ids after a sequence reset. An order from before it is not mistaken for a new one.
+//!
+//! A *copy* here is a request that the client sends again with `PossResend` (97).
 
 use crate::harness::{OrderFixture, START_NS};
 use fix::trading::execution::Version::Fix44;
