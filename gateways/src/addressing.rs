@@ -1,6 +1,6 @@
-//! Cancels and replaces for a node that is held below [`ORDER_ADDRESSING`] during an upgrade. Its engine knows only the
-//! short commands, so the gateway checks the request against its own view of the order, which misses what is still in
-//! flight.
+//! Cancels and replaces for a node that is pinned to a logic version before [`ORDER_ADDRESSING`] during an upgrade. Its
+//! engine knows only the short commands, `CancelOrder` and `ReplaceOrder`, which name an order by client order id
+//! alone. So the gateway checks the request against its own view of the order, which misses what is still in flight.
 
 use engine::command::{CancelOrder, Command, ExtendedReplace, OptionalSide, OrderRef, ReplaceOrder, matches};
 use engine::event::RejectReason;
@@ -53,6 +53,7 @@ fn short_replace<Id>(replace: &ExtendedReplace, order: Option<&Order<Id>>) -> Re
         return Err(RejectReason::TermsMismatch);
     }
     let (price, stop_price) = (replace.price.get(), replace.stop_price.get());
+    // The stop price of an untriggered stop order; otherwise 0.
     let awaited_price = order.stop_price.get().filter(|_| order.is_waiting).unwrap_or(0);
     let price = match order.price.get() {
         None if price.is_some() && stop_price.is_some() => return Err(RejectReason::InvalidPrice),

@@ -6,7 +6,7 @@ pub mod logon;
 pub mod member;
 pub mod member_list;
 pub mod node;
-pub mod origins;
+pub mod origins; // makes clients act like gateways
 pub mod outbound;
 pub mod session_log;
 pub mod users;

@@ -55,6 +55,7 @@ impl Engine {
                 let book = self.books.find(instrument).ok_or(RejectReason::UnknownInstrument)?;
                 self.tasks.step();
                 if self.logic_version >= HALTS {
+                    // An unfinished change of all instruments must not overwrite this newer one.
                     self.tasks.exempt(instrument, change);
                 }
                 self.change_phase(session, book, change, events);

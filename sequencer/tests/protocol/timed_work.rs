@@ -137,7 +137,7 @@ fn a_phase_changes_on_time_while_a_tick_is_in_flight() {
         assert_eq!(
             harness.node.sequencer.positions().stamped,
             stamped_before + 1,
-            "one tick for the mass cancel, one for the close"
+            "the close adds exactly one tick to the mass cancel's"
         );
     }
     harness.send(TRADER, &command(trader, 516, &new_order(1_000)));
