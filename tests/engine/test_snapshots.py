@@ -1,6 +1,6 @@
 """Snapshots of both engines: a restored engine behaves the same, and invalid bytes give specific errors.
 
-The differential checker also exchanges snapshots in all random sessions; see `differential.py`.
+The differential checker also exchanges snapshots in all random runs; see `differential.py`.
 """
 
 import random
@@ -31,7 +31,7 @@ def test_engines_that_repeatedly_exchange_snapshots_agree(admin_ratio):
         assert checker.step(step(chooser, admin_ratio)) is None, index
 
 
-def test_random_sessions_fill_every_section():
+def test_random_runs_fill_every_section():
     chooser, checker, filled = SeededChooser(random.Random(39)), DifferentialChecker(save_every=1), set()
     for _ in range(700):
         assert checker.step(step_with_users(chooser, 3)) is None
@@ -144,7 +144,7 @@ def test_invalid_snapshots_give_specific_errors(kind):
 
 
 def random_snapshot(seed: int) -> bytes:
-    """Return the snapshot of a random session."""
+    """Return the snapshot after a run of random steps."""
     chooser, checker = SeededChooser(random.Random(seed)), DifferentialChecker()
     for _ in range(150):
         assert checker.step(step(chooser, 8)) is None

@@ -346,7 +346,9 @@ def test_settings_for_an_unopened_session_are_accepted_with_a_warning(admin: Adm
     }
     assert "session_state" not in json.loads(admin(f"account release {unknown} --json"))
     admin(f"session release {known}")
-    assert outcome(desk, limit(1, 1, Side.BUY, 100))[1] != "KILLED", "the status probe must not end its logon"
+    assert outcome(desk, limit(1, 1, Side.BUY, 100))[1] != "KILLED", (
+        "admin's check that the session exists must not end its logon"
+    )
     assert desk.epoch == 1
 
 

@@ -66,6 +66,7 @@ class MinimalBook:
         self._worst[side] = worse(self._worst[side], price)
 
     def _match(self, resting: int, limit: int, quantity: int) -> int:
+        """Match against the orders of side `resting`, and return the quantity that is left."""
         step = -1 if resting == BUY else 1
         queues, price = self._queues[resting], self._best[resting]
         while quantity and (limit - price) * step >= 0 and (self._worst[resting] - price) * step >= 0:

@@ -21,7 +21,7 @@ pub const PROTOCOL_VERSION: u16 = 2;
 /// Maximum bytes read from one stream per duty cycle, so that none starves the others.
 const BYTES_PER_POLL: usize = INGRESS_MESSAGE_BYTES_MAX;
 
-/// Minimum capacity for reading a message. It exceeds any node command, and a logon causes one or two.
+/// Minimum capacity for reading a message. It covers the one or two frames that the node itself appends for a logon.
 const CAPACITY_BYTES_MIN: usize = 320;
 
 /// The streams on which clients send.

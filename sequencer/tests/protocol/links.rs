@@ -103,7 +103,11 @@ fn a_drop_copy_goes_to_the_subscriber_and_not_to_the_source() {
     let (own, copy) = (client.inbox(slots[0]), client.inbox(slots[1]));
     assert_eq!((own[0].kind, own[0].session, own[0].number, own.len()), (ACCEPTED, session, 2, 1));
     assert_eq!((copy[0].kind, copy[0].session, copy[0].number, copy.len()), (ACCEPTED, session, 0, 1));
-    assert_eq!(client.link.core(slots[1]).last_event().number, 1, "a copy has no number");
+    assert_eq!(
+        client.link.core(slots[1]).last_event().number,
+        1,
+        "the copy does not advance the subscriber's event number"
+    );
 }
 
 #[test]
@@ -196,5 +200,9 @@ fn with_a_node_of_an_earlier_release_all_events_go_to_the_single_session() {
     let frame = client.harness.frames(CONNECTION).remove(0);
     let mut rows = Vec::new();
     old_link.read(&frame, 0, Some(slot), &mut RowCallback::new(|row| rows.push(*row)));
-    assert_eq!((rows.len(), rows[0].session), (1, client.link.core(slots[0]).id()), "a copy");
+    assert_eq!(
+        (rows.len(), rows[0].session),
+        (1, client.link.core(slots[0]).id()),
+        "another session's event is delivered to the only one"
+    );
 }

@@ -112,7 +112,8 @@ impl Feed {
         self.health.is_current()
     }
 
-    /// Returns true if the books are stale. They are neither current nor lost during a short interruption.
+    /// Returns true if the feed is lost. During a short interruption the books are stale: not current, but not lost
+    /// either.
     pub fn is_lost(&self) -> bool {
         self.health.is_lost()
     }

@@ -77,7 +77,7 @@ pub struct Node {
     commands: Vec<u8>,
     /// Events in flight to the gateway.
     in_flight: VecDeque<EventRow>,
-    /// All instruments. `instruments` has those that the gateway knows until it looks them up.
+    /// All instruments. `instruments` is the gateway's view, which lacks some until the gateway queries them.
     defined: Instruments,
     pub instruments: Instruments,
     pub now_ns: i64,
