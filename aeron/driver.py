@@ -51,10 +51,10 @@ class MediaDriver:
 
     Without `dir` it creates a private directory in shared memory, which is removed at close. Idle strategies are
     ``noop``, ``spin``, ``yield``, ``sleeping``, ``backoff``, ``backoff:spins,yields,min_ns,max_ns`` and
-    ``sleeping:ns``. The default backs off to a park of 2 ms, under 2 % of a core when idle, and ``backoff`` to one of 1
-    ms. While a single-threaded driver has no socket, ``backoff`` only parks, from 0.1 ms up to between 2 and 8 ms.
-    `idle` applies to all agents, and the other `*_idle` arguments to one each. `settings` are those of
-    :class:`DriverSettings`.
+    ``sleeping:ns``. The default strategy parks for up to 2 ms, and takes under 2 % of a core when idle. Plain
+    ``backoff`` parks for up to 1 ms. While a single-threaded driver has no socket, ``backoff`` only parks, from 0.1 ms
+    up to between 2 and 8 ms. `idle` applies to all agents, and the other `*_idle` arguments to one each. `settings` are
+    those of :class:`DriverSettings`.
 
     Raises :class:`DriverActiveError` if a driver runs in `dir`, :class:`ConfigurationError` for an invalid setting,
     :class:`StorageSpaceError` if there is no space for the driver's own files, and otherwise :class:`AeronError` with

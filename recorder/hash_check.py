@@ -22,7 +22,7 @@ class HashChecker:
     def compare(self, replica: RecordingReplica, recorded_seq: int) -> None:
         """Compare, if the replica has reached the pending sample's seq. Raises ReplicaDiffers."""
         if self._pending_sample is None:
-            sample = self._live.checked
+            sample = self._live.checked  # the node's latest sample
             if sample is None or sample.seq == self._last_seq:
                 return
             self._pending_sample, self._last_seq = sample, sample.seq

@@ -49,6 +49,7 @@ def create_gateway(config: FixConfig) -> tuple[Any, list[int], list[int]]:
 
 
 def _market_sockets(config: FixConfig) -> list[socket.socket]:
+    """The configured market data listeners. Without any, the default one, if order entry has its default address."""
     if config.market_data is not None:
         return [nonblocking_listener(text) for text in config.market_data]
     if config.listen != (LISTEN,):

@@ -4,8 +4,8 @@ Only a sync makes anything durable: a file's sync its bytes and size, a director
 sync the directory's existence. Each unsynced write or directory change may independently be on the disk or not, and a
 write may be torn between sectors. POSIX allows this, although most file systems are stricter.
 
-A failed sync leaves its writes uncertain permanently: Linux marks their pages clean, so no later sync covers them.
-Directory entries and sizes differ: a journaling file system commits them later or shuts down.
+A failed sync leaves its writes uncertain permanently: Linux marks their pages clean, so no later sync covers them. That
+does not apply to directory entries and file sizes, which a journaling file system commits later, or it shuts down.
 """
 
 import random

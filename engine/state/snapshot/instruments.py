@@ -33,6 +33,7 @@ def _book(book: Book, logic_version: int) -> bytes:
 
 
 def _phase(book: Book, logic_version: int) -> bytes:
+    """Serialise the phase and the halt flag. During a halt, `book.under_halt` is the phase that the halt overrides."""
     phase = book.phase if book.under_halt is None else book.under_halt
     return pack("B", phase) + (pack("?", book.under_halt is not None) if logic_version >= 4 else b"")
 

@@ -31,6 +31,7 @@ impl Sequencer {
             if let Some(prefetcher) = &mut prefetcher {
                 prefetcher.step(&mut replica.engine);
             }
+            // Nearly all frames are plain, that is, order commands without trailing data. They take a fast path.
             let (session, length) = match SequencedFrame::read_plain(rest) {
                 Some(frame) if replica.is_plain(&frame) => {
                     replica.apply_plain(&frame)?;

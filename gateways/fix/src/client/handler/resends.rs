@@ -9,6 +9,7 @@ use crate::trading::report::MissingData;
 impl OrderEntryHandler {
     /// Starts the next resend if it is due. Returns true if it made progress.
     pub(super) fn begin_resend(&mut self, now_ns: i64) -> bool {
+        // A resend waits until the commands that were queued before it have been acknowledged.
         let is_ready = |resend: &Resend| resend.after_command < self.first_command;
         if self.replay.is_some() || self.has_missed_events() || !self.resends.front().is_some_and(is_ready) {
             return false;
@@ -49,6 +50,7 @@ impl OrderEntryHandler {
             if let Purpose::Resend(resender) = &mut replay.purpose {
                 resender.write(&sent, &self.comp_ids, now_ns, &mut self.outbox.writer);
             } else if let Some(batch) = &mut self.batch {
+                // The reports are carried over a sequence reset.
                 batch.copy(number, &sent, self.next_in, &mut self.commands);
                 self.received_ns.resize(self.commands.len(), None);
             }
