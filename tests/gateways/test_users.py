@@ -166,7 +166,7 @@ def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alon
         with pytest.raises(Disconnected):
             fix.receive(30)
         with pytest.raises(FollowRefused, match="disabled"):
-            wait_for(lambda: follower.poll() and None)
+            wait_for(lambda: follower.poll() and None)  # polls until it raises
     with pytest.raises(FollowRefused):
         instruments(direct.config)
     with pytest.raises(Disconnected):

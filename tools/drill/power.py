@@ -45,7 +45,9 @@ BATCHES = 200
 BATCH_MAX = 400
 SINGLES = 2 * PAGES_MAX + 10
 NOISE_EVERY, NOISE_COMMANDS = 10, 7
-"""Seven noise commands precede every tenth batch, so that `BATCHES` fill more than one segment."""
+"""Seven noise commands (long, random, and rejected) precede every tenth batch, so that `BATCHES` fill more than one
+segment.
+"""
 RESPONSE_TIMEOUT_S = 30.0
 IMAGES_PER_CUT = 5
 WORKERS = 2

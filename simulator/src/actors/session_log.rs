@@ -45,6 +45,7 @@ impl SessionLog {
             })
             .collect();
         let (seq, number) = (frame.seq, frame.command.number);
+        // If none of the events belongs to the sender, no row holds the command's number, so it is passed separately.
         let indirect_responses = [IndirectResponse { seq, number, session: sender, reserved: 0 }];
         let has_own = events.iter().any(|event| event.session() == sender);
         let indirect_responses = if sender == 0 || has_own { &[] } else { &indirect_responses[..] };

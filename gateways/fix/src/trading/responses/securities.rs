@@ -35,7 +35,7 @@ impl Responder {
     pub fn list(&mut self, message: &Message, next_in: u64, instruments: &Instruments, send: &mut impl FnMut(&[u8])) {
         let requested = message.get(SYMBOL).and_then(|symbol| instruments.find(symbol));
         let is_snapshot_request = message.get(SUBSCRIPTION_REQUEST_TYPE).is_none_or(|kind| kind == b"0");
-        self.text.clear();
+        self.text.clear(); // the buffer is reused for the instrument entries
         match message.get(SECURITY_LIST_REQUEST_TYPE) {
             Some(b"0") if is_snapshot_request => self.send_fragments(message, next_in, requested.into_iter(), send),
             Some(b"4") if is_snapshot_request && symbol_of(message).is_some() => {
