@@ -96,7 +96,7 @@ def test_a_user_cannot_query_another_users_orders(tmp_path: Path, aeron_dir: str
         assert refused.value.reason is FollowEnd.NOT_ALLOWED
 
 
-def test_the_average_price_is_nan_if_the_log_has_lost_the_fills(tmp_path: Path):
+def test_the_average_price_is_nan_if_the_event_log_has_lost_the_fills(tmp_path: Path):
     journal, log = tmp_path / "journal", tmp_path / "log"
     with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as maker:
         maker.call(instrument())

@@ -34,6 +34,7 @@ impl Engine {
             return Err(RejectReason::TermsMismatch);
         }
         let (price, stop_price) = (replace.price.get(), replace.stop_price.get());
+        // Only an untriggered stop order has no price level.
         let price = match special.filter(|_| order.level == NONE) {
             Some(stop) if stop.ord_type == OrdType::Stop => match (price, stop_price) {
                 (Some(_), Some(_)) => return Err(RejectReason::InvalidPrice),

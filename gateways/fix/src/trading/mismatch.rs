@@ -30,8 +30,8 @@ pub fn explain(reason: RejectReason, command: Option<&Command>, order: Option<&O
     (reason, text)
 }
 
-/// Returns true if the order is live and the command does not name it exactly. The engine also refuses to replace an
-/// order that is about to expire.
+/// Returns true if the order is live and the command does not name it exactly. `UnknownOrder` alone does not prove
+/// that, because the engine also gives it for a replace of an order that is about to expire.
 fn is_misnamed(command: &Command, order: &Order) -> bool {
     let order_ref = match *command {
         Command::CancelExtended(order_ref) | Command::ReplaceExtended(ExtendedReplace { order: order_ref, .. }) => {

@@ -1,4 +1,6 @@
 //! Delay that the gateway causes does not count against the client.
+//!
+//! Setting `commands_left` to 0 stalls the node: it executes no further command.
 
 use crate::firm::{Firm, Gateway, RESUME, SECOND_NS, kinds, values};
 use fix::client::Query;

@@ -94,6 +94,7 @@ pub fn replace(
     logic_version: u32,
 ) -> Result<Vec<u8>, NotSent> {
     let change = ChangeBody::parse(body).map_err(NotSent::Invalid)?;
+    // `now` is the order's current state.
     let order = &orders.find(order_id).ok_or(NotSent::Rejected(RejectReason::UnknownOrder))?.now;
     let terms = listings.terms(order.instrument).ok_or(NotSent::UnknownTerms)?;
     let replace = change.resolve(order_id, order.busted, terms).map_err(NotSent::Invalid)?;
