@@ -76,7 +76,7 @@ async def place_all(trader: TradingSession, orders: list[Prepared], digest: byte
     """Send the orders of a request and return a result for each. Raises HttpError if none was sent."""
     if key is None:
         return await _place_each(trader, orders, [None] * len(orders))
-    if len(orders) == 1:  # with or without brackets, it is the same request
+    if len(orders) == 1:  # a list of one order is the same request as that order alone
         results = await _place_each(trader, orders, [key])
         if _is_reused(results[0]):
             raise rejected(RejectReason.KEY_REUSED)

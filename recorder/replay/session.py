@@ -108,7 +108,7 @@ class ReplaySession:
             self.ended = True
             return False
         if self._source is not None:
-            self._source.pause()
+            self._source.pause()  # releases what could block a writer, until the next read
         self._check_liveness(now, sent)
         return sent > 0 or (isinstance(self._source, Response) and self._source.has_more)
 

@@ -21,7 +21,7 @@ driver = MediaDriver(
     driver_timeout_ms=2_000,
 )
 with driver, Aeron(driver, driver_timeout_ms=2_000, keepalive_interval_ms=10) as client, CncFile(driver.dir) as file:
-    counter = client.add_counter(1_001, "by which the driver knows the client")
+    counter = client.add_counter(1_001, "makes the driver track this client")
     for seconds in (15, -3_600, 50 * 365 * 86_400):
         set_clock(seconds)
         wait_for(lambda: close_to_the_clock(file.heartbeat_ms))
@@ -58,7 +58,7 @@ thread = threading.Thread(target=drive)
 thread.start()
 with driver, CncFile(driver.dir) as file:
     with Aeron(driver, driver_timeout_ms=1_000, keepalive_interval_ms=10) as client:
-        counter = client.add_counter(1_001, "by which the driver knows the client")
+        counter = client.add_counter(1_001, "makes the driver track this client")
         paused.set()
         set_clock(15)
         set_at = time.monotonic()

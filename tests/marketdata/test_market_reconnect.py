@@ -27,7 +27,7 @@ def test_a_receiver_misses_no_message_across_a_driver_restart(tmp_path: Path):
         for seed in range(2):
             venue.trade(1_500, seed)
             listener.check_complete(venue)
-            venue.venue.kill()  # the driver is in the same process
+            venue.venue.kill()  # kills the node, and with it its embedded driver
             wait_for(lambda: not listener.poll())
             assert len(receiver.orders(INSTRUMENT, Side.BUY))
             venue.venue.start()

@@ -33,7 +33,8 @@ const KEYS: [u8; 4] = *b"KEYS";
 const ENGINE: [u8; 4] = *b"ENGN";
 
 impl Replica {
-    /// Encodes the state after the last complete block. Skip marks are not included.
+    /// Encodes the state after the last complete block. The commands that the operator has marked to be skipped are not
+    /// included.
     pub fn save(&self, cluster: &ClusterId) -> Vec<u8> {
         let mut writer = Writer::new(MAGIC, format_version(self.engine.logic_version()));
         writer.section(POSITION, |out| {
@@ -44,6 +45,7 @@ impl Replica {
             out.i64(self.position.time_ns);
             out.u32(self.position.epoch);
             out.u32(self.logic_version);
+            // `terms` holds the settings of the current epoch, from its `OpenEpoch`.
             out.u8(self.terms.durability as u8);
             out.u32(self.terms.first_session);
             out.i64(self.terms.session_expiry_ns);

@@ -1,4 +1,5 @@
 //! Makes simulated clients act like gateways: idempotency keys, duplicates under a key, and gateway sequence numbers.
+//! Keys and numbers travel in an *origin*: an `Origin` message that is appended to a command.
 
 use crate::actors::controls::body;
 use crate::environment::random::Random;
