@@ -10,8 +10,8 @@ pub const MESSAGE_BYTES_MAX: usize = 81;
 /// Capacity of a receiver's buffer for packets beyond a gap. When it is full, the gap is skipped.
 pub const AHEAD_BYTES_MAX: usize = 64 << 20;
 
-/// Capacity of a receiver's history for catching up snapshots. When it is full, the oldest packets are dropped, and
-/// snapshots older than the remainder become unusable.
+/// Capacity for the recent packets with which a receiver brings a snapshot up to date. When it is full, the oldest
+/// packets are dropped, and snapshots older than the remainder become unusable.
 pub const HISTORY_BYTES_MAX: usize = 64 << 20;
 
 /// Pause between two computations of an auction's indication, per displayed order in all books. Computing takes up to

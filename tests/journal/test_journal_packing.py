@@ -222,7 +222,9 @@ def test_verify_names_a_damaged_block_and_the_seqs_before_it_are_found(folder: P
 
 
 def after_a_power_cut(folder: Path, count: int, commands: list[bytes]) -> tuple[Path, list[bytes]]:
-    """A journal of `count` blocks in one segment, without the meta page of the last commit."""
+    """A journal of `count` blocks in one segment, without the meta page of the last commit. The last block is then an
+    orphan: its data is on disk, but LMDB does not refer to it.
+    """
     with packing_writer(folder, segment_bytes=SEGMENT_BYTES_MIN) as writer:
         blocks = [append(writer, commands) for _ in range(count - 1)]
         meta_pages = segment_path(folder, 1).read_bytes()[:META_BYTES]

@@ -24,7 +24,7 @@ from seriatim.tools.runtime.signals import stop_signals
 
 BATCHES_PER_S = 100
 NOISE_FRACTION = 0.5
-"""Fraction of IPC batches that are preceded by a noise command."""
+"""Fraction of IPC batches that are preceded by a noise command: long, random, and rejected, to fill segments."""
 IN_FLIGHT_MAX = 4_000
 FINISH_S = 60.0
 RECONNECT_S = 120.0

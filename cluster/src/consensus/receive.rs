@@ -43,7 +43,8 @@ impl Consensus {
     }
 
     fn on_time(&mut self, message: &Message, time_ns: i64) {
-        // Appends count too: a member with a leader's block may succeed it before a heartbeat has arrived.
+        // An append carries the leader's time too: a member that has received a block may become the next leader before
+        // any heartbeat has arrived.
         if matches!(message.msg_type, MessageType::MsgHeartbeat | MessageType::MsgAppend) && message.term >= self.term()
         {
             self.clock.follow_leader(self.now.steady_ns, time_ns, message.term);
@@ -68,8 +69,9 @@ impl Consensus {
                 self.reject(message.from, Rejection::Malformed);
                 return Ok(());
             }
-            // This rejection is stale, or its sender has lost blocks. Raft would refill that log before a heartbeat
-            // exposes the loss.
+            // The sender rejects blocks that it has acknowledged: either the message is stale, or it has lost them. It
+            // is ignored, because Raft would resend those blocks and so hide the loss, which the next heartbeat
+            // otherwise exposes.
             MessageType::MsgAppendResponse
                 if self.leads(message.term) && message.reject && message.reject_hint < self.matched(message.from) =>
             {
@@ -89,8 +91,9 @@ impl Consensus {
         Ok(())
     }
 
-    /// Returns true if too much memory waits for the disk or the engine. That frees it without further blocks only if
-    /// it is committed, so a member whose uncommitted blocks alone exceed the limit must accept more.
+    /// Returns true if the blocks in memory exceed the limit, and some of them only wait for the disk or the engine.
+    /// Uncommitted blocks may need further blocks before they commit and can be freed, so a member whose uncommitted
+    /// blocks alone exceed the limit must accept more.
     fn has_backlog(&self) -> bool {
         let is_large = self.raft.store().memory_bytes() > BACKLOG_FACTOR * self.config.retained_bytes;
         let is_waiting = self.persistence.waiting_since_ns().is_some() || self.block(self.commit()).is_some();

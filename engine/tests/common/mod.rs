@@ -151,8 +151,8 @@ impl Random {
         }
     }
 
-    /// Adds more orders than one frame's step budget, then a task over all of them, during which scheduled phases may
-    /// fall due.
+    /// Adds many orders, usually more than one frame's step budget, then a task over all of them, during which
+    /// scheduled phases may fall due.
     fn burst(&mut self, session: u32, steps: &mut Vec<Step>) {
         let count = 250 + self.below(40);
         let template = NewOrder { ord_type: OrdType::Limit, time_in_force: TimeInForce::Day, ..self.order() };

@@ -125,7 +125,8 @@ impl ReportGenerator {
         self.body.clear();
         self.set_exec_id(event);
         let fix_fields = commands::fix_fields(command);
-        let is_from_gateway = !fix_fields.is_empty(); // another program's rejects are reported to that program
+        // A command that another client of the session sent has no FIX fields. Its reject is not reported over FIX.
+        let is_from_gateway = !fix_fields.is_empty();
         self.route.clear();
         self.route.extend_from_slice(route_of(fix_fields));
         let kind = match u16::from(event.kind) {
