@@ -20,6 +20,6 @@ LIVE_ORDER = np.dtype(
     align=True,
 )
 """Live order row, 72 bytes. Prices are in ticks, or `NO_PRICE` if absent; only an untriggered stop has a `stop_price`.
-`quantity` (the total) and `filled` are in lots and include busted trades, as a replace does. `average_price` excludes
-busted trades; it is 0 without trades, and NaN if they are too old to be known.
+`quantity` (the total) and `filled` are in lots and include busted trades, like the quantity in a `ReplaceOrder`.
+`average_price` excludes busted trades; it is 0 without trades, and NaN if the trades are too old to be known.
 """

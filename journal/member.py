@@ -31,8 +31,8 @@ def create_member_journal(
     segment_bytes: int = SEGMENT_BYTES,
     wal_bytes: int = MEMBER_WAL_BYTES,
 ) -> None:
-    """Create a member's empty journal in a missing or empty directory. A record holds an eighth of `wal_bytes`, which
-    must be enough for any block.
+    """Create a member's empty journal in a missing or empty directory. `wal_bytes` is the size of its write-ahead log.
+    One record in it may take an eighth of that, which must be enough for any block.
 
     Raises `NotAJournal` if the directory is not empty, `JournalFull`, `JournalReadOnly`, `JournalFailed`.
     """

@@ -78,13 +78,18 @@ class Publisher(LogBuilder):
         return min(scan(self._snapshot_folder).snapshots, default=0)
 
     def _execute(self, run: Run) -> None:
-        self._market.tell(run.data)
+        self._market.tell(run.data)  # executes the blocks; their packets are not needed
 
     def _record(self, run: Run) -> None:
+        """Execute blocks, publish their packets, and append those to the public log.
+
+        That log has the event log's format: a record's rows are the packets as 64-bit words, it has no instrument
+        terms, and its first message number is indexed under the pseudo-session `INDEX_SESSION`.
+        """
         packets = self._market.tell(run.data)
         if self._is_live and len(packets):
             self._link.attempt(lambda feed: feed.send(packets), None)
-        self._note(run)
+        self._note(run)  # tracks the position, and reports progress
         commands = run.end.next_seq - run.first_seq
         if not commands:
             return
@@ -116,6 +121,7 @@ class Publisher(LogBuilder):
         return committed
 
     def _publish(self, lag: Lag) -> dict[str, Any]:
+        """Update the counters, and return the fields for the status log line."""
         fallback: dict[str, int] = {"number": self.next_number - 1}
         return self._link.attempt(lambda feed: feed.publish(lag.seq), fallback)
 

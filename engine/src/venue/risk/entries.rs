@@ -1,5 +1,6 @@
 //! The table of risk entries: limits and counters per session and per account. Users that use the same account number
-//! have separate entries with the same limits.
+//! have separate entries with the same limits: the configured entry is stored under the operator, and is copied for
+//! each other user on first use.
 
 use super::rate::RateWindow;
 use crate::collections::registry::Registry;
