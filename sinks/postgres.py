@@ -125,6 +125,7 @@ class PostgresStore(Closeable):
         self.checkpoint = checkpoint
 
     def _write_orders(self, events: np.ndarray) -> None:
+        """Insert the orders that were accepted in this batch, and update the earlier orders that it changes."""
         stored = self._connection.execute(READ_STATES, [earlier_orders(events)])
         earlier = [OrderState._make(None if value is None else int(value) for value in row) for row in stored]
         states, accepted = states_after(events, earlier), accepts(events)

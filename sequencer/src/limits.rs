@@ -19,8 +19,9 @@ pub const BLOCK_HEADER_BYTES: usize = 88;
 /// Blocks in memory: one is open, one is being written, and the rest absorb disk stalls.
 pub const BLOCKS_IN_FLIGHT_MAX: u64 = 32;
 
-/// Unpersisted bytes that one of several connections may have with `fsync`, where later commands wait for them. Two
-/// messages, so that one fills the next block while the other is committed.
+/// Maximum unpersisted bytes of one connection, if there are several. It applies with `fsync`, where the others'
+/// commands wait until these bytes are on disk. It is the size of two messages, so that one fills the next block while
+/// the other is committed.
 pub const CONNECTION_IN_FLIGHT_BYTES_MAX: usize = 2 * INGRESS_MESSAGE_BYTES_MAX;
 
 /// Maximum unacknowledged commands per session. It bounds the outcomes stored for duplicates.
@@ -65,8 +66,8 @@ pub const KEYS: Quota = Quota { max: 1 << 20, reserved: 1 << 14 };
 /// Maximum keys evicted before one frame, which takes tens of microseconds.
 pub const KEY_EVICTIONS_MAX: usize = 64;
 
-/// Number of events from which a frame's events are encoded lazily: four times the steps of background work that the
-/// engine does in one frame. Fewer take under 0.1 ms to encode.
+/// A frame with at least this many events is *long*, and its events are encoded lazily. It is four times the steps of
+/// background work that the engine does in one frame. Fewer events take under 0.1 ms to encode.
 pub const LONG_FRAME_EVENTS: usize = 4 * FRAME_STEPS_MAX as usize;
 
 /// Maximum retained events of long frames, at 104 bytes each: enough for two orders that each trade with every resting

@@ -228,6 +228,7 @@ def test_damage_that_lmdb_detects_names_the_file(folder: Path):
 
 
 def test_after_an_unclean_stop_the_tail_is_checked_before_it_is_trusted(folder: Path):
+    """The end of the log is meant: the newest segment, and not the file `tail`."""
     written = write_blocks(folder, 20, messages=200)
     (folder / RUNNING_NAME).touch()
     with open_writer(folder) as writer:

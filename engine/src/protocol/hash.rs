@@ -6,7 +6,7 @@
 //!
 //! - An event is an even number of words, w0, w1, …, as [`digest`] lists them. w0 holds the event's template id in
 //!   bits 0..8, up to three small values in bits 8..32 and a 32-bit value in bits 32..64. Signed values are two's
-//!   complement, no price is −2^63.
+//!   complement, and an absent price is −2^63.
 //! - Its digest is the xor over all i of fold(w[2i] ^ KEYS[2i], w[2i+1] ^ KEYS[2i+1]).
 //! - The hash starts as SEED, and each event turns it into rotate_left(hash ^ digest, 29) × GROWTH mod 2^64. This step
 //!   is a bijection for a given digest, so histories that have diverged do not converge by losing bits.

@@ -66,6 +66,7 @@ fn before_version_7_a_named_session_expires_and_its_name_is_free_again() {
     assert_ne!(second.session, first.session);
 }
 
+/// A logon with `yields` is refused if another instance holds the session, instead of taking it over.
 #[test]
 fn a_yielding_logon_takes_over_only_from_its_own_instance() {
     let mut node = TestSequencer::new(Fsync);
