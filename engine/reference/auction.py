@@ -77,6 +77,7 @@ def uncross(state: EngineState, instrument: int, session: int) -> None:
     buys, sells = queue(state, instrument, Side.BUY), queue(state, instrument, Side.SELL)
     if not candidates(buys, sells):
         return
+    # A buy crosses if its price is within the best sell's limit, and likewise for a sell.
     crossing = [order for order in buys if within(Side.SELL, order.price or 0, sells[0].price)]
     crossing += [order for order in sells if within(Side.BUY, order.price or 0, buys[0].price)]
     affected = crossing if state.logic_version >= 5 else buys + sells

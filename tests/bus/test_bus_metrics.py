@@ -66,8 +66,8 @@ def test_each_command_is_in_one_bucket_and_each_block_in_one_bucket_per_stage(ve
 
 def test_sink_metrics_are_scoped_to_their_venue():
     with Counts("sink", "parquet", "/dev/shm/one") as first, Counts("sink", "parquet", "/dev/shm/two") as second:
-        for venue, seq in ((first, 1), (second, 2)):
-            venue["seq"] = seq
-            venue.write()
+        for sink_counts, seq in ((first, 1), (second, 2)):
+            sink_counts["seq"] = seq
+            sink_counts.write()
         assert [count.value for count in counts("/dev/shm/one")] == [1]
         assert [count.value for count in counts("/dev/shm/two")] == [2]

@@ -110,8 +110,8 @@ def test_an_unflushed_block_may_vanish_in_a_second_power_cut(folder: Path, monke
 def test_a_slow_reader_sees_every_block_when_pages_are_reused(
     folder: Path, monkeypatch: pytest.MonkeyPatch, is_late: bool, closes: bool, knows_the_block_before: bool
 ):
-    """The writer advances while the reader is between the segments and the tail, or between `tail-end` and the
-    pages.
+    """The writer advances while the reader is between the segments and the tail (`is_late`: it reads `tail-end` too
+    late), or between `tail-end` and the pages.
     """
     writer = open_writer(folder, spares=0)
     fill(writer, PAGES, **FULL_PAGE)

@@ -177,12 +177,13 @@ def expected_contents(log: Path) -> Contents:
             case EventKind.FILLED:
                 leaves[row.order_id], leaves[row.contra_order_id] = row.leaves, row.contra_leaves
                 orders = (row.order_id, row.contra_order_id)[::sign]
+                # In a fill or a bust, the `orig_cl_ord_id` column holds the trade id.
                 trades[row.orig_cl_ord_id] = (
                     row.orig_cl_ord_id,
                     row.price * CENT,
                     row.quantity,
                     *orders,
-                )  # the column holds the trade id
+                )
             case EventKind.TRADE_BUSTED:
                 del trades[row.orig_cl_ord_id]
                 sign = -sign

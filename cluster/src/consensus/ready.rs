@@ -41,8 +41,9 @@ impl Consensus {
             (ready.number(), ready.take_messages(), ready.take_persisted_messages());
         self.raft.advance_append_async(ready);
         self.raft.advance_apply();
-        // Raft lets all of a follower's messages wait for the disk, so a stall of the followers' disks would depose the
-        // leader. A heartbeat response claims nothing but the term.
+        // Raft holds all of a follower's messages until its disk has synced, so a stall of the followers' disks would
+        // depose the leader. A heartbeat response claims nothing but the term, so it is sent at once if that is
+        // durable.
         let durable_term = self.persistence.durable_term;
         let is_safe = |message: &mut Message| {
             message.msg_type == MessageType::MsgHeartbeatResponse && message.term <= durable_term
@@ -64,8 +65,9 @@ impl Consensus {
         log.truncate(entry.index - 1);
         self.persistence.truncated(entry.index - 1);
         let offered = self.offered.iter_mut().find(|block| index_and_term(block) == Some((entry.index, entry.term)));
-        // The only entry without a block is the one with which this member has begun its term. It is built here and
-        // shipped, because its header holds the schema version, which may differ between members.
+        // The only entry without a block is the one with which this member has begun its term. Its block is built here
+        // and replicated like any other: a follower cannot build its own, because the header holds the schema version,
+        // which may differ between members.
         let block = offered.map_or_else(|| log.end().empty_block(entry.term).into(), std::mem::take);
         if log.push(block, None) { Ok(()) } else { Err(MemberError::ForeignHistory { index: entry.index }) }
     }

@@ -24,7 +24,7 @@ pub trait Transport {
 pub struct Frame<'a> {
     pub envelope: Envelope,
     pub tls: &'a [u8],
-    /// Id of the stream on which it arrived.
+    /// Aeron session id of the stream on which it arrived.
     pub session: i32,
 }
 
@@ -57,7 +57,7 @@ pub struct Connection {
     envelope: Envelope,
     /// The name that the other end's certificate must hold, until it has been checked.
     unverified_name: Option<ServerName<'static>>,
-    /// The stream on which the other end sends, from its first frame on.
+    /// Aeron session id of the stream on which the other end sends, known from its first frame on.
     session: Option<i32>,
     received_frames: u64,
     /// The received part of the current message, with its length prefix.

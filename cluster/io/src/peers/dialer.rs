@@ -9,9 +9,9 @@ use cluster::wire::MESSAGE_BYTES_MAX;
 use rustls::{ClientConfig, ClientConnection};
 use std::sync::Arc;
 
-/// Unsent bytes from which further control messages are dropped; by then they would be stale.
+/// Once this many bytes are unsent, further control messages are dropped; they would arrive stale.
 const CONTROL_BACKLOG_BYTES: usize = 16 * 1024;
-/// Unsent bytes from which further blocks are dropped. The leader pipelines two of the largest size.
+/// Once this many bytes are unsent, further blocks are dropped. The leader pipelines two of the largest size.
 const BLOCKS_BACKLOG_BYTES: usize = 2 * MESSAGE_BYTES_MAX;
 
 /// The sending end of a lane.
