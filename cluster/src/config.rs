@@ -22,8 +22,8 @@ pub struct ClusterConfig {
     pub id: MemberId,
     /// All members, this one included, in the same order everywhere.
     pub members: Vec<MemberId>,
-    /// Time without a leader after which a follower votes for another. The first member campaigns after 1.1 times as
-    /// long, and each further one 0.2 later. Fixed timeouts make a simulation repeatable.
+    /// Time without a leader after which a follower is willing to vote. The first of `members` campaigns after 1.1
+    /// times this, the second after 1.3 times, and so on. Fixed timeouts make a simulation repeatable.
     pub election_timeout_ns: i64,
     /// Time for which a write may be outstanding before a leader hands over.
     pub stall_timeout_ns: i64,
@@ -53,8 +53,8 @@ impl ClusterConfig {
 /// Settings with which a leader opens its epoch.
 #[derive(Clone, Debug)]
 pub struct EpochConfig {
-    /// The durability is always `Quorum`. The logic version applies to an empty log; a leader continues that of the
-    /// log, because the other members may not know a newer one.
+    /// Its durability is always `Quorum`. Its logic version is used only if the log is empty; otherwise a leader keeps
+    /// the log's version, because the other members may not know a newer one.
     pub sequencer: SequencerConfig,
     /// Accounts and self-trade groups of users.
     pub assigned: Vec<Assigned>,

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 #[derive(Debug)]
 pub struct SnapshotLoad {
     source: u32,
+    /// Number of the first feed message that the snapshot does not reflect.
     next_number: u64,
     pieces: u32,
     next_piece: u32,

@@ -255,7 +255,7 @@ def test_a_second_publisher_on_a_channel_is_refused(tmp_path: Path, aeron_dir: s
             pass
 
 
-def test_a_publisher_that_closes_its_log_after_an_error_does_not_count_as_started(tmp_path: Path):
+def test_a_publisher_that_closes_stderr_after_an_error_does_not_count_as_started(tmp_path: Path):
     second = PublisherProcess(tmp_path, tmp_path, "")
     script = "import os, time; os.write(2, b'taken\\n'); os.close(2); time.sleep(5)"
     second.command = [sys.executable, "-c", script]

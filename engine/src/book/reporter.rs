@@ -1,4 +1,4 @@
-//! Reports changes of the books as events, and to the venue state that tracks trades.
+//! Emits an event for each change of the books, and records trades in the venue state.
 
 use crate::book::orders::Order;
 use crate::protocol::event::{CancelReason, Cancelled, Event, Fill, Reduced, Refreshed};

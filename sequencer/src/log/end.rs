@@ -27,7 +27,8 @@ impl LogEnd {
     /// The end of an empty log.
     pub const START: Self = Self { index: 0, next_seq: 1, term: 0, time_ns: 0, hash: [0; 32] };
 
-    /// Returns the end after `block`, if its header continues this log. The frames are not checked, so it may be packed.
+    /// Returns the end after `block`, if its header continues this log. Only the header is read, so `block` may be
+    /// packed.
     pub fn after(&self, block: &[u8]) -> Option<Self> {
         let (index, term) = index_and_term(block)?;
         let fields = header_fields(block);

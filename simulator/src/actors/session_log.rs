@@ -67,6 +67,7 @@ impl SessionLog {
         if recorded.len() < comparable_count.max(missed.last as usize) {
             return MissedEventsResult::Pending;
         }
+        // An event recorded in a later epoch than the client's last has replaced one that the client had received.
         let is_later = |recorded: &&RecordedEvent| missed.epoch != 0 && recorded.epoch > missed.epoch;
         let surviving = comparable_count - recorded[..comparable_count].iter().rev().take_while(is_later).count();
         if (surviving as u64) < received_count {
