@@ -35,6 +35,7 @@ class SimulatedClient(Calls):
         self.venue = venue
         self._guard = CallGuard("this client")
         self._patience_s = TIMEOUT_S
+        """Default timeout of blocking calls."""
         self._index = place
         self._fields = ffi.new("seriatim_world_client_t *")
         self._number, self._count = ffi.new("uint64_t *"), ffi.new("size_t *")
@@ -179,6 +180,7 @@ class SimulatedClient(Calls):
         return self._last_read if self._last_read[0] == session else (session, 0)
 
     def _read_place(self) -> LastEvent:
+        """Return the last event that was read."""
         return LastEvent(self._read_cursor()[1])
 
     def _send(self, body: bytes) -> bool:
@@ -197,6 +199,7 @@ class SimulatedClient(Calls):
             raise Disconnected("this client is closed; call connect()")
 
     def _ask(self, number: int) -> bool:
+        """Query the outcome of a command. Returns False if no command has had this number."""
         self._check_open()
         return bool(check(lib.seriatim_world_query(self.venue.native, self._index, number)))
 
@@ -204,9 +207,11 @@ class SimulatedClient(Calls):
         return self.venue.now_ns / 1e9
 
     def _rest(self, _looks: int, /) -> None:
+        """Let virtual time pass after an empty poll."""
         self.venue.run(STEPS_PER_POLL)
 
     def _unknown(self, why: str) -> OutcomeUnknown:
+        """Return the error for the commands that have no response."""
         session, first, last = self.session, self.answered + 1, self.next_number - 1
         message = f"seed {self.venue.seed}: commands {first} to {last} of session {session} got no response: {why}"
         return OutcomeUnknown(message, session, first, last)

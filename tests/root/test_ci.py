@@ -56,7 +56,7 @@ def test_a_run_that_failed_without_a_failed_test_stays_failed(tmp_path: Path):
     assert "No test has failed" in rerun.stderr
 
 
-def test_each_flaky_test_exists_and_follows_its_cause():
+def test_each_flaky_test_exists_and_is_listed_under_a_suspected_cause():
     lines = (ROOT / ".ci/flaky.txt").read_text().splitlines()
     for previous_line, line in pairwise(lines):
         if line and not line.startswith("#"):

@@ -53,7 +53,9 @@ FAILURES = {"EIO": errno.EIO, "ENOSPC": errno.ENOSPC, "killed": 0}
 """The errno of a failed flush. With 0 the process is killed before it sees the failure."""
 SEGMENT_FILES = "[0-9]*.lmdb"
 BLOCKS = (0, 0, 0, 1, 1, 0, 0, 1, 0, 0)
-"""The steps of one run of the node: 0 sends an order, which goes into the tail; N sends N long commands."""
+"""The batches that a client sends in one run of the node: 0 is one order, which goes into the tail; N is N long
+commands.
+"""
 SEGMENT_FILLING = (48, 48, 48, 0, 0)
 CLIENT_TIMEOUT_S = 5.0
 """Bounds the wait for a node that has died; a logon is tried again while the node lives."""

@@ -60,6 +60,7 @@ impl Consensus {
             MessageType::MsgHeartbeat if is_current && message.commit > last_index => {
                 return Err(MemberError::LostBlocks { acknowledged: message.commit, last_index });
             }
+            // A snapshot has no data. It tells where the leader's memory begins; a member without that block is behind.
             MessageType::MsgSnapshot => {
                 let has_block = message.index <= log.committed || log.match_term(message.index, message.log_term);
                 let behind = MemberError::Behind { leader: message.from, index: message.index };
@@ -96,6 +97,7 @@ impl Consensus {
     /// blocks alone exceed the limit must accept more.
     fn has_backlog(&self) -> bool {
         let is_large = self.raft.store().memory_bytes() > BACKLOG_FACTOR * self.config.retained_bytes;
+        // If the last committed block is still in memory, the engine or the disk has not finished with it.
         let is_waiting = self.persistence.waiting_since_ns().is_some() || self.block(self.commit()).is_some();
         is_large && is_waiting
     }

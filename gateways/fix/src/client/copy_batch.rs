@@ -21,9 +21,9 @@ pub(super) struct CopyBatch {
     pub last_event: u64,
     /// The last event that was copied.
     pub last_copied: u64,
-    /// The orders after `last_event`, if the batch was read from a recorder.
+    /// The state of the client's orders as of `last_event`, if the batch was read from a recorder.
     pub cursor: Option<LogCursor>,
-    /// Copies after this event are skipped: their originals are carried over.
+    /// After this event, a message that is itself a copy is not copied again, because its original is carried over.
     skips_copies_after: u64,
     fields: Vec<u8>,
     command: Vec<u8>,
