@@ -155,6 +155,7 @@ def run_seeds(runs: Iterator[Simulation], seeds: int) -> tuple[dict[str, object]
             outcome = run(simulation)
             add(exercised, [outcome])
             steps += outcome.steps
+            # One hash over the trace hashes of all runs, in the manner of FNV.
             trace = (trace * 0x100000001B3 ^ outcome.trace) & (1 << 64) - 1
             if outcome.violation:
                 failures.append((simulation, outcome))

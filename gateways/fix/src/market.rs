@@ -55,6 +55,7 @@ impl Subscriber {
                     self.throttle.acquire(now_ns);
                     if std::mem::replace(&mut self.has_seen_logon, true) || starts_new_sequence(message) {
                         self.session.receive(message, now_ns, &mut context);
+                        // Resends the snapshots if this message rejects one for lacking LastUpdateTime (779).
                         self.handler.check_update_time_reject(message);
                     } else {
                         refuse(&mut context);

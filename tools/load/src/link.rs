@@ -44,7 +44,7 @@ impl SessionLoad<'_> {
         Ok(())
     }
 
-    /// Records the latencies of new acknowledgements; that of command n in `latencies_ns[n % len]`.
+    /// Records the latencies of new acknowledgements. The latency of command n goes into `latencies_ns[n % len]`.
     fn time_acks(&mut self, first_number: u64, load: &Load, now: Instant, latencies_ns: &mut [u32]) {
         let acked = self.session.acked_through() + 1 - first_number;
         for number in self.acked..acked {

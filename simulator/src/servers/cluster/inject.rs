@@ -78,8 +78,8 @@ impl Cluster {
         }
     }
 
-    /// Suspends a process. Its peers' messages wait for it, or are lost until a little later; a leader then resumes
-    /// without knowing of its successor.
+    /// Suspends a process. Its peers' messages either wait for it, or its links stay blocked until an election timeout
+    /// after it resumes, so that a leader resumes without knowing of its successor.
     fn pause(&mut self, index: usize, is_aimed: bool, end_ns: i64, context: &mut Context) {
         self.hosts[index].paused_until_ns = end_ns;
         context.report.count(Count::Pauses);
@@ -96,7 +96,8 @@ impl Cluster {
         }
     }
 
-    /// Blocks links around a member. An aimed partition isolates it; another may leave it in a larger minority.
+    /// Blocks links around a member. If the fault has an explicit target (`is_aimed`), a partition isolates just that
+    /// member; otherwise, in a cluster of five, a second member may be cut off with it.
     fn partition(&mut self, fault: Fault, index: usize, is_aimed: bool, end_ns: i64, context: &mut Context) {
         let (random, count) = (&mut context.random, self.hosts.len());
         let other = (index + 1 + random.below(count as u64 - 1) as usize) % count;
