@@ -136,7 +136,7 @@ fn an_error_names_the_section_and_the_byte() {
 fn busy_engine() -> Engine {
     let mut engine = Engine::new();
     let mut events = Vec::new();
-    run_step(&mut engine, &steps(0, 0)[1], &mut events);
+    run_step(&mut engine, &steps(0, 0)[1], &mut events); // defines instrument 1
     let limits = SetLimits {
         scope: RiskScope::Session,
         id: 1,
@@ -172,6 +172,7 @@ fn forged_fault(engine: &Engine, name: &[u8; 4], position: usize, value: &[u8]) 
 #[test]
 fn impossible_values_are_rejected() {
     let engine = busy_engine();
+    // The sums are byte offsets of fields within their sections.
     let grace = 5 + 3 * 8 + 8 + 4 + 5 + 3;
     let window = grace + 2 * 8;
     let invalid = |message| SnapshotFault::Value(message);

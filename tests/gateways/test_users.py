@@ -105,7 +105,7 @@ def running_exchange(folder: Path, *keys: str, node_options: tuple[str, ...] = (
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Exchange]:
-    """The keys `alice` and `bob` have no user; `viewer` is the firm's."""
+    """The keys `alice` and `bob` have no user. The key `firm` has, and the test client `viewer` holds it."""
     keys = key("alice", "alice"), key("bob", "bob"), key("firm", "viewer", "firm")
     with running_exchange(tmp_path_factory.mktemp("venue"), *keys) as exchange:
         yield exchange

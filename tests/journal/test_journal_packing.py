@@ -137,7 +137,9 @@ def body_of_format_2(packed: io.BytesIO, body_bytes: int) -> bytes:
 
 @st.composite
 def batches(draw: st.DrawFn) -> list[bytes]:
-    """Commands of a few lengths, from all alike to all noise. Lengths that are 512 apart share a model."""
+    """Commands of a few lengths, from all alike to all noise. Format 3 predicts a frame from an earlier one whose
+    length is the same modulo 512 bytes, so some lengths are 512 apart.
+    """
     length = st.integers(0, 300) | st.sampled_from([88, 96, 97, 600, 984, 992, 5_000])
     lengths, noise = draw(st.lists(length, min_size=1, max_size=5)), draw(st.sampled_from([0, 0.02, 0.3, 1]))
     rng = random.Random(draw(st.integers(0, 2**32)))

@@ -16,7 +16,7 @@ def recorded(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A read-only directory with `journal` (two epochs of two segments each) and `log`."""
     folder = tmp_path_factory.mktemp("recorded")
     make_journal(folder / "journal", starts=2, noise_commands=120)
-    assert filled_segments(folder / "journal") == 2
+    assert filled_segments(folder / "journal") == 2  # one rollover per epoch
     record_once(folder / "journal", folder / "log")
     return folder
 

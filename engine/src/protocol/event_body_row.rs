@@ -1,4 +1,5 @@
-//! Decodes the SBE events that a session receives into rows.
+//! Decodes the SBE events that a session receives into rows. Some kinds store a value in a column of another name, such
+//! as the trade id in `orig_cl_ord_id`; [`EventRow`] lists these.
 
 use crate::protocol::event::{CancelReason, MassCancelResponse};
 use crate::protocol::message::current;

@@ -32,7 +32,8 @@ def _entry(state: EngineState, key: tuple[RiskScope, int]) -> bytes:
         limits += pack(GRACE, encode_optional(risk.own_grace_ns), encode_optional(risk.grace_until_ns))
     if not is_counted_per_user(state, key[0]):
         return limits + _window(state, risk, OPERATOR) + _positions(risk.all_positions(OPERATOR))
-    users = {OPERATOR, *state.users.values(), *state.tenants.values()}  # all sessions of a user may be its tenants'
+    # A user whose sessions all belong to its tenants appears only in `tenants`.
+    users = {OPERATOR, *state.users.values(), *state.tenants.values()}
     counters = {user: _counters(state, risk, user) for user in sorted(users)}
     operator_counters, empty = counters.pop(OPERATOR), pack(WINDOW + "I", 0, 0, 0)
     others = [pack(NAME, user.encode("latin-1")) + packed for user, packed in counters.items() if packed != empty]
@@ -78,6 +79,7 @@ def read(reader: SectionReader, state: EngineState) -> None:
         reader.check(number != 0 or scope == RiskScope.SESSION, "an entry for account 0")
         state.risks[key] = risk = _read_limits(reader, *key)
         risk.killed, risk.own_cancel_on = reader.take(KILLED)
+        # `UNCONFIRMED_LOGON` is valid only with a grace period, so `_read_grace` checks it.
         cancel_on = risk.own_cancel_on & ~(int(CancelOn.UNCONFIRMED_LOGON) if state.logic_version >= 7 else 0)
         reader.check(
             is_valid_session_config(ConfigureSession(cancel_on), state.logic_version), "unknown cancel-on flags"

@@ -21,14 +21,14 @@ void seriatim_web_free(seriatim_web_t *gateway);
 /* Runs in the calling thread until the gateway is stopped. */
 int seriatim_web_run(const seriatim_web_t *gateway);
 void seriatim_web_stop(const seriatim_web_t *gateway);
-/* Replaces the books that are served. Another thread feeds the receiver, and leaves its updates to the gateway. */
+/* Replaces the books that are served. Another thread feeds the receiver; only the gateway may take its updates. */
 void seriatim_web_books(const seriatim_web_t *gateway, const seriatim_receiver_t *receiver);
 /* Signals that the books have changed. */
 void seriatim_web_books_changed(const seriatim_web_t *gateway);
 void seriatim_web_counts(const seriatim_web_t *gateway, seriatim_web_counts_t *counts);
-/* Returns 1 and a JSON response. `query`: 1 a symbol's book, `number` levels deep, 2 its trades after `number`, 3 its
- * statistics, 4 its bars of an interval that changed after `number`. Returns 2 for an unknown instrument, and 0 if
- * market data are unavailable. */
+/* Returns 1 and a JSON response. `query` selects it: 1 = the symbol's book, `number` levels deep; 2 = its trades after
+ * `number`; 3 = its statistics; 4 = its bars of `interval_s` that changed after `number`. Returns 2 for an unknown
+ * instrument, and 0 if market data are unavailable. */
 int seriatim_web_answer(const seriatim_web_t *gateway, const char *symbol, uint8_t query, uint64_t number,
                         uint32_t interval_s, seriatim_bytes_t **bytes);
 

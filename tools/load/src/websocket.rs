@@ -33,6 +33,7 @@ pub struct WebSocketTotals {
 struct Client {
     socket: TcpStream,
     is_slow: bool,
+    /// The handshake has completed. Stays true after `is_closed` is set.
     is_open: bool,
     is_served: bool,
     is_closed: bool,
