@@ -19,7 +19,7 @@ def client_config(cluster: ClusterConfig, **settings: Any) -> ClientConfig:
 
 
 def venue_config(cluster_file: Path | None, **settings: Any) -> ClientConfig:
-    """Return the settings of a client of the cluster in that file, or without one of a single node."""
+    """Return the settings of a client of the cluster in `cluster_file`, or of a single node if that is None."""
     return ClientConfig(**settings) if cluster_file is None else client_config(load_cluster(cluster_file), **settings)
 
 

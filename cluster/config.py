@@ -18,7 +18,9 @@ CLUSTER_SIZES = (3, 5)
 CLUSTER_ID_BYTES = 16
 MEMBER_ID_MAX = 65_535
 TIMEOUT_MS = Range(20, 60_000)
-"""Raft ticks ten times per election timeout, and a member's duty cycle runs about once per millisecond."""
+"""The minimum leaves two duty cycles per Raft tick: a cycle runs about once per millisecond, and Raft ticks ten times
+per election timeout.
+"""
 TIMEOUT_NS = Range(TIMEOUT_MS.minimum * 1_000_000, TIMEOUT_MS.maximum * 1_000_000)
 ADDRESS = re.compile(r"(?:\[(?P<ipv6>[0-9A-Fa-f:.]+)\]|(?P<host>[A-Za-z0-9_.-]+)):(?P<port>[0-9]{1,5})")
 
@@ -74,7 +76,7 @@ class ClusterConfig:
         cluster_id: The cluster's id, which its journals and certificates also hold.
         ca: PEM file of the certificate authority that signed the members' certificates.
         members: Three or five members, in the order of their ids.
-        election_timeout_ns: Time without a leader after which a follower votes for another.
+        election_timeout_ns: Time without a leader after which a follower is willing to vote.
         stall_timeout_ns: Time for which a leader's disk may hang before it hands over.
     """
 

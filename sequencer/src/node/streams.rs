@@ -7,7 +7,7 @@ use crate::ingress::intake::ConnectionId;
 use crate::session::users::{OPERATOR, UserName};
 
 struct Stream {
-    /// Stream id, never reused.
+    /// Unique id of the stream, never reused. Over Aeron it is the image's correlation id, not the Aeron stream id.
     name: i64,
     /// Seen in the current duty cycle.
     seen: bool,

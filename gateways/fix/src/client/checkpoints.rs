@@ -37,7 +37,8 @@ impl Checkpoints {
         self.cursors.iter().rev().find(|cursor| cursor.next_event <= event)
     }
 
-    /// Removes each checkpoint whose neighbours are at most three times as far apart as the later one is from the end.
+    /// Drops the checkpoints that are no longer needed, and thins out the rest: one is removed if the resulting gap is
+    /// at most three times the distance from that gap to the newest checkpoint.
     fn thin_out(&mut self, needed_from: u64) {
         let predates_reset = |cursor: &LogCursor| cursor.next_event <= needed_from;
         self.cursors.drain(..self.cursors.iter().rposition(predates_reset).unwrap_or(0));
