@@ -204,7 +204,8 @@ impl Sequencer {
         self.draining
     }
 
-    /// Returns true if a message of this length can be stamped. Stamping less than doubles the shortest frames.
+    /// Returns true if a message of this length can be stamped. Twice its length is reserved, because even the shortest
+    /// frame is longer than its stamp.
     #[inline]
     pub fn has_capacity(&self, message_bytes: usize) -> bool {
         self.blocks.has_capacity(2 * message_bytes)
@@ -235,8 +236,8 @@ impl Sequencer {
         self.intake.refusal_unsent(session);
     }
 
-    /// Attaches the session of an authenticated client to its connection, and stamps the logon unless it only moved.
-    /// The caller must have checked capacity.
+    /// Attaches the session of an authenticated client to its connection, and stamps the logon. Nothing is stamped if
+    /// an active logon only moves to the same client's new connection. The caller must have checked capacity.
     pub fn open_session(&mut self, claim: Claim, connection: ConnectionId) -> Result<Attached, RefusalReason> {
         if claim.name.is_some() && self.config.logic_version < GATEWAYS {
             return Err(RefusalReason::UnsupportedVersion);

@@ -108,6 +108,7 @@ def test_quickfix_stays_logged_on_while_the_node_is_down(deployment: Deployment,
         deployment.node.kill()
         try:
             firm.send("D", order("meanwhile", 1, 1, "1"))
+            # Without a node the gateway cannot log heartbeats, so it sends SequenceResets as keep-alives.
             wait_for(lambda: sum(message.kind == "4" for message in list(firm.inbound)) >= 3, 30.0)
         finally:
             deployment.node.start()

@@ -392,8 +392,8 @@ impl ClientSession {
         }
     }
 
-    /// Removes `number` from the closed numbers and returns true, unless its query is outstanding. Until then it must
-    /// stay unacknowledged: a log that has lost the closing refuses a query for an acknowledged number.
+    /// Removes `number` from the closed numbers and returns true, unless its query is outstanding. While it is, the
+    /// number must stay unacknowledged: a log that has lost the closing refuses a query for an acknowledged number.
     #[cold]
     fn take_closed(&mut self, number: u64) -> bool {
         !self.queried.contains(&number) && self.closed.remove(&number)

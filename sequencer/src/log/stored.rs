@@ -19,6 +19,7 @@ impl BlockCodec {
         if block.len() <= PLAIN_BYTES_MAX {
             return block;
         }
+        // One byte less than the block: `unpack` recognises the packed form by its being shorter.
         match pack(&block[BLOCK_HEADER_BYTES..], self.body_after(block, block.len() - 1)) {
             Some(length) => &self.buffer[..BLOCK_HEADER_BYTES + length],
             None => block,
