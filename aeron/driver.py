@@ -52,9 +52,9 @@ class MediaDriver:
     Without `dir` it creates a private directory in shared memory, which is removed at close. Idle strategies are
     ``noop``, ``spin``, ``yield``, ``sleeping``, ``backoff``, ``backoff:spins,yields,min_ns,max_ns`` and
     ``sleeping:ns``. The default strategy parks for up to 2 ms, and takes under 2 % of a core when idle. Plain
-    ``backoff`` parks for up to 1 ms. While a single-threaded driver has no socket, ``backoff`` only parks, from 0.1 ms
-    up to between 2 and 8 ms. `idle` applies to all agents, and the other `*_idle` arguments to one each. `settings` are
-    those of :class:`DriverSettings`.
+    ``backoff`` parks for up to 1 ms. While a single-threaded driver has no socket, ``backoff`` neither spins nor
+    yields: it parks for 0.1 ms at first, and for up to 2 ms (8 ms if a node runs in the same process). `idle` applies
+    to all agents, and the other `*_idle` arguments to one each. `settings` are those of :class:`DriverSettings`.
 
     Raises :class:`DriverActiveError` if a driver runs in `dir`, :class:`ConfigurationError` for an invalid setting,
     :class:`StorageSpaceError` if there is no space for the driver's own files, and otherwise :class:`AeronError` with

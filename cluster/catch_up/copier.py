@@ -51,7 +51,8 @@ class _Copier:
             if self.next_index() > self._through_index:
                 return True
             self._skip_gap(source, inventory)
-        # Under load a source never runs out, but short batches show that its end is near. One may just end a segment.
+        # Under load a source never runs out, but short batches show that its end is near. Several are required, because
+        # a single one may only be the end of a segment.
         short_batches = 0
         while True:
             store_skips(self._writer.meta, inventory.skips, self._config.key, self._writer.position.next_seq)

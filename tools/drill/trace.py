@@ -26,6 +26,7 @@ class RecordKind(IntEnum):
     SYNC_FOLDER = 10
     SYNC_PARENT = 11
     FLUSH = 12
+    """Announces any sync or O_DSYNC write, so that a drill can make it fail; `SYNC` is the sync of a file itself."""
     ACKNOWLEDGED = 100
     KILLED = 101
 

@@ -58,7 +58,7 @@ impl World {
         self.servers.inject((Fault::Crash, None), self.context.now_ns, &mut self.context);
     }
 
-    /// Stops the node gracefully: it finishes everything that it has stamped.
+    /// Restarts the node gracefully: it first finishes everything that it has stamped.
     pub fn restart(&mut self) {
         self.servers.inject((Fault::Restart, None), self.context.now_ns, &mut self.context);
     }
