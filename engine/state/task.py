@@ -43,7 +43,7 @@ def start_task(state: EngineState, task: Task) -> None:
 
 
 def run(state: EngineState, tasks: list[Task], steps: int) -> int:
-    """Run up to `steps` steps, first task first, and return the number left.
+    """Run up to `steps` steps, first task first, and return the number of unused steps.
 
     A task that completes with the very last step still finishes, but no further task is examined. From logic version 5
     on, an interrupted task without priority moves to the back of the queue.

@@ -77,7 +77,7 @@ def load(port: int, window: int, seconds: float) -> LoadResult:
     latencies_ns, result = np.zeros(LATENCIES, np.uint32), ffi.new("seriatim_load_result_t *")
     connection = socket.create_connection(("127.0.0.1", port), START_S).detach()
     latencies = ffi.from_buffer("uint32_t[]", latencies_ns)
-    names = b"BENCH", b"SERIATIM", b"BENCH1"
+    names = b"BENCH", b"SERIATIM", b"BENCH1"  # SenderCompID, TargetCompID, symbol
     check(lib.seriatim_fix_load(connection, *names, window, round(seconds * 1e9), latencies, LATENCIES, result))
     return LoadResult(result.commands, result.fills, result.elapsed_ns / 1e9, latencies_ns[: result.latencies])
 

@@ -24,7 +24,7 @@ const UNREACHABLE_NS: i64 = 3_000_000_000;
 
 /// The origin of a frame.
 pub struct Source<'a> {
-    /// Id of the stream on which it arrived.
+    /// Aeron session id of the stream on which it arrived.
     pub session: i32,
     /// The sender's address, for notices.
     pub address: &'a dyn Display,
