@@ -257,7 +257,7 @@ LABELS = {
     "failed_flushes.failed": Label("failed flushes: {}"),
     "failed_flushes.images": Label("power cuts after a failed flush"),
     "failed_flushes.lost": Label("after a failed flush: acknowledged and lost"),
-    "failed_flushes.repeated": Label("after a failed flush: executed twice"),
+    "failed_flushes.repeated": Label("after a failed flush: diverging images"),
     "failed_flushes.unreadable": Label("after a failed flush: unreadable images"),
     "failed_flushes.examples": Label("after a failed flush: examples"),
     "failed_flushes.passed": Label("after a failed flush: passed"),

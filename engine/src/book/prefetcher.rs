@@ -127,6 +127,7 @@ impl Books {
     #[inline(always)]
     fn best_opposite_level(&self, lookup: &Lookup) -> u32 {
         let maker_ladder = opposite(lookup.ladder);
+        // The order's key is converted to its price, and that to a key of the opposite ladder.
         self.ladders
             .best_within(maker_ladder, convert_price_key(maker_ladder, convert_price_key(lookup.ladder, lookup.key)))
     }

@@ -70,6 +70,8 @@ proptest! {
     ) {
         let ((mut singly, logons), (mut batched, _)) = (two_session_node(durability), two_session_node(durability));
         let mut numbers = [1; 2];
+        // Scenario 0 uses the wrong connection, 1 stops the intake, and above 8 the log settles first. One command in
+        // five is from the second session.
         for (scenario, commands) in messages {
             let connection = CONNECTION + u32::from(scenario == 0);
             for node in [&mut singly, &mut batched] {

@@ -53,7 +53,8 @@ impl Cluster {
                 context.checker.require(pairs.all(|(new, old)| new == old), || "a corrupt block was recovered".into());
                 host.disk.image = image;
             }
-            // The stated limit: corruption of the newest record passes for a torn write. The bit is left intact.
+            // A documented limit: corruption of the newest record passes for a torn write. This flip is therefore not
+            // applied.
             Ok(_) if before.ring.newest_record().contains(&offset) => {}
             Ok(_) => context.checker.report_violation(|| format!("rot in byte {offset} lost data without an error")),
         }
@@ -64,8 +65,8 @@ impl Cluster {
         self.hosts[index].backup = Some(self.hosts[index].disk.image.clone());
     }
 
-    /// Restarts a follower from its backup, or from an empty disk, if that lacks blocks which it has acknowledged.
-    /// It also takes the backup for the next time.
+    /// Restarts a follower from its backup, or from an empty disk, if that lacks blocks which it has acknowledged. It
+    /// also makes a new backup for the next rollback.
     pub(super) fn roll_back(&mut self, index: usize, context: &mut Context) {
         if !self.may_damage(index) {
             return;

@@ -53,6 +53,7 @@ impl ReportGenerator {
                 self.complete(event, rest, &[MASS_ACTION_REPORT_ID]);
             }
             tags::BUSINESS_REJECT => {
+                // Leading order ids are logged only for tracking the rejected request; the client does not get them.
                 while let Some((ORDER_ID | ORIG_CL_ORD_ID, _, rest)) = first_field(report.fields) {
                     report.fields = rest;
                 }
