@@ -19,7 +19,9 @@ REQUEST_STREAM = 105
 PROTOCOL_VERSION = 1
 
 MESSAGES_PER_REQUEST_MAX = 262_144
-"""Maximum number of messages in one response. A receiver that misses more requests again, or takes a snapshot."""
+"""Maximum number of messages in one response. After a longer gap a receiver sends a further request, or takes a
+snapshot.
+"""
 
 
 def feed_of(cluster_id: bytes) -> int:

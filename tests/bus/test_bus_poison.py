@@ -56,7 +56,7 @@ def crash_on_poison(venue: SupervisedNode, client: Client) -> int:
     for cl_ord_id in (POISON_ID, 2):
         client.submit(order(cl_ord_id))
     assert popen(venue).wait(20) == 1
-    venue.last_log_line()
+    venue.last_log_line()  # waits until the log has been read to its end
     failure = next(line for line in venue.log if "node failed" in line)
     seq = int(first["seq"][0]) + 1
     assert '"kind": "PoisonMessage"' in failure

@@ -93,7 +93,7 @@ def test_a_request_that_an_older_gateway_has_sent_is_not_executed_again(tmp_path
         with Client(ClientConfig(aeron_dir=deployment.aeron_dir), name="http alice") as client:
             sent = [(3, "single"), (1, "pair"), (2, "pair\x001"), (2, "invalid first\x001")]
             single, *pair, second = (send_in_old_encoding(client, lots, key) for lots, key in sent)
-        for _ in range(2):  # the first order of a key goes through the application, the second takes the fast path
+        for _ in range(2):  # an API key's first order goes through the application, later ones take the fast path
             assert post(web, C, "single").body["id"] == single
             assert [result["order"]["id"] for result in post(web, [A, B], "pair").body] == pair
             assert post(web, [OFF_TICK, B], "invalid first").body[1]["order"]["id"] == second

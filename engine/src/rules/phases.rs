@@ -119,6 +119,7 @@ impl Engine {
         };
         match phase {
             _ if allowed => Ok(()),
+            // `HALTED` is the logic version that introduced this reject reason; `HALTS` introduced `SetHalt`.
             TradingPhase::Halt if self.logic_version >= HALTED => Err(RejectReason::Halted),
             _ => Err(RejectReason::WrongPhase),
         }

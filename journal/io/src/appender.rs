@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// A checkpoint is requested when this much of the ring is in use. Appends continue until three quarters are.
+/// A checkpoint is requested when this much of the ring is in use. Appends continue until it is three quarters full.
 const CHECKPOINT_PERCENT: u64 = 25;
 
 /// Appends blocks in one thread, while another may checkpoint them.
@@ -126,7 +126,7 @@ impl Appender {
         self.checkpointed(end.index);
     }
 
-    /// Ends a call of [`Appender::await_checkpoint_request`], or else the next.
+    /// Wakes the thread in [`Appender::await_checkpoint_request`]. If none is waiting, the next call returns at once.
     pub fn request_checkpoint(&self) {
         *lock(&self.is_checkpoint_requested) = true;
         self.checkpoint_request.notify_one();
