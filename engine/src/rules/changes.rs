@@ -25,6 +25,7 @@ impl Engine {
         self.cancel_any(session, *cancel, events)
     }
 
+    /// Slow path of a cancel, for the orders that `cancel_by_id` does not handle.
     #[inline(never)]
     fn cancel_any(&mut self, session: u32, cancel: CancelOrder, events: &mut Vec<Event>) -> CommandResult {
         let slot = self.find(session, cancel.orig_cl_ord_id)?;

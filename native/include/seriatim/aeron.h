@@ -112,8 +112,8 @@ typedef struct seriatim_fragments
     int64_t reserved_values[256];
 }
 seriatim_fragments_t;
-/* A poller reads a subscription or one image, whose gate outlives it. A poll is begin, any number of commit and next,
- * and end unless begin or next returned 0. */
+/* A poller reads a subscription or one image, whose gate outlives it. To poll, call `_begin`, then `_commit` and
+ * `_next` any number of times, then `_end`. Omit `_end` if `_begin` or `_next` returned 0. */
 typedef struct seriatim_poller seriatim_poller_t;
 seriatim_poller_t *seriatim_poller_new(seriatim_gate_t *gate);
 void seriatim_poller_free(seriatim_poller_t *poller);
@@ -156,7 +156,8 @@ int32_t seriatim_poll_batch(seriatim_poller_t *poller, seriatim_batch_t *batch, 
 /* Operation: 0 get, 1 set, 2 add. `value` holds the operand, and receives the previous value. */
 int32_t seriatim_counter_apply(seriatim_gate_t *gate, int32_t operation, int64_t *value);
 
-/* The same work by native threads alone. They return messages per second, and the number of round trips measured. */
+/* The benchmarks' work, done by native threads without Python. The first returns messages per second, the second the
+ * number of round trips measured. */
 int64_t seriatim_bench_throughput(
     seriatim_gate_t *publication, seriatim_gate_t *subscription, size_t length, uint64_t duration_ns);
 int64_t seriatim_bench_ping_pong(

@@ -74,6 +74,7 @@ impl CommandEncoder {
             let reason_text = "too many live orders to report; request one Symbol (55) at a time";
             return send(self.responder.decline(message, reason_text, next_in));
         }
+        // `ClientOrderId` serves here and below only as a buffer for a number's digits.
         let total = ClientOrderId::of_number(count as u64);
         let mut status_request = |order_id: Option<&[u8]>, is_last: bool| {
             let last: &[u8] = if is_last { b"Y" } else { b"N" };
