@@ -147,6 +147,7 @@ class Block:
                 if header_length < FRAME_BYTES - SBE_HEADER_BYTES:
                     raise self._malformed(f"frame {number} has a header of {header_length} bytes")
                 starts.append(word * 4)
+                # `words[word + 7]` is the command's length. The frame is padded to 8 bytes, which are two words.
                 word += (SBE_HEADER_BYTES + header_length + words[word + 7] + 7) >> 3 << 1
         if word != end:
             raise self._malformed(f"{self.count} frames take {word * 4} bytes of {self.body_bytes}")

@@ -174,7 +174,7 @@ class Preallocator:
         try:
             adopt(spare, target)
         except OSError:
-            if spare.exists():  # not if only the flush of its new name failed
+            if spare.exists():  # it is gone if the rename succeeded and only the directory's sync failed
                 self._ready.appendleft(spare)
             raise
         return True

@@ -1,7 +1,7 @@
 """The order flow on which matching engines are compared, from its published description.
 
-Seed 20260101. Every 100 operations the mid moves by −1, 0 or 1 tick. A quarter of the operations cancel a random live
-order; of the rest 70 parts are limit orders, from 50 ticks passive to 30 ticks through the mid, and 5 parts
+Seed 20260101. Every 100 operations the mid moves by −1, 0 or 1 tick. Of the operations, 25 % cancel a random live
+order, 70 % are limit orders, from 50 ticks passive to 30 ticks through the mid, and 5 % are
 immediate-or-cancel orders 60 ticks through it. Quantities are 1 to 100. One million operations give exactly 489,793
 trades and leave 3,805 orders in the book.
 """
