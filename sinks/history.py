@@ -1,5 +1,6 @@
 """Converts events to the immutable rows of the append-only tables, column by column.
 
+Event rows reuse columns: `contra_order_id` holds a new order's stop price, and `orig_cl_ord_id` a trade's id.
 Prices are in ticks and quantities in lots. Values that do not apply to a row are masked.
 """
 

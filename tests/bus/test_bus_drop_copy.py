@@ -33,6 +33,7 @@ def poll_events(client: Client, count: int) -> np.ndarray:
 
 def is_drop_copy_ack(events: np.ndarray, session: int) -> bool:
     row = events[0]
+    # In an `Administered` row, the `account` column holds the id of the command's subject.
     return (row["kind"], row["template_id"], row["account"]) == (EventKind.ADMINISTERED, DROP_COPY_TEMPLATE_ID, session)
 
 

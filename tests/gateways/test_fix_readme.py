@@ -25,6 +25,7 @@ def test_quickfix_trades_with_the_configuration_that_readme_shows(tmp_path: Path
             wait_for(lambda: firm.is_logged_on, BOUND_S)
             firm.send("D", {11: "1", 55: "OAK", 54: 1, 38: 10, 40: 2, 44: "50.25", 59: 0, 60: TIME})
             report = firm.wait(lambda message: message.kind == "8")
+        # Backdates QuickFIX's session by a day, so that its next logon starts a new one.
         session_file = next((tmp_path / "fix-store").glob("*.session"))
         session_file.write_text(f"{datetime.now(UTC) - timedelta(days=1):%Y%m%d-%H:%M:%S}")
         with firm:

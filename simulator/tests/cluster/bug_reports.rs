@@ -1,5 +1,5 @@
 //! Public bug reports of other replicated systems. Each test recreates the reported sequence of faults, as far as it
-//! applies to this design.
+//! applies to this design. Durations are in election timeouts.
 
 use crate::scenario::{FAILOVER, FOR_EVER, Scenario};
 use messages::member_role::MemberRole;
@@ -32,7 +32,7 @@ fn aeron_2147_a_former_leaders_uncommitted_block_does_not_count_towards_a_quorum
     scenario.run(1);
     scenario.inject(Fault::Crash, old, FAILOVER);
     let new = scenario.expect_successor(old, FAILOVER);
-    scenario.inject(Fault::StalledDisk, 3 - old - new, FAILOVER + 1);
+    scenario.inject(Fault::StalledDisk, 3 - old - new, FAILOVER + 1); // the third member
     scenario.until(2 * FAILOVER, |scenario| scenario.count(Count::Truncations) > 0);
     scenario.inject(Fault::Crash, new, FOR_EVER);
     scenario.expect_progress();

@@ -78,6 +78,7 @@ impl Validator {
         entry: &Block,
     ) -> Result<usize, Rejection> {
         let Some((count_tag, declared)) = message.field(index) else { return Ok(index + 1) };
+        // `first` is where the current entry's tags begin in `seen`; `entry.first` is the tag that starts an entry.
         let (first, mut index, mut entries) = (self.seen.len(), index + 1, 0);
         while let Some((tag, value)) = message.field(index) {
             let Some(inner) = entry.member(tag) else { break };
