@@ -39,7 +39,7 @@ impl IdleStrategy {
         Self { hot, park_min: PARK_MIN, park_max, idle_cycles: 0, park: PARK_MIN, backlog_parks: 0, parker }
     }
 
-    /// Sets the longest park. `senders_wake` is true if every sender wakes this loop.
+    /// Sets the longest park, and raises the shortest one if `senders_wake`: if every sender wakes this loop.
     pub fn park_up_to(&mut self, park_max: Duration, senders_wake: bool) {
         self.park_min = if senders_wake { WOKEN_PARK_MIN } else { PARK_MIN };
         self.park_max = park_max;

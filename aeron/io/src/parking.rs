@@ -195,7 +195,7 @@ pub fn futex_wake(word: *const AtomicI64, count: i32) {
     unsafe { libc::syscall(libc::SYS_futex, lower_half(word), libc::FUTEX_WAKE, count) };
 }
 
-/// A futex has 32 bits.
+/// Returns the address of the word's low 32 bits, which are the futex.
 fn lower_half(word: *const AtomicI64) -> *const u32 {
     word.cast::<u32>().wrapping_add(usize::from(cfg!(target_endian = "big")))
 }

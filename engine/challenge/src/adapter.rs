@@ -24,7 +24,7 @@ pub struct Adapter {
 impl Adapter {
     pub fn new(secret: u64) -> Self {
         let mut adapter = Self { engine: Engine::new(), events: Vec::new(), prices: vec![1; ORDERS] };
-        adapter.prices.clear();
+        adapter.prices.clear(); // the contents only served to fault the pages in
         adapter.engine.set_hash_secret(secret);
         adapter.engine.preallocate(LIVE_ORDERS).expect("memory for the book");
         let (tick_size, lot_size) = (Decimal { mantissa: 5, exponent: -3 }, Decimal { mantissa: 1, exponent: 0 });

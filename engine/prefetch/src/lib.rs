@@ -1,4 +1,4 @@
-//! Safe wrappers for the processor's prefetch instructions, so that the cores can forbid unsafe code.
+//! Safe wrappers for the processor's prefetch instructions, so that the other crates can forbid unsafe code.
 
 /// The size of a cache line.
 pub const LINE_BYTES: usize = 64;

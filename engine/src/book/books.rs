@@ -21,6 +21,7 @@ use std::collections::BTreeSet;
 pub struct Books {
     /// Book number by instrument id, or `NONE`.
     by_instrument: Vec<u32>,
+    /// Instrument definitions by book number.
     terms: Vec<Instrument>,
     symbols: BTreeSet<[u8; 16]>,
     pub(crate) ladders: Ladders,

@@ -25,6 +25,7 @@ pub struct Level {
     tail: u32,
     /// Number of orders.
     pub orders: u32,
+    /// The trie leaf that links to this level.
     leaf: u32,
 }
 
@@ -162,7 +163,7 @@ impl Ladders {
     pub fn append(&mut self, orders: &mut Orders, ladder: u32, price: i64, slot: u32, shown: i64) -> (u32, u32) {
         let key = convert_price_key(ladder, price as u64);
         let leaf = self.leaf(ladder, key);
-        let Some(level_slot) = self.nodes.level(leaf, key) else {
+        let Some(level_slot) = self.nodes.value(leaf, key) else {
             return (self.open_level(ladder, leaf, key, slot, shown), NONE);
         };
         let level = &mut self[level_slot];

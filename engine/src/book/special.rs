@@ -22,7 +22,7 @@ pub struct SpecialOrderState {
     /// Self-trade prevention mode, applied when the order is the taker.
     pub prevention: SelfTradePrevention,
     pub self_trade_group: u32,
-    /// The order's ladder, which an untriggered stop has no level to derive from.
+    /// The order's ladder, stored because an untriggered stop has no level to derive it from.
     pub ladder: u32,
     /// The order's slot in [`Orders`].
     slot: u32,

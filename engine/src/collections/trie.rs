@@ -1,5 +1,4 @@
-//! A path-compressed trie with 64 children per node. It maps keys to price levels for the ladders, and sessions to
-//! owners.
+//! A path-compressed trie with 64 children per node, from keys to `u32` values. The ladders map prices to levels with it, and `Owners` maps sessions to owner slots.
 //!
 //! Path compression keeps inner nodes fewer than leaves, and each step consumes at least 6 key bits. Nearby prices
 //! share a leaf or two.
@@ -10,7 +9,7 @@ use prefetch::prefetch;
 /// Key bits consumed per node.
 pub const STRIDE_BITS: u32 = 6;
 
-/// Covers the 2^(shift + 6) keys from `base`. A leaf has shift 0, and its links are price levels.
+/// Covers the 2^(shift + 6) keys from `base`. A leaf has shift 0, and its links are the values.
 #[derive(Clone, Debug)]
 #[repr(align(32))]
 struct Node {
@@ -91,9 +90,9 @@ impl Nodes {
         self.nodes.get(leaf as usize).is_some_and(|leaf| leaf.base == key & !63)
     }
 
-    /// Returns the level of `key` in its leaf.
+    /// Returns the value of `key` in its leaf.
     #[inline]
-    pub fn level(&self, leaf: u32, key: u64) -> Option<u32> {
+    pub fn value(&self, leaf: u32, key: u64) -> Option<u32> {
         self.nodes[leaf as usize].child_at(index_in_leaf(key))
     }
 
@@ -108,7 +107,7 @@ impl Nodes {
         self.nodes.get(leaf as usize).inspect(|node| prefetch(&node.links[index_in_leaf(key) as usize]));
     }
 
-    /// Returns the level of `key` in the trie at `root`.
+    /// Returns the value of `key` in the trie at `root`.
     pub fn find(&self, root: u32, key: u64) -> Option<u32> {
         let mut current = root;
         while current != NONE {
@@ -122,10 +121,10 @@ impl Nodes {
         None
     }
 
-    /// Links a level into its leaf.
+    /// Stores the value of `key` in its leaf.
     #[inline(always)]
-    pub fn set_value(&mut self, leaf: u32, key: u64, level: u32) {
-        self.nodes[leaf as usize].link_at(index_in_leaf(key), level);
+    pub fn set_value(&mut self, leaf: u32, key: u64, value: u32) {
+        self.nodes[leaf as usize].link_at(index_in_leaf(key), value);
     }
 
     /// Returns the leaf for `key` in the trie at `root`, creating it if needed.
@@ -175,7 +174,7 @@ impl Nodes {
         }
     }
 
-    /// Removes the level of `key` from its leaf. Returns false if that emptied and freed the leaf.
+    /// Removes the value of `key` from its leaf. Returns false if that emptied and freed the leaf.
     #[inline(always)]
     pub fn clear_value(&mut self, root: &mut u32, leaf: u32, key: u64) -> bool {
         let node = &mut self.nodes[leaf as usize];
@@ -205,14 +204,14 @@ impl Nodes {
         }
     }
 
-    /// Returns the lowest key of a leaf, and its level.
+    /// Returns the lowest key of a leaf, and its value.
     #[inline]
     pub fn lowest_of_leaf(&self, leaf: u32) -> (u64, u32) {
         let node = &self.nodes[leaf as usize];
         (node.base | u64::from(node.children.trailing_zeros()), node.lowest())
     }
 
-    /// Returns the lowest key in the subtree at `current`, and its level.
+    /// Returns the lowest key in the subtree at `current`, and its value.
     pub fn lowest(&self, mut current: u32) -> Option<(u64, u32)> {
         while current != NONE {
             let node = &self.nodes[current as usize];
@@ -224,7 +223,7 @@ impl Nodes {
         None
     }
 
-    /// Returns the lowest key that is at least `key`, and its level.
+    /// Returns the lowest key that is at least `key`, and its value.
     pub fn first_from(&self, root: u32, key: u64) -> Option<(u64, u32)> {
         let (mut current, mut next_subtree) = (root, NONE);
         while current != NONE {
@@ -235,7 +234,7 @@ impl Nodes {
             let child = node.child(key);
             if node.shift == 0 {
                 let next = || node.index_above(key).map(|index| (node.base | index as u64, node.links[index]));
-                return child.map(|level| (key, level)).or_else(next).or_else(|| self.lowest(next_subtree));
+                return child.map(|value| (key, value)).or_else(next).or_else(|| self.lowest(next_subtree));
             }
             next_subtree = node.above(key).unwrap_or(next_subtree);
             match child {
@@ -246,16 +245,16 @@ impl Nodes {
         None
     }
 
-    /// Returns the level that follows `key`, which is in `leaf`, or `NONE`.
+    /// Returns the value of the next key after `key`, which is in `leaf`, or `NONE`.
     pub fn next(&self, leaf: u32, key: u64) -> u32 {
-        if let Some(level) = self.nodes[leaf as usize].above(key) {
-            return level;
+        if let Some(value) = self.nodes[leaf as usize].above(key) {
+            return value;
         }
         let mut current = self.nodes[leaf as usize].parent;
         while current != NONE {
             let node = &self.nodes[current as usize];
             if let Some(child) = node.above(key) {
-                return self.lowest(child).map_or(NONE, |(_, level)| level);
+                return self.lowest(child).map_or(NONE, |(_, value)| value);
             }
             current = node.parent;
         }

@@ -13,6 +13,7 @@ use messages::{
 /// A message whose length has been checked.
 pub struct Fields<'a> {
     pub bytes: ReadBuf<'a>,
+    /// Block length from the SBE header, in bytes.
     pub block: u16,
     pub version: u16,
 }

@@ -122,7 +122,7 @@ impl<'a> Fields<'a> {
 
     /// Reads enum fields as raw bytes. The decoders' enum lookups would take a fifth of the decoding time.
     #[inline(always)]
-    fn values<const N: usize>(&self, at: usize) -> [u8; N] {
+    fn enum_bytes<const N: usize>(&self, at: usize) -> [u8; N] {
         std::array::from_fn(|index| self.bytes.get_u8_at(at + index))
     }
 
@@ -140,7 +140,7 @@ impl<'a> Fields<'a> {
     #[inline(always)]
     fn accepted(&self, row: EventRow) -> EventRow {
         let e = wrap!(accepted_codec::AcceptedDecoder, self);
-        let [side, ord_type, time_in_force] = self.values(ACCEPTED_SIDE_AT);
+        let [side, ord_type, time_in_force] = self.enum_bytes(ACCEPTED_SIDE_AT);
         EventRow {
             order_id: e.order_id(),
             cl_ord_id: e.cl_ord_id(),
@@ -164,7 +164,7 @@ impl<'a> Fields<'a> {
     #[inline(always)]
     fn filled(&self, row: EventRow) -> EventRow {
         let e = wrap!(filled_codec::FilledDecoder, self);
-        let [side, liquidity] = self.values(FILLED_SIDE_AT);
+        let [side, liquidity] = self.enum_bytes(FILLED_SIDE_AT);
         EventRow {
             order_id: e.order_id(),
             cl_ord_id: e.cl_ord_id(),

@@ -40,7 +40,7 @@ pub const KEYS: [u64; 10] = [
 ];
 /// The first 64 bits of the fractional part of pi.
 pub const SEED: u64 = 0x243f_6a88_85a3_08d3;
-/// 2^64 divided by the golden ratio, odd.
+/// The multiplier of each step: 2^64 divided by the golden ratio, odd.
 pub const GROWTH: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// Folds an event into the hash.
@@ -77,6 +77,7 @@ pub fn fold_all<const N: usize>(words: [u64; N]) -> u64 {
     digest
 }
 
+/// Packs an event's first word, w0.
 #[inline(always)]
 fn head(template: u16, small: [u8; 3], wide: u32) -> u64 {
     u64::from(template)

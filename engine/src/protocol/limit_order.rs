@@ -13,14 +13,15 @@ const NEW_ORDER: u8 = new_order_codec::SBE_TEMPLATE_ID as u8;
 const SIDE_AT: usize = 40;
 
 /// Packs four one-byte fields into a word, so that one comparison checks them all.
-const fn terms(kind: u8, side: u8, ord_type: u8, time_in_force: u8) -> u32 {
+const fn pack(kind: u8, side: u8, ord_type: u8, time_in_force: u8) -> u32 {
     u32::from_le_bytes([kind, side, ord_type, time_in_force])
 }
 
-const BUY: u32 = terms(NEW_ORDER, Side::Buy as u8, OrdType::Limit as u8, TimeInForce::GoodTillCancel as u8);
+/// The packed fields of a good-till-cancel limit buy.
+const BUY: u32 = pack(NEW_ORDER, Side::Buy as u8, OrdType::Limit as u8, TimeInForce::GoodTillCancel as u8);
 /// Differences from `BUY` for a sell and for an immediate-or-cancel order.
-const SELL_BIT: u32 = terms(0, Side::Sell as u8 - Side::Buy as u8, 0, 0);
-const IOC_BIT: u32 = terms(0, 0, 0, TimeInForce::ImmediateOrCancel as u8 - TimeInForce::GoodTillCancel as u8);
+const SELL_BIT: u32 = pack(0, Side::Sell as u8 - Side::Buy as u8, 0, 0);
+const IOC_BIT: u32 = pack(0, 0, 0, TimeInForce::ImmediateOrCancel as u8 - TimeInForce::GoodTillCancel as u8);
 const _: () = assert!(SELL_BIT.is_power_of_two() && IOC_BIT.is_power_of_two(), "a mask lets no other value pass");
 
 /// A valid limit order that is good-till-cancel or immediate-or-cancel.
@@ -40,7 +41,7 @@ impl LimitOrder {
     #[inline(always)]
     pub fn of_row(row: &CommandRow) -> Option<Self> {
         let CommandRow { cl_ord_id, price, quantity, instrument, account, .. } = *row;
-        let difference = terms(row.kind, row.side, row.ord_type, row.time_in_force).wrapping_sub(BUY);
+        let difference = pack(row.kind, row.side, row.ord_type, row.time_in_force).wrapping_sub(BUY);
         let (is_sell, is_immediate) = (difference & SELL_BIT != 0, difference & IOC_BIT != 0);
         let qualifies = difference & !(SELL_BIT | IOC_BIT) == 0
             && (1..=PRICE_MAX_TICKS).contains(&price)

@@ -168,7 +168,7 @@ pub fn are_limits_valid(limits: &SetLimits) -> bool {
         Some(max) => max > 0 && (RATE_INTERVAL_MIN_NS..=RATE_INTERVAL_MAX_NS).contains(&limits.rate_interval_ns),
     };
     // Only sessions log on, so `cancel_on` does not apply to accounts.
-    let cancel_on = limits.cancel_on.0 == 0 || (limits.scope == RiskScope::Session && is_known(limits.cancel_on));
+    let cancel_on = limits.cancel_on.0 == 0 || (limits.scope == RiskScope::Session && has_only_known_bits(limits.cancel_on));
     within(limits.order_quantity_max, QUANTITY_MAX_LOTS)
         && within(limits.order_value_max, i64::MAX)
         && within(limits.position_max, QUANTITY_MAX_LOTS)
@@ -183,11 +183,11 @@ pub fn are_session_options_valid(requested: &ConfigureSession, logic_version: u3
         cancel_on.set_unconfirmed_logon(false);
     }
     let within = |grace_ns| (1..=GRACE_MAX_NS).contains(&grace_ns) && requested.cancel_on.get_disconnect();
-    is_known(cancel_on) && requested.grace_ns.get().is_none_or(within)
+    has_only_known_bits(cancel_on) && requested.grace_ns.get().is_none_or(within)
 }
 
 /// Returns true if no bits other than disconnect and logoff are set.
-pub fn is_known(cancel_on: CancelOn) -> bool {
+pub fn has_only_known_bits(cancel_on: CancelOn) -> bool {
     let mut unknown_bits = cancel_on;
     unknown_bits.set_disconnect(false).set_logoff(false).0 == 0
 }

@@ -88,9 +88,9 @@ impl Engine {
     pub(super) fn has_controls(&self, book: u32, is_continuous: bool) -> bool {
         self.logic_version >= VENUE_CONTROLS
             && (!is_continuous
-                || self.instrument_rules.any(book)
+                || self.instrument_rules.may_have_rules(book)
                 || self.risk.is_active()
-                || self.statuses.restricted() != 0)
+                || self.statuses.restricted_count() != 0)
     }
 
     #[cold]

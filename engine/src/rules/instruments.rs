@@ -18,7 +18,7 @@ impl Engine {
         let mut instrument = *terms;
         if let Some(book) = self.books.find(terms.id) {
             instrument = *self.books.terms(book);
-            if instrument != *terms && !(self.logic_version >= EQUAL_TERMS && are_equal(&instrument, terms)) {
+            if instrument != *terms && !(self.logic_version >= EQUAL_TERMS && are_equivalent(&instrument, terms)) {
                 return Err(RejectReason::InstrumentExists);
             }
         } else if self.logic_version >= UNIQUE_SYMBOLS && self.books.has_symbol(&terms.symbol) {
@@ -33,7 +33,7 @@ impl Engine {
 }
 
 /// Returns true if two definitions have the same symbol and numerically equal sizes.
-fn are_equal(left: &Instrument, right: &Instrument) -> bool {
+fn are_equivalent(left: &Instrument, right: &Instrument) -> bool {
     let sizes = |terms: &Instrument| [terms.tick_size, terms.lot_size].map(Decimal::normalized);
     left.symbol == right.symbol && sizes(left) == sizes(right)
 }

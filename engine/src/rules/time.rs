@@ -28,7 +28,7 @@ impl Engine {
         self.reset_budget();
     }
 
-    /// Scheduled phases go first, so that nothing trades after the close. Then come ended grace periods and expiries.
+    /// Runs a tick. Scheduled phases go first, so that nothing trades after the close. Then come ended grace periods and expiries.
     /// Expired orders cannot trade anyway, so they leave half of the budget to tasks, which may be cancelling orders
     /// that can.
     fn run_timers_first(&mut self, events: &mut Vec<Event>) {

@@ -38,13 +38,13 @@ impl Engine {
         if self.books.ladders.best_within(opposite(taker.ladder), taker.limit) == NONE {
             return taker;
         }
-        let (leaves, decremented) = self.trade_and_search(&taker, events);
+        let (leaves, decremented) = self.trade_and_search_stops(&taker, events);
         Taker { leaves, decremented, ..taker }
     }
 
     /// Matches the taker, then looks for triggered stops. Returns its leaves and its self-trade decrement.
     #[inline(always)]
-    fn trade_and_search(&mut self, taker: &Taker, events: &mut Vec<Event>) -> (i64, i64) {
+    fn trade_and_search_stops(&mut self, taker: &Taker, events: &mut Vec<Event>) -> (i64, i64) {
         let mut taker = *taker;
         if self.trade(&mut taker, events) && self.books.specials.has_stops() {
             self.begin_stop_search(book_of(taker.ladder));

@@ -76,8 +76,8 @@ impl Books {
             if all_plain {
                 return self.ladders[level].quantity;
             }
-            let trades = self.orders_at(level).filter(|&slot| !self.is_expired(slot, now_ns));
-            trades.map(|slot| self.orders[slot].leaves).sum()
+            let unexpired = self.orders_at(level).filter(|&slot| !self.is_expired(slot, now_ns));
+            unexpired.map(|slot| self.orders[slot].leaves).sum()
         };
         self.crossing_levels(ladder)
             .map(|level| (self.ladders.price(level), quantity(level)))

@@ -40,7 +40,7 @@ impl Engine {
         true
     }
 
-    /// The ack carries the number of sessions that the user has opened, which reveals a mistyped name.
+    /// Changes a user's status. The ack carries the number of sessions that the user has opened, which reveals a mistyped name.
     pub(crate) fn set_user_status(
         &mut self,
         session: u32,
@@ -56,7 +56,7 @@ impl Engine {
             UserAction::Release => UserStatus { killed: false, ..before },
             UserAction::NullVal => return Err(RejectReason::InvalidUser),
         };
-        if after.is_restricted() && !before.is_restricted() && self.statuses.restricted() >= RESTRICTED_USERS_MAX {
+        if after.is_restricted() && !before.is_restricted() && self.statuses.restricted_count() >= RESTRICTED_USERS_MAX {
             return Err(RejectReason::TooManyLimits);
         }
         self.statuses.set(user, after);
@@ -82,7 +82,7 @@ impl Engine {
         if user == OPERATOR_NUMBER { Err(RejectReason::InvalidUser) } else { Ok(user) }
     }
 
-    /// Cancels session by session, in ascending order.
+    /// Starts cancelling the orders of a user and its tenants, by ascending session.
     fn begin_cancel_user(&mut self, user: u32) {
         let mut from = Some(0);
         while let Some((session, _)) = from.and_then(|from| self.books.owners.first_from(from)) {
@@ -104,7 +104,7 @@ impl Engine {
     /// Returns true for an administrative command of a disabled user, which was in flight when its logon ended.
     #[inline]
     pub(crate) fn is_disabled_administrator(&self, session: u32, command: &Command) -> bool {
-        self.statuses.restricted() != 0 && command.is_administration() && self.is_disabled(self.users.of(session))
+        self.statuses.restricted_count() != 0 && command.is_administration() && self.is_disabled(self.users.of(session))
     }
 
     fn is_disabled(&self, user: u32) -> bool {

@@ -12,7 +12,7 @@ use crate::venue::risk::{Holding, Limits, RateWindow, RiskEntry, Scope};
 use crate::venue::users::{OPERATOR, UserName};
 use std::collections::BTreeMap;
 
-/// An entry's position in one instrument, split into the traded and the set part.
+/// An entry's position in one instrument, split into the part that was traded and the part that `SetPosition` set.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct SavedPosition {
     entry: u32,
@@ -87,7 +87,7 @@ impl Engine {
 
     /// Returns the entry's rate window, or the default if it has ended.
     fn window(&self, entry: &RiskEntry) -> RateWindow {
-        entry.rate.now(self.time_ns, entry.limits.rate_interval_ns)
+        entry.rate.current(self.time_ns, entry.limits.rate_interval_ns)
     }
 
     fn save_counters(&self, entry: &RiskEntry, positions: impl Iterator<Item = (u32, i128)>, out: &mut Writer) {
@@ -174,7 +174,7 @@ impl Engine {
         if self.logic_version >= CONFIRMED_LOGONS {
             cancel_flags.set_unconfirmed_logon(false); // checked with the grace period
         }
-        reader.check(is_scope_valid && check::is_known(cancel_flags), "invalid cancel-on flags")?;
+        reader.check(is_scope_valid && check::has_only_known_bits(cancel_flags), "invalid cancel-on flags")?;
         Ok(())
     }
 
@@ -197,7 +197,7 @@ impl Engine {
         let entry = &mut self.risk.entries[index];
         entry.rate = rate;
         let is_valid = (0..=self.time_ns).contains(&rate.start_ns)
-            && rate.now(self.time_ns, entry.limits.rate_interval_ns) == rate;
+            && rate.current(self.time_ns, entry.limits.rate_interval_ns) == rate;
         reader.check(is_valid, "invalid rate window")?;
         let traded = self.load_positions(reader, index, |holding| &mut holding.traded)?;
         Ok(rate != RateWindow::default() || traded)

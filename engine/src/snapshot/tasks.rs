@@ -139,7 +139,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Logic versions before 4 have no exempt instruments.
+    /// Writes a phase change of all instruments. Logic versions before 4 have no exempt instruments.
     fn save_phase_task(&self, phase_task: &PhaseChangeTask, out: &mut Writer) {
         out.u32(phase_task.session);
         out.u8(match phase_task.change {

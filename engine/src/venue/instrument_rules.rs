@@ -17,7 +17,7 @@ impl InstrumentRules {
 
     /// Returns false if the book certainly has no rules.
     #[inline]
-    pub(crate) fn any(&self, book: u32) -> bool {
+    pub(crate) fn may_have_rules(&self, book: u32) -> bool {
         (book as usize) < self.by_book.len()
     }
 

@@ -91,7 +91,7 @@ impl Risk {
     /// Counts an already live order in a newly created entry.
     pub(crate) fn count(&mut self, entry: u32, order: &Exposure) {
         self.entries[entry].open_orders += 1;
-        self.positions.open(entry, order.book, order.side, order.leaves);
+        self.positions.add_open(entry, order.book, order.side, order.leaves);
     }
 
     /// Starts a new tenant's accounts at the positions of its user's accounts.
@@ -135,12 +135,13 @@ impl Risk {
         holding
     }
 
+/// Adds to the open order count and the open quantity of every entry that applies to `order`.
     #[cold]
     fn change(&mut self, order: &Exposure, orders: i32, lots: i64) {
         for entry in self.of(order.session, order.user, order.account) {
             let open = &mut self.entries[entry].open_orders;
             *open = open.checked_add_signed(orders).expect("the open order count is not negative");
-            self.positions.open(entry, order.book, order.side, lots);
+            self.positions.add_open(entry, order.book, order.side, lots);
         }
     }
 

@@ -47,7 +47,7 @@ impl Statuses {
 
     /// Returns the number of users that may not enter orders. While it is 0, orders skip the check.
     #[inline]
-    pub fn restricted(&self) -> usize {
+    pub fn restricted_count(&self) -> usize {
         self.restricted
     }
 

@@ -28,7 +28,7 @@ impl Ladders {
         self.levels.get(level as usize).map_or(NONE, |level| level.tail)
     }
 
-    /// Prefetches the ladder's most recently used leaves.
+    /// Prefetches the ladder's most recently used trie leaves.
     #[inline]
     pub fn prefetch_leaves(&self, ladder: u32) {
         self.ladders[ladder as usize].leaves.iter().for_each(|&leaf| self.nodes.prefetch(leaf));
@@ -50,6 +50,6 @@ impl Ladders {
     /// Returns the level of `key` in `leaf`, or `NONE`.
     #[inline]
     pub fn in_leaf(&self, leaf: u32, key: u64) -> u32 {
-        if leaf == NONE { NONE } else { self.nodes.level(leaf, key).unwrap_or(NONE) }
+        if leaf == NONE { NONE } else { self.nodes.value(leaf, key).unwrap_or(NONE) }
     }
 }

@@ -165,7 +165,7 @@ impl std::ops::IndexMut<u32> for Entries {
     }
 }
 
-/// There are no more users than sessions, so a user number leaves the top two bits for the scope.
+/// Packs a registry key. There are no more users than sessions, so a user number leaves the top two bits for the scope.
 fn key_of(scope: Scope, user: u32, id: u32) -> u64 {
     (scope as u64) << 62 | u64::from(user) << 32 | u64::from(id)
 }

@@ -31,7 +31,7 @@ impl Holding {
         self.set + self.traded
     }
 
-    fn open(&mut self, side: Side) -> &mut i64 {
+    fn open_lots(&mut self, side: Side) -> &mut i64 {
         if side == Side::Buy { &mut self.buys } else { &mut self.sells }
     }
 }
@@ -65,8 +65,8 @@ impl Positions {
 
     /// Adds `lots`, which may be negative, to the open quantity of a side.
     #[inline]
-    pub fn open(&mut self, entry: u32, book: u32, side: Side, lots: i64) {
-        *self.get_or_insert(entry, book).open(side) += lots;
+    pub fn add_open(&mut self, entry: u32, book: u32, side: Side, lots: i64) {
+        *self.get_or_insert(entry, book).open_lots(side) += lots;
     }
 
     /// Adds a trade to the position.
@@ -126,11 +126,11 @@ mod tests {
                 let index = |side| 1 + usize::from(side == Side::Sell);
                 match step {
                     Step::Open(side, lots) => {
-                        positions.open(entry, book, side, lots);
+                        positions.add_open(entry, book, side, lots);
                         sum[index(side)] += lots;
                     }
                     Step::Close(side, lots) => {
-                        positions.open(entry, book, side, -lots);
+                        positions.add_open(entry, book, side, -lots);
                         sum[index(side)] -= lots;
                     }
                     Step::Trade(side, lots) => {

@@ -1,4 +1,4 @@
-//! Message rate limiting in fixed windows of frame time. The first message after a window opens the next.
+//! Message rate limiting in fixed windows of frame time. The first message after a window has ended opens the next one.
 
 /// The current or most recent window.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -11,14 +11,14 @@ pub(crate) struct RateWindow {
 
 impl RateWindow {
     /// Returns the window if it is still open, otherwise the default.
-    pub fn now(&self, now_ns: i64, interval_ns: i64) -> Self {
+    pub fn current(&self, now_ns: i64, interval_ns: i64) -> Self {
         let is_open = self.messages != 0 && now_ns - self.start_ns < interval_ns;
         if is_open { *self } else { Self::default() }
     }
 
     /// Counts a message and returns true if it is among the window's first `max`. `now_ns` must not decrease.
     pub fn count(&mut self, now_ns: i64, interval_ns: i64, max: u32) -> bool {
-        *self = self.now(now_ns, interval_ns);
+        *self = self.current(now_ns, interval_ns);
         if self.messages == 0 {
             self.start_ns = now_ns;
         }
