@@ -214,7 +214,8 @@ impl<Id> Order<Id> {
         }
     }
 
-    /// Applies a bust. Busted quantity does not become open again: a live order shrinks, and a filled one becomes cancelled.
+    /// Applies a bust. Busted quantity does not become open again: a live order shrinks, and a filled one becomes
+    /// cancelled.
     fn bust(&mut self, event: &EventRow) {
         self.traded -= event.quantity;
         self.value -= i128::from(event.price) * i128::from(event.quantity);

@@ -1,4 +1,5 @@
-//! A path-compressed trie with 64 children per node, from keys to `u32` values. The ladders map prices to levels with it, and `Owners` maps sessions to owner slots.
+//! A path-compressed trie with 64 children per node, from keys to `u32` values. The ladders map prices to levels with
+//! it, and `Owners` maps sessions to owner slots.
 //!
 //! Path compression keeps inner nodes fewer than leaves, and each step consumes at least 6 key bits. Nearby prices
 //! share a leaf or two.

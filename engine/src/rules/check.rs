@@ -168,7 +168,8 @@ pub fn are_limits_valid(limits: &SetLimits) -> bool {
         Some(max) => max > 0 && (RATE_INTERVAL_MIN_NS..=RATE_INTERVAL_MAX_NS).contains(&limits.rate_interval_ns),
     };
     // Only sessions log on, so `cancel_on` does not apply to accounts.
-    let cancel_on = limits.cancel_on.0 == 0 || (limits.scope == RiskScope::Session && has_only_known_bits(limits.cancel_on));
+    let cancel_on =
+        limits.cancel_on.0 == 0 || (limits.scope == RiskScope::Session && has_only_known_bits(limits.cancel_on));
     within(limits.order_quantity_max, QUANTITY_MAX_LOTS)
         && within(limits.order_value_max, i64::MAX)
         && within(limits.position_max, QUANTITY_MAX_LOTS)

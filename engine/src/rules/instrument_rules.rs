@@ -52,7 +52,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Returns true if an order's value at its limit or stop price exceeds `max` ticks × lots. A market order is valued at the last (or reference) price or by its simulated execution, whichever is greater.
+    /// Returns true if an order's value at its limit or stop price exceeds `max` ticks × lots. A market order is valued
+    /// at the last (or reference) price or by its simulated execution, whichever is greater.
     pub(super) fn exceeds_value(&self, entry: &OrderEntry, max: i64) -> bool {
         let own_price = entry.price.or(entry.attributes.stop_price.get());
         let price = own_price.or_else(|| self.price_reference(entry.book));

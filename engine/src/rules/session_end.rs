@@ -73,7 +73,8 @@ impl Engine {
         self.end_frame(events);
     }
 
-    /// Stops the grace period when a logon begins or ends, unless the session has asked that only `ConfigureSession` ends it.
+    /// Stops the grace period when a logon begins or ends, unless the session has asked that only `ConfigureSession`
+    /// ends it.
     pub(super) fn stop_grace_at_logon(&mut self, session: u32) {
         if !self.risk.cancel_on(session).get_unconfirmed_logon() {
             self.grace_periods.stop(session);

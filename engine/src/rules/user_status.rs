@@ -40,7 +40,8 @@ impl Engine {
         true
     }
 
-    /// Changes a user's status. The ack carries the number of sessions that the user has opened, which reveals a mistyped name.
+    /// Changes a user's status. The ack carries the number of sessions that the user has opened, which reveals a
+    /// mistyped name.
     pub(crate) fn set_user_status(
         &mut self,
         session: u32,
@@ -56,7 +57,8 @@ impl Engine {
             UserAction::Release => UserStatus { killed: false, ..before },
             UserAction::NullVal => return Err(RejectReason::InvalidUser),
         };
-        if after.is_restricted() && !before.is_restricted() && self.statuses.restricted_count() >= RESTRICTED_USERS_MAX {
+        if after.is_restricted() && !before.is_restricted() && self.statuses.restricted_count() >= RESTRICTED_USERS_MAX
+        {
             return Err(RejectReason::TooManyLimits);
         }
         self.statuses.set(user, after);

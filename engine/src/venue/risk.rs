@@ -135,7 +135,7 @@ impl Risk {
         holding
     }
 
-/// Adds to the open order count and the open quantity of every entry that applies to `order`.
+    /// Adds to the open order count and the open quantity of every entry that applies to `order`.
     #[cold]
     fn change(&mut self, order: &Exposure, orders: i32, lots: i64) {
         for entry in self.of(order.session, order.user, order.account) {
