@@ -250,7 +250,7 @@ impl<O: Outboxes> Egress<O> {
     fn send_lazily(&mut self, session: u32, frame: &Rc<LongFrame>, event: PendingEvent) {
         if session != 0 {
             let delivered = self.connections.push_event(self.routes.get(session), frame, event);
-            self.count(delivered);
+            self.count_delivery(delivered);
         }
     }
 
@@ -276,7 +276,7 @@ impl<O: Outboxes> Egress<O> {
             let delivered = self.connections.push(self.routes.get(subscriber), COPY_BYTES_MAX, |frame| {
                 envelope.write_copy(subscriber, durability, frame, |body| engine::encode(event, recipient, body))
             });
-            self.count(delivered);
+            self.count_delivery(delivered);
         }
     }
 
@@ -300,11 +300,11 @@ impl<O: Outboxes> Egress<O> {
             #[inline(always)]
             |frame| envelope.write(durability, frame, write),
         );
-        self.count(delivered);
+        self.count_delivery(delivered);
     }
 
     #[inline]
-    fn count(&mut self, delivered: bool) {
+    fn count_delivery(&mut self, delivered: bool) {
         *if delivered { &mut self.delivered } else { &mut self.undelivered } += 1;
     }
 

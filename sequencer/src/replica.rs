@@ -394,9 +394,9 @@ impl Replica {
     fn is_skipped(&self, frame: &SequencedFrame) -> Result<bool, BlockError> {
         let Some(crc) = self.skips.get(&frame.seq) else { return Ok(false) };
         let command = &frame.command;
-        let executed =
+        let is_engine_command =
             command.session != 0 && command.number != 0 && command.template() != logoff_codec::SBE_TEMPLATE_ID;
-        if executed && crc32c::crc32c(command.bytes) == *crc { Ok(true) } else { Err(BlockError::Skip) }
+        if is_engine_command && crc32c::crc32c(command.bytes) == *crc { Ok(true) } else { Err(BlockError::Skip) }
     }
 
     fn apply_node_command(&mut self, frame: &SequencedFrame) -> Result<Applied, BlockError> {

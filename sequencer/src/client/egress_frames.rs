@@ -11,7 +11,7 @@ use messages::{
 };
 
 const EVENT_HEADER_BYTES: usize = MESSAGE_HEADER_BYTES + event_codec::SBE_BLOCK_LENGTH as usize;
-const SESSION_OPENED_BLOCK_OF_SCHEMA_5: u16 = 53;
+const SCHEMA_5_SESSION_OPENED_BLOCK_BYTES: u16 = 53;
 
 /// Response to a successful logon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +57,7 @@ impl EgressFrame {
         let root_end = MESSAGE_HEADER_BYTES + usize::from(header.block_length);
         let frame = bytes.get(..root_end)?;
         let buffer = ReadBuf::new(frame);
-        let read = match header.template {
+        let kind = match header.template {
             event_codec::SBE_TEMPLATE_ID => return read_event(bytes),
             copy_to_codec::SBE_TEMPLATE_ID => {
                 let fields = copy_to_codec::CopyToDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
@@ -70,7 +70,7 @@ impl EgressFrame {
             challenge_codec::SBE_TEMPLATE_ID => Self::Challenge,
             _ => Self::Other,
         };
-        Some((read, root_end))
+        Some((kind, root_end))
     }
 }
 
@@ -94,7 +94,7 @@ fn opened(body: &[u8], header: &MessageHeader, relaxed_epoch: u32) -> Option<Ope
     let version = header.version.min(SBE_SCHEMA_VERSION);
     let fields = session_opened_codec::SessionOpenedDecoder::default();
     let fields = fields.wrap(ReadBuf::new(body), MESSAGE_HEADER_BYTES, header.block_length, version);
-    let has_schema_5_fields = header.block_length >= SESSION_OPENED_BLOCK_OF_SCHEMA_5;
+    let has_schema_5_fields = header.block_length >= SCHEMA_5_SESSION_OPENED_BLOCK_BYTES;
     let has_logic_version = header.block_length >= session_opened_codec::SBE_BLOCK_LENGTH;
     let numbers = || GatewayNumbers { next_in: fields.next_in(), counts_from: fields.counts_from() };
     Some(Opened {
@@ -117,9 +117,9 @@ fn opened(body: &[u8], header: &MessageHeader, relaxed_epoch: u32) -> Option<Ope
 pub fn frames(message: &[u8]) -> impl Iterator<Item = (EgressFrame, &[u8])> {
     let mut rest = message;
     std::iter::from_fn(move || {
-        let (read, length) = EgressFrame::read(rest)?;
+        let (kind, length) = EgressFrame::read(rest)?;
         let bytes = &rest[..length];
         rest = rest.get(aligned(length)..).unwrap_or_default();
-        Some((read, bytes))
+        Some((kind, bytes))
     })
 }

@@ -159,14 +159,14 @@ fn differences(frame: &[Word], prediction: &Prediction, piece: usize) -> [u64; P
         *difference = u64::from_le_bytes(frame[index]).wrapping_sub(prediction.word(index));
     }
     if piece == CRC / PIECE_WORDS {
-        differences[CRC % PIECE_WORDS] = crc_toggled(frame).wrapping_sub(prediction.word(CRC));
+        differences[CRC % PIECE_WORDS] = crc_word_xor_checksum(frame).wrapping_sub(prediction.word(CRC));
     }
     differences
 }
 
 /// Returns the frame's [`CRC`] word XORed with the body's checksum, which removes or restores it.
 #[inline(always)]
-fn crc_toggled(frame: &[Word]) -> u64 {
+fn crc_word_xor_checksum(frame: &[Word]) -> u64 {
     let (word, body) = (u64::from_le_bytes(frame[CRC]), frame[CRC + 1..].as_flattened());
     let crc = match (word >> u32::BITS) as usize {
         NEW_ORDER_BODY_BYTES if body.len() >= NEW_ORDER_BODY_BYTES => crc::of_body(&body[..NEW_ORDER_BODY_BYTES]),
@@ -253,7 +253,7 @@ impl Reader<'_> {
                 *word = u64::from_le_bytes(*word).wrapping_add(unzigzag(number)).to_le_bytes();
             }
         }
-        frame[CRC] = crc_toggled(frame).to_le_bytes();
+        frame[CRC] = crc_word_xor_checksum(frame).to_le_bytes();
         Some(())
     }
 

@@ -5,7 +5,7 @@ use super::packing::{pack, unpack};
 use crate::limits::{BLOCK_BODY_BYTES_MAX, BLOCK_HEADER_BYTES};
 
 /// Blocks up to this size are stored unpacked, because packing would not shorten the write.
-const PLAIN_BYTES_MAX: usize = 4096;
+const UNPACKED_BYTES_MAX: usize = 4096;
 
 /// Converts between a block and its stored form. The buffer grows to the largest block and is kept.
 #[derive(Default)]
@@ -16,7 +16,7 @@ pub struct BlockCodec {
 impl BlockCodec {
     /// Returns the stored form of a sealed block.
     pub fn pack<'a>(&'a mut self, block: &'a [u8]) -> &'a [u8] {
-        if block.len() <= PLAIN_BYTES_MAX {
+        if block.len() <= UNPACKED_BYTES_MAX {
             return block;
         }
         // One byte less than the block: `unpack` recognises the packed form by its being shorter.

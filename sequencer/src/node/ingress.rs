@@ -83,7 +83,7 @@ impl<A: ResponseStreams> Node<A> {
                 continue;
             }
             let mut poll = StreamPoll { connection, is_stopped, read_bytes: 0, stamped_bytes: 0 };
-            received += ingress.receive(index, &mut |message| self.take(message, &mut poll, observer))?;
+            received += ingress.receive(index, &mut |message| self.on_message(message, &mut poll, observer))?;
             // The stamped bytes count against the sender until they are persisted.
             self.streams.in_flight(connection).add(self.sequencer.open_block(), poll.stamped_bytes);
         }
@@ -91,7 +91,7 @@ impl<A: ResponseStreams> Node<A> {
     }
 
     #[inline]
-    fn take(&mut self, message: &[u8], poll: &mut StreamPoll, observer: &mut impl NodeObserver) -> PollAction {
+    fn on_message(&mut self, message: &[u8], poll: &mut StreamPoll, observer: &mut impl NodeObserver) -> PollAction {
         if message.len() > INGRESS_MESSAGE_BYTES_MAX {
             self.counts.bad_frames += 1;
             return PollAction::Continue;
@@ -197,7 +197,7 @@ impl<A: ResponseStreams> Node<A> {
     #[cold]
     fn disconnect(&mut self, connection: ConnectionId, message: &[u8]) {
         let root_end = MESSAGE_HEADER_BYTES + disconnect_codec::SBE_BLOCK_LENGTH as usize;
-        if message.len() < root_end || !has_block(message, root_end) {
+        if message.len() < root_end || !has_root_block_end(message, root_end) {
             return self.bad_frame(connection, FrameError::Short);
         }
         let fields = disconnect_codec::DisconnectDecoder::default();
@@ -267,7 +267,7 @@ impl<A: ResponseStreams> Node<A> {
 /// Decodes a `Connect` message.
 pub(super) fn read_connect(message: &[u8]) -> Option<Connect<'_>> {
     let root_end = MESSAGE_HEADER_BYTES + connect_codec::SBE_BLOCK_LENGTH as usize;
-    let channel = message.get(root_end..).and_then(var_data).filter(|_| has_block(message, root_end))?;
+    let channel = message.get(root_end..).and_then(var_data).filter(|_| has_root_block_end(message, root_end))?;
     let fields = connect_codec::ConnectDecoder::default().wrap(ReadBuf::new(message), MESSAGE_HEADER_BYTES, 0, 0);
     let is_supported_version = fields.protocol_version() == PROTOCOL_VERSION;
     let (stream_id, correlation_id) = (fields.response_stream(), fields.correlation_id());
@@ -277,12 +277,13 @@ pub(super) fn read_connect(message: &[u8]) -> Option<Connect<'_>> {
 /// Decodes the root block of a `Logon` message.
 pub(super) fn read_logon(message: &[u8]) -> Option<LogonDecoder<'_>> {
     let (offset, length) = (MESSAGE_HEADER_BYTES, logon_codec::SBE_BLOCK_LENGTH);
-    let is_complete = message.len() >= offset + length as usize && has_block(message, offset + length as usize);
+    let is_complete =
+        message.len() >= offset + length as usize && has_root_block_end(message, offset + length as usize);
     is_complete.then(|| LogonDecoder::default().wrap(ReadBuf::new(message), offset, length, SBE_SCHEMA_VERSION))
 }
 
 /// Returns true if the header's block length says that the root block ends at `root_end`.
-fn has_block(message: &[u8], root_end: usize) -> bool {
+fn has_root_block_end(message: &[u8], root_end: usize) -> bool {
     MessageHeader::read(message).is_some_and(|header| header.block_length as usize == root_end - MESSAGE_HEADER_BYTES)
 }
 

@@ -81,15 +81,16 @@ impl Replica {
     pub(crate) fn apply_set_numbers(&mut self, frame: &SequencedFrame) -> Result<Applied, BlockError> {
         let (id, template) = (frame.command.session, set_numbers_codec::SBE_TEMPLATE_ID);
         let session = self.sessions.get_mut(id).ok_or(BlockError::Frame)?;
-        let set = session.numbers.set(frame.command.body, session.event_count + 1);
-        let event =
-            match set.and_then(|set| if session.roles.get_trade() { Ok(set) } else { Err(RejectReason::NotAllowed) }) {
-                Ok(numbers) => {
-                    session.numbers = numbers;
-                    Event::Administered(Administered { template, id, session: id })
-                }
-                Err(reason) => Event::Rejected(Rejected { cl_ord_id: 0, session: id, template, reason }),
-            };
+        let result = session.numbers.set(frame.command.body, session.event_count + 1);
+        let event = match result
+            .and_then(|new| if session.roles.get_trade() { Ok(new) } else { Err(RejectReason::NotAllowed) })
+        {
+            Ok(numbers) => {
+                session.numbers = numbers;
+                Event::Administered(Administered { template, id, session: id })
+            }
+            Err(reason) => Event::Rejected(Rejected { cl_ord_id: 0, session: id, template, reason }),
+        };
         let applied = self.emit(frame, event);
         self.hash_gateway_state(id);
         applied

@@ -83,7 +83,7 @@ pub fn run(socket: TcpStream, load: &FixLoad, latencies_ns: &mut [u32]) -> Resul
         let has_space = client.writer.bytes().len() < READ_BYTES;
         let orders = (load.window - client.sent_at.len() as u64).min(if has_space { BATCH } else { 0 });
         (0..orders).for_each(|_| client.order(now));
-        let has_work = client.exchange(latencies_ns)? || orders > 0;
+        let has_work = client.poll_socket(latencies_ns)? || orders > 0;
         idle_cycles = if has_work { 0 } else { idle_cycles + 1 };
         if idle_cycles > SPINS {
             wait_readable(client.socket.as_raw_fd(), PARK); // the acceptor may be waiting for this core
@@ -92,7 +92,7 @@ pub fn run(socket: TcpStream, load: &FixLoad, latencies_ns: &mut [u32]) -> Resul
     }
     let deadline = now + TIMEOUT;
     while !client.sent_at.is_empty() && now < deadline {
-        client.exchange(latencies_ns)?;
+        client.poll_socket(latencies_ns)?;
         std::thread::yield_now();
         now = Instant::now();
     }
@@ -111,7 +111,7 @@ impl Initiator<'_> {
         });
         let deadline = Instant::now() + TIMEOUT;
         while !self.is_logged_on {
-            self.exchange(latencies_ns)?;
+            self.poll_socket(latencies_ns)?;
             if Instant::now() > deadline {
                 return Err(Error::new(Code::Disconnected, "the acceptor did not respond to the Logon"));
             }
@@ -124,7 +124,7 @@ impl Initiator<'_> {
     fn log_out(&mut self, latencies_ns: &mut [u32]) {
         self.send(LOGOUT, |_| {});
         let deadline = Instant::now() + TIMEOUT;
-        while self.is_logged_on && Instant::now() < deadline && self.exchange(latencies_ns).is_ok() {
+        while self.is_logged_on && Instant::now() < deadline && self.poll_socket(latencies_ns).is_ok() {
             wait_readable(self.socket.as_raw_fd(), PARK);
         }
     }
@@ -155,7 +155,7 @@ impl Initiator<'_> {
     }
 
     /// Writes and reads without blocking. Returns true if anything was received.
-    fn exchange(&mut self, latencies_ns: &mut [u32]) -> Result<bool, Error> {
+    fn poll_socket(&mut self, latencies_ns: &mut [u32]) -> Result<bool, Error> {
         let unsent = &self.writer.bytes()[self.written..];
         if !unsent.is_empty() {
             self.written += transferred(self.socket.write(unsent))?;
