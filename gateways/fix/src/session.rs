@@ -284,7 +284,7 @@ impl Session {
         let Inbound { message, number, .. } = inbound;
         let is_next = number == self.next_in;
         self.next_in += u64::from(is_next);
-        let Some(valid) = self.validated(inbound, handler).filter(|_| is_next) else { return };
+        let Some(validity) = self.validated(inbound, handler).filter(|_| is_next) else { return };
         match message.kind() {
             tags::TEST_REQUEST => {
                 let test_req_id = message.get(tags::TEST_REQ_ID).unwrap_or_default();
@@ -303,7 +303,7 @@ impl Session {
                 _ => self.reject(message, number, Reason::ValueIncorrect.of_message(), handler),
             },
             tags::LOGON => self.log_out_on_error("The session is already logged on", handler),
-            _ if valid == Validity::Unsupported => self.reject_unsupported(message, handler),
+            _ if validity == Validity::Unsupported => self.reject_unsupported(message, handler),
             _ => handler.command(message, self.next_in),
         }
     }
@@ -323,7 +323,7 @@ impl Session {
     }
 
     fn check(&mut self, message: &Message, received_ns: i64) -> Result<Validity, Rejection> {
-        let valid = self.validator.validate(message, &self.dictionary)?;
+        let validity = self.validator.validate(message, &self.dictionary)?;
         let sending = message.get(tags::SENDING_TIME);
         if !self.has_comp_ids(message) {
             return Err(Reason::CompIdProblem.of_message());
@@ -339,7 +339,7 @@ impl Session {
                 return Err(Reason::SendingTimeProblem.of_message());
             }
         }
-        Ok(valid)
+        Ok(validity)
     }
 
     /// Describes an invalid message for the gateway's log. It quotes no value but a valid time: the message may hold a

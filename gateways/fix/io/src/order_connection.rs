@@ -299,7 +299,7 @@ impl OrderConnection {
                 } else if let Phase::LoggingOn { profile, .. } = &self.phase {
                     let saved = shared.saved_states.remove(&logon.session);
                     let state = saved.filter(|state| state.next_event() <= logon.next_event);
-                    let opened = NodeLogon {
+                    let node_logon = NodeLogon {
                         session: logon.session,
                         next_command: logon.next_number,
                         next_event: logon.next_event,
@@ -307,7 +307,7 @@ impl OrderConnection {
                         counts_from: logon.numbers.counts_from,
                     };
                     let state = state.unwrap_or_else(|| SessionState::new(secret()));
-                    let mut client = Client::new(profile, opened, state, now_ns);
+                    let mut client = Client::new(profile, node_logon, state, now_ns);
                     client.record_logon_wait(self.progress_ns, now_ns);
                     client.set_logic_version(logon.logic_version);
                     let session = Session::on_link(&link, logon, None);

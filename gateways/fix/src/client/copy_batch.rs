@@ -38,8 +38,8 @@ impl CopyBatch {
     /// Queues the command that copies the message of an event, if that is a report.
     pub fn copy(&mut self, event: u64, sent: &SentMessage, next_in: u64, commands: &mut SliceQueue) {
         let is_report = [EXECUTION_REPORT, CANCEL_REJECT, MASS_CANCEL_REPORT].contains(&sent.kind);
-        let is_repeated = event > self.skips_copies_after && sent.fields.starts_with(POSS_RESEND);
-        if !is_report || is_repeated || field(sent.fields, EXEC_ID) == Some(STATUS_EXEC_ID) {
+        let is_redundant_copy = event > self.skips_copies_after && sent.fields.starts_with(POSS_RESEND);
+        if !is_report || is_redundant_copy || field(sent.fields, EXEC_ID) == Some(STATUS_EXEC_ID) {
             return;
         }
         self.fields.clear();

@@ -48,7 +48,7 @@ const PREFETCH_EVENTS: usize = 4;
 /// Only this many of the newest missed events are formatted for the resend cache; older ones just update the orders.
 const MISSED_EVENTS_CACHED: u64 = 4_096;
 /// `EventFlags`: no further event of this command follows.
-const LAST: u8 = 1;
+const LAST_EVENT_FLAG: u8 = 1;
 
 /// Data that the caller must fetch for a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -203,7 +203,7 @@ impl SessionHandler for Context<'_> {
             return self.send(&outbound, next_in);
         }
         let received_ns = self.now_ns;
-        match self.handler.delay_of(message, self.instruments) {
+        match self.handler.required_delay(message, self.instruments) {
             Some(until) => {
                 self.handler.delayed =
                     Some(DelayedMessage { message: message.bytes().into(), next_in, received_ns, until });
@@ -214,7 +214,7 @@ impl SessionHandler for Context<'_> {
 
     fn resend(&mut self, first: u64, last: u64) {
         let after_command = self.handler.last_command();
-        self.handler.note_gap();
+        self.handler.record_resend_request();
         self.handler.resends.push_back(Resend { first, last, after_command });
     }
 
@@ -348,7 +348,7 @@ impl OrderEntryHandler {
     }
 
     /// Returns what the message must wait for, if anything.
-    fn delay_of(&mut self, message: &Message, instruments: &Instruments) -> Option<DelayUntil> {
+    fn required_delay(&mut self, message: &Message, instruments: &Instruments) -> Option<DelayUntil> {
         if !self.commands.is_empty() && self.entry.must_wait(message, self.state.orders()) {
             return Some(DelayUntil::Acknowledged);
         }
@@ -372,7 +372,7 @@ impl OrderEntryHandler {
         let mut parser = Parser::default();
         let Some(message) = parser.read(&delayed.message) else { return true };
         if delayed.until == DelayUntil::Acknowledged
-            && let Some(until) = self.delay_of(&message, instruments)
+            && let Some(until) = self.required_delay(&message, instruments)
         {
             delayed.until = until;
             self.delayed = Some(delayed);
@@ -514,7 +514,7 @@ impl OrderEntryHandler {
             }
         }
         self.events.pop_front();
-        if let Some(index) = command_index.filter(|_| event.flags & LAST != 0) {
+        if let Some(index) = command_index.filter(|_| event.flags & LAST_EVENT_FLAG != 0) {
             for _ in 0..=index {
                 self.commands.pop();
                 self.received_ns.pop_front();

@@ -41,7 +41,7 @@ const TOO_SLOW: &str = "Slow consumer: trades would be lost";
 const TOO_MANY: &str = "the limit of 10,000 subscriptions per session is exceeded";
 /// Replaces an id that is too long to echo.
 const NO_ID: &[u8] = b"?";
-const OTHER_PORT: &str = "this port serves market data; send orders to the order entry port";
+const WRONG_PORT: &str = "this port serves market data; send orders to the order entry port";
 
 pub(super) struct MarketDataHandler {
     version: Version,
@@ -179,10 +179,10 @@ impl MarketDataHandler {
             let Some(key) = self.subscriptions.take_due() else { break };
             if let Some(at_ns) = self.next_update(key, feed, now_ns) {
                 self.subscriptions.requeue(key);
-                next_ns = earlier(next_ns, Some(at_ns));
+                next_ns = earliest(next_ns, Some(at_ns));
             }
         }
-        Ok(earlier(next_ns.filter(|_| feed.is_current()), retry_ns))
+        Ok(earliest(next_ns.filter(|_| feed.is_current()), retry_ns))
     }
 
     fn respond_to_waiting(&mut self, feed: &Feed, now_ns: i64) -> Option<i64> {
@@ -274,7 +274,7 @@ impl MarketDataHandler {
                     encoded_reject = Some(self.responder.decline(message, reason_text, 0));
                 }
             }
-            _ => encoded_reject = Some(self.responder.redirect(message, OTHER_PORT, 0)),
+            _ => encoded_reject = Some(self.responder.redirect(message, WRONG_PORT, 0)),
         }
         encoded_reject.into_iter().for_each(|command| self.outgoing.send_encoded(command, now_ns));
         true
@@ -376,6 +376,6 @@ impl MarketDataHandler {
     }
 }
 
-fn earlier(a: Option<i64>, b: Option<i64>) -> Option<i64> {
+fn earliest(a: Option<i64>, b: Option<i64>) -> Option<i64> {
     a.into_iter().chain(b).min()
 }

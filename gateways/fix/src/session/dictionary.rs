@@ -217,13 +217,13 @@ impl Dictionary {
                 let (_name, kind) =
                     (tokens.next(), tokens.next().ok_or("a field line needs a tag, a name and a type")?);
                 let values = tokens.map(|value| value.as_bytes().into()).collect();
-                let field = Field { kind: read_kind(kind), values, is_multi_value: kind.starts_with("MULTIPLE") };
+                let field = Field { kind: read_field_type(kind), values, is_multi_value: kind.starts_with("MULTIPLE") };
                 self.define(tag, field);
             }
             "fields" => {
                 let kind = tokens.next().ok_or("a fields line needs a type")?;
                 for token in tokens {
-                    let field = Field { kind: read_kind(kind), values: Vec::new(), is_multi_value: false };
+                    let field = Field { kind: read_field_type(kind), values: Vec::new(), is_multi_value: false };
                     self.define(read_tag(token)?, field);
                 }
             }
@@ -276,7 +276,7 @@ fn read_tag(token: &str) -> Result<Tag, &'static str> {
 }
 
 /// Maps a FIX type name to a [`FieldType`]. Unknown types are text.
-fn read_kind(name: &str) -> FieldType {
+fn read_field_type(name: &str) -> FieldType {
     match name {
         "CHAR" => FieldType::Char,
         "BOOLEAN" => FieldType::Boolean,

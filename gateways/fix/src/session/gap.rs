@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_resend_is_stuck_when_it_makes_no_progress() {
+    fn a_resend_is_stalled_when_it_makes_no_progress() {
         let mut gap = Gap::default();
         assert!(!gap.is_stalled(5, RESEND_TIMEOUT_NS) && gap.must_request(5, 10, RESEND_TIMEOUT_NS));
         assert!(!gap.is_stalled(5, 2 * RESEND_TIMEOUT_NS - 1));

@@ -37,7 +37,7 @@ impl Validator {
         }
         let definition = dictionary.message(message.kind()).ok_or(Reason::InvalidMsgType.of_message())?;
         let empty = Block::default();
-        let (body, valid) = match definition {
+        let (body, validity) = match definition {
             MessageDefinition::Supported(block) => (block, Validity::Valid),
             MessageDefinition::Unsupported => (&empty, Validity::Unsupported),
         };
@@ -47,7 +47,7 @@ impl Validator {
         let mut index = 0;
         while let Some((tag, value)) = message.field(index) {
             let envelope_member = [&dictionary.header, &dictionary.trailer].iter().find_map(|block| block.member(tag));
-            if envelope_member.is_none() && valid == Validity::Unsupported {
+            if envelope_member.is_none() && validity == Validity::Unsupported {
                 break;
             }
             // `None` if the message may not have this tag; `Some(Some(entry))` if the tag is a repeating group's count.
@@ -66,7 +66,7 @@ impl Validator {
         }
         self.check_required(0, &dictionary.header)?;
         self.check_required(0, body)?;
-        Ok(valid)
+        Ok(validity)
     }
 
     /// Validates the repeating group whose count is at `index`, and returns the index after it.

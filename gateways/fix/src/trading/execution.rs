@@ -137,7 +137,7 @@ impl ExecutionReport<'_> {
             body.field(EXEC_REF_ID, trade);
         }
         if version == Version::Fix42 {
-            body.field(EXEC_TRANS_TYPE, self.cause.transaction());
+            body.field(EXEC_TRANS_TYPE, self.cause.exec_trans_type());
         }
         match self.cause {
             ExecKind::Trade { price: ticks, quantity, .. } => {
@@ -186,9 +186,9 @@ impl ExecutionReport<'_> {
         if let Some(expire_ns) = order.expire_ns.get() {
             body.field(EXPIRE_TIME, &write_time(expire_ns));
         }
-        body.field(EXEC_TYPE, self.cause.kind(order, version));
+        body.field(EXEC_TYPE, self.cause.exec_type(order, version));
         body.decimal(LEAVES_QTY, Decimal::of(order.leaves, instrument.lot_size));
-        if let Some(reason) = self.cause.restatement(version) {
+        if let Some(reason) = self.cause.restatement_reason(version) {
             body.field(EXEC_RESTATEMENT_REASON, reason);
         }
         if version != Version::Fix42 {
@@ -210,7 +210,7 @@ impl ExecutionReport<'_> {
 
 impl ExecKind<'_> {
     /// Returns `ExecTransType` (20), which exists only up to FIX 4.2.
-    fn transaction(&self) -> &'static [u8] {
+    fn exec_trans_type(&self) -> &'static [u8] {
         match self {
             Self::TradeCancel(_) => b"1",
             Self::Status => b"3",
@@ -219,7 +219,7 @@ impl ExecKind<'_> {
     }
 
     /// Returns `ExecType` (150).
-    fn kind(&self, order: &Order, version: Version) -> &'static [u8] {
+    fn exec_type(&self, order: &Order, version: Version) -> &'static [u8] {
         match (self, version) {
             (Self::New, _) => b"0",
             (Self::Rejected(_), _) => b"8",
@@ -236,7 +236,7 @@ impl ExecKind<'_> {
     }
 
     /// Returns `ExecRestatementReason` (378). FIX 4.2 has neither Market Option (8) nor Other (99).
-    fn restatement(&self, version: Version) -> Option<&'static [u8]> {
+    fn restatement_reason(&self, version: Version) -> Option<&'static [u8]> {
         match (self, version) {
             (Self::Restated(Restated::Declined), _) => Some(b"5"),
             (Self::Triggered, Version::Fix50) => None,

@@ -72,7 +72,7 @@ impl OrderEntryHandler {
     }
 
     /// Records that the client has requested a resend.
-    pub(super) fn note_gap(&mut self) {
+    pub(super) fn record_resend_request(&mut self) {
         if let Some(logout) = &mut self.logout {
             logout.has_gap = true;
         }

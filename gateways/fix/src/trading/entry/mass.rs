@@ -44,7 +44,7 @@ impl CommandEncoder {
         let cancel = MassCancel { instrument, side, account };
         // The engine does not know which OnBehalfOfCompID (115) an order was sent for, so it cannot select by that.
         if let Some(firm) = message.get(ON_BEHALF_OF_COMP_ID)
-            && orders.live().any(|order| selects(&cancel, order) && orders.firm_of(order) != Some(firm))
+            && orders.live().any(|order| matches_filter(&cancel, order) && orders.firm_of(order) != Some(firm))
         {
             return rejected(OTHER_FIRMS);
         }
@@ -67,7 +67,8 @@ impl CommandEncoder {
         };
         let firm = message.get(ON_BEHALF_OF_COMP_ID);
         let is_selected = |order: &&Order| {
-            filter.is_some_and(|filter| selects(&filter, order)) && (firm.is_none() || orders.firm_of(order) == firm)
+            filter.is_some_and(|filter| matches_filter(&filter, order))
+                && (firm.is_none() || orders.firm_of(order) == firm)
         };
         let count = orders.live().filter(is_selected).count();
         if count > MASS_STATUS_MAX {
@@ -107,7 +108,7 @@ fn status_filter_of(message: &Message, instruments: &Instruments) -> Result<Opti
     Ok((instrument != Some(None)).then_some(MassCancel { instrument: instrument.flatten(), side, account }))
 }
 
-fn selects(filter: &MassCancel, order: &Order) -> bool {
+fn matches_filter(filter: &MassCancel, order: &Order) -> bool {
     filter.instrument.is_none_or(|instrument| instrument == order.instrument)
         && (filter.side == OptionalSide::Both || u8::from(filter.side) == order.side)
         && filter.account.is_none_or(|account| account == order.account)

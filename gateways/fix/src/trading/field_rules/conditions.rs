@@ -8,7 +8,7 @@ use crate::wire::time::read_time;
 use gateways::decimal::Decimal;
 
 /// EffectiveTime (168) has been reached, by the sender's own clock.
-pub const DUE: Condition = Condition {
+pub const ALREADY_EFFECTIVE: Condition = Condition {
     holds: |message, value| {
         let sent_ns = message.get(SENDING_TIME).and_then(read_time);
         read_time(value).zip(sent_ns).is_some_and(|(effective_ns, sent_ns)| effective_ns <= sent_ns)
@@ -59,7 +59,7 @@ fn is_other_than_base(symbol: &[u8], currency: &[u8]) -> bool {
 
 /// OrigOrdModTime (586) guards against acting on an order that was replaced meanwhile, which the check of OrigClOrdID
 /// (41) does too.
-pub const NAMES_ORDER_VERSION: Condition = Condition {
+pub const HAS_ORIG_CL_ORD_ID: Condition = Condition {
     holds: |message, _| message.get(ORIG_CL_ORD_ID).is_some(),
     requirement: "needs OrigClOrdID (41), which is checked instead",
 };

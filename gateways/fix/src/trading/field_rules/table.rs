@@ -104,12 +104,12 @@ table! {
         957 NoStrategyParameters, 1018 NoInstrumentParties, 1461 NoTargetPartyIDs, 1483 NoComplexEvents
     ];
     // Accepted if the rest of the message makes them redundant.
-    When(conditions::DUE) => [168 EffectiveTime];
+    When(conditions::ALREADY_EFFECTIVE) => [168 EffectiveTime];
     When(conditions::DISPLAYED_QUANTITY) => [210 MaxShow, 1088 RefreshQty];
     When(conditions::QUANTITY_CURRENCY) => [15 Currency];
     When(conditions::SECURITY_ID_CONSISTENT) => [48 SecurityID];
     When(conditions::COMMON_SHARE) => [461 CFICode];
-    When(conditions::NAMES_ORDER_VERSION) => [586 OrigOrdModTime];
+    When(conditions::HAS_ORIG_CL_ORD_ID) => [586 OrigOrdModTime];
     When(conditions::ROLE_WITHOUT_FILTER) => [452 PartyRole];
 
     // Triggers, pegs, discretion, strategies and display methods.
