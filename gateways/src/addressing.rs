@@ -53,12 +53,11 @@ fn short_replace<Id>(replace: &ExtendedReplace, order: Option<&Order<Id>>) -> Re
         return Err(RejectReason::TermsMismatch);
     }
     let (price, stop_price) = (replace.price.get(), replace.stop_price.get());
-    // The stop price of an untriggered stop order; otherwise 0.
-    let awaited_price = order.stop_price.get().filter(|_| order.is_waiting).unwrap_or(0);
+    let untriggered_stop_price = order.stop_price.get().filter(|_| order.is_waiting).unwrap_or(0);
     let price = match order.price.get() {
         None if price.is_some() && stop_price.is_some() => return Err(RejectReason::InvalidPrice),
         None => price.or(stop_price),
-        Some(_) if !matches(stop_price, awaited_price) => return Err(RejectReason::TermsMismatch),
+        Some(_) if !matches(stop_price, untriggered_stop_price) => return Err(RejectReason::TermsMismatch),
         Some(_) => price,
     };
     Ok(ReplaceOrder {

@@ -148,19 +148,19 @@ impl Orders {
     }
 
     /// Returns the latest order with this client order id, unless it was rejected.
-    pub fn accepted_by_cl_ord_id(&self, number: u64) -> Option<&Order> {
-        self.latest_by_cl_ord_id(number).filter(|order| order.state != State::Rejected)
+    pub fn accepted_by_cl_ord_id(&self, cl_ord_id: u64) -> Option<&Order> {
+        self.latest_by_cl_ord_id(cl_ord_id).filter(|order| order.state != State::Rejected)
     }
 
-    fn latest_by_cl_ord_id(&self, number: u64) -> Option<&Order> {
-        self.slot_by_cl_ord_id(number).map(|slot| &self.slots[slot as usize].order)
+    fn latest_by_cl_ord_id(&self, cl_ord_id: u64) -> Option<&Order> {
+        self.slot_by_cl_ord_id(cl_ord_id).map(|slot| &self.slots[slot as usize].order)
     }
 
     /// Returns the latest order with this client order id, even if rejected, or else the order that had the id before a
     /// replace.
-    pub fn by_any_cl_ord_id(&self, number: u64) -> Option<&Order> {
-        let former = || self.former.iter().rev().find(|alias| alias.key == number);
-        self.latest_by_cl_ord_id(number).or_else(|| former().and_then(|alias| self.get(alias.order_id)))
+    pub fn by_any_cl_ord_id(&self, cl_ord_id: u64) -> Option<&Order> {
+        let former = || self.former.iter().rev().find(|alias| alias.key == cl_ord_id);
+        self.latest_by_cl_ord_id(cl_ord_id).or_else(|| former().and_then(|alias| self.get(alias.order_id)))
     }
 
     /// Returns true if a live order has a busted trade.
@@ -195,7 +195,7 @@ impl Orders {
         }
         let slot = self.slot(event.order_id)?;
         let record = &mut self.slots[slot as usize];
-        let (was_live, number) = (record.order.state == State::Live, record.order.cl_ord_id);
+        let (was_live, cl_ord_id) = (record.order.state == State::Live, record.order.cl_ord_id);
         if u16::from(event.kind) == filled_codec::SBE_TEMPLATE_ID {
             record.last_trade = trade_id(event);
         }
@@ -205,13 +205,13 @@ impl Orders {
         self.live_busted += is_live_busted(&record.order);
         if u16::from(event.kind) == replaced_codec::SBE_TEMPLATE_ID {
             if record.owns_cl_ord_id {
-                self.by_cl_ord_id.remove(hash_of(self.secret, 0, number), slot);
+                self.by_cl_ord_id.remove(hash_of(self.secret, 0, cl_ord_id), slot);
             }
             record.order.id = id();
             record.route = route.into();
             record.order.cl_ord_id = event.cl_ord_id;
             let origin = std::mem::replace(&mut record.assignment, IdAssignment::of(&record.order, event));
-            push_alias(&mut self.former, Alias { key: number, order_id: event.order_id, seq: event.seq, origin });
+            push_alias(&mut self.former, Alias { key: cl_ord_id, order_id: event.order_id, seq: event.seq, origin });
             self.claim_cl_ord_id(slot);
         }
         if was_live && self.slots[slot as usize].order.state != State::Live {
@@ -231,9 +231,9 @@ impl Orders {
         self.by_order_id.find(hash_of(0, 0, order_id), |slot| self.slots[slot as usize].order.order_id == order_id)
     }
 
-    fn slot_by_cl_ord_id(&self, number: u64) -> Option<u32> {
-        let hash = hash_of(self.secret, 0, number);
-        self.by_cl_ord_id.find(hash, |slot| self.slots[slot as usize].order.cl_ord_id == number)
+    fn slot_by_cl_ord_id(&self, cl_ord_id: u64) -> Option<u32> {
+        let hash = hash_of(self.secret, 0, cl_ord_id);
+        self.by_cl_ord_id.find(hash, |slot| self.slots[slot as usize].order.cl_ord_id == cl_ord_id)
     }
 
     /// Adds an order that the engine rejected with `event` to the ended ones.
@@ -276,14 +276,14 @@ impl Orders {
 
     /// Makes the order's ClOrdID resolve to it, and no longer to an earlier order.
     fn claim_cl_ord_id(&mut self, slot: u32) {
-        let (secret, number) = (self.secret, self.slots[slot as usize].order.cl_ord_id);
-        if let Some(previous_slot) = self.slot_by_cl_ord_id(number) {
-            self.by_cl_ord_id.remove(hash_of(secret, 0, number), previous_slot);
+        let (secret, cl_ord_id) = (self.secret, self.slots[slot as usize].order.cl_ord_id);
+        if let Some(previous_slot) = self.slot_by_cl_ord_id(cl_ord_id) {
+            self.by_cl_ord_id.remove(hash_of(secret, 0, cl_ord_id), previous_slot);
             self.slots[previous_slot as usize].owns_cl_ord_id = false;
         }
         self.slots[slot as usize].owns_cl_ord_id = true;
         let key = |slot: u32| &self.slots[slot as usize].order;
-        self.by_cl_ord_id.insert(hash_of(secret, 0, number), slot, key, |order| hash_of(secret, 0, order.cl_ord_id));
+        self.by_cl_ord_id.insert(hash_of(secret, 0, cl_ord_id), slot, key, |order| hash_of(secret, 0, order.cl_ord_id));
     }
 
     /// Retains an ended order while one of its trades can be busted or a request may refer to it.

@@ -223,7 +223,7 @@ impl ReportGenerator {
         let kind = field(fix_fields, MASS_CANCEL_REQUEST_TYPE).unwrap_or_default();
         let rejected =
             (u16::from(event.kind) == rejected_codec::SBE_TEMPLATE_ID).then(|| RejectReason::from(event.reason));
-        let is_done = rejected.is_none() && event.reason == MassCancelResponse::Completed as u8;
+        let is_completed = rejected.is_none() && event.reason == MassCancelResponse::Completed as u8;
         let mut body = Body::new(&mut self.body);
         body.field(CL_ORD_ID, field(fix_fields, CL_ORD_ID).unwrap_or_default());
         body.field(ORDER_ID, &self.exec_id);
@@ -236,7 +236,7 @@ impl ReportGenerator {
         if let Some(reason) = rejected {
             body.number(MASS_CANCEL_REJECT_REASON, reasons::of_mass_cancel(reason, self.version).into());
         }
-        if is_done {
+        if is_completed {
             body.number(TOTAL_AFFECTED_ORDERS, event.quantity as u64);
         }
         if self.version == Version::Fix50 {

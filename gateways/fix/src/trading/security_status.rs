@@ -17,24 +17,24 @@ pub fn write(
     version: Version,
     body: &mut Body,
 ) {
-    let (status, session) = phase.map_or((UNKNOWN, None), |phase| status_codes(phase, version));
+    let (status, session_sub_id) = phase.map_or((UNKNOWN, None), |phase| status_codes(phase, version));
     body.field(SYMBOL, symbol);
     body.field(SECURITY_STATUS_REQ_ID, id);
     body.field(UNSOLICITED_INDICATOR, if is_update { b"Y" } else { b"N" });
     body.field(SECURITY_TRADING_STATUS, status);
-    if let Some(session) = session.filter(|_| version != Version::Fix42) {
-        body.field(TRADING_SESSION_SUB_ID, session);
+    if let Some(session_sub_id) = session_sub_id.filter(|_| version != Version::Fix42) {
+        body.field(TRADING_SESSION_SUB_ID, session_sub_id);
     }
 }
 
 /// Returns `SecurityTradingStatus` (326) and `TradingSessionSubID` (625). FIX 4.2 can express pre-open and the opening
 /// auction only as Price Indication (5).
 fn status_codes(phase: TradingPhase, version: Version) -> (&'static [u8], Option<&'static [u8]>) {
-    let since_4_4 = |status: &'static [u8]| if version == Version::Fix42 { b"5" } else { status };
+    let or_price_indication = |status: &'static [u8]| if version == Version::Fix42 { b"5" } else { status };
     match phase {
         TradingPhase::Closed => (b"18", Some(b"5")),
-        TradingPhase::PreOpen => (since_4_4(b"21"), Some(b"1")),
-        TradingPhase::OpeningAuction => (since_4_4(b"22"), Some(b"2")),
+        TradingPhase::PreOpen => (or_price_indication(b"21"), Some(b"1")),
+        TradingPhase::OpeningAuction => (or_price_indication(b"22"), Some(b"2")),
         TradingPhase::Continuous => (b"17", Some(b"3")),
         TradingPhase::Halt => (b"2", Some(b"7")),
         TradingPhase::ClosingAuction => (b"5", Some(b"4")),

@@ -134,8 +134,8 @@ mod tests {
         for head in ["8=FIX.4.4\x0134=2\x01", "8=FIX.4.4\x019=x\x01", "8=FIX.4.4\x019=999999\x01"] {
             assert_eq!(find(&with(head.as_bytes())), ScanResult::Garbled(head.len()), "{head:?}");
         }
-        let order = message("34=2|35=0|");
-        assert_eq!(find(&order), ScanResult::Garbled(order.len()), "MsgType must come first");
+        let misordered = message("34=2|35=0|");
+        assert_eq!(find(&misordered), ScanResult::Garbled(misordered.len()), "MsgType must come first");
     }
 
     fn messages(mut stream: &[u8]) -> Vec<&[u8]> {

@@ -52,17 +52,17 @@ impl Parser {
         let mut start = 0;
         let mut data_length = None;
         while start < bytes.len() {
-            let (tag, value) = read_tag(bytes, start)?; // `value` is the offset at which the value starts
+            let (tag, value_start) = read_tag(bytes, start)?;
             let end = match data_length.take() {
-                Some((data_tag, length)) if data_tag == tag && bytes.get(value + length) == Some(&SOH) => {
-                    value + length
+                Some((data_tag, length)) if data_tag == tag && bytes.get(value_start + length) == Some(&SOH) => {
+                    value_start + length
                 }
-                _ => value + find_soh(&bytes[value..])?,
+                _ => value_start + find_soh(&bytes[value_start..])?,
             };
-            let length = || crate::wire::frames::number(&bytes[value..end]);
+            let length = || crate::wire::frames::number(&bytes[value_start..end]);
             data_length = tags::data_tag_for(tag).and_then(|data_tag| Some((data_tag, length()?)));
             self.tags.add(tag);
-            self.spans.push(FieldSpan { tag, start: value as u32, end: end as u32 });
+            self.spans.push(FieldSpan { tag, start: value_start as u32, end: end as u32 });
             start = end + 1;
         }
         Some(Message { bytes, spans: &self.spans, tags: self.tags })

@@ -37,21 +37,21 @@ pub fn run_query(query: MarketQuery, symbol: &[u8], view: MarketView) -> Option<
             write_trades(&mut text, trades.last_until(trades.count_between(after, u64::MAX), u64::MAX), &listing.terms);
         }
         MarketQuery::Book(depth) => {
-            let mut message = open_response(&mut text, listing, cache.number());
+            let mut message = begin_response(&mut text, listing, cache.number());
             message.literal("phase", phase_name(listing.phase));
             levels(&mut message, "bids", Side::Buy, depth, listing, book);
             levels(&mut message, "asks", Side::Sell, depth, listing, book);
             message.end();
         }
         MarketQuery::Statistics => {
-            let mut message = open_response(&mut text, listing, cache.number());
+            let mut message = begin_response(&mut text, listing, cache.number());
             if let Some((day, indication)) = InstrumentSummary::of(listing).day {
                 message.statistics(&day, indication, &listing.terms);
             }
             message.end();
         }
         MarketQuery::Bars { interval_s, after } => {
-            let mut message = open_response(&mut text, listing, cache.number());
+            let mut message = begin_response(&mut text, listing, cache.number());
             let bars = cache.bars(instrument).into_iter().flat_map(|bars| bars.changed_after(after, interval_s));
             write_bars(message.name("bars"), bars, &listing.terms);
             message.end();
@@ -60,7 +60,7 @@ pub fn run_query(query: MarketQuery, symbol: &[u8], view: MarketView) -> Option<
     Some(text)
 }
 
-fn open_response<'a>(text: &'a mut Vec<u8>, listing: &Listing, number: u64) -> Object<'a> {
+fn begin_response<'a>(text: &'a mut Vec<u8>, listing: &Listing, number: u64) -> Object<'a> {
     let mut message = Object::new(text);
     message.instrument(&listing.terms);
     message.number("number", number);

@@ -11,7 +11,7 @@ use messages::cancel_reason::CancelReason;
 use messages::liquidity::Liquidity;
 
 /// Maximum number of events, orders or executions per message, to stay within every client's message size limit.
-const MESSAGE_MAX: usize = 1_000;
+const ITEMS_PER_MESSAGE_MAX: usize = 1_000;
 
 /// A query about an owner's trading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,8 +65,8 @@ pub fn snapshot(orders: &OrderTracker, after: Option<u64>, listings: &Listings) 
     let executions: Vec<_> = after.map_or_else(Vec::new, |after| orders.executions(after, u64::MAX).collect());
     let (mut live, mut executions) = (live.as_slice(), executions.as_slice());
     loop {
-        let (order_batch, remaining_orders) = live.split_at(live.len().min(MESSAGE_MAX));
-        let (execution_batch, remaining_executions) = executions.split_at(executions.len().min(MESSAGE_MAX));
+        let (order_batch, remaining_orders) = live.split_at(live.len().min(ITEMS_PER_MESSAGE_MAX));
+        let (execution_batch, remaining_executions) = executions.split_at(executions.len().min(ITEMS_PER_MESSAGE_MAX));
         let is_first = text.is_empty();
         let mut fields = Object::new(&mut text);
         if is_first {
@@ -77,7 +77,11 @@ pub fn snapshot(orders: &OrderTracker, after: Option<u64>, listings: &Listings) 
         }
         fields.number(
             "number",
-            if remaining_executions.is_empty() { orders.last_event } else { execution_batch[MESSAGE_MAX - 1].number },
+            if remaining_executions.is_empty() {
+                orders.last_event
+            } else {
+                execution_batch[ITEMS_PER_MESSAGE_MAX - 1].number
+            },
         );
         write_orders(fields.name("orders"), order_batch.iter().copied(), listings)?;
         write_executions(fields.name("executions"), execution_batch.iter().copied(), listings)?;
@@ -93,7 +97,7 @@ pub fn snapshot(orders: &OrderTracker, after: Option<u64>, listings: &Listings) 
 /// Returns the number of the last event covered, and a message with the changes after event `after`.
 pub fn changes(orders: &OrderTracker, after: u64, listings: &Listings) -> Result<(u64, Vec<u8>), QueryError> {
     let mut text = Vec::with_capacity(512);
-    let until = orders.last_event.min(after.saturating_add(MESSAGE_MAX as u64));
+    let until = orders.last_event.min(after.saturating_add(ITEMS_PER_MESSAGE_MAX as u64));
     let mut fields = Object::new(&mut text);
     fields.number("number", until);
     write_orders(fields.name("orders"), orders.changed(after, until).ok_or(QueryError::Gone)?, listings)?;

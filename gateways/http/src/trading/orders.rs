@@ -99,7 +99,7 @@ pub struct OrderTracker {
     /// Mass cancels that continue between later commands, oldest first, each with its seq.
     mass_cancels_in_progress: VecDeque<(u64, CommandResult)>,
     /// By seq: the order counts of recent mass cancels, for retries.
-    cancelled: BTreeMap<u64, u64>,
+    mass_cancel_counts: BTreeMap<u64, u64>,
     /// By command number: the client order ids of orders that are not acknowledged yet.
     pending_client_order_ids: BTreeMap<u64, Rc<str>>,
     /// The highest `cl_ord_id` without [`KEYED`] that was seen or handed out.
@@ -244,19 +244,19 @@ impl OrderTracker {
         if number == 0 {
             // The event is unsolicited, or ends a mass cancel that was acknowledged earlier as in progress.
             let (seq, result) = if is_mass_cancel { self.mass_cancels_in_progress.pop_front()? } else { return None };
-            self.cancelled.insert(seq, event.quantity as u64);
+            self.mass_cancel_counts.insert(seq, event.quantity as u64);
             return Some(CommandResult { cancelled: event.quantity as u64, ..result });
         }
         let in_progress = if self.in_progress.is_empty() { None } else { self.in_progress.remove(&number) };
         let mut result = in_progress.unwrap_or(CommandResult { number, order_id, cancelled: 0, kind, outcome, reason });
         if is_mass_cancel {
             result.cancelled = event.quantity as u64;
-            self.cancelled.insert(event.seq, result.cancelled);
-            if self.cancelled.len() > ENDED_KEPT {
-                self.cancelled.pop_first();
+            self.mass_cancel_counts.insert(event.seq, result.cancelled);
+            if self.mass_cancel_counts.len() > ENDED_KEPT {
+                self.mass_cancel_counts.pop_first();
             }
         } else if u16::from(kind) == outcome_codec::SBE_TEMPLATE_ID {
-            result.cancelled = self.cancelled.get(&event.seq).copied().unwrap_or(0);
+            result.cancelled = self.mass_cancel_counts.get(&event.seq).copied().unwrap_or(0);
         }
         if !EventFlags(event.flags).get_last() && u16::from(kind) != outcome_codec::SBE_TEMPLATE_ID {
             self.in_progress.insert(number, result);

@@ -31,8 +31,8 @@ impl Orders {
     }
 
     /// Returns the live order whose current ClOrdID has this numeric id.
-    pub fn live_by_cl_ord_id(&self, number: u64) -> Option<&Order> {
-        self.latest_by_cl_ord_id(number).filter(|order| order.state == State::Live)
+    pub fn live_by_cl_ord_id(&self, cl_ord_id: u64) -> Option<&Order> {
+        self.latest_by_cl_ord_id(cl_ord_id).filter(|order| order.state == State::Live)
     }
 
     /// Returns the order that a request names. The OrderID decides; if it is unknown, the client's id can match only a
@@ -47,15 +47,15 @@ impl Orders {
 
     /// Returns true if `id` was the order's ClOrdID before a replace.
     pub fn had_cl_ord_id(&self, order: &Order, id: &[u8]) -> bool {
-        let number = numeric_id(id);
-        order.is_replaced && self.former.iter().any(|alias| (alias.key, alias.order_id) == (number, order.order_id))
+        let cl_ord_id = numeric_id(id);
+        order.is_replaced && self.former.iter().any(|alias| (alias.key, alias.order_id) == (cl_ord_id, order.order_id))
     }
 
     /// Returns the new orders and executed replaces that had the ClOrdID with this numeric id, the newest first.
-    pub fn assignments(&self, number: u64) -> impl Iterator<Item = IdUse<'_>> {
-        let former = self.former.iter().rev().filter(move |alias| alias.key == number);
+    pub fn assignments(&self, cl_ord_id: u64) -> impl Iterator<Item = IdUse<'_>> {
+        let former = self.former.iter().rev().filter(move |alias| alias.key == cl_ord_id);
         let former = former.filter_map(|alias| Some((self.record(alias.order_id)?, alias.origin)));
-        let current = self.record_by_cl_ord_id(number).map(|record| (record, record.assignment));
+        let current = self.record_by_cl_ord_id(cl_ord_id).map(|record| (record, record.assignment));
         current.into_iter().chain(former).map(|(record, assignment)| self.id_use(record, assignment, assignment.seq))
     }
 
@@ -76,18 +76,18 @@ impl Orders {
         record.order.state == State::Live || record.ended_seq >= self.reset_seq
     }
 
-    fn record_by_cl_ord_id(&self, number: u64) -> Option<&OrderRecord> {
-        self.slot_by_cl_ord_id(number).map(|slot| &self.slots[slot as usize])
+    fn record_by_cl_ord_id(&self, cl_ord_id: u64) -> Option<&OrderRecord> {
+        self.slot_by_cl_ord_id(cl_ord_id).map(|slot| &self.slots[slot as usize])
     }
 
     fn find_by_id(&self, id: &[u8]) -> Option<&Order> {
-        let number = numeric_id(id);
-        let current = self.record_by_cl_ord_id(number);
+        let cl_ord_id = numeric_id(id);
+        let current = self.record_by_cl_ord_id(cl_ord_id);
         if let Some(live) = current.filter(|record| record.order.state == State::Live) {
             return Some(&live.order);
         }
         let since = current.map_or(0, |record| record.ended_seq);
-        let former = latest(&self.former, number, since);
+        let former = latest(&self.former, cl_ord_id, since);
         let request = latest(&self.requests, fingerprint(id), former.map_or(since, |(_, seq)| seq));
         let aliased = request.or(former).and_then(|(order_id, seq)| {
             self.record(order_id).filter(|record| seq > self.reset_seq || self.outlived_reset(record))

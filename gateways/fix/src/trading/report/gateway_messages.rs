@@ -44,13 +44,13 @@ impl ReportGenerator {
             EXECUTION_REPORT => {
                 let live = field(rest, CL_ORD_ID).and_then(|id| orders.live_by_cl_ord_id(numeric_id(id)));
                 match live.filter(|_| !predates_schema_6 && field(rest, EXEC_ID).is_none()) {
-                    Some(live) => self.duplicate(event, live, instruments)?,
-                    None => self.complete(event, rest, &[EXEC_ID, TRANSACT_TIME]),
+                    Some(live) => self.duplicate_reject(event, live, instruments)?,
+                    None => self.copy_with_generated_fields(event, rest, &[EXEC_ID, TRANSACT_TIME]),
                 }
             }
-            SECURITY_LIST => self.complete(event, rest, &[SECURITY_RESPONSE_ID]),
+            SECURITY_LIST => self.copy_with_generated_fields(event, rest, &[SECURITY_RESPONSE_ID]),
             MASS_CANCEL_REPORT if self.version == Version::Fix50 => {
-                self.complete(event, rest, &[MASS_ACTION_REPORT_ID]);
+                self.copy_with_generated_fields(event, rest, &[MASS_ACTION_REPORT_ID]);
             }
             tags::BUSINESS_REJECT => {
                 // Leading order ids are logged only for tracking the rejected request; the client does not get them.
@@ -103,7 +103,7 @@ impl ReportGenerator {
 
     /// Copies `fields`, and inserts the fields of `generated_tags`, whose values depend on the position in the log: ids
     /// and `TransactTime` (60).
-    fn complete(&mut self, event: &EventRow, mut fields: &[u8], generated_tags: &[Tag]) {
+    fn copy_with_generated_fields(&mut self, event: &EventRow, mut fields: &[u8], generated_tags: &[Tag]) {
         let time = write_time(event.time_ns);
         let value = |tag| if tag == TRANSACT_TIME { &time[..] } else { &self.exec_id[..] };
         let mut generated_tags = generated_tags.iter().copied().peekable();

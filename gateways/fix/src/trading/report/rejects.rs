@@ -33,7 +33,7 @@ impl ReportGenerator {
                 let reason = RejectReason::from(event.reason);
                 let is_duplicate = reason == RejectReason::DuplicateClOrdId || !predates_schema_6(command);
                 match orders.live_by_cl_ord_id(order.cl_ord_id).filter(|_| is_duplicate) {
-                    Some(live) => self.duplicate(event, &Order { id: order.id, ..*live }, instruments)?,
+                    Some(live) => self.duplicate_reject(event, &Order { id: order.id, ..*live }, instruments)?,
                     None => self.order_reject(event, &order, reason, instruments)?,
                 }
                 Ok(EXECUTION_REPORT)
@@ -53,7 +53,7 @@ impl ReportGenerator {
     /// Rejects a new order that has the ClOrdID of a live one. FIX gives that reject the status of the live order. It
     /// takes precedence over any other reason, whose OrdStatus (39) would make the client believe that the live order
     /// was rejected.
-    pub(super) fn duplicate(
+    pub(super) fn duplicate_reject(
         &mut self,
         event: &EventRow,
         live: &Order,

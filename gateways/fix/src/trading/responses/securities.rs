@@ -64,7 +64,7 @@ impl Responder {
         let result = if total == 0 { NONE_FOUND } else { VALID };
         let mut fragment = Fragment { result, total, count: 0, end: 0, is_last: false };
         for instrument in listed {
-            self.add(instrument);
+            self.add_entry(instrument);
             if self.text.len() > FRAGMENT_BYTES_MAX {
                 send(self.fragment(message, next_in, &fragment));
                 self.text.drain(..fragment.end);
@@ -77,7 +77,7 @@ impl Responder {
     }
 
     /// Adds an instrument to the next fragment. FIX 4.4 has no field for its tick size.
-    fn add(&mut self, instrument: &Instrument) {
+    fn add_entry(&mut self, instrument: &Instrument) {
         let mut body = Body::new(&mut self.text);
         body.field(SYMBOL, symbol(instrument));
         if self.version == Version::Fix50 {
