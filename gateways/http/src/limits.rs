@@ -7,7 +7,7 @@ pub const ORDERS_MAX: usize = 1_000;
 pub const CLIENT_ORDER_ID_CHARACTERS_MAX: usize = 255;
 
 /// Default number of price levels per side: enough to fill a screen.
-pub const DEPTH_DEFAULT: usize = 20;
+pub const DEPTH: usize = 20;
 
 /// Maximum depth. At ten messages a second, a browser cannot render a deeper book.
 pub const DEPTH_MAX: usize = 100;
@@ -40,7 +40,7 @@ pub const TRADES_PER_UPDATE: usize = 20;
 pub const SNAPSHOTS_CACHED: usize = 16;
 
 const _: () = assert!(
-    DEPTH_DEFAULT <= DEPTH_MAX
+    DEPTH <= DEPTH_MAX
         && TRADES_PER_UPDATE <= INITIAL_TRADES
         && INITIAL_TRADES <= TRADES_KEPT
         && TRADES_KEPT <= ALL_TRADES_KEPT

@@ -1,6 +1,6 @@
 //! The JSON message with which a client subscribes.
 
-use crate::limits::{DEPTH_DEFAULT, DEPTH_MAX, PER_SECOND_MAX};
+use crate::limits::{DEPTH, DEPTH_MAX, PER_SECOND_MAX};
 use crate::market::subscription::ConflationSettings;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -27,7 +27,7 @@ impl SubscribeRequest {
         if fields.keys().any(|name| !FIELDS.contains(&name.as_str())) {
             return None;
         }
-        let depth = number(&fields, "depth", DEPTH_DEFAULT as u64, DEPTH_MAX as u64)? as usize;
+        let depth = number(&fields, "depth", DEPTH as u64, DEPTH_MAX as u64)? as usize;
         let per_second = number(&fields, "per_second", per_second.into(), PER_SECOND_MAX.into())? as u32;
         let text = |value: &Value| value.as_str().map(str::to_owned);
         let key = fields.get("key").map(text);
