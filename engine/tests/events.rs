@@ -87,7 +87,7 @@ fn the_hash_matches_the_python_implementation() {
     for event in events() {
         outcome = hash::extend(outcome, &event);
     }
-    assert_eq!(outcome, OUTCOME);
+    assert_eq!(outcome, EXPECTED_HASH);
 }
 
 #[test]
@@ -128,4 +128,4 @@ fn events_of_an_older_schema_get_defaults_for_newer_fields() {
     assert_eq!(body(46, &[0; 4]).reason, MassCancelResponse::Completed as u8);
 }
 
-const OUTCOME: u64 = 0x61bf_6bbe_40bb_2c8a;
+const EXPECTED_HASH: u64 = 0x61bf_6bbe_40bb_2c8a;

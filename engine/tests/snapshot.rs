@@ -97,7 +97,7 @@ proptest! {
     }
 }
 
-fn error(bytes: &[u8]) -> SnapshotError {
+fn load_error(bytes: &[u8]) -> SnapshotError {
     Engine::load(bytes).expect_err("the load must fail")
 }
 
@@ -112,22 +112,22 @@ fn an_error_names_the_section_and_the_byte() {
         bytes[position] = value;
         bytes
     };
-    assert_eq!(error(b"").fault, SnapshotFault::Magic([0; 8]));
-    assert_eq!(error(&with_byte(0, b'x')).fault, SnapshotFault::Magic(*b"xRTMENGN"));
-    assert_eq!(error(&with_byte(8, 9)).fault, SnapshotFault::Version(9));
+    assert_eq!(load_error(b"").fault, SnapshotFault::Magic([0; 8]));
+    assert_eq!(load_error(&with_byte(0, b'x')).fault, SnapshotFault::Magic(*b"xRTMENGN"));
+    assert_eq!(load_error(&with_byte(8, 9)).fault, SnapshotFault::Version(9));
     assert_ne!(FORMAT_VERSION, 9);
     assert_eq!(
-        error(&valid[..valid.len() - 1]),
+        load_error(&valid[..valid.len() - 1]),
         SnapshotError { section: [0; 4], offset: 16, fault: SnapshotFault::Length }
     );
     assert_eq!(
-        error(&with_byte(venue, 9)),
+        load_error(&with_byte(venue, 9)),
         SnapshotError { section: *b"VENU", offset: 28, fault: SnapshotFault::Checksum }
     );
-    assert_eq!(error(&with_byte(HEADER_BYTES, b'X')).fault, SnapshotFault::Section);
+    assert_eq!(load_error(&with_byte(HEADER_BYTES, b'X')).fault, SnapshotFault::Section);
     let mut unknown_version = with_byte(venue, 9);
     seal(&mut unknown_version);
-    let actual = error(&unknown_version);
+    let actual = load_error(&unknown_version);
     assert_eq!((actual.section, actual.offset), (*b"VENU", venue));
     assert_eq!(actual.to_string(), "at byte 40 of the snapshot, section \"VENU\": unsupported logic version");
 }
@@ -166,7 +166,7 @@ fn forged_fault(engine: &Engine, name: &[u8; 4], position: usize, value: &[u8]) 
     let index = section(&bytes, name).start + position;
     bytes[index..index + value.len()].copy_from_slice(value);
     seal(&mut bytes);
-    error(&bytes).fault
+    load_error(&bytes).fault
 }
 
 #[test]

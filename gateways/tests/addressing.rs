@@ -13,7 +13,7 @@ use proptest::prelude::*;
 use proptest::{option, sample::select};
 
 const SESSION: u32 = 7;
-const HELD_BACK: u32 = ORDER_ADDRESSING - 1;
+const OLDER_LOGIC_VERSION: u32 = ORDER_ADDRESSING - 1;
 
 /// An engine, and the orders that its events describe.
 struct TrackedEngine {
@@ -109,7 +109,7 @@ fn outcome(events: Vec<Event>) -> Result<Vec<Event>, RejectReason> {
 
 #[test]
 fn a_replace_that_omits_a_value_is_rejected_at_an_older_logic_version() {
-    let mut held = TrackedEngine::new(HELD_BACK);
+    let mut older = TrackedEngine::new(OLDER_LOGIC_VERSION);
     let (side, ord_type, time_in_force) = (Side::Buy, OrdType::Limit, TimeInForce::GoodTillCancel);
     let order = NewOrder {
         cl_ord_id: 1,
@@ -121,13 +121,16 @@ fn a_replace_that_omits_a_value_is_rejected_at_an_older_logic_version() {
         ord_type,
         time_in_force,
     };
-    held.apply(&Command::New(order));
+    older.apply(&Command::New(order));
     let (unchanged, value) = (ExtendedReplace::of(OrderRef::by_order_id(1)), Some(3).into());
     for (replace, reason) in [
         (ExtendedReplace { quantity: value, ..unchanged }, RejectReason::InvalidPrice),
         (ExtendedReplace { price: value, ..unchanged }, RejectReason::InvalidQuantity),
     ] {
-        assert_eq!(for_logic_version(Command::ReplaceExtended(replace), HELD_BACK, held.orders.first()), Err(reason));
+        assert_eq!(
+            for_logic_version(Command::ReplaceExtended(replace), OLDER_LOGIC_VERSION, older.orders.first()),
+            Err(reason)
+        );
     }
 }
 
@@ -138,11 +141,11 @@ proptest! {
             prop_oneof![3 => new_order(), 1 => reference().prop_map(Command::CancelExtended), 4 => replace()], 1..60,
         ),
     ) {
-        let (mut newest, mut held) = (TrackedEngine::new(LOGIC_VERSION), TrackedEngine::new(HELD_BACK));
+        let (mut newest, mut older) = (TrackedEngine::new(LOGIC_VERSION), TrackedEngine::new(OLDER_LOGIC_VERSION));
         for command in commands {
             prop_assert_eq!(for_logic_version::<()>(command, LOGIC_VERSION, None), Ok(command));
-            let short = for_logic_version(command, HELD_BACK, held.target_of(&command));
-            prop_assert_eq!(short.and_then(|short| outcome(held.apply(&short))), outcome(newest.apply(&command)));
+            let short = for_logic_version(command, OLDER_LOGIC_VERSION, older.target_of(&command));
+            prop_assert_eq!(short.and_then(|short| outcome(older.apply(&short))), outcome(newest.apply(&command)));
         }
     }
 }

@@ -107,8 +107,8 @@ impl Random {
     }
 
     /// Picks a random element.
-    pub fn choose<T: Copy>(&mut self, of: &[T]) -> T {
-        of[self.below(of.len() as u64) as usize]
+    pub fn choose<T: Copy>(&mut self, choices: &[T]) -> T {
+        choices[self.below(choices.len() as u64) as usize]
     }
 
     fn maybe(&mut self, value: i64) -> Optional {
@@ -119,14 +119,14 @@ impl Random {
         let session = 1 + self.below(4) as u32;
         let command = match self.below(100) {
             0 => return self.burst(session, steps),
-            1 => return steps.push(self.ownership(session)),
-            2..=5 => return steps.push(self.pause()),
+            1 => return steps.push(self.ownership_step(session)),
+            2..=5 => return steps.push(self.tick_step()),
             6 => {
                 let ends = [SessionEnd::Logoff, SessionEnd::Disconnected, SessionEnd::Replaced, SessionEnd::Expired];
                 return steps.push(Step::Closed(session, self.choose(&ends)));
             }
             7..=34 => Command::New(self.order()),
-            35..=64 => self.extended(),
+            35..=64 => self.extended_order(),
             65..=89 => self.change(),
             _ => self.control(),
         };
@@ -134,13 +134,13 @@ impl Random {
     }
 
     /// Returns a tick, usually after a short pause. Some pauses span several schedule intervals.
-    fn pause(&mut self) -> Step {
+    fn tick_step(&mut self) -> Step {
         let wait_max_ns = self.choose(&[3_000_000_000, 3_000_000_000, 3_000_000_000, 40_000_000_000]);
         Step::Tick(self.below(wait_max_ns) as i64)
     }
 
     /// Session 1 is the operator's, session 2 has its own user, and sessions 3 and 4 share one.
-    fn ownership(&mut self, session: u32) -> Step {
+    fn ownership_step(&mut self, session: u32) -> Step {
         let users = [[0; 16], [b'a'; 16], [b'b'; 16], [b'b'; 16]];
         let kind = self.choose(&[AssignedKind::Account, AssignedKind::SelfTradeGroup]);
         let first = 1 + self.below(4) as u32;
@@ -168,7 +168,7 @@ impl Random {
             Command::SetPhase(SetPhase { instrument: None, phase: TradingPhase::Closed }),
             Command::MassCancel(MassCancel { instrument: None, side: OptionalSide::Buy, account: Some(1) }),
         ]);
-        steps.extend([Step::Command(session, task_command), self.pause()]);
+        steps.extend([Step::Command(session, task_command), self.tick_step()]);
         let release = SetKillSwitch { scope, id: 1 + session % 2, engaged: Some(false) };
         steps.push(Step::Command(session, Command::SetKillSwitch(release)));
         let phase = Command::SetPhase(SetPhase { instrument: None, phase: TradingPhase::Continuous });
@@ -191,7 +191,7 @@ impl Random {
         }
     }
 
-    fn extended(&mut self) -> Command {
+    fn extended_order(&mut self) -> Command {
         let mut order = self.order();
         let mut attributes = Attributes::NONE;
         if self.below(3) == 0 {

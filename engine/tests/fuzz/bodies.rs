@@ -28,7 +28,7 @@ pub fn body(command: &Command) -> Vec<u8> {
     buffer[..length].to_vec()
 }
 
-fn flag(value: bool) -> Boolean {
+fn boolean_of(value: bool) -> Boolean {
     if value { Boolean::True } else { Boolean::False }
 }
 
@@ -65,7 +65,7 @@ fn phase(command: &Command, buffer: &mut [u8]) -> usize {
             message.instrument_opt(set.instrument).phase(set.phase)
         }),
         Command::SetHalt(set) => message!(set_halt_codec::SetHaltEncoder, buffer, |message| {
-            message.instrument_opt(set.instrument).on(set.on.map_or(Boolean::NullVal, flag))
+            message.instrument_opt(set.instrument).on(set.on.map_or(Boolean::NullVal, boolean_of))
         }),
         Command::SchedulePhase(entry) => message!(schedule_phase_codec::SchedulePhaseEncoder, buffer, |message| {
             message.instrument(entry.instrument).time(entry.time_ns).interval(entry.interval_ns).phase(entry.phase)
@@ -85,7 +85,7 @@ fn control(command: &Command, buffer: &mut [u8]) -> usize {
             })
         }
         Command::DropCopy(copy) => message!(drop_copy_codec::DropCopyEncoder, buffer, |message| {
-            message.session(copy.session).on(flag(copy.on))
+            message.session(copy.session).on(boolean_of(copy.on))
         }),
         Command::BustTrade(bust) => {
             message!(bust_trade_codec::BustTradeEncoder, buffer, |message| message.trade_id(bust.trade_id))
@@ -94,7 +94,7 @@ fn control(command: &Command, buffer: &mut [u8]) -> usize {
             message.scope(set.scope).id(set.id).instrument(set.instrument).position(set.position)
         }),
         Command::SetKillSwitch(set) => message!(set_kill_switch_codec::SetKillSwitchEncoder, buffer, |message| {
-            message.scope(set.scope).id(set.id).engaged(set.engaged.map_or(Boolean::NullVal, flag))
+            message.scope(set.scope).id(set.id).engaged(set.engaged.map_or(Boolean::NullVal, boolean_of))
         }),
         _ => unreachable!("not a control command"),
     }

@@ -6,7 +6,7 @@ use engine::limits::{POSITION_MAX_LOTS, PRICE_MAX_TICKS, RATE_INTERVAL_MAX_NS, S
 const HEADER_BYTES: usize = 8;
 
 /// The widths of the fields of every command, by template.
-const FIELDS: [(u16, &[usize]); 20] = [
+const FIELD_WIDTHS: [(u16, &[usize]); 20] = [
     (10, &[8, 8, 8, 4, 4, 1, 1, 1]),
     (11, &[8]),
     (12, &[8, 8]),
@@ -30,7 +30,7 @@ const FIELDS: [(u16, &[usize]); 20] = [
 ];
 
 /// Boundary values for fields of eight, four and one bytes.
-const LONGS: [i64; 17] = [
+const I64_BOUNDARIES: [i64; 17] = [
     0,
     1,
     2,
@@ -50,15 +50,15 @@ const LONGS: [i64; 17] = [
     RATE_INTERVAL_MAX_NS + 1,
 ];
 // No instrument id just below the limit: every snapshot would scan a million ids, several times per step.
-const WORDS: [u32; 8] = [0, 1, 2, 3, 1 << 20, 1 << 31, u32::MAX - 1, u32::MAX];
-const BYTES: [u8; 14] = [0, 1, 2, 3, 4, 5, 6, 7, 8, 127, 128, 200, 254, 255];
+const U32_BOUNDARIES: [u32; 8] = [0, 1, 2, 3, 1 << 20, 1 << 31, u32::MAX - 1, u32::MAX];
+const U8_BOUNDARIES: [u8; 14] = [0, 1, 2, 3, 4, 5, 6, 7, 8, 127, 128, 200, 254, 255];
 
 /// Returns a boundary value of `width` bytes.
 pub fn boundary_value(random: &mut Random, width: usize) -> Vec<u8> {
     match width {
-        8 => random.choose(&LONGS).to_le_bytes().to_vec(),
-        4 => random.choose(&WORDS).to_le_bytes().to_vec(),
-        _ => vec![random.choose(&BYTES)],
+        8 => random.choose(&I64_BOUNDARIES).to_le_bytes().to_vec(),
+        4 => random.choose(&U32_BOUNDARIES).to_le_bytes().to_vec(),
+        _ => vec![random.choose(&U8_BOUNDARIES)],
     }
 }
 
@@ -95,7 +95,7 @@ pub fn corrupt(random: &mut Random, body: &mut Vec<u8>) {
 /// Sets one field of a command to a boundary value.
 fn corrupt_field(random: &mut Random, body: &mut [u8]) {
     let template = u16::from_le_bytes([body[2], body[3]]);
-    let (_, widths) = FIELDS.iter().find(|(id, _)| *id == template).expect("a command");
+    let (_, widths) = FIELD_WIDTHS.iter().find(|(id, _)| *id == template).expect("a command");
     assert_eq!(HEADER_BYTES + widths.iter().sum::<usize>(), body.len(), "the fields of template {template}");
     let field = random.below(widths.len() as u64) as usize;
     let offset = HEADER_BYTES + widths[..field].iter().sum::<usize>();

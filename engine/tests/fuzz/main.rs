@@ -22,7 +22,7 @@ use ledger::Ledger;
 
 const STEPS: usize = 300;
 /// The bytes of the outcome hash within the first section.
-const HASH: std::ops::Range<usize> = 16..24;
+const OUTCOME_HASH_RANGE: std::ops::Range<usize> = 16..24;
 
 fn env_number(name: &str, default: u64) -> u64 {
     std::env::var(name).map_or(default, |text| text.parse().expect("a whole number"))
@@ -82,7 +82,7 @@ impl CheckedEngine {
     }
 
     /// Checks that skipping and denying arbitrary bytes only rejects them.
-    fn reject(&mut self, session: u32, bytes: &[u8]) {
+    fn check_skip_and_deny(&mut self, session: u32, bytes: &[u8]) {
         let before = self.engine.snapshot();
         let skipped = self.run_checked(|engine, events| engine.skip(session, bytes, events));
         assert!(matches!(skipped[..], [Event::Rejected(rejected)] if rejected.reason == RejectReason::Skipped));
@@ -135,8 +135,8 @@ fn assert_unchanged(before: &[u8], after: &[u8], reason: RejectReason) {
         let is_risk = old == risk;
         let (mut old, mut new) = (before[old].to_vec(), after[new].to_vec());
         if index == 0 {
-            old[HASH].fill(0);
-            new[HASH].fill(0);
+            old[OUTCOME_HASH_RANGE].fill(0);
+            new[OUTCOME_HASH_RANGE].fill(0);
         }
         assert!(old == new || is_risk && counts_towards_rate, "section {index} has changed after {reason:?}");
     }
@@ -144,7 +144,7 @@ fn assert_unchanged(before: &[u8], after: &[u8], reason: RejectReason) {
 
 /// Corrupts a snapshot but fixes its checksums. Loading must fail, or give an engine that saves the same bytes and
 /// keeps running.
-fn forge(random: &mut Random, saved: &[u8], next: &[Step]) {
+fn check_forged_snapshots(random: &mut Random, saved: &[u8], next: &[Step]) {
     for _ in 0..6 {
         let mut bytes = saved.to_vec();
         let non_empty: Vec<_> = sections(saved).into_iter().filter(|section| !section.is_empty()).collect();
@@ -204,7 +204,7 @@ fn fuzz(seed: u64) {
                 }
                 checked.execute(*session, &bytes);
                 if random.below(50) == 0 {
-                    checked.reject(*session, &bytes);
+                    checked.check_skip_and_deny(*session, &bytes);
                 }
             }
             other => drop(checked.run_checked(|engine, events| run_step(engine, other, events))),
@@ -212,7 +212,7 @@ fn fuzz(seed: u64) {
         if random.below(40) == 0 {
             checked.reload();
             let next = &steps[index + 1..steps.len().min(index + 20)];
-            forge(&mut random, &checked.engine.snapshot(), next);
+            check_forged_snapshots(&mut random, &checked.engine.snapshot(), next);
         }
     }
     checked.drain();

@@ -50,7 +50,7 @@ fn nothing_is_allocated_for_a_message_once_warm() {
     let (mut engine, mut instruments, mut events) = (Engine::new(), Instruments::default(), Vec::new());
     engine.apply(9, &Command::DefineInstrument(terms), &mut events);
     instruments.define(terms);
-    let (mut entry, mut reporter, mut orders) =
+    let (mut encoder, mut reporter, mut orders) =
         (CommandEncoder::new(Fix44), ReportGenerator::new(Fix44), Orders::new(1));
     let (mut parser, mut command, mut allocations) = (Parser::default(), Vec::new(), 0);
     let round = [
@@ -69,7 +69,7 @@ fn nothing_is_allocated_for_a_message_once_warm() {
             let message = parser.read(message.as_bytes()).expect("fields");
             command.clear();
             let encode =
-                || entry.encode(&message, 5, &orders, &instruments, &mut |bytes| command.extend_from_slice(bytes));
+                || encoder.encode(&message, 5, &orders, &instruments, &mut |bytes| command.extend_from_slice(bytes));
             allocations += counted(encode).1;
             events.clear();
             engine.execute(1, &command, &mut events);

@@ -67,7 +67,7 @@ impl MarketFixture {
         self.engine.apply(1, command, &mut self.events);
         let messages =
             self.builder.on_frame(self.seq, self.now_ns, &self.events).expect("the builder accepts the events");
-        messages.iter().for_each(|(index, message)| self.packets.push(index, message));
+        messages.iter().for_each(|(position, message)| self.packets.push(position, message));
     }
 
     fn order(&mut self, instrument: u32, side: Side, quantity: i64, price: i64) {
@@ -87,7 +87,7 @@ impl MarketFixture {
 
     /// Delivers the pending public messages to the gateway.
     fn publish(&mut self) {
-        self.builder.on_block_end(|_| None).iter().for_each(|(index, message)| self.packets.push(index, message));
+        self.builder.on_block_end(|_| None).iter().for_each(|(position, message)| self.packets.push(position, message));
         let pieces = self.packets.close();
         for bounds in pieces.bounds() {
             self.receiver.receive(0, &pieces.bytes()[bounds.offset..][..bounds.length]);
@@ -181,7 +181,7 @@ impl Client {
 enum Step {
     Order {
         instrument: u32,
-        buys: bool,
+        is_buy: bool,
         quantity: i64,
         price: i64,
     },
@@ -197,7 +197,7 @@ enum Step {
 fn step() -> impl Strategy<Value = Step> {
     prop_oneof![
         8 => (1u32..3, any::<bool>(), 1i64..30, 90i64..110)
-            .prop_map(|(instrument, buys, quantity, price)| Step::Order { instrument, buys, quantity, price }),
+            .prop_map(|(instrument, is_buy, quantity, price)| Step::Order { instrument, is_buy, quantity, price }),
         4 => (1u64..200).prop_map(Step::Cancel),
         4 => Just(Step::Publish),
         3 => prop::sample::select(vec![1_000, 20_000_000, 100_000_000]).prop_map(Step::Wait),
@@ -219,8 +219,8 @@ proptest! {
         let mut clients = requests().map(|request| Client::new(&mut venue, &request));
         for step in &steps {
             match *step {
-                Step::Order { instrument, buys, quantity, price } => {
-                    venue.order(instrument, if buys { Side::Buy } else { Side::Sell }, quantity, price);
+                Step::Order { instrument, is_buy, quantity, price } => {
+                    venue.order(instrument, if is_buy { Side::Buy } else { Side::Sell }, quantity, price);
                 }
                 Step::Cancel(id) => venue.execute(&Command::Cancel(CancelOrder { orig_cl_ord_id: id })),
                 Step::Publish => venue.publish(),
@@ -248,7 +248,7 @@ proptest! {
         }
         for (client, depth) in clients.iter().zip([20, 3, 20]) {
             for (symbol, state) in &client.instruments {
-                let (book, day) = (venue.query(MarketQuery::Book(depth), symbol), venue.query(MarketQuery::Statistics, symbol));
+                let (book, statistics) = (venue.query(MarketQuery::Book(depth), symbol), venue.query(MarketQuery::Statistics, symbol));
                 for (side, name) in state.sides.iter().zip(["bids", "asks"]) {
                     let levels = book[name].as_array().expect("levels").iter();
                     let levels: BTreeMap<_, _> =
@@ -256,7 +256,7 @@ proptest! {
                     prop_assert_eq!(side, &levels);
                 }
                 prop_assert_eq!(&state.phase, "continuous");
-                prop_assert_eq!(&state.statistics["volume"], &day["volume"]);
+                prop_assert_eq!(&state.statistics["volume"], &statistics["volume"]);
                 let trades = venue.query(MarketQuery::Trades(0), symbol);
                 let trades = trades.as_array().expect("trades").iter().map(|trade| trade["trade_id"].as_u64());
                 let trades: Vec<_> = trades.map(|id| id.expect("an id")).collect();

@@ -104,7 +104,7 @@ macro_rules! instrument_vector {
     };
 }
 
-fn connect() -> Vec<u8> {
+fn encode_connect() -> Vec<u8> {
     let mut bytes = vec![0_u8; BYTES_MAX];
     let mut message = seriatim::connect_codec::ConnectEncoder::default().wrap(WriteBuf::new(&mut bytes), HEADER_BYTES);
     message.correlation_id(u64::MAX - 1).response_stream(-1001).protocol_version(3).response_channel(CHANNEL);
@@ -193,7 +193,7 @@ fn order_entry() -> Vec<Vector> {
 
 fn sessions() -> Vec<Vector> {
     vec![
-        Vector { name: "Connect", encode: connect, check: check_connect },
+        Vector { name: "Connect", encode: encode_connect, check: check_connect },
         vector!(challenge_codec::Challenge, ChallengeEncoder, ChallengeDecoder, { correlation_id: 1, nonce: &HASH }),
         vector!(logon_codec::Logon, LogonEncoder, LogonDecoder, {
             correlation_id: 1, session: 9, proof: &HASH, instance: 77_u64, resumes: Boolean::True,
@@ -342,7 +342,7 @@ fn administration() -> Vec<Vector> {
     ]
 }
 
-fn following() -> Vec<Vector> {
+fn follow_protocol() -> Vec<Vector> {
     vec![
         vector!(event_record_codec::EventRecord, EventRecordEncoder, EventRecordDecoder, {
             index: 77, first_seq: 1_000_000, next_seq: 1_000_512, time: TIME_NS, state_hash: 0x0123_4567_89AB_CDEF_u64, epoch: 5,
@@ -392,7 +392,7 @@ fn from_hex(text: &str) -> Vec<u8> {
 }
 
 fn main() {
-    let bus = [bus_headers(), order_entry(), sessions(), events(), administration(), following()];
+    let bus = [bus_headers(), order_entry(), sessions(), events(), administration(), follow_protocol()];
     let vectors: Vec<Vector> = bus.into_iter().flatten().chain(market::market()).collect();
     if std::env::args().nth(1).as_deref() != Some("check") {
         for vector in &vectors {

@@ -35,7 +35,7 @@ fn try_log_on(node: &mut TestSequencer, claim: Claim) -> Result<(), RefusalReaso
     node.sequencer.open_session(claim, CONNECTION).map(drop)
 }
 
-pub fn status(user: UserName, session: u32, action: UserAction) -> Vec<u8> {
+pub fn user_status_command(user: UserName, session: u32, action: UserAction) -> Vec<u8> {
     body(|bytes| {
         message!(set_user_status_codec::SetUserStatusEncoder, bytes, |set| set
             .user(&user)
@@ -46,7 +46,7 @@ pub fn status(user: UserName, session: u32, action: UserAction) -> Vec<u8> {
 
 fn set_status(node: &mut TestSequencer, letter: u8, action: UserAction) {
     let operator = node.log_on();
-    node.send(&command(operator, 1, &status(name(letter), 0, action)));
+    node.send(&command(operator, 1, &user_status_command(name(letter), 0, action)));
     node.advance_and_settle();
     node.advance_and_settle();
 }
@@ -85,9 +85,9 @@ fn commands_stamped_after_an_unexecuted_disable_are_rejected() {
     let mut node = TestSequencer::new(Fsync);
     let operator = node.log_on();
     node.send(&command(operator, 1, &instrument()));
-    node.send(&command(operator, 2, &status(name(b'a'), 0, UserAction::Disable)));
+    node.send(&command(operator, 2, &user_status_command(name(b'a'), 0, UserAction::Disable)));
     let late = log_on(&mut node, claim(b'a', b'a'));
-    node.send(&command(late, 1, &status(name(b'a'), 0, UserAction::Enable)));
+    node.send(&command(late, 1, &user_status_command(name(b'a'), 0, UserAction::Enable)));
     node.send(&command(late, 2, &new_order(1)));
     node.advance_and_settle();
     node.advance_and_settle();

@@ -80,7 +80,7 @@ pub fn outcome(session: u32, number: u64, kind: OutcomeKind) -> Vec<u8> {
     buffer
 }
 
-fn opened(node: &mut TestSequencer) -> (Attached, ClientSession, Frames) {
+fn logged_on_client(node: &mut TestSequencer) -> (Attached, ClientSession, Frames) {
     let attached = node.log_on();
     (attached, ClientSession::new(logon(attached, 1)), Frames::default())
 }
@@ -88,7 +88,7 @@ fn opened(node: &mut TestSequencer) -> (Attached, ClientSession, Frames) {
 #[test]
 fn frames_are_stamped_in_the_order_sent() {
     let mut node = TestSequencer::new(Fsync);
-    let (_, mut client, mut out) = opened(&mut node);
+    let (_, mut client, mut out) = logged_on_client(&mut node);
     for id in 1..=3 {
         client.send(&new_order(id), &mut out);
     }
@@ -100,7 +100,7 @@ fn frames_are_stamped_in_the_order_sent() {
 #[test]
 fn a_gap_triggers_a_resend_from_the_expected_number() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, mut out) = opened(&mut node);
+    let (attached, mut client, mut out) = logged_on_client(&mut node);
     for id in 1..=4 {
         client.send(&new_order(id), &mut out);
     }
@@ -119,7 +119,7 @@ fn a_gap_triggers_a_resend_from_the_expected_number() {
 #[test]
 fn commands_refused_for_capacity_are_resent_after_a_delay() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, mut out) = opened(&mut node);
+    let (attached, mut client, mut out) = logged_on_client(&mut node);
     client.send(&new_order(1), &mut out);
     out.take();
     for reason in [RefusalReason::WindowFull, RefusalReason::IntakeStopped] {
@@ -135,7 +135,7 @@ fn commands_refused_for_capacity_are_resent_after_a_delay() {
 #[test]
 fn an_error_that_resending_cannot_repair_is_reported_once() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, _) = opened(&mut node);
+    let (attached, mut client, _) = logged_on_client(&mut node);
     let number_reused = SessionError::Refused { number: 1, reason: RefusalReason::NumberReused };
     for (reason, error) in [
         (RefusalReason::StaleEpoch, SessionError::TakenOver),
@@ -151,7 +151,7 @@ fn an_error_that_resending_cannot_repair_is_reported_once() {
 #[test]
 fn a_new_logon_resends_exactly_the_pending_commands() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, mut out) = opened(&mut node);
+    let (attached, mut client, mut out) = logged_on_client(&mut node);
     for id in 1..=3 {
         client.send(&new_order(id), &mut out);
     }
@@ -183,7 +183,7 @@ fn run_until(client: &mut ClientSession, out: &mut Frames, now_ns: &mut i64, end
 #[test]
 fn timeouts_resend_with_exponential_backoff_and_then_report_an_unknown_outcome() {
     let mut node = TestSequencer::new(Fsync);
-    let (_, mut client, mut out) = opened(&mut node);
+    let (_, mut client, mut out) = logged_on_client(&mut node);
     let mut now_ns = 1_000 * RESPONSE_TIMEOUT_NS;
     client.tick(now_ns, &mut out);
     client.send(&new_order(1), &mut out);
@@ -205,7 +205,7 @@ fn timeouts_resend_with_exponential_backoff_and_then_report_an_unknown_outcome()
 #[test]
 fn a_response_resets_the_timeout_and_an_idle_client_sends_nothing() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, mut out) = opened(&mut node);
+    let (attached, mut client, mut out) = logged_on_client(&mut node);
     client.send(&new_order(1), &mut out);
     client.send(&new_order(2), &mut out);
     out.take();
@@ -228,7 +228,7 @@ fn a_response_resets_the_timeout_and_an_idle_client_sends_nothing() {
 #[test]
 fn a_new_challenge_reports_the_logon_as_lost() {
     let mut node = TestSequencer::new(Fsync);
-    let (_, mut client, _) = opened(&mut node);
+    let (_, mut client, _) = logged_on_client(&mut node);
     let mut challenge = vec![0; MESSAGE_HEADER_BYTES + challenge_codec::SBE_BLOCK_LENGTH as usize];
     message!(challenge_codec::ChallengeEncoder, challenge, |challenge_fields| challenge_fields
         .correlation_id(1)
@@ -240,7 +240,7 @@ fn a_new_challenge_reports_the_logon_as_lost() {
 #[test]
 fn a_query_is_resent_until_its_response_arrives() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, mut out) = opened(&mut node);
+    let (attached, mut client, mut out) = logged_on_client(&mut node);
     assert!(!client.query(1, &mut out), "no command has had this number");
     client.send(&new_order(1), &mut out);
     assert!(client.query(1, &mut out));
@@ -263,7 +263,7 @@ fn a_query_is_resent_until_its_response_arrives() {
 #[test]
 fn a_closed_number_is_not_resent_and_does_not_acknowledge_earlier_ones() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, mut out) = opened(&mut node);
+    let (attached, mut client, mut out) = logged_on_client(&mut node);
     for id in 1..=3 {
         client.send(&new_order(id), &mut out);
     }
@@ -283,7 +283,7 @@ fn a_closed_number_is_not_resent_and_does_not_acknowledge_earlier_ones() {
 #[test]
 fn a_new_logon_queries_closed_numbers_again_and_waits_for_the_log_to_confirm_them() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, mut out) = opened(&mut node);
+    let (attached, mut client, mut out) = logged_on_client(&mut node);
     for id in 1..=4 {
         client.send(&new_order(id), &mut out);
     }
@@ -311,7 +311,7 @@ fn a_new_logon_queries_closed_numbers_again_and_waits_for_the_log_to_confirm_the
 #[test]
 fn a_gap_at_an_acknowledged_command_reports_it_as_lost() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, mut out) = opened(&mut node);
+    let (attached, mut client, mut out) = logged_on_client(&mut node);
     for id in 1..=3 {
         client.send(&new_order(id), &mut out);
     }
@@ -336,7 +336,7 @@ fn a_gap_at_an_acknowledged_command_reports_it_as_lost() {
 #[test]
 fn any_bytes_are_read_without_a_panic() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, mut out) = opened(&mut node);
+    let (attached, mut client, mut out) = logged_on_client(&mut node);
     client.send(&new_order(1), &mut out);
     let complete = [outcome(attached.session, 1, OutcomeKind::Accepted), refused(1, 1, 1, RefusalReason::Gap)].concat();
     for length in 0..complete.len() {
@@ -351,7 +351,7 @@ fn any_bytes_are_read_without_a_panic() {
 #[test]
 fn an_out_of_order_response_is_ignored_and_triggers_a_resend() {
     let mut node = TestSequencer::new(Fsync);
-    let (attached, mut client, mut out) = opened(&mut node);
+    let (attached, mut client, mut out) = logged_on_client(&mut node);
     for id in 1..=3 {
         client.send(&new_order(id), &mut out);
     }

@@ -1,7 +1,7 @@
 //! Drop copies: one session's events are also sent to a subscriber.
 
 use crate::client::{Frames, logon};
-use crate::egress_harness::{EgressHarness, copy, sent};
+use crate::egress_harness::{EgressHarness, sent, split_copy};
 use crate::harness::{
     EXPIRY_NS, ExecutedFrames, SECOND_NS, TestSequencer, command, instrument, new_order, sell_order, takeover,
 };
@@ -38,7 +38,7 @@ pub fn drop_copy(session: u32, on: bool) -> Vec<u8> {
     body
 }
 
-fn user(letter: u8, roles: Roles) -> Claim {
+fn user_claim(letter: u8, roles: Roles) -> Claim {
     let mut name = [0; 16];
     name[0] = letter;
     Claim { user: User { name, roles }, ..Claim::default() }
@@ -47,9 +47,9 @@ fn user(letter: u8, roles: Roles) -> Claim {
 /// Returns a harness with an instrument, and the logons of two traders and an observer.
 fn harness() -> (EgressHarness, Attached, Attached, Attached) {
     let mut harness = EgressHarness::new(TestSequencer::new(Fsync));
-    let trader = harness.log_on(user(b'a', TRADE), TRADER);
+    let trader = harness.log_on(user_claim(b'a', TRADE), TRADER);
     let other = harness.log_on(Claim::default(), OTHER);
-    let watcher = harness.log_on(user(b'w', OBSERVE), WATCHER);
+    let watcher = harness.log_on(user_claim(b'w', OBSERVE), WATCHER);
     harness.send(OTHER, &command(other, 1, &instrument()));
     harness.run_for(1);
     for connection in [TRADER, OTHER, WATCHER] {
@@ -104,7 +104,7 @@ fn a_subscriber_gets_every_event_under_the_source_session_id_without_a_command_n
 #[test]
 fn copies_on_a_shared_connection_name_their_subscriber() {
     let (mut harness, trader, ..) = harness();
-    let watchers = [(); 2].map(|()| harness.log_on(user(b'w', OBSERVE), TRADER));
+    let watchers = [(); 2].map(|()| harness.log_on(user_claim(b'w', OBSERVE), TRADER));
     for watcher in watchers {
         harness.send(TRADER, &command(watcher, 1, &drop_copy(trader.session, true)));
     }
@@ -112,7 +112,7 @@ fn copies_on_a_shared_connection_name_their_subscriber() {
     harness.frames(TRADER);
     harness.send(TRADER, &command(trader, 1, &new_order(1)));
     harness.run_for(1);
-    let subscribers: Vec<_> = harness.frames(TRADER).iter().map(|frame| copy(frame).0).collect();
+    let subscribers: Vec<_> = harness.frames(TRADER).iter().map(|frame| split_copy(frame).0).collect();
     assert_eq!(subscribers, [None, Some(watchers[0].session), Some(watchers[1].session)]);
 }
 
@@ -143,7 +143,7 @@ fn a_subscription_survives_a_disconnect_but_copies_are_not_buffered() {
     harness.send(TRADER, &command(trader, 1, &new_order(1)));
     harness.run_for(1);
     harness.events_sent(WATCHER);
-    let observer_claim = Claim { session: watcher.session, ..user(b'w', OBSERVE) };
+    let observer_claim = Claim { session: watcher.session, ..user_claim(b'w', OBSERVE) };
     harness.log_on(observer_claim, WATCHER);
     harness.send(TRADER, &command(trader, 2, &new_order(2)));
     harness.run_for(1);
@@ -157,9 +157,9 @@ fn a_subscription_survives_a_disconnect_but_copies_are_not_buffered() {
 #[test]
 fn invalid_and_forbidden_subscriptions_are_rejected() {
     let mut node = TestSequencer::new(Fsync);
-    let first = node.sequencer.open_session(user(b'a', TRADE), TRADER).expect("new");
-    let second = node.sequencer.open_session(user(b'a', TRADE), OTHER).expect("new");
-    let other_user = node.sequencer.open_session(user(b'b', TRADE), WATCHER).expect("new");
+    let first = node.sequencer.open_session(user_claim(b'a', TRADE), TRADER).expect("new");
+    let second = node.sequencer.open_session(user_claim(b'a', TRADE), OTHER).expect("new");
+    let other_user = node.sequencer.open_session(user_claim(b'b', TRADE), WATCHER).expect("new");
     let mut send = |connection, logon: Attached, number, body: &[u8]| {
         node.sequencer.on_command(connection, &command(logon, number, body)).expect("a frame");
     };
@@ -210,7 +210,7 @@ fn the_subscribers_of_one_session_are_limited() {
 
 /// For each claim, opens that many sessions that subscribe to a session of the first claim. Returns how many succeed,
 /// and the last result, per claim.
-fn subscribers(logic_version: u32, requests: &[(Claim, usize)]) -> (Vec<usize>, Vec<Event>) {
+fn subscription_results(logic_version: u32, requests: &[(Claim, usize)]) -> (Vec<usize>, Vec<Event>) {
     let mut node = TestSequencer::new(Fsync);
     let (durability, tick_interval_ns, session_expiry_ns) = (Fsync, SECOND_NS, 0);
     let config = SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version };
@@ -233,9 +233,13 @@ fn subscribers(logic_version: u32, requests: &[(Claim, usize)]) -> (Vec<usize>, 
 
 #[test]
 fn quotas_leave_subscriptions_for_observers_and_the_operator() {
-    let requests =
-        [(user(b'a', TRADE), 16), (user(b'w', OBSERVE), 16), (user(b'x', OBSERVE), 16), (Claim::default(), 16)];
-    let (counts, last) = subscribers(QUOTAS, &requests);
+    let requests = [
+        (user_claim(b'a', TRADE), 16),
+        (user_claim(b'w', OBSERVE), 16),
+        (user_claim(b'x', OBSERVE), 16),
+        (Claim::default(), 16),
+    ];
+    let (counts, last) = subscription_results(QUOTAS, &requests);
     assert_eq!(counts, [6, 5, 2, 3]);
     let reasons = last.iter().map(|event| match event {
         Event::Rejected(rejected) => rejected.reason,
@@ -243,15 +247,15 @@ fn quotas_leave_subscriptions_for_observers_and_the_operator() {
     });
     use RejectReason::{ShareUsed, TooManyLimits};
     assert!(reasons.eq([ShareUsed, ShareUsed, ShareUsed, TooManyLimits]));
-    assert_eq!(subscribers(QUOTAS - 1, &requests).0, [16, 0, 0, 0], "older logic versions have no quota");
+    assert_eq!(subscription_results(QUOTAS - 1, &requests).0, [16, 0, 0, 0], "older logic versions have no quota");
 }
 
 #[test]
 fn a_logon_keeps_only_the_subscriptions_that_its_roles_allow() {
     let mut node = TestSequencer::new(Fsync);
-    let own = node.sequencer.open_session(user(b'a', TRADE), TRADER).expect("new").session;
-    let sibling = node.sequencer.open_session(user(b'a', TRADE), TRADER).expect("new").session;
-    let other_user = node.sequencer.open_session(user(b'b', TRADE), TRADER).expect("new").session;
+    let own = node.sequencer.open_session(user_claim(b'a', TRADE), TRADER).expect("new").session;
+    let sibling = node.sequencer.open_session(user_claim(b'a', TRADE), TRADER).expect("new").session;
+    let other_user = node.sequencer.open_session(user_claim(b'b', TRADE), TRADER).expect("new").session;
     assert_eq!(takeover(own).user.name, OPERATOR);
     let operator = node.sequencer.open_session(takeover(own), OTHER).expect("the operator may take any session");
     for (number, source) in [(1, sibling), (2, other_user)] {
@@ -259,7 +263,9 @@ fn a_logon_keeps_only_the_subscriptions_that_its_roles_allow() {
     }
     node.advance_and_settle();
     assert!(node.sequencer.replica().sessions().copies().sources(own).eq([sibling, other_user]));
-    node.sequencer.open_session(Claim { session: own, ..user(b'a', TRADE) }, TRADER).expect("the owner's session");
+    node.sequencer
+        .open_session(Claim { session: own, ..user_claim(b'a', TRADE) }, TRADER)
+        .expect("the owner's session");
     node.advance_and_settle();
     assert!(node.sequencer.replica().sessions().copies().sources(own).eq([sibling]));
     assert_eq!(node.replayed().state_hash(), node.sequencer.replica().state_hash());

@@ -131,7 +131,7 @@ impl EgressHarness {
 }
 
 /// Decodes a logon response.
-pub fn opened(frame: &[u8]) -> Logon {
+pub fn decode_logon(frame: &[u8]) -> Logon {
     let body = &frame[EVENT_HEADER_BYTES..];
     assert_eq!(MessageHeader::read(body).expect("a body").template, session_opened_codec::SBE_TEMPLATE_ID);
     let opened = session_opened_codec::SessionOpenedDecoder::default();
@@ -150,7 +150,7 @@ pub fn opened(frame: &[u8]) -> Logon {
 }
 
 /// Splits a frame into its drop copy subscriber, if any, and the event.
-pub fn copy(frame: &[u8]) -> (Option<u32>, &[u8]) {
+pub fn split_copy(frame: &[u8]) -> (Option<u32>, &[u8]) {
     if MessageHeader::read(frame).is_none_or(|header| header.template != copy_to_codec::SBE_TEMPLATE_ID) {
         return (None, frame);
     }
@@ -160,7 +160,7 @@ pub fn copy(frame: &[u8]) -> (Option<u32>, &[u8]) {
 }
 
 fn decode_event(frame: &[u8]) -> Option<SentEvent> {
-    let (_, frame) = copy(frame);
+    let (_, frame) = split_copy(frame);
     if MessageHeader::read(frame)?.template != event_codec::SBE_TEMPLATE_ID {
         return None;
     }

@@ -2,7 +2,7 @@
 
 use crate::client::Frames;
 use crate::drop_copies::drop_copy;
-use crate::egress_harness::{EgressHarness, opened};
+use crate::egress_harness::{EgressHarness, decode_logon};
 use crate::harness::{TestSequencer, command, instrument, logoff, new_order, sell_order, takeover};
 use crate::recipients::bust;
 use engine::logic::EVENT_NUMBERS;
@@ -24,7 +24,7 @@ impl TestClient {
     fn new(harness: &mut EgressHarness, connection: u32) -> Self {
         let logon = harness.log_on(Claim::default(), connection);
         harness.run_for(1);
-        let core = ClientSession::new(opened(&harness.frames(connection)[0]));
+        let core = ClientSession::new(decode_logon(&harness.frames(connection)[0]));
         Self { connection, logon, core, next_number: 1 }
     }
 
@@ -45,7 +45,7 @@ impl TestClient {
         self.logon = harness.log_on(takeover(self.logon.session), connection);
         self.connection = connection;
         harness.run_for(1);
-        let logon = opened(&harness.frames(connection)[0]);
+        let logon = decode_logon(&harness.frames(connection)[0]);
         self.core.resume(logon, &mut Frames::default()).expect("nothing is lost");
         self.core.take_missed()
     }
@@ -149,7 +149,7 @@ fn events_are_numbered_from_the_first_epoch_whose_logic_version_requires_it() {
     let mut harness = EgressHarness::new(node.restarted(Fsync));
     let logon = harness.log_on(takeover(logon.session), 1);
     harness.run_for(1);
-    assert_eq!(opened(&harness.frames(1)[0]).next_event, 1);
+    assert_eq!(decode_logon(&harness.frames(1)[0]).next_event, 1);
     harness.send(1, &command(logon, 2, &new_order(1)));
     harness.run_for(1);
     assert_eq!(harness.node.sequencer.replica().sessions().get(logon.session).expect("a session").event_count, 1);

@@ -1,6 +1,6 @@
 //! Gateway state in the log: idempotency keys and sequence numbers.
 
-use crate::egress_harness::{EgressHarness, opened};
+use crate::egress_harness::{EgressHarness, decode_logon};
 use crate::harness::{
     EXPIRY_NS, SECOND_NS, TestSequencer, command, instrument, logoff, new_order, sell_order, takeover,
 };
@@ -239,7 +239,7 @@ fn set_numbers_restarts_the_count_at_its_response_and_a_logon_reports_both_numbe
     let mut harness = EgressHarness::new(TestSequencer::new(Fsync));
     let logon = harness.log_on(Claim::default(), 1);
     harness.run_for(1);
-    assert_eq!(opened(&harness.frames(1)[0]).numbers, GatewayNumbers { next_in: 1, counts_from: 1 });
+    assert_eq!(decode_logon(&harness.frames(1)[0]).numbers, GatewayNumbers { next_in: 1, counts_from: 1 });
     let bodies = [instrument(), new_order(1), set_numbers(Some(5), false), set_numbers(None, true), new_order(2)];
     for (number, body) in (1..).zip(bodies) {
         harness.send(1, &command(logon, number, &body));
@@ -248,7 +248,7 @@ fn set_numbers_restarts_the_count_at_its_response_and_a_logon_reports_both_numbe
     assert!(harness.events_sent(1).iter().all(|event| event.last && event.index == 0));
     harness.log_on(takeover(logon.session), 2);
     harness.run_for(1);
-    let again = opened(&harness.frames(2)[0]);
+    let again = decode_logon(&harness.frames(2)[0]);
     assert_eq!((again.numbers, again.next_event), (GatewayNumbers { next_in: 5, counts_from: 4 }, 6));
     harness.node.settle();
     assert_snapshots_match_replay(&harness.node.log);

@@ -22,7 +22,7 @@ fn flood(node: &mut TestSequencer, in_flight: &mut InFlightBytes) -> usize {
     sent_bytes
 }
 
-fn committed(durability: Durability) -> TestSequencer {
+fn node_with_committed_epoch(durability: Durability) -> TestSequencer {
     let mut node = TestSequencer::new(durability);
     assert!(node.commit(), "the epoch");
     node
@@ -30,7 +30,7 @@ fn committed(durability: Durability) -> TestSequencer {
 
 #[test]
 fn a_connection_is_stopped_at_its_in_flight_limit() {
-    let (mut node, mut in_flight) = (committed(Fsync), InFlightBytes::default());
+    let (mut node, mut in_flight) = (node_with_committed_epoch(Fsync), InFlightBytes::default());
     let sent_bytes = flood(&mut node, &mut in_flight);
     assert!((CONNECTION_IN_FLIGHT_BYTES_MAX..CONNECTION_IN_FLIGHT_BYTES_MAX + 256).contains(&sent_bytes));
     assert!(!node.sequencer.is_below_in_flight_limit(&mut in_flight));
@@ -38,7 +38,7 @@ fn a_connection_is_stopped_at_its_in_flight_limit() {
 
 #[test]
 fn a_user_has_one_limit_for_all_connections_and_the_operator_one_per_connection() {
-    let (mut node, mut table) = (committed(Fsync), InFlightTable::default());
+    let (mut node, mut table) = (node_with_committed_epoch(Fsync), InFlightTable::default());
     flood(&mut node, table.of(0, Some(3)));
     flood(&mut node, table.of(1, None));
     let mut is_below_limit = |connection, user| node.sequencer.is_below_in_flight_limit(table.of(connection, user));
@@ -51,7 +51,7 @@ fn a_user_has_one_limit_for_all_connections_and_the_operator_one_per_connection(
 
 #[test]
 fn persisted_bytes_do_not_count() {
-    let (mut node, mut in_flight) = (committed(Fsync), InFlightBytes::default());
+    let (mut node, mut in_flight) = (node_with_committed_epoch(Fsync), InFlightBytes::default());
     flood(&mut node, &mut in_flight);
     assert!(node.sequencer.next_block().is_some());
     assert!(!node.sequencer.is_below_in_flight_limit(&mut in_flight), "handed over is not committed");
@@ -72,6 +72,6 @@ fn only_committed_blocks_are_subtracted() {
 
 #[test]
 fn relaxed_durability_has_no_in_flight_limit() {
-    let (mut node, mut in_flight) = (committed(Relaxed), InFlightBytes::default());
+    let (mut node, mut in_flight) = (node_with_committed_epoch(Relaxed), InFlightBytes::default());
     assert!(flood(&mut node, &mut in_flight) > 2 * CONNECTION_IN_FLIGHT_BYTES_MAX);
 }

@@ -1,7 +1,7 @@
 //! Lazy delivery of frames that cause very many events.
 
 use crate::drop_copies::drop_copy;
-use crate::egress_harness::{EgressHarness, SentEvent, copy};
+use crate::egress_harness::{EgressHarness, SentEvent, split_copy};
 use crate::harness::{TestSequencer, command, instrument, new_order, sell_order};
 use engine::message;
 use messages::durability::Durability::Fsync;
@@ -84,8 +84,8 @@ fn each_copy_from_a_long_frame_names_its_subscriber() {
     harness.send(TAKER, &command(taker, 1, &buy_all()));
     harness.run_for(1);
     let frames = harness.frames(WATCHER);
-    assert!(frames.len() as u64 > ORDERS && frames.iter().all(|frame| copy(frame).0 == Some(watcher.session)));
-    assert!(harness.frames(TAKER).iter().all(|frame| copy(frame).0.is_none()));
+    assert!(frames.len() as u64 > ORDERS && frames.iter().all(|frame| split_copy(frame).0 == Some(watcher.session)));
+    assert!(harness.frames(TAKER).iter().all(|frame| split_copy(frame).0.is_none()));
 }
 
 #[test]
@@ -98,11 +98,11 @@ fn queued_events_take_little_memory_and_are_encoded_in_order() {
     expected.iter_mut().for_each(|frame| frame.resize(aligned(frame.len()), 0));
     let expected = [vec![1; 8], expected.concat(), vec![2; 8]].concat();
     let mut outbox = Outbox::new(1_000);
-    outbox.push(8, |bytes| write(bytes, 1));
+    outbox.push(8, |bytes| fill_word(bytes, 1));
     for index in 0..=ORDERS as usize {
         outbox.push_event(&frame, sequencer::egress::long_frame::PendingEvent::new(index, engine::Recipient::Owner));
     }
-    outbox.push(8, |bytes| write(bytes, 2));
+    outbox.push(8, |bytes| fill_word(bytes, 2));
     assert!(outbox.queued_bytes() < 100, "{} bytes", outbox.queued_bytes());
     assert!(outbox.has_events_of(&frame));
     let mut messages = Vec::new();
@@ -121,7 +121,7 @@ fn queued_events_take_little_memory_and_are_encoded_in_order() {
     assert!(messages.concat() == expected);
 }
 
-fn write(bytes: &mut [u8], value: u8) -> usize {
+fn fill_word(bytes: &mut [u8], value: u8) -> usize {
     bytes[..8].fill(value);
     8
 }

@@ -1,6 +1,6 @@
 //! A logged-on client that switches connections moves its logon, without an entry in the log.
 
-use crate::egress_harness::{EgressHarness, opened};
+use crate::egress_harness::{EgressHarness, decode_logon};
 use crate::harness::{SECOND_NS, TestSequencer, command, instrument, new_order, sell_order};
 use crate::timed_work::cancel_on;
 use messages::cancel_on::CancelOn;
@@ -46,7 +46,7 @@ fn a_moved_logon_keeps_its_orders_and_in_flight_events_use_the_old_connection() 
     let frames = harness.frames(GRPC);
     let [response] = &frames[..] else { panic!("{frames:?}") };
     assert_eq!(
-        (opened(response).next_number, opened(response).next_event, opened(response).epoch),
+        (decode_logon(response).next_number, decode_logon(response).next_event, decode_logon(response).epoch),
         (5, 5, logon.epoch)
     );
     let refused = Verdict::Refuse { reason: RefusalReason::NotLoggedOn, expected: 5 };
@@ -89,5 +89,5 @@ fn a_logon_that_ends_before_it_has_moved_stays_ended() {
     let takeover = harness.log_on(Claim { instance: CLIENT + 1, resumes: false, ..resume }, OTHER);
     harness.run_for(1);
     assert!(harness.frames(GRPC).is_empty());
-    assert_eq!(opened(&harness.frames(OTHER)[0]).epoch, takeover.epoch);
+    assert_eq!(decode_logon(&harness.frames(OTHER)[0]).epoch, takeover.epoch);
 }

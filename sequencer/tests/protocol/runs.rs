@@ -8,7 +8,7 @@ use sequencer::limits::{COMMAND_BODY_BYTES_MAX, SESSION_WINDOW};
 use sequencer::log::frame::{CommandFields, aligned};
 
 /// Feeds a message as a node does. Returns each command's verdict, and the number of commands stamped in runs.
-fn in_runs(node: &mut TestSequencer, connection: u32, message: &[u8]) -> (Vec<Verdict>, usize) {
+fn feed_in_runs(node: &mut TestSequencer, connection: u32, message: &[u8]) -> (Vec<Verdict>, usize) {
     let (mut verdicts, mut in_runs, mut rest) = (Vec::new(), 0, message);
     while !rest.is_empty() {
         let before = verdicts.len();
@@ -93,7 +93,7 @@ proptest! {
                 frames.push(frame);
                 verdicts.push(checked.verdict);
             }
-            prop_assert_eq!(in_runs(&mut batched, connection, &message(&frames)).0, verdicts);
+            prop_assert_eq!(feed_in_runs(&mut batched, connection, &message(&frames)).0, verdicts);
             prop_assert_eq!(batched.sequencer.positions(), singly.sequencer.positions());
         }
         singly.settle();
@@ -108,7 +108,7 @@ fn a_run_ends_with_its_block_and_with_the_window() {
     let first_block = node.sequencer.open_block();
     let frames: Vec<_> = (1..=SESSION_WINDOW + 1).map(|number| command(logon, number, &new_order(number))).collect();
 
-    let (verdicts, in_runs) = in_runs(&mut node, CONNECTION, &message(&frames));
+    let (verdicts, in_runs) = feed_in_runs(&mut node, CONNECTION, &message(&frames));
 
     let (last, stamped) = verdicts.split_last().expect("one for each");
     assert!(stamped.iter().all(|verdict| *verdict == Verdict::Stamp) && matches!(last, Verdict::Refuse { .. }));

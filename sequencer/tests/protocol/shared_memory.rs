@@ -82,9 +82,9 @@ impl ResponseStreams for RecordingOutboxes {
     fn remove(&mut self, _: ConnectionId) {}
 }
 
-fn flip_until(done: &AtomicBool, index: &AtomicU8) {
+fn flip_until(done: &AtomicBool, byte: &AtomicU8) {
     while !done.load(Relaxed) {
-        index.fetch_xor(1, Relaxed);
+        byte.fetch_xor(1, Relaxed);
         std::hint::spin_loop();
     }
 }

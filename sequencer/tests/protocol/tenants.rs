@@ -1,6 +1,6 @@
 //! A logon assigns its session to a tenant permanently.
 
-use crate::access::status;
+use crate::access::user_status_command;
 use crate::harness::{CONNECTION, TestSequencer, command, instrument, new_order};
 use crate::names::{name, named, user};
 use crate::sessions::session_ends;
@@ -54,7 +54,7 @@ fn disabling_a_tenant_ends_its_sessions_but_spares_another_users_tenant_with_the
         [tenant_claim("one", "firm"), tenant_claim("two", "firm"), tenant_claim("three", "other"), other_users_claim];
     let [one, two, ..] = claims.map(|claim| node.sequencer.open_session(claim, CONNECTION).expect("a new session"));
     let operator = node.log_on();
-    node.send(&command(operator, 1, &status(OPERATOR, one.session, UserAction::Disable)));
+    node.send(&command(operator, 1, &user_status_command(OPERATOR, one.session, UserAction::Disable)));
     node.advance_and_settle();
     node.advance_and_settle();
     assert_eq!(session_ends(&node), [one, two].map(|logon| (logon.session, SessionEnd::UserDisabled)));

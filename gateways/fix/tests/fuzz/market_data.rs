@@ -19,10 +19,10 @@ const SECOND_NS: i64 = 1_000_000_000;
 
 thread_local! {
     /// The feed's packets from before the client connects, and from after it has sent its stream.
-    static MARKET: [Vec<Vec<u8>>; 2] = market();
+    static FEED_PACKETS: [Vec<Vec<u8>>; 2] = feed_packets();
 }
 
-fn market() -> [Vec<Vec<u8>>; 2] {
+fn feed_packets() -> [Vec<Vec<u8>>; 2] {
     let (mut engine, mut builder, mut packets) = (Engine::new(), Builder::default(), Packetizer::new(1));
     let (mut seq, mut events) = (0, Vec::new());
     let mut execute = |packets: &mut Packetizer, command: Command| {
@@ -30,7 +30,7 @@ fn market() -> [Vec<Vec<u8>>; 2] {
         events.clear();
         engine.apply(1, &command, &mut events);
         let published = builder.on_frame(seq, START_NS, &events).expect("the builder follows");
-        published.iter().for_each(|(index, message)| packets.push(index, message));
+        published.iter().for_each(|(position, message)| packets.push(position, message));
     };
     let order = |number: u64, side, price| {
         let (ord_type, time_in_force) = (OrdType::Limit, TimeInForce::GoodTillCancel);
@@ -88,7 +88,7 @@ impl Gateway {
 pub fn exchange(stream: &[u8], ends: &[usize], profile: &Profile) -> Vec<u8> {
     let (receiver, subscriber) = (Receiver::default(), Subscriber::new(profile, START_NS));
     let mut gateway = Gateway { receiver, feed: Feed::default(), cycles: 0, subscriber, sent: Vec::new() };
-    let [before, after] = MARKET.with(Clone::clone);
+    let [before, after] = FEED_PACKETS.with(Clone::clone);
     gateway.cycle(&before, START_NS);
     let mut consumed = 0;
     for end in ends.iter().copied().chain([stream.len()]) {

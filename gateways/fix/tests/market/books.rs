@@ -54,8 +54,8 @@ proptest! {
     ) {
         let mut fixture = MarketFixture::new();
         let mut client = Client::new(Version::Fix44, &mut fixture);
-        let updates = if is_full { 0 } else { 1 };
-        let request = format!("35=V 262=book 263=1 264={depth} 265={updates} 267=3 269=0 269=1 269=2 146=1 55=OAK");
+        let update_type = if is_full { 0 } else { 1 };
+        let request = format!("35=V 262=book 263=1 264={depth} 265={update_type} 267=3 269=0 269=1 269=2 146=1 55=OAK");
         client.send(&mut fixture, &request);
         client.cycle(&mut fixture, usize::MAX);
         for step in &steps {

@@ -44,16 +44,16 @@ impl ClientBook {
     /// Reads MDEntryPx (270), MDEntrySize (271), MDEntryID (278) and NumberOfOrders (346). The types 0, 1 and 2 are
     /// bid, offer and trade; the actions 0, 1 and 2 are new, change and delete.
     fn apply_entry(&mut self, get: &dyn Fn(i32) -> Option<String>) {
-        let (change, kind) = (get(279), get(269).expect("a type").as_bytes()[0]);
-        match (kind, change.as_deref()) {
+        let (action, kind) = (get(279), get(269).expect("a type").as_bytes()[0]);
+        match (kind, action.as_deref()) {
             (b'0' | b'1', Some("2")) => {
                 let removed = self.levels.remove(&(kind, get(270).expect("a price")));
                 assert!(removed.is_some(), "a deleted level must exist");
             }
-            (b'0' | b'1', change) => {
+            (b'0' | b'1', action) => {
                 let level = (get(271).expect("a size"), get(346).expect("orders"));
                 let before = self.levels.insert((kind, get(270).expect("a price")), level);
-                assert_eq!(before.is_some(), change == Some("1"), "a changed level must exist, and a new one must not");
+                assert_eq!(before.is_some(), action == Some("1"), "a changed level must exist, and a new one must not");
             }
             (b'2', Some("2")) => self.trades.retain(|trade| Some(trade) != get(278).as_ref()),
             (b'2', Some(_)) => self.trades.extend(get(278)),

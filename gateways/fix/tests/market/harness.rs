@@ -82,8 +82,8 @@ impl MarketFixture {
         self.engine.set_time(self.now_ns);
         self.engine.apply(1, command, &mut self.events);
         let received = self.builder.on_frame(self.seq, self.now_ns, &self.events).expect("the builder follows");
-        for (index, message) in received {
-            self.packets.push(index, message);
+        for (position, message) in received {
+            self.packets.push(position, message);
         }
     }
 
@@ -105,10 +105,11 @@ impl MarketFixture {
 
     /// Publishes `count` synthetic trades.
     pub fn trade(&mut self, count: u64) {
-        let index = EventPosition { seq: self.seq, time_ns: self.now_ns, index: 0, instrument: 1, flags: END_OF_EVENT };
+        let position =
+            EventPosition { seq: self.seq, time_ns: self.now_ns, index: 0, instrument: 1, flags: END_OF_EVENT };
         for trade_id in 0..count {
             let aggressor = OptionalSide::Buy;
-            self.packets.push(&index, &Message::Traded { trade_id, price: 5_000, quantity: 1, aggressor });
+            self.packets.push(&position, &Message::Traded { trade_id, price: 5_000, quantity: 1, aggressor });
         }
         self.publish();
     }
@@ -120,8 +121,8 @@ impl MarketFixture {
             let auction = engine.indicative(instrument)?;
             Some(Indication { price: auction.price, volume: auction.volume, surplus: auction.surplus })
         };
-        for (index, message) in self.builder.on_block_end(indication) {
-            self.packets.push(index, message);
+        for (position, message) in self.builder.on_block_end(indication) {
+            self.packets.push(position, message);
         }
         let pieces = self.packets.close();
         for bounds in pieces.bounds() {

@@ -25,7 +25,7 @@ pub type SessionEvent = (EventRow, Vec<u8>);
 
 pub struct Client {
     pub version: Version,
-    entry: CommandEncoder,
+    encoder: CommandEncoder,
     reporter: ReportGenerator,
     pub orders: Orders,
     pub events: Vec<SessionEvent>,
@@ -45,10 +45,10 @@ pub struct OrderFixture {
 
 impl Client {
     fn new(version: Version, logic_version: u32) -> Self {
-        let (mut entry, reporter, orders) =
+        let (mut encoder, reporter, orders) =
             (CommandEncoder::new(version), ReportGenerator::new(version), Orders::new(0));
-        entry.logic_version = logic_version;
-        Self { version, entry, reporter, orders, events: Vec::new(), reports: Vec::new(), next_in: 2 }
+        encoder.logic_version = logic_version;
+        Self { version, encoder, reporter, orders, events: Vec::new(), reports: Vec::new(), next_in: 2 }
     }
 }
 
@@ -114,13 +114,13 @@ impl OrderFixture {
             let bytes = format!("{}\x01", message.replace(' ', "\x01").replace('~', " ")).into_bytes();
             let message = parser.read(&bytes).expect("fields");
             let client = &self.clients[session as usize - 1];
-            if client.entry.must_wait(&message, &client.orders) {
+            if client.encoder.must_wait(&message, &client.orders) {
                 commands.drain(..).for_each(|command| self.execute(session, &command));
             }
             let client = &mut self.clients[session as usize - 1];
             client.next_in += 1;
             let mut send = |command: &[u8]| commands.push(command.to_vec());
-            client.entry.encode(&message, client.next_in, &client.orders, &self.instruments, &mut send);
+            client.encoder.encode(&message, client.next_in, &client.orders, &self.instruments, &mut send);
         }
         for command in commands {
             self.execute(session, &command);

@@ -131,7 +131,7 @@ fn the_log_has_every_outbound_message_and_the_next_inbound_sequence_number() {
     let route: &[(i32, &[u8])] = &[(128, b"DESK")];
     let logon = OutboundMessage { kind: b"A", route, fields: b"98=0\x01108=30\x01", resets_sequence: true };
     encode_message(&logon, 2, &mut command);
-    let (mut entry, mut parser) = (CommandEncoder::new(Fix44), Parser::default());
+    let (mut encoder, mut parser) = (CommandEncoder::new(Fix44), Parser::default());
     let mut commands = vec![command];
     for (message, next_in) in [
         "35=D 11=BUY-1 55=OAK 54=1 38=10 40=2 44=50.25",
@@ -148,7 +148,7 @@ fn the_log_has_every_outbound_message_and_the_next_inbound_sequence_number() {
         let bytes = format!("{}\x01", message.replace(' ', "\x01"));
         let message = parser.read(bytes.as_bytes()).expect("fields");
         let (orders, instruments) = (&node.report_log.orders, &node.report_log.instruments);
-        entry.encode(&message, next_in, orders, instruments, &mut |command| commands.push(command.to_vec()));
+        encoder.encode(&message, next_in, orders, instruments, &mut |command| commands.push(command.to_vec()));
         for command in commands.drain(..) {
             number += 1;
             node.send(client, number, &command);

@@ -6,10 +6,10 @@ use fix::trading::execution::Version::{Fix42, Fix44, Fix50};
 /// Sends a message, and returns the type and routing fields of the last response.
 fn response<'a>(fixture: &'a mut OrderFixture, message: &str) -> [&'a str; 4] {
     fixture.send(1, &[message]);
-    last(fixture)
+    last_routing_fields(fixture)
 }
 
-fn last(fixture: &OrderFixture) -> [&str; 4] {
+fn last_routing_fields(fixture: &OrderFixture) -> [&str; 4] {
     [35, 115, 128, 129].map(|tag| field(fixture.clients[0].reports.last().expect("a report"), tag))
 }
 
@@ -36,10 +36,10 @@ fn later_reports_are_routed_to_the_firm_that_entered_or_last_replaced_the_order(
     let mut fixture = OrderFixture::new(&[Fix44, Fix44]);
     response(&mut fixture, "35=D 115=FIRM 116=JANE 11=A 55=OAK 54=1 38=10 40=2 44=50");
     fixture.send(2, &["35=D 11=S 55=OAK 54=2 38=1 40=2 44=50"]);
-    assert_eq!(last(&fixture), ["8", "", "FIRM", "JANE"]);
+    assert_eq!(last_routing_fields(&fixture), ["8", "", "FIRM", "JANE"]);
     assert_eq!(response(&mut fixture, "35=G 115=FIRM 11=B 41=A 55=OAK 54=1 38=10 40=2 44=50"), ["8", "", "FIRM", ""]);
     fixture.send(2, &["35=D 11=T 55=OAK 54=2 38=1 40=2 44=50"]);
-    assert_eq!(last(&fixture), ["8", "", "FIRM", ""]);
+    assert_eq!(last_routing_fields(&fixture), ["8", "", "FIRM", ""]);
     assert_eq!(response(&mut fixture, "35=F 115=DESK 11=C 41=B 55=OAK 54=1"), ["8", "", "DESK", ""]);
     assert_eq!(fixture.clients[0].reports, fixture.replay_reports(1, 9));
 }

@@ -21,15 +21,15 @@ pub struct Client {
 impl Client {
     /// Connects with FIX 4.4, without logging on.
     pub fn new() -> Self {
-        Self::of("FIX.4.4", "TW44", include_str!("../../dictionaries/fix44.txt"))
+        Self::with_version("FIX.4.4", "TW44", include_str!("../../dictionaries/fix44.txt"))
     }
 
     /// Connects with FIX 5.0 SP2, without logging on.
     pub fn over_fixt() -> Self {
-        Self::of("FIXT.1.1", "TW11", include_str!("../../dictionaries/fix50sp2.txt"))
+        Self::with_version("FIXT.1.1", "TW11", include_str!("../../dictionaries/fix50sp2.txt"))
     }
 
-    fn of(version: &'static str, name: &'static str, dictionary: &str) -> Self {
+    fn with_version(version: &'static str, name: &'static str, dictionary: &str) -> Self {
         let dictionary = Dictionary::read(dictionary).expect("a dictionary");
         let mut acceptor = Acceptor::new(version, name, Rc::new(dictionary));
         acceptor.connect();

@@ -6,7 +6,7 @@ use seriatim::{
 };
 
 /// Builds the vector of a feed message: the common prefix, then its own fields.
-macro_rules! public {
+macro_rules! feed_vector {
     ($codec:ident::$name:ident, $encoder:ident, $decoder:ident, { $($fields:tt)* }) => {
         vector!($codec::$name, $encoder, $decoder, {
             seq: 1_000_001, time: TIME_NS, index: 2, instrument: 7, flags: MarketFlags::new(3), $($fields)*
@@ -14,7 +14,7 @@ macro_rules! public {
     };
 }
 
-fn request() -> Vec<u8> {
+fn encode_request() -> Vec<u8> {
     let mut bytes = vec![0_u8; BYTES_MAX];
     let request = seriatim::market_request_codec::MarketRequestEncoder::default();
     let mut message = request.wrap(WriteBuf::new(&mut bytes), HEADER_BYTES);
@@ -36,7 +36,7 @@ fn check_request(bytes: &[u8]) {
     assert_eq!(message.response_channel_slice(position), CHANNEL.as_bytes());
 }
 
-fn listed() -> Vec<u8> {
+fn encode_listed() -> Vec<u8> {
     let mut bytes = vec![0_u8; BYTES_MAX];
     let listed = seriatim::instrument_listed_codec::InstrumentListedEncoder::default();
     let mut message = listed.wrap(WriteBuf::new(&mut bytes), HEADER_BYTES);
@@ -73,48 +73,48 @@ pub fn market() -> Vec<Vector> {
         vector!(snapshot_packet_codec::SnapshotPacket, SnapshotPacketEncoder, SnapshotPacketDecoder, {
             feed: 0x0123_4567_89AB_CDEF_u64, next_number: 1_000_001, instruments: 3, instrument: 7, piece: 1, pieces: 2, count: 20, body_length: 1_160,
         }),
-        Vector { name: "MarketRequest", encode: request, check: check_request },
+        Vector { name: "MarketRequest", encode: encode_request, check: check_request },
         vector!(market_request_ended_codec::MarketRequestEnded, MarketRequestEndedEncoder, MarketRequestEndedDecoder, {
             correlation_id: 99, number: 1_000_513, reason: MarketRequestEnd::Done,
         }),
-        Vector { name: "InstrumentListed", encode: listed, check: check_listed },
-        public!(order_added_codec::OrderAdded, OrderAddedEncoder, OrderAddedDecoder, {
+        Vector { name: "InstrumentListed", encode: encode_listed, check: check_listed },
+        feed_vector!(order_added_codec::OrderAdded, OrderAddedEncoder, OrderAddedDecoder, {
             order_id: 3, price: 5_859_400, shown_qty: 60, side: Side::Sell,
         }),
-        public!(order_executed_codec::OrderExecuted, OrderExecutedEncoder, OrderExecutedDecoder, {
+        feed_vector!(order_executed_codec::OrderExecuted, OrderExecutedEncoder, OrderExecutedDecoder, {
             order_id: 3, trade_id: 8, last_qty: 40, shown_qty: 20,
         }),
-        public!(order_reduced_codec::OrderReduced, OrderReducedEncoder, OrderReducedDecoder, {
+        feed_vector!(order_reduced_codec::OrderReduced, OrderReducedEncoder, OrderReducedDecoder, {
             order_id: 3, shown_qty: 10,
         }),
-        public!(order_replaced_codec::OrderReplaced, OrderReplacedEncoder, OrderReplacedDecoder, {
+        feed_vector!(order_replaced_codec::OrderReplaced, OrderReplacedEncoder, OrderReplacedDecoder, {
             order_id: 3, price: 5_859_300, shown_qty: 10, priority_kept: Boolean::False,
         }),
-        public!(order_refreshed_codec::OrderRefreshed, OrderRefreshedEncoder, OrderRefreshedDecoder, {
+        feed_vector!(order_refreshed_codec::OrderRefreshed, OrderRefreshedEncoder, OrderRefreshedDecoder, {
             order_id: 3, price: 5_859_300, shown_qty: 10, side: Side::Buy, priority_kept: Boolean::True,
         }),
-        public!(order_deleted_codec::OrderDeleted, OrderDeletedEncoder, OrderDeletedDecoder, {
+        feed_vector!(order_deleted_codec::OrderDeleted, OrderDeletedEncoder, OrderDeletedDecoder, {
             order_id: 3,
         }),
-        public!(level_changed_codec::LevelChanged, LevelChangedEncoder, LevelChangedDecoder, {
+        feed_vector!(level_changed_codec::LevelChanged, LevelChangedEncoder, LevelChangedDecoder, {
             price: 5_859_300, quantity: 900, orders: 4, side: Side::Buy,
         }),
-        public!(traded_codec::Traded, TradedEncoder, TradedDecoder, {
+        feed_vector!(traded_codec::Traded, TradedEncoder, TradedDecoder, {
             trade_id: 8, price: 5_859_400, quantity: 40, aggressor: OptionalSide::Both,
         }),
-        public!(trade_broken_codec::TradeBroken, TradeBrokenEncoder, TradeBrokenDecoder, {
+        feed_vector!(trade_broken_codec::TradeBroken, TradeBrokenEncoder, TradeBrokenDecoder, {
             trade_id: 8, price: 5_859_400, quantity: 40,
         }),
-        public!(market_phase_codec::MarketPhase, MarketPhaseEncoder, MarketPhaseDecoder, {
+        feed_vector!(market_phase_codec::MarketPhase, MarketPhaseEncoder, MarketPhaseDecoder, {
             phase: TradingPhase::ClosingAuction,
         }),
-        public!(auction_result_codec::AuctionResult, AuctionResultEncoder, AuctionResultDecoder, {
+        feed_vector!(auction_result_codec::AuctionResult, AuctionResultEncoder, AuctionResultDecoder, {
             price: 5_859_400, volume: 12_000,
         }),
-        public!(indicative_codec::Indicative, IndicativeEncoder, IndicativeDecoder, {
+        feed_vector!(indicative_codec::Indicative, IndicativeEncoder, IndicativeDecoder, {
             price (price_opt): None::<i64>, volume: 0, surplus: -5,
         }),
-        public!(statistics_codec::Statistics, StatisticsEncoder, StatisticsDecoder, {
+        feed_vector!(statistics_codec::Statistics, StatisticsEncoder, StatisticsDecoder, {
             open (open_opt): Some(5_859_000), high (high_opt): Some(5_859_400), low (low_opt): None::<i64>, last (last_opt): Some(5_859_400), volume: 12_040, trades: 8,
         }),
     ]
