@@ -5,7 +5,13 @@ from pathlib import Path
 from seriatim.cluster.config import ClusterConfig
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import NotAJournal
+from seriatim.journal.maintenance.inventory import missing_wal
 from seriatim.journal.storage.meta import Meta
+
+MUST_BE_REPLACED = (
+    "This member may have forgotten votes and blocks, so it must be replaced: keep it stopped, and do not restore its "
+    "files. The cluster continues while a majority runs"
+)
 
 
 def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> None:
@@ -15,6 +21,7 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
     try:
         with Meta(journal) as meta:
             cluster_id, node_id, membership = meta.cluster_id, meta.node_id, meta.membership
+            unfit_reason, wal_bytes = meta.unfit_reason, meta.wal_bytes
     except NotAJournal:
         raise MemberUnfit(
             f"member {member_id} has no journal in {journal}. For its first start, copy the directory that `seriatim "
@@ -30,6 +37,10 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
         problem = f"belongs to member {node_id}, not {member_id}"
     elif membership != member_ids:
         problem = f"has the members {list(membership)}, but the cluster file has {list(member_ids)}; they cannot change"
+    elif unfit_reason is not None:
+        raise MemberUnfit(f"an earlier run found the journal in {journal} unfit: {unfit_reason}")
+    elif loss := missing_wal(journal, wal_bytes):
+        raise MemberUnfit(f"{loss.partition(';')[0]}. {MUST_BE_REPLACED}")  # without the advice for a single node
     else:
         return
     raise ConfigError(f"the journal in {journal} {problem}")

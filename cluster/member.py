@@ -11,17 +11,19 @@ import os
 import threading
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from functools import partial
 from pathlib import Path
-from typing import Self
+from typing import Any, Self, TypeVar
 
 from seriatim._common.log import Log
+from seriatim._common.throttled_log import ThrottledLog
 from seriatim.cluster.catch_up import CopyService, catch_up, repair
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import ConfigError, NodeFailed, SeriatimError, UsedAfterFork
-from seriatim.journal import JournalDamaged
+from seriatim.journal import JournalDamaged, JournalFull
 from seriatim.journal.storage.lock import check_unlocked
 from seriatim.sequencer.node.affinity import avoiding_core
 from seriatim.sequencer.node.conductor import state_summary
@@ -30,6 +32,9 @@ from seriatim.sequencer.node.resources import check_driver, start_own_driver
 from seriatim.sequencer.replica import Replica, State
 
 log = Log("seriatim.node")
+
+T = TypeVar("T")
+FULL_RETRY_S = 0.5
 
 
 class ClusterMember:
@@ -54,6 +59,7 @@ class ClusterMember:
         self.config, self.cluster, self.member_id = config, cluster, cluster.member(member_id).id
         self._on_replay = on_replay
         self._stack = ExitStack()
+        self._full_log = ThrottledLog("seriatim.node")
         self._run: MemberRun | None = None
         self._state: State | None = None
         self._failure: BaseException | None = None
@@ -130,23 +136,39 @@ class ClusterMember:
 
     def _supervise(self) -> None:
         try:
-            replica = None
-            while run := self._run or self._reopen(replica):
-                self._run = None
+            run, self._run = self._run or self._wait_for_space(partial(self._reopen, None)), None
+            while run is not None:
                 with run:
                     behind = run.run(self._stopping, self._service.set_status)
                     self._state = run.state()
                     replica = run.release_replica()
                 if not behind:
                     return
-                self._service.set_status(run.status | {"state": "catching up"})
                 log.info("catching up from another member", index=self._state.index, through_index=behind)
-                catch_up(self.cluster, self.member_id, self.config, behind, self._stopping)
+                self._wait_for_space(partial(self._catch_up, behind, run.status))
+                run = self._wait_for_space(partial(self._reopen, replica))
         except Exception as error:
             self._failure = error
             log.error("node failed", error=str(error), kind=type(error).__name__)
         finally:
             self._ended.set()
+
+    def _wait_for_space(self, step: Callable[[], T]) -> T | None:
+        """Repeat `step` while the disk is full. Return None if the member is stopped meanwhile."""
+        while True:
+            try:
+                return step()
+            except JournalFull as full:
+                self._full_log.warning("journal full, waiting for space to rejoin", error=str(full))
+            if self._stopping.wait(FULL_RETRY_S):
+                return None
+
+    def _catch_up(self, through_index: int, status: dict[str, Any]) -> None:
+        def report(index: int) -> None:
+            progress = dict.fromkeys(("last_index", "commit", "checkpointed"), index)
+            self._service.set_status(status | progress | {"state": "catching up"})
+
+        catch_up(self.cluster, self.member_id, self.config, through_index, self._stopping, on_progress=report)
 
     def _reopen(self, replica: Replica | None) -> MemberRun | None:
         """Start another run, continuing from `replica` if possible. Return None if the member is stopping."""

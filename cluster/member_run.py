@@ -12,6 +12,7 @@ from typing import Any, Self
 from seriatim._common.log import Log
 from seriatim._native import ffi, lib
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.identity import MUST_BE_REPLACED
 from seriatim.cluster.reports import MemberReports
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit, check
@@ -22,6 +23,7 @@ from seriatim.sequencer.node.conductor import open_writer, recover_replica
 from seriatim.sequencer.node.notices import log_notices
 from seriatim.sequencer.node.resources import NodeResources
 from seriatim.sequencer.node.retention import start_retention
+from seriatim.sequencer.recovery.overrides import authenticated_skips
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica, State, read_state
 
@@ -54,7 +56,7 @@ class MemberRun:
         """The last status that was reported."""
         with ExitStack() as stack:
             self._writer = stack.enter_context(_open_writer(config))
-            if replica is None or not _continue_replay(replica, config):
+            if replica is None or not _continue_replay(replica, config, self._writer.position.index):
                 replica, _ = recover_replica(config, on_replay)
             _check_logic_version(config, replica)
             self._resources = NodeResources(stack, config, cluster.cluster_id)
@@ -87,6 +89,9 @@ class MemberRun:
             agent.join()
             if agent.error is None:
                 raise
+        if isinstance(agent.error, MemberUnfit):
+            # Only this leader knows what was lost. After a restart the member could vote for a log without it.
+            self._writer.meta.mark_unfit(str(agent.error))
         if agent.error is not None:
             raise agent.error
         self._checkpoint()
@@ -152,19 +157,18 @@ def _open_writer(config: NodeConfig) -> JournalWriter:
     try:
         return open_writer(config)
     except WalDamaged as damage:
-        raise MemberUnfit(
-            f"the write-ahead log {damage.path} is damaged: {damage.detail}. This member may have forgotten votes and "
-            "blocks, so it must be replaced: keep it stopped. The cluster continues while a majority runs"
-        ) from damage
+        problem = damage.detail.partition(";")[0]  # without the advice for a single node
+        raise MemberUnfit(f"the write-ahead log {damage.path} is damaged: {problem}. {MUST_BE_REPLACED}") from damage
 
 
-def _continue_replay(replica: Replica, config: NodeConfig) -> bool:
+def _continue_replay(replica: Replica, config: NodeConfig, last_index: int) -> bool:
     """Apply the blocks that a catch-up has added. Return False if the journal must be recovered from a snapshot or its
-    start: the blocks in between were truncated, or there are skips, which the replica may not know.
+    start: the blocks in between were truncated, or the replica is ahead of the segments.
     """
+    if replica.state.index > last_index:
+        return False
     with JournalReader(config.journal) as reader:
-        if reader.meta.skips():
-            return False
+        replica.add_skips(authenticated_skips(reader.meta, config.key))
         try:
             reader.seek(replica.state.index + 1)
         except HistoryTruncated:

@@ -75,6 +75,10 @@ class Replica(Closeable):
 
     def _adopt(self, native: Any, skips: Iterable[Skip]) -> None:
         self._native = ffi.gc(native, lib.seriatim_replica_free)
+        self.add_skips(skips)
+
+    def add_skips(self, skips: Iterable[Skip]) -> None:
+        """Reject these commands instead of executing them."""
         for skip in skips:
             lib.seriatim_replica_skip(self._native, skip.seq, skip.crc)
 

@@ -3,6 +3,7 @@
 import contextlib
 import threading
 import time
+from collections.abc import Callable
 
 from seriatim.cluster.catch_up.install import begin_at, copy_snapshot, invalid_block, log, store_skips, write_segment
 from seriatim.cluster.catch_up.protocol import BATCH_BYTES
@@ -15,34 +16,51 @@ from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.sequencer.node.conductor import open_writer
 
 SHORT_BATCHES = 3
+TIMEOUT_S = 15.0
+"""Time without progress after which the member rejoins Raft. The blocks that it waits for may be in no segment until
+it has voted."""
 
 
 def catch_up(
-    cluster: ClusterConfig, member_id: int, config: NodeConfig, through_index: int, stop: threading.Event
+    cluster: ClusterConfig,
+    member_id: int,
+    config: NodeConfig,
+    through_index: int,
+    stop: threading.Event,
+    *,
+    on_progress: Callable[[int], object] = lambda _: None,
 ) -> None:
     """Append blocks from the other members to this member's journal, whose writer must be closed.
 
     Returns once the segments reach block `through_index` and are close to the end of a source's, or once `stop` is set.
-    Until then it waits for a member that can supply them. After a crash the journal opens, or `repair` completes it.
+    It also returns if no member has supplied a block for `TIMEOUT_S`. `on_progress` gets the index of the last block
+    several times a second. After a crash the journal opens, or `repair` completes it.
 
     Raises the errors of `JournalWriter`, OSError, and ConfigError if the certificate cannot be used.
     """
     sources, started_at = Sources(cluster, member_id, stop), time.monotonic()
-    with contextlib.closing(_Copier(config, through_index)) as copier, contextlib.suppress(Stopped):
+    with contextlib.closing(_Copier(config, through_index, on_progress)) as copier, contextlib.suppress(Stopped):
         first_index = copier.next_index()
-        sources.copy(copier.next_index, copier.copy_from)
+        if not sources.copy(copier.report_next_index, copier.copy_from, TIMEOUT_S):
+            log.warning("no member supplies the next block; rejoining to ask again", index=copier.next_index())
+            return
         seconds = round(time.monotonic() - started_at, 3)
         log.info("blocks copied", first_index=first_index, last_index=copier.next_index() - 1, seconds=seconds)
 
 
 class _Copier:
-    def __init__(self, config: NodeConfig, through_index: int) -> None:
+    def __init__(self, config: NodeConfig, through_index: int, on_progress: Callable[[int], object]) -> None:
         self._config = config
+        self._on_progress = on_progress
         self._through_index = through_index
         self._writer = open_writer(config)
 
     def next_index(self) -> int:
         return self._writer.position.index + 1
+
+    def report_next_index(self) -> int:
+        self._on_progress(self._writer.position.index)
+        return self.next_index()
 
     def copy_from(self, source: Source) -> bool:
         """Copy what this source has. Return True if the journal has caught up."""
@@ -56,7 +74,7 @@ class _Copier:
         short_batches = 0
         while True:
             store_skips(self._writer.meta, inventory.skips, self._config.key, self._writer.position.next_seq)
-            is_far_enough = self.next_index() > self._through_index
+            is_far_enough = self.report_next_index() > self._through_index
             if (is_far_enough and short_batches >= SHORT_BATCHES) or not (values := source.blocks(self.next_index())):
                 return is_far_enough
             try:

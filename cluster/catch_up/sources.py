@@ -1,6 +1,8 @@
 """Chooses the member to copy from, and moves on when it fails."""
 
+import math
 import threading
+import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
@@ -14,6 +16,8 @@ STALL_S = 3.0
 """Time without progress after which a source is given up."""
 RETRY_S = 0.2
 """Pause after all sources were tried."""
+SNAPSHOT_DELAY_S = 10.0
+"""Time for which a member that may have the next block is awaited, before a snapshot leaves a gap in the history."""
 
 
 class Sources:
@@ -27,24 +31,29 @@ class Sources:
         self._stop = stop
         self._log = ThrottledLog("seriatim.cluster")
 
-    def copy(self, needs: Callable[[], int], step: Callable[[Source], bool]) -> None:
-        """Call `step` with one source after another, until it returns True. Raises Stopped.
+    def copy(self, needs: Callable[[], int], step: Callable[[Source], bool], timeout_s: float = math.inf) -> bool:
+        """Call `step` with one source after another, until it returns True. Return False after `timeout_s` without
+        progress. Raises Stopped.
 
-        `needs()` is the index of the next block wanted. Members that still have it come first, because a snapshot
-        leaves a gap in the history; among them the leader comes last, to spare it.
+        `needs()` is the index of the next block wanted. Members that still have it come first; among them the leader
+        comes last, to spare it.
         """
-        while True:
-            for member_id in self._ranked(needs()):
+        needed, progress_at = needs(), time.monotonic()
+        while (waited_s := time.monotonic() - progress_at) < timeout_s:
+            for member_id in self._ranked(needed, is_overdue=waited_s >= SNAPSHOT_DELAY_S):
                 try:
                     with self._connect(member_id) as source:
                         if step(source):
-                            return
+                            return True
                 except CopyFailed as error:
                     self._report(member_id, error)
             if self._stop.wait(RETRY_S):
                 raise Stopped
+            if (next_needed := needs()) != needed:
+                needed, progress_at = next_needed, time.monotonic()
+        return False
 
-    def _ranked(self, first_index: int) -> list[int]:
+    def _ranked(self, first_index: int, *, is_overdue: bool) -> list[int]:
         def rank(member_id: int) -> tuple[bool, bool, int] | None:
             try:
                 with self._connect(member_id) as source:
@@ -56,7 +65,8 @@ class Sources:
 
         with ThreadPoolExecutor(len(self._peers)) as pool:
             ranks = sorted(filter(None, pool.map(rank, self._peers)))
-        return [member_id for _, _, member_id in ranks]
+        needs_snapshot = is_overdue or sum(is_truncated for is_truncated, _, _ in ranks) == len(self._peers)
+        return [member_id for is_truncated, _, member_id in ranks if needs_snapshot or not is_truncated]
 
     def _connect(self, member_id: int) -> Source:
         if self._stop.is_set():

@@ -14,6 +14,7 @@
     wal_bytes           u64: the size of the write-ahead log, which must exist; 0 or absent if none is expected
     tail                u64: equal to `newest` while an older release's writer has a tail, which must exist; else 0
     tail_bytes          u64: the size of that tail; 0 or absent if unknown
+    unfit               UTF-8: the reason for which this member must never rejoin; usually absent
     schema/NNNNN        the IR of that schema version, as written by sbe-tool
     skip/N              an operator's override for that seq (20 digits): u32 CRC-32C of its command frame, 32 bytes HMAC
 
@@ -133,6 +134,16 @@ class Meta:
     def is_member(self) -> bool:
         """True for the journal of a cluster member."""
         return bool(self._optional(b"member", 0))
+
+    @property
+    def unfit_reason(self) -> str | None:
+        """The reason for which this cluster member must never rejoin, if one was found."""
+        with self._reading() as transaction:
+            reason = transaction.get(b"unfit")
+        return None if reason is None else reason.decode()
+
+    def mark_unfit(self, reason: str) -> None:
+        self._put(b"unfit", reason.encode())
 
     def committed(self) -> Committed:
         """The commit position and whether it limits readers, read in one transaction."""

@@ -18,7 +18,7 @@ import pytest
 
 from seriatim._common.log import Log
 from seriatim.client import Client
-from seriatim.cluster.catch_up import CopyService, catch_up, repair, sources
+from seriatim.cluster.catch_up import CopyService, catch_up, copier, repair, sources
 from seriatim.cluster.catch_up.protocol import CopyFailed
 from seriatim.cluster.catch_up.source import Source
 from seriatim.cluster.certificates import tls_context
@@ -348,3 +348,33 @@ def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(memb
     service._child.kill()
     wait_for(lambda: service.set_status({"state": "new"}) or any("restarted" in event for event in events))
     wait_for(lambda: cluster_status(members.cluster)["members"][0].get("state") == "new")
+
+
+def test_a_member_rejoins_if_no_segment_holds_the_blocks_that_it_needs(
+    members: Members, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(copier, "TIMEOUT_S", 0.5)
+    members.store(2, 20)
+    members.serve(2)
+    reported = []
+    catch_up(members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=reported.append)
+    assert (reported[0], reported[-1]) == (0, 20)
+
+
+def test_a_member_that_restarts_is_awaited_before_a_snapshot_leaves_a_gap(
+    members: Members, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 60.0)
+    members.store(2, BLOCKS)
+    members.store(3, BLOCKS)
+    members.truncate(2, 21, 25)
+    members.serve(2)
+    attempts = []
+
+    def serve_after_two_attempts(index: int) -> None:
+        attempts.append(index)
+        if len(attempts) == 3:
+            members.serve(3)
+
+    catch_up(members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=serve_after_two_attempts)
+    members.assert_recovers()

@@ -127,6 +127,9 @@ def test_a_member_that_was_rolled_back_stops_and_harms_nothing(cluster: Supervis
     assert member.process.wait(BOUND_S) == 1
     assert "it was wiped or restored from a copy" in member.exit_reason()
     assert trade(cluster, 10_000) > 0
+    cluster.leader().kill()
+    with pytest.raises(NodeFailed, match="an earlier run found the journal"):
+        member.start()
 
 
 def seriatim(*arguments: object) -> subprocess.CompletedProcess[str]:
@@ -160,6 +163,10 @@ def test_a_member_starts_only_on_its_own_intact_journal(tmp_path: Path):
         with (third.journal / "wal").open("r+b") as wal:
             wal.write(b"garbage")
         with pytest.raises(NodeFailed, match=r"header is corrupt.*must be replaced"):
+            third.start()
+        assert "delete" not in third.last_log_line()
+        (third.journal / "wal").unlink()
+        with pytest.raises(NodeFailed, match=r"is missing.*must be replaced"):
             third.start()
     finally:
         cluster.close()
