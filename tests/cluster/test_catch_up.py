@@ -121,7 +121,8 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> list[bytes]:
 
 
 @pytest.fixture
-def members(tmp_path: Path, log: list[bytes]) -> Iterator[Members]:
+def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:
+    monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 0.0)  # most tests leave a member down
     with ExitStack() as stack:
         yield Members(tmp_path, log, stack)
 
