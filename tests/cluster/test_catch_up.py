@@ -87,6 +87,10 @@ class Members:
         service.set_status({"id": member, "role": role, "state": "running", **numbers, **status})
         return service
 
+    def wait_served(self) -> None:
+        """Wait until members 2 and 3 respond."""
+        wait_for(lambda: all(member["responds"] for member in cluster_status(members.cluster)["members"][1:]))
+
     def catch_up(self) -> None:
         catch_up(self.cluster, 1, self.config(1), BLOCKS, self.stop)
 
@@ -155,6 +159,7 @@ def test_blocks_come_packed_from_a_follower_and_signed_skips_with_them(members: 
             meta.put_skip(seq, override)
     members.serve(2, "leader")
     members.serve(3)
+    members.wait_served()
     members.catch_up()
     assert not [event for event in events if "cannot copy" in event]
     copied = read_stored(members.own, 21, 1 << 20)[:10]
@@ -172,12 +177,12 @@ def test_another_source_is_used_if_the_follower_is(
     members.store(3, BLOCKS)
     follower = members.serve(2)
     members.serve(3, "leader")
+    members.wait_served()
     if fault == "corrupt":
         corrupt(members, 2, 15)
     elif fault == "truncated":
         members.truncate(2, 21, 30)
     elif fault == "stalled":
-        wait_for(lambda: all(member["responds"] for member in cluster_status(members.cluster)["members"][1:]))
         blocks = Source.blocks
 
         def stall_then_request(source: Source, first_index: int) -> list[bytes]:
