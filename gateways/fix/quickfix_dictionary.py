@@ -1,7 +1,7 @@
 """Conversion of QuickFIX data dictionaries, in which firms define custom fields, to the native core's format.
 
-`src/session/dictionary.rs` describes the format. A field that QuickFIX requires is required here too, except in
-components within groups and in optional components.
+`src/session/dictionary.rs` describes the format. A field that QuickFIX requires is required here too, unless its
+component is optional or is part of a group.
 """
 
 from collections.abc import Iterator

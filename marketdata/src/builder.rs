@@ -186,6 +186,7 @@ impl Builder {
             let order = self.incoming.as_mut().filter(|order| order.order_id == fill.taker.order_id);
             let order = order.ok_or(BookError::Order)?;
             order.leaves = fill.taker.leaves;
+            // A replaced order is still in the public book at its old price. It is removed before it trades.
             if std::mem::take(&mut order.is_shown) {
                 let (instrument, order_id) = (order.instrument, order.order_id);
                 self.publish(instrument, Message::OrderDeleted { order_id })?;

@@ -54,7 +54,7 @@ def test_books_are_not_current_while_a_full_disk_stops_publication(
         with monkeypatch.context() as disk:
             disk.setattr(EventLogWriter, "commit", fail_with_full_disk)
             assert is_current_after(2.5), "publication continues from memory"
-            disk.setattr(EventLogWriter, "wants_commit", True)
+            disk.setattr(EventLogWriter, "wants_commit", True)  # As if the buffer in memory were full too.
             assert not is_current_after(2.5)
         wait_for(lambda: is_current_after(0.01))
 

@@ -80,7 +80,8 @@ impl Consensus {
             }
             MessageType::MsgTimeoutNow if !self.is_eligible() => return Ok(()),
             MessageType::MsgAppend if !block.is_empty() => {
-                // Under load a stopping member's disk would otherwise never be idle.
+                // The block is dropped. If a stopping member kept accepting blocks, its disk would never be idle under
+                // load.
                 if self.is_stopping || self.has_backlog() {
                     return Ok(());
                 }

@@ -18,7 +18,7 @@ use engine::rows::EventRow;
 use messages::{mass_cancel_codec, new_order_codec, new_order_extended_codec};
 
 impl ReportGenerator {
-    /// Writes the report and returns its message type.
+    /// Writes the report and returns its message type, or `HEARTBEAT` if there is nothing to report.
     pub(super) fn rejected(
         &mut self,
         event: &EventRow,
@@ -31,6 +31,7 @@ impl ReportGenerator {
             new_order_codec::SBE_TEMPLATE_ID | new_order_extended_codec::SBE_TEMPLATE_ID => {
                 let Some(order) = rejected_order(event, command) else { return Ok(HEARTBEAT) };
                 let reason = RejectReason::from(event.reason);
+                // Applies only if a live order has this ClOrdID. From schema 6 on, that overrides any other reason.
                 let is_duplicate = reason == RejectReason::DuplicateClOrdId || !predates_schema_6(command);
                 match orders.live_by_cl_ord_id(order.cl_ord_id).filter(|_| is_duplicate) {
                     Some(live) => self.duplicate_reject(event, &Order { id: order.id, ..*live }, instruments)?,
