@@ -235,7 +235,7 @@ def test_without_its_meta_a_journal_is_salvaged_with_that_of_another(crashed: Pa
     ("is_recorded", "size_bytes"), [(True, 32 * PAGE_BYTES), (False, 0), (False, 32 * PAGE_BYTES + 1)]
 )
 def test_the_size_of_the_tail_is_checked(crashed: Path, is_recorded: bool, size_bytes: int):
-    if not is_recorded:  # as an older release leaves it
+    if not is_recorded:  # Clear the tail's size in the meta file, which older releases do not record.
         with Meta(crashed) as meta:
             meta.set_newest_segment(meta.newest_segment)
     (crashed / TAIL_END_NAME).write_bytes(b"")

@@ -353,7 +353,7 @@ def test_a_client_with_rolled_back_events_learns_the_first_one(tmp_path: Path):
             assert sum(header.rows for header in delivered) == to_event - last_seen
         with pytest.raises(LogRewound) as rewound:
             query(5, 3, 1).messages(100)
-        assert rewound.value.seq == 4, "fewer events than it has"
+        assert rewound.value.seq == 4, "the session has fewer events than the client has seen"
 
 
 @pytest.mark.parametrize("is_recorded", [True, False])

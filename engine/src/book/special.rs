@@ -1,4 +1,4 @@
-//! Side records for special orders, which keep plain orders within one cache line. An order is special if it has
+//! Extra records for special orders, which keep plain orders within one cache line. An order is special if it has
 //! attributes or is anything other than a `GoodTillCancel` `Limit` order.
 
 use crate::book::ladder::{book_of, convert_price_key, opposite};

@@ -30,8 +30,8 @@ pub fn assert_snapshots_match_replay(log: &[Vec<u8>]) {
     }
 }
 
-/// Returns a restarted sequencer with two sessions that have traded: one subscribes to the other, which has a closed
-/// number and has logged off.
+/// Returns a restarted sequencer with two sessions that have traded. One subscribes to the other, which has queried a
+/// command number that it never used, and has logged off.
 fn restarted_node() -> TestSequencer {
     let mut node = TestSequencer::new(Fsync);
     let (subscriber, source) = (node.log_on(), node.log_on());
