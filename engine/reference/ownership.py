@@ -21,7 +21,7 @@ def set_tenant(state: EngineState, session: int, tenant: str, *, inherits: bool)
 
     With `inherits`, a new tenant's accounts start at its user's positions.
     """
-    user = state.user(session)
+    user = state.user(session)  # The session's tenant, if it already has one.
     if state.logic_version < 7 or user in state.tenants:
         return user == tenant
     if tenant not in state.tenants and inherits:

@@ -54,8 +54,8 @@ def start_own_driver(stack: ExitStack, config: NodeConfig) -> None:
 
 
 class NodeResources:
-    """An Aeron client with a node's subscriptions and counters, open until `stack` closes. Keep it while the native
-    node lives: the finalizers of its members close them.
+    """An Aeron client with a node's subscriptions and counters, open until `stack` closes. Keep a reference to it while
+    the native node lives, because garbage collection closes the subscriptions and counters.
     """
 
     def __init__(self, stack: ExitStack, config: NodeConfig, journal_id: bytes) -> None:

@@ -29,7 +29,7 @@ fn filled_while_away() -> Firm {
     firm
 }
 
-/// Logs a message as a gateway that writes no receipts does.
+/// Logs a message the way an older gateway did, without a receipt.
 fn log_without_receipt(firm: &mut Firm, kind: &str, fields: &str) {
     let (kind, fields, mut command) = (kind.as_bytes(), fields.as_bytes(), Vec::new());
     encode_message(&OutboundMessage { kind, route: &[], fields, resets_sequence: false }, firm.next_out, &mut command);

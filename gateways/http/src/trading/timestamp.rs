@@ -17,6 +17,7 @@ fn unix_us(text: &str) -> Option<i64> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let places: i8 = if whole.parse::<i64>().ok()? > UNIX_SECONDS_MAX { 3 } else { 6 };
     let truncated = format!("{whole}.{}", fraction.get(..fraction.len().min(places as usize))?);
+    // The digits that were cut off must be valid too.
     Decimal::read(text.as_bytes())?;
     Decimal::read(truncated.as_bytes())?.to_increments(Size { mantissa: 1, exponent: -places })
 }
