@@ -144,7 +144,7 @@ impl Consensus {
         self.raft.store().end()
     }
 
-    /// Returns the end of the log after block `index`, if that is in memory or directly precedes it.
+    /// Returns the end of the log after block `index`, if that block is in memory or is the last one before those.
     pub fn end_at(&self, index: u64) -> Option<LogEnd> {
         self.raft.store().end_at(index)
     }
@@ -246,7 +246,7 @@ impl Consensus {
         self.next_tick_ns =
             (self.next_tick_ns + self.config.tick_ns()).max(self.now.steady_ns + self.config.tick_ns() / 2);
         let is_leader = self.role() == MemberRole::Leader;
-        // When all disks stall, the leader notices first. A successor that then reports the same is no better.
+        // Abort a transfer if the successor has become unhealthy too, as happens when all disks stall.
         if self.raft.raft.lead_transferee.is_some_and(|successor| self.healthy_peers().all(|id| id != successor)) {
             self.raft.raft.abort_leader_transfer();
         }

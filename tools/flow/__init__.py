@@ -125,7 +125,9 @@ def through_the_bus(
     journal: Path | None,
     segment_mib: int,
 ) -> dict[str, Any]:
-    """Start a node, define the instrument, send the commands, stop the node, and return the combined statistics."""
+    """Start a node, define the instrument, send the commands, stop the node, and return the combined statistics.
+    `messages` is the number of input messages from which the commands were made.
+    """
     require_empty(journal)
     ingress = IPC if channel == "ipc" else UDP_INGRESS.format(port=udp_port)
     node_options = ("--segment-mib", str(segment_mib))

@@ -53,8 +53,8 @@ fn aeron_701_the_cluster_recovers_when_one_of_two_stopped_followers_returns() {
     scenario.finish();
 }
 
-/// <https://github.com/aeron-io/aeron/issues/1601>: one stuck follower stalled the whole cluster. This one also falls
-/// out of the leader's memory.
+/// <https://github.com/aeron-io/aeron/issues/1601>: one stuck follower stalled the whole cluster. Here it also falls so
+/// far behind that the leader no longer has its missing blocks in memory.
 #[test]
 fn aeron_1601_a_stuck_follower_does_not_stall_the_others() {
     let mut scenario = Scenario::with(3, 0, |profile| profile.retained_bytes = 4_000);

@@ -129,8 +129,8 @@ pub fn attributes_of(message: &Message, instrument: &Instrument) -> Result<Attri
     })
 }
 
-/// Returns `ExecInst` (18), of which only post-only has an effect. The other accepted values hold for every order: not
-/// held, held, do not increase, do not reduce, and external routing allowed or not.
+/// Returns `ExecInst` (18), of which only post-only has an effect. These values are accepted and ignored: not held,
+/// held, do not increase, do not reduce, and external routing allowed or not.
 fn instructions_of(message: &Message) -> Result<ExecInst, RequestError> {
     let mut instructions = ExecInst(0);
     let Some(values) = message.get(EXEC_INST) else { return Ok(instructions) };
