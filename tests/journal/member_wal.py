@@ -5,13 +5,12 @@ import struct
 from collections.abc import Sequence
 from pathlib import Path
 
-from journal_chain import SEGMENT_BYTES
-
 from seriatim.journal import Block
 from seriatim.journal.format.block import crc32c
 from seriatim.journal.format.layout import NEWEST_FORMAT, WAL_INDEX_NAME, WAL_NAME
 from seriatim.journal.format.packing import stored_value
 from seriatim.journal.member import create_member_journal
+from tests.journal.journal_chain import SEGMENT_BYTES
 
 PAGE_BYTES, HEADER_BYTES, SLOTS = 4096, 64, 1 << 14
 

@@ -180,7 +180,7 @@ def test_a_log_that_ends_before_its_commit_position_is_damaged(folder: Path):
     assert message in journal_info(folder).missing[0]
 
 
-@pytest.mark.parametrize("version", [0, 4])
+@pytest.mark.parametrize("version", [0, 5])
 def test_another_format_is_refused_by_verify_as_by_readers(folder: Path, version: int):
     write_blocks(folder, 3)
     with (
@@ -189,7 +189,7 @@ def test_another_format_is_refused_by_verify_as_by_readers(folder: Path, version
     ):
         transaction.put(b"format", version.to_bytes(4, "little"))
     for open_journal in (verify, journal_info, JournalReader):
-        with pytest.raises(UnknownFormat, match=f"has format {version}; this version of Seriatim reads 1 to 3"):
+        with pytest.raises(UnknownFormat, match=f"has format {version}; this version of Seriatim reads 1 to 4"):
             open_journal(folder)
 
 

@@ -4,8 +4,6 @@ import os
 from pathlib import Path
 
 import pytest
-from journal_chain import chain, fill, indices, killed, open_writer, read_all
-from member_wal import MemberWal
 
 from seriatim.config import NodeConfig
 from seriatim.journal import (
@@ -30,6 +28,8 @@ from seriatim.journal.storage.preallocation import discard
 from seriatim.journal.system.inotify import DirectoryWatch
 from seriatim.sequencer.node import Node
 from seriatim.tools.journal.inspect import journal_info
+from tests.journal.journal_chain import chain, crash_copy, fill, indices, open_writer, read_all
+from tests.journal.member_wal import MemberWal
 
 
 @pytest.fixture
@@ -77,7 +77,7 @@ def test_a_restart_checkpoints_what_is_known_to_be_committed_and_keeps_the_log(
     with open_writer(folder, spares=0):
         wal.write(list(chain(6)), commit=commit)
         wal.publish(1, published or 0)
-        crashed = killed(folder)
+        crashed = crash_copy(folder)
     if published is None:
         (crashed / WAL_INDEX_NAME).unlink()
     before = (crashed / WAL_NAME).read_bytes()
