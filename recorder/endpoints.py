@@ -1,5 +1,6 @@
 """The recorder's resources on a media driver: its counters and its replay service."""
 
+from collections.abc import Callable
 from contextlib import ExitStack
 
 from seriatim._common.log import Log
@@ -54,7 +55,10 @@ class EndpointOpener:
     ConfigError if one is unusable.
     """
 
-    def __init__(self, config: RecorderConfig, cluster_id: bytes, replica: Replica) -> None:
+    def __init__(
+        self, config: RecorderConfig, cluster_id: bytes, replica: Replica, may_be_stale: Callable[[], bool]
+    ) -> None:
+        self._may_be_stale = may_be_stale
         self._config = config
         self._replica = replica
         self._cluster_id = cluster_id
@@ -69,4 +73,5 @@ class EndpointOpener:
     def _serve(self, aeron: Aeron, stack: ExitStack) -> ReplayService:
         lock_channels(stack, FOLLOWERS, self._config.aeron_dir, self._config.serve)
         with self._open_guard.attempt():
-            return stack.enter_context(ReplayService(aeron, self._config, self._cluster_id, self._replica))
+            service = ReplayService(aeron, self._config, self._cluster_id, self._replica, self._may_be_stale)
+            return stack.enter_context(service)

@@ -70,6 +70,11 @@ class LiveNode:
         return self._counters.get("persisted seq")
 
     @property
+    def has_no_leader(self) -> bool:
+        """True if the node is a cluster member that knew no leader at the last poll."""
+        return self._counters.get("leader id") == 0
+
+    @property
     def checked(self) -> HashSample | None:
         """The node's latest state hash sample, as of the last poll. The node writes seq, hash and their XOR in turn, so
         a torn read is detected and returns None.

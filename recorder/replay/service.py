@@ -14,6 +14,7 @@ live orders to anyone who may log on to it. `InstrumentsRequest` returns the ins
 
 import contextlib
 import os
+from collections.abc import Callable
 from functools import partial
 
 from seriatim._common.closeable import Closeable
@@ -68,8 +69,16 @@ class ReplayService(Closeable):
     follower.
     """
 
-    def __init__(self, aeron: Aeron, config: RecorderConfig, cluster_id: bytes, replica: Replica) -> None:
+    def __init__(
+        self,
+        aeron: Aeron,
+        config: RecorderConfig,
+        cluster_id: bytes,
+        replica: Replica,
+        may_be_stale: Callable[[], bool],
+    ) -> None:
         self._replica = replica
+        self._may_be_stale = may_be_stale
         self._session_count = 0
         self._refuses_all = False
         """True if all followers are refused, because the venue has users and the recorder has no key."""
@@ -148,11 +157,13 @@ class ReplayService(Closeable):
 
     def _response(self, request: Query) -> Response:
         if isinstance(request, InstrumentsRequest):
-            return TableSource(self._config.journal, self._replica, self._replica.instruments, Instruments)
+            return TableSource(
+                self._config.journal, self._replica, self._replica.instruments, Instruments, self._may_be_stale
+            )
         name = request.user or ""
         if isinstance(request, NamedSessionsRequest):
             read = partial(self._replica.named_sessions, name)
-            return TableSource(self._config.journal, self._replica, read, NamedSessions)
+            return TableSource(self._config.journal, self._replica, read, NamedSessions, self._may_be_stale)
         credentials = key_of(self._config.users, self._config.key, name)
         is_gateway = credentials is not None and Roles.GATEWAY in credentials[1]
         is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=is_gateway)

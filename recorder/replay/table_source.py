@@ -1,14 +1,19 @@
 """Responds to a query for a table of the recorder's replica: the instruments, or a user's named sessions."""
 
+import time
 from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
 
+from seriatim._common.limits import RECORDER_TURN_S
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.replay.response import Response, in_pieces
 from seriatim.schemas import Message
 from seriatim.sequencer.replica import Replica
+
+STALE_DELAY_S = RECORDER_TURN_S + 0.5
+"""Delay of a table that may be outdated: a client with other recorders asks them, and one without still gets it."""
 
 
 class TableSource(Response):
@@ -16,7 +21,15 @@ class TableSource(Response):
     in the journal at the time of the query, so a client sees an instrument that it has just defined.
     """
 
-    def __init__(self, journal: Path, replica: Replica, read: Callable[[], np.ndarray], head: type[Message]) -> None:
+    def __init__(
+        self,
+        journal: Path,
+        replica: Replica,
+        read: Callable[[], np.ndarray],
+        head: type[Message],
+        may_be_stale: Callable[[], bool],
+    ) -> None:
+        self._may_be_stale, self._stale_response_at = may_be_stale, time.monotonic() + STALE_DELAY_S
         self._journal, self._replica = journal, replica
         self._read, self._head = read, head
         self._end_seq: int | None = None
@@ -31,6 +44,8 @@ class TableSource(Response):
         if self._end_seq is None:
             self._end_seq = journal_end(self._journal)
         if self._is_sent or self._replica.state.seq < self._end_seq:
+            return []
+        if time.monotonic() < self._stale_response_at and self._may_be_stale():
             return []
         self._is_sent = True
         return in_pieces(self._read(), rows_max, self._head)

@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from seriatim._common.limits import NODE_SILENCE_S
+from seriatim._common.limits import NODE_SILENCE_S, RECORDER_TURN_S
 from seriatim._native import ffi, lib
 from seriatim._transport.recorder_connection import (
     LOOK_FOR_S,
@@ -25,8 +25,6 @@ RETRY_PAUSE_S = 0.05
 PAUSE_S = 0.0005
 FINAL = {FollowEnd.DENIED, FollowEnd.NOT_ALLOWED, FollowEnd.UNSUPPORTED_VERSION, FollowEnd.FAILED}
 """A recorder that says so says it again."""
-TURN_MIN_S = 0.75
-"""Time without progress after which the next of several recorders is asked. It doubles with each round."""
 
 _preferred: dict[tuple[str, ...], str] = {}
 """The one of each list of recorders that this process asks first, so that not every query waits for a dead one."""
@@ -101,7 +99,7 @@ class Question:
         count = len(self._config.recorders)
         if count < 2 or self._line is None:
             return
-        if now - self._progress_at > TURN_MIN_S * 2 ** (self._turns_timed_out // count):
+        if now - self._progress_at > RECORDER_TURN_S * 2 ** (self._turns_timed_out // count):
             self._turns_timed_out += 1
             self.lose(f"the one on {self._line.channel} lags" if self.is_asked else self._why)
 
@@ -110,7 +108,10 @@ class Question:
             recorders = self._config.recorders
             channel = _preferred.get(recorders, recorders[0]) if recorders else recorder_channel(self._config)
             if not channel:
-                self._why = "this client has none (ClientConfig.recorder)"
+                setting = (
+                    "`recorder` of each member in the cluster file" if self._config.members else "ClientConfig.recorder"
+                )
+                self._why = f"this client has none ({setting})"
                 raise self.given_up()
             self._progress_at = now
             self._line = self._lines.take() if self._lines is not None else None
