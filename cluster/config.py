@@ -177,7 +177,7 @@ def _exclusive_resources(member: MemberConfig) -> list[str]:
     """Descriptions of what no two members, and no two channels of one member, can share."""
     host, port = member.address
     resources = [f"the address {host}:{port}", f"the journal {os.path.normpath(member.journal)} on {host}"]
-    for channel in member.ingress:
+    for channel in filter(None, (*member.ingress, member.recorder)):
         endpoint = Channel.parse(channel).parameters.get("endpoint", "")
         ingress_host, _, ingress_port = endpoint.rpartition(":")
         if ingress_host not in ("", "0.0.0.0", "[::]"):

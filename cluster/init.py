@@ -39,6 +39,7 @@ def init_cluster(
     hosts: Sequence[str] = (),
     peer_ports: Sequence[int] = (),
     ingress_ports: Sequence[int] = (),
+    recorder_ports: Sequence[int] = (),
     election_timeout_ms: int = 500,
     stall_timeout_ms: int = 1_000,
     segment_bytes: int = SEGMENT_BYTES,
@@ -46,8 +47,9 @@ def init_cluster(
 ) -> Path:
     """Create a cluster with the member ids 1 to `nodes` in `folder`, and return the path of its cluster file.
 
-    `hosts` and both lists of ports have one value per member, or one for all; members that share a host then get
-    consecutive ports. Without `hosts` all members are on loopback, by default on ports that are free now.
+    `hosts` and the lists of ports have one value per member, or one for all; members that share a host then get
+    consecutive ports. Without `hosts` all members are on loopback, by default on ports that are free now. Only with
+    `recorder_ports` does the file name recorders, which clients then wait for.
 
     Raises ConfigError if a value is invalid or a file exists. Nothing is left behind after any error.
     """
@@ -58,10 +60,11 @@ def init_cluster(
     if existing := [folder / name for name in names if os.path.lexists(folder / name)]:
         raise ConfigError(f"{existing[0]} already exists, and is never overwritten; choose a new directory")
     member_hosts = _per_member(hosts or [LOOPBACK], nodes, "hosts")
-    free_ports = [] if hosts else _free_ports(2 * nodes, {*peer_ports, *ingress_ports})
+    free_ports = [] if hosts else _free_ports(2 * nodes, {*peer_ports, *ingress_ports, *recorder_ports})
     peers = _addresses(member_hosts, peer_ports or free_ports[:nodes] or [PEER_PORT], "peer ports")
     ingresses = _addresses(member_hosts, ingress_ports or free_ports[nodes:] or [INGRESS_PORT], "ingress ports")
-    text = _cluster_text(peers, ingresses, election_timeout_ms, stall_timeout_ms)
+    recorders = _addresses(member_hosts, recorder_ports, "recorder ports") if recorder_ports else []
+    text = _cluster_text(peers, ingresses, recorders, election_timeout_ms, stall_timeout_ms)
     with contextlib.ExitStack() as undo:
         for missing in reversed([path for path in (folder, *folder.parents) if not path.exists()]):
             missing.mkdir()
@@ -109,7 +112,9 @@ def _free_ports(count: int, taken: set[int]) -> list[int]:
     raise ConfigError(f"there are no free ports on {LOOPBACK}; name the hosts and ports")
 
 
-def _cluster_text(peers: list[str], ingresses: list[str], election_timeout_ms: int, stall_timeout_ms: int) -> str:
+def _cluster_text(
+    peers: list[str], ingresses: list[str], recorders: list[str], election_timeout_ms: int, stall_timeout_ms: int
+) -> str:
     cluster_id = secrets.token_hex(CLUSTER_ID_BYTES)
     lines = [
         "# A Seriatim cluster. All members use the same file; paths start at its directory.",
@@ -127,6 +132,8 @@ def _cluster_text(peers: list[str], ingresses: list[str], election_timeout_ms: i
             "certificate": f"member-{member_id}/certificate.pem",
             "key": f"member-{member_id}/key.pem",
         }
+        if recorders:
+            settings["recorder"] = f"aeron:udp?endpoint={recorders[member_id - 1]}"
         if shares_a_host or peer.startswith("127."):
             settings["aeron-dir"] = f"cluster-{cluster_id[:8]}-{member_id}"
         lines += ["", f"[member.{member_id}]", *(f"{key} = {json.dumps(value)}" for key, value in settings.items())]

@@ -134,7 +134,7 @@ class LogBuilder(ABC):
             self._reader = self._stack.enter_context(JournalReader(config.journal))
             self._reader.check_complete()
             cluster_id = self._reader.meta.cluster_id
-            self._is_beside_member = len(self._reader.meta.membership) > 1
+            self._is_beside_member = self._reader.meta.is_member
             self._writer = self._stack.enter_context(
                 EventLogWriter(
                     config.log,

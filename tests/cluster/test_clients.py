@@ -1,0 +1,227 @@
+"""Clients, gateways and recorders of a cluster of real processes, while its leader fails."""
+
+import json
+import subprocess
+import sys
+import time
+from collections import Counter
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
+from threading import Event
+
+import pytest
+
+from seriatim._common.limits import NODE_SILENCE_S
+from seriatim.client import Client, Link, administer
+from seriatim.client._instruments import instruments
+from seriatim.cluster.clients import client_config
+from seriatim.cluster.config import load_cluster
+from seriatim.config import ClientConfig
+from seriatim.engine import EventKind
+from seriatim.errors import NoAnswer
+from seriatim.metrics.counters import counts
+from seriatim.recorder.event_log import EventLog
+from seriatim.schemas import Side
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.tools.supervisor.driver import external_driver
+from seriatim.tools.supervisor.process import READY_TIMEOUT_S
+from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from tests.bus.bus_help import free_udp_port, instrument, order, wait_for
+from tests.cluster.cluster_help import BOUND_S, followers, new_cluster, wait_executed
+from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, LinkTrader, Trader
+from tests.gateways.http_venue import write_http_config
+
+FAILOVER_BOUND_S = 20.0
+"""Far above a failover on an idle machine, for the sake of a loaded one."""
+
+
+@dataclass
+class ClusterVenue:
+    """A cluster with a recorder beside each member, and both gateways on the clients' media driver."""
+
+    cluster: SupervisedCluster
+    config: ClientConfig
+    recorders: list[RecorderProcess]
+    fix_port: int
+    http_port: int
+
+    def accepted(self, member: SupervisedMember) -> Counter[int]:
+        """The quantities of the accepted orders in the event log beside a member."""
+        with EventLog(self.cluster.file.with_name(f"log-{member.id}")) as log:
+            batches = (events.rows for events in log.range(1, log.next_seq - 1))
+            return Counter(int(q) for rows in batches for q in rows["quantity"][rows["kind"] == EventKind.ACCEPTED])
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterVenue]:
+    folder = tmp_path_factory.mktemp("clients")
+    with ExitStack() as stack:
+        aeron_dir = stack.enter_context(external_driver(liveness_s=NODE_SILENCE_S))
+        cluster = stack.enter_context(new_cluster(folder, recorder_ports=[free_udp_port() for _ in range(3)]))
+        config = client_config(load_cluster(cluster.file), aeron_dir=aeron_dir, key=cluster.key, timeout_s=BOUND_S)
+        key = "--key-file", str(cluster.key_file)
+        recorders = []
+        for member, channel in zip(cluster.members, config.recorders, strict=True):
+            log, options = cluster.file.with_name(f"log-{member.id}"), (*key, "--serve", channel)
+            recorders.append(RecorderProcess(member.journal, log, aeron_dir=member.aeron_dir, options=options))
+        with Client(config) as operator:
+            administer(operator, instrument())
+        http_file = write_http_config(
+            folder, '[venue]\ncluster = "cluster/cluster.toml"\nkey-file = "cluster/operator.key"'
+        )
+        fix = GatewayProcess(aeron_dir, "--cluster", str(cluster.file), *key)
+        http = GatewayProcess(aeron_dir, "--config", str(http_file), protocol="http")
+        for process in (*recorders, fix, http):
+            stack.callback(process.close)
+            process.spawn()
+        assert all(process.wait_ready(READY_TIMEOUT_S) for process in (*recorders, fix, http))
+        yield ClusterVenue(cluster, config, recorders, fix.port, http.port)
+
+
+@pytest.fixture
+def venue(running: ClusterVenue) -> Iterator[ClusterVenue]:
+    """The shared venue, all of whose processes run before and after the test."""
+    yield running
+    for member in running.cluster.members:
+        if member.is_running:
+            member.resume()
+    running.cluster.start()
+    assert [recorder.exit_reason() for recorder in running.recorders if not recorder.is_running] == []
+
+
+@pytest.mark.parametrize("fault", ["kill", "pause", "stop", "kill", "kill", "kill", "stop"])
+def test_every_order_is_accepted_once_although_the_leader_fails(venue: ClusterVenue, fault: str):
+    traders: dict[str, Trader] = {
+        "client": ClientTrader(venue.config),
+        "link": LinkTrader(venue.config),
+        "polled link": LinkTrader(venue.config, polls_first=True),
+        "fix": FixTrader(venue.fix_port, f"D{time.monotonic_ns()}"),
+        "http": HttpTrader(venue.http_port),
+    }
+    stopped, aborted = Event(), Event()
+    with ThreadPoolExecutor(len(traders)) as pool:
+        runs = [pool.submit(trader.run, stopped, aborted) for trader in traders.values()]
+
+        def await_new_orders() -> None:
+            for run, (name, trader) in zip(runs, traders.items(), strict=True):
+                sent, deadline = len(trader.sent), time.monotonic() + BOUND_S
+                while trader.accepted.total() <= sent:
+                    assert not run.done(), run.result()
+                    assert time.monotonic() < deadline, f"{name} has no response"
+                    time.sleep(0.01)
+
+        try:
+            await_new_orders()
+            leader = venue.cluster.leader()
+            term = leader.counters()["term"]
+            getattr(leader, fault)()
+            successor = venue.cluster.leader(after_term=term)
+            await_new_orders()
+            stopped.set()
+            wait(runs, FAILOVER_BOUND_S)
+        finally:
+            aborted.set()
+    assert [run.exception() for run in runs if run.exception()] == []
+    gaps_s = {name: round(trader.longest_gap_s, 2) for name, trader in traders.items()}
+    print(fault, gaps_s)
+    assert max(gaps_s.values()) < FAILOVER_BOUND_S
+    for name, trader in traders.items():
+        sent_once = Counter(trader.sent)
+        assert (list(sent_once - trader.accepted), list(trader.accepted - sent_once)) == ([], []), name
+    sent = {quantity for trader in traders.values() for quantity in trader.sent}
+    wait_for(lambda: sent <= venue.accepted(successor).keys(), BOUND_S)
+    recorded = venue.accepted(successor)
+    assert [quantity for quantity in sent if recorded[quantity] != 1] == []
+
+
+def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(venue: ClusterVenue):
+    venue.cluster.leader().kill()
+    with Link(venue.config) as link, Client(venue.config) as client:
+        for session in (link.session(), client):
+            assert session.call(order(1, quantity=10**6))["kind"].tolist() == [EventKind.ACCEPTED]
+
+
+def test_a_client_that_knows_one_member_retries_until_it_leads_or_says_what_to_do(venue: ClusterVenue):
+    def config_of(member: SupervisedMember, timeout_s: float) -> ClientConfig:
+        return replace(venue.config, members=(), ingress=member.ingress[0], timeout_s=timeout_s)
+
+    follower, leader = followers(venue.cluster)[0], venue.cluster.leader()
+    wait_for(lambda: follower.counters().get("leader id") == leader.id, BOUND_S)
+    started_at = time.monotonic()
+    with pytest.raises(NoAnswer, match=rf"follows member {leader.id}\. Name all members: --cluster FILE"):
+        Client(config_of(follower, 2.0)).connect()
+    assert time.monotonic() - started_at >= 2.0
+
+    with ThreadPoolExecutor(2) as pool:
+        clients = {member: Client(config_of(member, 8.0)) for member in followers(venue.cluster)}
+        logons = {member: pool.submit(client.connect) for member, client in clients.items()}
+        leader.stop()
+        successor = venue.cluster.leader()
+        logons[successor].result(BOUND_S)
+        clients[successor].close()
+
+
+@pytest.mark.parametrize("absent", ["recorder", "member"])
+def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVenue, absent: str):
+    """The member's recorder stays reachable on a driver of its own if only the member is gone."""
+    member = followers(venue.cluster)[0]
+    channel = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}"
+    options = "--key-file", str(venue.cluster.key_file), "--serve", channel, "--snapshot-every", "0"
+    log = venue.cluster.file.with_name(f"extra-{absent}")
+    number = 2 + (absent == "member")
+    with ExitStack() as stack:
+        if absent == "member":
+            stack.enter_context(RecorderProcess(member.journal, log, aeron_dir=venue.config.aeron_dir, options=options))
+            member.stop()
+        leaders_recorder = venue.config.recorders[venue.cluster.leader().id - 1]
+        with Client(venue.config) as seller:
+            administer(seller, instrument(number))
+            seller.call(order(1, Side.SELL, instrument=number))
+            session, last_event = seller.session, seller.last_event
+        with Client(venue.config) as buyer:
+            buyer.call(order(1, Side.BUY, instrument=number))
+        config = replace(venue.config, recorders=(channel, leaders_recorder))
+        with Client(config, session=session, last_event=last_event) as seller:
+            assert next(seller.events())["kind"].tolist() == [EventKind.FILLED]
+        # Another list, for which this process has no preferred recorder yet.
+        config = replace(config, recorders=(channel, f"{leaders_recorder}|alias=tables"))
+        assert number in instruments(config)["id"]
+
+
+def test_all_recorders_have_the_same_events_and_agree_with_their_members_hash(venue: ClusterVenue):
+    with Client(venue.config) as client:
+        seq = int(client.call(order(1, quantity=10**7))["seq"][0])
+    for member in venue.cluster.members:
+        wait_executed(member, seq)
+        wait_for(lambda member=member: 10**7 in venue.accepted(member), BOUND_S)
+    first, *others = (venue.accepted(member) for member in venue.cluster.members)
+    assert others == [first, first]
+    for member in venue.cluster.members:
+        wait_for(lambda member=member: hashes_agreed(member), BOUND_S)
+
+
+def hashes_agreed(member: SupervisedMember) -> int:
+    return sum(count.value for count in counts(member.aeron_dir) if count.name.endswith("hashes agreed"))
+
+
+def test_admin_finds_the_leader_and_resolves_a_symbol(venue: ClusterVenue):
+    cluster = venue.cluster
+    options = "--cluster", str(cluster.file), "--key-file", str(cluster.key_file), "--aeron-dir", venue.config.aeron_dir
+    command = [
+        sys.executable,
+        "-m",
+        "seriatim",
+        "admin",
+        "halt",
+        "OAK",
+        "--resume",
+        *options,
+        "--timeout",
+        "60",
+        "--json",
+    ]
+    result = subprocess.run(command, capture_output=True, text=True, timeout=2 * BOUND_S, check=False)
+    assert result.returncode == 0, result.stderr
+    assert json.loads(result.stdout)["done"]

@@ -1,0 +1,73 @@
+"""Recorders and publishers on a member's journal that ends before their log, as after a power cut."""
+
+import os
+import shutil
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from seriatim.config import RecorderConfig
+from seriatim.errors import RecorderFailed
+from seriatim.journal import JournalWriter
+from seriatim.journal.member import read_stored
+from seriatim.marketdata import Publisher, PublisherConfig
+from seriatim.recorder import Recorder
+from seriatim.schemas import SCHEMA
+from seriatim.schemas.dynamic import bundled_ir
+from tests.bus.bus_help import flow, instrument, order, send_all
+from tests.cluster.cluster_help import client_of, followers, new_cluster, wait_executed
+
+
+@pytest.fixture(scope="module")
+def journals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, Path]]:
+    """A follower's journal before and after some trading and a change of leader, which adds an empty block."""
+    folder = tmp_path_factory.mktemp("recorders")
+    with new_cluster(folder) as cluster:
+        member = followers(cluster)[0]
+        with client_of(cluster, cluster.leader()) as client:
+            wait_executed(member, int(client.call(instrument())["seq"][0]))
+        member.stop()
+        shutil.copytree(member.journal, folder / "earlier")
+        member.start()
+        with client_of(cluster, cluster.leader()) as client:
+            send_all(client, flow(1, 2_000))
+        cluster.leader().stop()
+        with client_of(cluster, cluster.leader()) as client:
+            seq = int(client.call(order(1))["seq"][0])
+        cluster.start()
+        wait_executed(member, seq)
+        cluster.stop()
+        yield folder / "earlier", member.journal
+
+
+@pytest.mark.parametrize("kind", [Recorder, Publisher])
+def test_a_log_that_is_ahead_of_the_journal_waits_for_it_and_keeps_its_records(
+    journals: tuple[Path, Path], kind: type[Recorder | Publisher], tmp_path: Path
+):
+    earlier, later = journals
+    behind, log = Path(shutil.copytree(earlier, tmp_path / "behind")), tmp_path / "log"
+
+    def service(journal: Path, stopped: Callable[[], bool] | None = None) -> Recorder | Publisher:
+        settings = {"journal": journal, "log": log, "aeron_dir": str(tmp_path / "no-driver"), "segment_bytes": 1 << 20}
+        config = RecorderConfig(**settings) if kind is Recorder else PublisherConfig(**settings)
+        return kind(config, stopped=stopped)
+
+    with service(later) as builder:
+        builder.catch_up()
+        state = builder.state
+    assert state.seq > 2_000
+
+    with pytest.raises(RecorderFailed, match="was ahead of the journal"), service(behind, lambda: True):
+        pass
+
+    with JournalWriter(behind, randomness=os.urandom, schema_ir=bundled_ir(), schema_version=SCHEMA.version) as writer:
+
+        def copy_a_block() -> bool:
+            writer.append_stored(read_stored(later, writer.position.index + 1, 1))
+            return False
+
+        with service(behind, copy_a_block) as builder:
+            assert (builder.state.seq, builder.state.state_hash) == (state.seq, state.state_hash)
+            assert builder.recorded == 0
+    assert not list(log.glob("set-aside*"))
