@@ -6,13 +6,13 @@ from pathlib import Path
 
 import numpy as np
 
-from seriatim._common.limits import RECORDER_TURN_S
+from seriatim._common.limits import RECORDER_LAG_S
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.replay.response import Response, in_pieces
 from seriatim.schemas import Message
 from seriatim.sequencer.replica import Replica
 
-STALE_DELAY_S = RECORDER_TURN_S + 0.5
+STALE_DELAY_S = RECORDER_LAG_S + 1.0
 """Delay of a table that may be outdated: a client with other recorders asks them, and one without still gets it."""
 
 

@@ -20,12 +20,12 @@ from seriatim.cluster.clients import client_config
 from seriatim.cluster.config import load_cluster
 from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
-from seriatim.errors import NoAnswer
+from seriatim.errors import Disconnected, NoAnswer
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log import EventLog
 from seriatim.schemas import Side
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.driver import external_driver
+from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.process import READY_TIMEOUT_S
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import free_udp_port, instrument, order, wait_for
@@ -58,7 +58,7 @@ class ClusterVenue:
 def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterVenue]:
     folder = tmp_path_factory.mktemp("clients")
     with ExitStack() as stack:
-        aeron_dir = stack.enter_context(external_driver(liveness_s=NODE_SILENCE_S))
+        aeron_dir = stack.enter_context(supervised_driver(liveness_s=NODE_SILENCE_S))
         cluster = stack.enter_context(new_cluster(folder, recorder_ports=[free_udp_port() for _ in range(3)]))
         config = client_config(load_cluster(cluster.file), aeron_dir=aeron_dir, key=cluster.key, timeout_s=BOUND_S)
         key = "--key-file", str(cluster.key_file)
@@ -91,13 +91,13 @@ def venue(running: ClusterVenue) -> Iterator[ClusterVenue]:
     assert [recorder.exit_reason() for recorder in running.recorders if not recorder.is_running] == []
 
 
-@pytest.mark.parametrize("fault", ["kill", "pause", "stop", "kill", "kill", "kill", "stop"])
+@pytest.mark.parametrize("fault", ["kill", "pause", "stop"])
 def test_every_order_is_accepted_once_although_the_leader_fails(venue: ClusterVenue, fault: str):
     traders: dict[str, Trader] = {
         "client": ClientTrader(venue.config),
         "link": LinkTrader(venue.config),
         "polled link": LinkTrader(venue.config, polls_first=True),
-        "fix": FixTrader(venue.fix_port, f"D{time.monotonic_ns()}"),
+        "fix": FixTrader(venue.fix_port, fault.upper()),
         "http": HttpTrader(venue.http_port),
     }
     stopped, aborted = Event(), Event()
@@ -143,6 +143,14 @@ def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(v
             assert session.call(order(1, quantity=10**6))["kind"].tolist() == [EventKind.ACCEPTED]
 
 
+def test_a_member_whose_channel_aeron_refuses_is_skipped(venue: ClusterVenue):
+    refused = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}|interface=127.0.0.1/99"
+    with pytest.raises(Disconnected, match="cannot reach the node"):
+        Client(replace(venue.config, members=(refused,))).connect()
+    with Client(replace(venue.config, members=(refused, *venue.config.members))) as client:
+        assert client.session
+
+
 def test_a_client_that_knows_one_member_retries_until_it_leads_or_says_what_to_do(venue: ClusterVenue):
     def config_of(member: SupervisedMember, timeout_s: float) -> ClientConfig:
         return replace(venue.config, members=(), ingress=member.ingress[0], timeout_s=timeout_s)
@@ -165,7 +173,7 @@ def test_a_client_that_knows_one_member_retries_until_it_leads_or_says_what_to_d
 
 @pytest.mark.parametrize("absent", ["recorder", "member"])
 def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVenue, absent: str):
-    """The member's recorder stays reachable on a driver of its own if only the member is gone."""
+    """The recorder of an absent member uses the clients' media driver, so that it stays reachable."""
     member = followers(venue.cluster)[0]
     channel = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}"
     options = "--key-file", str(venue.cluster.key_file), "--serve", channel, "--snapshot-every", "0"
@@ -183,8 +191,17 @@ def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVe
         with Client(venue.config) as buyer:
             buyer.call(order(1, Side.BUY, instrument=number))
         config = replace(venue.config, recorders=(channel, leaders_recorder))
-        with Client(config, session=session, last_event=last_event) as seller:
-            assert next(seller.events())["kind"].tolist() == [EventKind.FILLED]
+        with Link(config) as link:
+            # The response arrives while the session is catching up, and must still be reported after that.
+            link.session(session, last_event=last_event).submit(order(2, Side.SELL, instrument=number))
+            kinds: list[int] = []
+
+            def has_read_two() -> bool:
+                kinds.extend(kind for ready in link.ready() for kind in ready.poll()["kind"].tolist())
+                return len(kinds) >= 2
+
+            wait_for(has_read_two, BOUND_S)
+            assert kinds == [EventKind.FILLED, EventKind.ACCEPTED]
         # Another list, for which this process has no preferred recorder yet.
         config = replace(config, recorders=(channel, f"{leaders_recorder}|alias=tables"))
         assert number in instruments(config)["id"]

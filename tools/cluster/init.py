@@ -41,6 +41,13 @@ from seriatim.tools.output import emit
     show_default=f"{INGRESS_PORT} with --hosts",
     help="UDP port on which each member receives commands, or one port as above.",
 )
+@click.option(
+    "--recorder-ports",
+    type=IntegerList(1, PORT_MAX),
+    metavar="PORT,...",
+    show_default="no recorders",
+    help="UDP port on which the recorder beside each member serves clients, or one port as above. Gateways need them.",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
 def init_command(
     folder: Path,
@@ -49,6 +56,7 @@ def init_command(
     hosts: str | None,
     peer_ports: list[int] | None,
     ingress_ports: list[int] | None,
+    recorder_ports: list[int] | None,
     as_json: bool,
 ) -> None:
     """Create a cluster in directory DIR: cluster.toml, a logon key, and a certificate and empty journal per member.
@@ -64,7 +72,14 @@ def init_command(
     """
     host_list = [] if hosts is None else [host.strip() for host in hosts.split(",")]
     nodes = nodes or (len(host_list) if len(host_list) > 1 else CLUSTER_SIZES[0])
-    file = init_cluster(folder, nodes, hosts=host_list, peer_ports=peer_ports or (), ingress_ports=ingress_ports or ())
+    file = init_cluster(
+        folder,
+        nodes,
+        hosts=host_list,
+        peer_ports=peer_ports or (),
+        ingress_ports=ingress_ports or (),
+        recorder_ports=recorder_ports or (),
+    )
     cluster, key_file = load_cluster(file), file.with_name(OPERATOR_KEY_FILE)
     if as_json:
         members = [{"id": member.id, "peer": member.peer, "ingress": member.ingress} for member in cluster.members]

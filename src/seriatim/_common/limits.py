@@ -50,8 +50,10 @@ MEMBER_SILENCE_S = 1.5
 default election timeout its successor is elected by then.
 """
 
-RECORDER_TURN_S = 0.75
-"""Time without progress after which a client asks the next of several recorders. It doubles with each round."""
+RECORDER_LAG_S = 2.0
+"""Time without a response after which a client asks the next of several recorders. A connection costs both drivers
+24 MiB of log buffers, so a shorter time would make a loaded machine slower still.
+"""
 
 CLIENT_TIMEOUT_S = 10.0
 """Default response timeout: long enough to notice that the node was killed, and to log on to its successor."""

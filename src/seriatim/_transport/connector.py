@@ -7,7 +7,7 @@ from collections import Counter
 from seriatim._common.limits import MEMBER_SILENCE_S, NODE_SILENCE_S
 from seriatim._transport.connection import Connection, NotLeader
 from seriatim.config import ClientConfig
-from seriatim.errors import NoAnswer
+from seriatim.errors import Disconnected, NoAnswer, SeriatimError
 
 ATTEMPTS_S = 0.5, 0.5, 1.0, 2.0
 """Time that one of several members has to respond. It grows with each timeout, so that a slow one is reached too."""
@@ -36,7 +36,7 @@ class Connector:
     def connect(self, deadline: float = math.inf) -> Connection:
         """Return a connection, within `timeout_s` and before `deadline`. Raises what a Connection raises."""
         deadline = min(deadline, time.monotonic() + self._config.timeout_s)
-        failures: dict[str, NoAnswer] = {}
+        failures: dict[str, SeriatimError] = {}
         pause_s, is_redirected = PAUSE_MIN_S, False
         while True:
             channel = self._channels[self._next]
@@ -57,6 +57,11 @@ class Connector:
                 self._timeouts[channel] += 1
                 if time.monotonic() < deadline or channel not in failures:  # the deadline may have cut it short
                     failures[channel] = error
+            except Disconnected as error:  # no driver, or one member's host name does not resolve
+                if len(self._channels) == 1 or time.monotonic() >= deadline:
+                    raise
+                failures[channel] = error
+                time.sleep(PAUSE_MIN_S)
             if time.monotonic() >= deadline:
                 raise self._no_leader(failures)
 
@@ -73,7 +78,7 @@ class Connector:
             self._next = leader - 1
         return is_listed
 
-    def _no_leader(self, failures: dict[str, NoAnswer]) -> NoAnswer:
+    def _no_leader(self, failures: dict[str, SeriatimError]) -> NoAnswer:
         if len(self._channels) > 1:
             advice = "A majority of the members must run; see `seriatim cluster status`"
         else:

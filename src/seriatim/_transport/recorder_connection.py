@@ -49,6 +49,8 @@ class RecorderLine:
         self._assembler = FragmentAssembler(self._take)
         self._aeron: Aeron | None = None
         self._streams: Streams | None = None
+        self.is_reached = False
+        """True once a recorder has subscribed to the requests."""
         self._nonce = b""
         self._sender: int | None = None
 
@@ -84,6 +86,7 @@ class RecorderLine:
         self._subscription, publication = streams.subscription, streams.publication
         while not publication.is_connected:
             yield no_recorder
+        self.is_reached = True
         connect = streams.connect(PROTOCOL_VERSION)
         ask_at = 0.0
         while not self._nonce:

@@ -6,15 +6,10 @@ from typing import Any
 
 import numpy as np
 
-from seriatim._common.limits import NODE_SILENCE_S, RECORDER_TURN_S
+from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._native import ffi, lib
-from seriatim._transport.recorder_connection import (
-    LOOK_FOR_S,
-    MakeRequest,
-    RecorderLine,
-    RecorderLines,
-    recorder_channel,
-)
+from seriatim._transport.recorder_choice import RecorderChoice
+from seriatim._transport.recorder_connection import LOOK_FOR_S, MakeRequest, RecorderLine, RecorderLines
 from seriatim.aeron import AeronError
 from seriatim.auth._follow_proof import Request
 from seriatim.config import ClientConfig
@@ -25,9 +20,6 @@ RETRY_PAUSE_S = 0.05
 PAUSE_S = 0.0005
 FINAL = {FollowEnd.DENIED, FollowEnd.NOT_ALLOWED, FollowEnd.UNSUPPORTED_VERSION, FollowEnd.FAILED}
 """A recorder that says so says it again."""
-
-_preferred: dict[tuple[str, ...], str] = {}
-"""The one of each list of recorders that this process asks first, so that not every query waits for a dead one."""
 
 
 class Question:
@@ -53,8 +45,8 @@ class Question:
         self._line: RecorderLine | None = None
         self._steps: Iterator[str] | None = None
         self._why = "none was looked for yet"
-        self._step_at = self._heard_at = self._progress_at = 0.0
-        self._turns_timed_out = 0
+        self._step_at = self._heard_at = 0.0
+        self._choice = RecorderChoice(config)
         self.begin()
 
     def begin(self) -> None:
@@ -66,7 +58,7 @@ class Question:
     def ask_by(self, config: ClientConfig) -> None:
         """Goes on another way, if it is another one."""
         if config is not self._config:
-            self._config = config
+            self._config, self._choice = config, RecorderChoice(config)
             self.lose("it was asked another way")
 
     @property
@@ -87,7 +79,8 @@ class Question:
                 self._heard_at = now
             elif now - self._heard_at > NODE_SILENCE_S or not self._line.is_connected:
                 self.lose("it is gone")
-            self._move_on_if_stalled(now)
+            if self._line is not None and self._choice.is_overdue(now, is_reached=self._line.is_reached):
+                self.lose(f"the one on {self._line.channel} lags" if self.is_asked else self._why)
         except (AeronError, Disconnected) as error:
             self.lose(str(error))
         if now > self._give_up_at and not self.is_asked:
@@ -95,25 +88,15 @@ class Question:
         answers, self._answers = self._answers, []
         return answers
 
-    def _move_on_if_stalled(self, now: float) -> None:
-        count = len(self._config.recorders)
-        if count < 2 or self._line is None:
-            return
-        if now - self._progress_at > RECORDER_TURN_S * 2 ** (self._turns_timed_out // count):
-            self._turns_timed_out += 1
-            self.lose(f"the one on {self._line.channel} lags" if self.is_asked else self._why)
-
     def _connect(self, now: float) -> None:
         if self._steps is None:
-            recorders = self._config.recorders
-            channel = _preferred.get(recorders, recorders[0]) if recorders else recorder_channel(self._config)
+            channel = self._choice.channel
             if not channel:
                 setting = (
                     "`recorder` of each member in the cluster file" if self._config.members else "ClientConfig.recorder"
                 )
                 self._why = f"this client has none ({setting})"
                 raise self.given_up()
-            self._progress_at = now
             self._line = self._lines.take() if self._lines is not None else None
             if self._line is not None:
                 self._line.on_message = self._take
@@ -122,7 +105,7 @@ class Question:
             self._steps = self._line.connecting(self._config.key, self._request)
         waits_for = next(self._steps, None)
         if waits_for is None:
-            self._steps, self._heard_at, self._progress_at = None, now, now
+            self._steps, self._heard_at = None, now
             self._give_up_at = max(self._give_up_at, self._begun_at + self._patience_s)
         else:
             self._why = waits_for
@@ -138,7 +121,7 @@ class Question:
         self._give_up_at = time.monotonic() + self._patience_s  # it is there, and perhaps behind
         if isinstance(message, FollowPosition):
             return
-        self._progress_at = time.monotonic()
+        self._choice.on_response(self._line.channel)
         behind = data[message.encoded_length :]
         if isinstance(message, FollowEnded):
             is_complete = message.reason is FollowEnd.COMPLETE
@@ -157,9 +140,8 @@ class Question:
 
     def lose(self, why: str) -> None:
         """Nothing more comes over this line: the next step begins anew, in a moment."""
-        recorders = self._config.recorders
-        if self._line is not None and self._line.channel in recorders:
-            _preferred[recorders] = recorders[(recorders.index(self._line.channel) + 1) % len(recorders)]
+        if self._line is not None:
+            self._choice.on_failure(self._line.channel)
         self.close()
         self._why = why
         self._step_at = time.monotonic() + RETRY_PAUSE_S

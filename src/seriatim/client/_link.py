@@ -403,6 +403,8 @@ class LinkSession(Client):
         self._guard = link.turn
         self._line = Line(link)
         self._place_in_link = 0
+        self._has_caught_up = False
+        """Its missed events are over, and the inbox is unread: the native link reported that once, during them."""
         self._failure: SeriatimError | None = None
         """Why it could not log on again, until the program was told."""
 
@@ -430,8 +432,9 @@ class LinkSession(Client):
 
     @property
     def keeps_some(self) -> bool:
-        """Whether a poll would give something that the native link does not have."""
-        return self._native is not None and (self._missed is not None or len(self._kept) > 0 or len(self._ahead) > 0)
+        """Whether a poll may give something that the native link will not report."""
+        is_behind = self._missed is not None or self._has_caught_up
+        return self._native is not None and (is_behind or len(self._kept) > 0 or len(self._ahead) > 0)
 
     @property
     def waits_for_missed(self) -> bool:
@@ -471,7 +474,13 @@ class LinkSession(Client):
             turns.found_nobody()
         if self._missed is not missed:
             turns.leave(self)
+            self._has_caught_up = True
+            self._link.used(self)
         return events
+
+    def _take(self, limit: int) -> np.ndarray:
+        self._has_caught_up = False
+        return super()._take(limit)
 
     def _make_buffers(self) -> Buffers:
         return self._link.buffers

@@ -1,0 +1,46 @@
+"""Chooses which of a client's recorders a query goes to."""
+
+from seriatim._common.limits import RECORDER_LAG_S
+from seriatim._transport.recorder_connection import recorder_channel
+from seriatim.config import ClientConfig
+
+CONNECT_S = 0.5
+"""Time after which a recorder that has not accepted the request stream counts as gone."""
+STEP_MAX_S = 0.05
+"""The most that one poll adds to a wait: a connection advances only when it is polled."""
+
+_preferred: dict[tuple[str, ...], str] = {}
+"""By list of recorders: the one that last responded to this process, so that not every query waits for a dead one."""
+
+
+class RecorderChoice:
+    """Tries the recorders in turn. Its timeouts double with each round, so that slow ones respond at last."""
+
+    def __init__(self, config: ClientConfig) -> None:
+        self._channels = config.recorders or (recorder_channel(config),)
+        self.channel = _preferred.get(self._channels, self._channels[0])
+        """The recorder to ask; empty if the client has none."""
+        self._timeouts = 0
+        self._waited_s = self._polled_at = 0.0
+
+    def is_overdue(self, now: float, *, is_reached: bool) -> bool:
+        """Call at each poll. Returns True if another recorder should be asked."""
+        self._waited_s += min(now - self._polled_at, STEP_MAX_S)
+        self._polled_at = now
+        count = len(self._channels)
+        timeout_s = (RECORDER_LAG_S if is_reached else CONNECT_S) * 2 ** (self._timeouts // count)
+        is_overdue = count > 1 and self._waited_s > timeout_s
+        self._timeouts += is_overdue
+        return is_overdue
+
+    def on_response(self, channel: str) -> None:
+        """The recorder on `channel` has sent a part of the response."""
+        self._waited_s = 0.0
+        if len(self._channels) > 1:
+            _preferred[self._channels] = channel
+
+    def on_failure(self, channel: str) -> None:
+        """The connection to the recorder on `channel` was lost or given up."""
+        self._waited_s = 0.0
+        if channel in self._channels:
+            self.channel = self._channels[(self._channels.index(channel) + 1) % len(self._channels)]

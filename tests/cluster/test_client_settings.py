@@ -1,0 +1,55 @@
+"""The settings by which clients and gateways name a cluster."""
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from seriatim.cluster.clients import client_config
+from seriatim.cluster.config import load_cluster
+from seriatim.cluster.init import init_cluster
+from seriatim.config import ClientConfig
+from seriatim.errors import ConfigError
+from seriatim.gateways.grpc.settings import GrpcConfig
+from seriatim.gateways.settings import read_venue
+from tests.cluster.cluster_help import WAL_BYTES
+
+MEMBERS = tuple(f"aeron:udp?endpoint=127.0.0.1:{port}" for port in (9301, 9302, 9303))
+RECORDERS = tuple(f"aeron:udp?endpoint=127.0.0.1:{port}" for port in (9311, 9312, 9313))
+
+
+@pytest.fixture(scope="module")
+def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("settings")
+    return init_cluster(folder, ingress_ports=[9301], recorder_ports=[9311], segment_bytes=2 << 20, wal_bytes=WAL_BYTES)
+
+
+def test_the_cluster_file_supplies_members_and_recorders_unless_a_recorder_is_given(file: Path):
+    config = client_config(load_cluster(file), user="alice")
+    assert (config.members, config.recorders, config.user) == (MEMBERS, RECORDERS, "alice")
+    assert client_config(load_cluster(file), recorder="aeron:ipc").recorders == ()
+
+
+def test_a_gateways_file_names_the_cluster_file_or_the_lists(file: Path):
+    path = file.with_name("gateway.toml")
+    from_file = read_venue(path, {"venue": {"cluster": file.name}}, "driver")
+    assert from_file == read_venue(path, {"venue": {"members": list(MEMBERS), "recorders": list(RECORDERS)}}, "driver")
+    with pytest.raises(ConfigError, match="remove ingress and members"):
+        read_venue(path, {"venue": {"cluster": file.name, "ingress": "aeron:ipc"}}, "driver")
+    with pytest.raises(ConfigError, match="relays to one node"):
+        GrpcConfig(venue=from_file)
+
+
+@pytest.mark.parametrize(
+    ("settings", "problem"),
+    [
+        ({"members": MEMBERS, "ingress": MEMBERS[0]}, "both ingress and members"),
+        ({"recorders": RECORDERS, "recorder": ""}, "both recorder and recorders"),
+        ({"members": MEMBERS, "fallback": "127.0.0.1:9321"}, "a fallback leads to a single node"),
+        ({"members": MEMBERS * 2}, "members names a channel twice"),
+        ({"members": ["127.0.0.1:9301"]}, "a channel looks like"),
+    ],
+)
+def test_contradictory_settings_are_refused(settings: dict[str, Any], problem: str):
+    with pytest.raises(ConfigError, match=problem):
+        ClientConfig(**settings)
