@@ -143,7 +143,7 @@ def read_config(path: Path, aeron_dir: str) -> FixConfig:
     def read(table: dict[str, Any]) -> FixConfig:
         for name in ("listen", "market-data"):
             if not isinstance(table.get(name, []), list):
-                address_of(table[name])
+                address_of(table[name])  # Raises ConfigError for an invalid single address.
         counterparties = [
             from_table(Counterparty, client, f"[client.{name}]", path.parent, comp_id=name)
             for name, client in named_tables(table, "client")

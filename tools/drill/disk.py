@@ -5,7 +5,8 @@ sync the directory's existence. Each unsynced write or directory change may inde
 write may be torn between sectors. POSIX allows this, although most file systems are stricter.
 
 A failed sync leaves its writes uncertain permanently: Linux marks their pages clean, so no later sync covers them. That
-does not apply to directory entries and file sizes, which a journaling file system commits later, or it shuts down.
+does not apply to directory entries and file sizes, because a journaling file system either commits them later or
+shuts down.
 """
 
 import random

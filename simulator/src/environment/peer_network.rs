@@ -25,7 +25,7 @@ pub struct Link {
     pub duplicating_until_ns: i64,
     /// A third of the messages is late, and others overtake it.
     pub reordering_until_ns: i64,
-    /// Arrival of the last valid message in each lane.
+    /// Arrival time of the last in-order message in each lane.
     last_due_ns: [i64; 2],
 }
 

@@ -154,7 +154,8 @@ fn a_ring_that_fills_behind_an_uncommitted_block_is_rewritten() {
     scenario.finish();
 }
 
-/// Corruption of the newest record passes for a torn write, so an idle member ends its log with one that it can lose.
+/// Corruption of the newest record looks like a torn write, and recovery drops that record. So an idle member appends
+/// an extra record whose loss is harmless.
 #[test]
 fn rot_in_the_newest_record_of_an_idle_member_loses_nothing() {
     let mut scenario = Scenario::with(3, 0, |profile| profile.tick_interval_ns = 1_000_000_000);

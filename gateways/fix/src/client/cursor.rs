@@ -30,7 +30,8 @@ impl LogCursor {
         reporter: &'a mut ReportGenerator,
         instruments: &Instruments,
     ) -> Result<Report<'a>, MissingData> {
-        // A message with an annotation is complete in the log, but the orders still have to see a sequence reset.
+        // An annotated message is stored in full, so no report is generated. It is still applied to the orders, because
+        // it may be a sequence reset.
         let annotated =
             gateway_message(event, command).and_then(|(annotation, fields)| annotation.and(Report::parse(fields)));
         let report = match annotated {
