@@ -89,8 +89,8 @@ pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
     let capacity = size_bytes - PAGE_BYTES as u64;
     let mut position = capacity + (record.offset - PAGE_BYTES) as u64;
     let mut end = position + newest.padded_bytes() as u64;
-    // The next record must overwrite a torn one that began a lap. Otherwise a later torn write of the same blocks could
-    // complete its body, and it would pass for that next record.
+    // If a torn record lies at the start of the ring, the next record must overwrite it. Otherwise a later torn write
+    // of the same blocks could complete its body, and it would be mistaken for that next record.
     if headers.0.iter().any(|(header, offset)| header.sequence > newest.sequence && *offset == PAGE_BYTES) {
         end = end.next_multiple_of(capacity);
     }

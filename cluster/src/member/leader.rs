@@ -17,7 +17,8 @@ use sequencer::node::{Journal, Node, NodeObserver};
 use sequencer::replica::{Applied, LogPosition, Replica};
 use sequencer::sequencer::{CheckedCommand, Sequencer, SequencerConfig};
 
-/// Election timeouts between two transfers. No block is accepted during one, so failing ones must leave time between.
+/// Election timeouts between two transfers. No block is accepted during a transfer, so without this pause repeated
+/// failed transfers would stop all progress.
 const TRANSFER_INTERVAL_TIMEOUTS: i64 = 3;
 
 /// Shorter than a single node's, because a client detects a killed or paused leader by its silence.

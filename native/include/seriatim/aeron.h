@@ -20,8 +20,8 @@ int32_t seriatim_gate_new(int32_t kind, void *resource, void *context, seriatim_
 void seriatim_gate_free(seriatim_gate_t *gate);
 int32_t seriatim_gate_enter(seriatim_gate_t *gate);
 void seriatim_gate_leave(seriatim_gate_t *gate);
-/* Refuses further calls at once. The last call inside releases the object, and a client is released after all of its
- * objects. Returns 1 if it was released, 0 if a call inside will release it. */
+/* Refuses further calls at once. The object is released when the last running call leaves the gate, and a client after
+ * all of its objects. Returns 1 if it was released, 0 if a running call will release it. */
 int32_t seriatim_gate_close(seriatim_gate_t *gate);
 /* Call in the child of a fork. All existing gates then belong to the parent, and refuse calls. */
 void seriatim_gate_forked(void);
