@@ -41,7 +41,7 @@ def store_snapshot(folder: Path, data: bytes, state: State, cluster_id: bytes, k
 
 def _expired_snapshots(folder: Path) -> set[Path]:
     """The snapshots to delete: all except the newest few and those that lagging readers would restart from. Age goes by
-    mtime, because a snapshot of a lost tail has a higher index than newer ones.
+    mtime, because after the journal has lost its last blocks, an older snapshot can have a higher index.
     """
     indices = scan(folder).snapshots
     by_age = sorted(indices, key=lambda index: snapshot_path(folder, index).stat().st_mtime_ns)

@@ -137,7 +137,9 @@ class Subscriber:
 
 @pytest.fixture(scope="module")
 def received(tmp_path_factory: pytest.TempPathFactory) -> dict[tuple[str, str], list[str]]:
-    """All messages of a day with a trade, a bust, an auction and a halt, by client and version."""
+    """All messages of a day with a trade, a bust, an auction and a halt, by client and version. Client `C` acts like
+    QuickFIX for C++, and `GO` like quickfixgo.
+    """
     with market(tmp_path_factory.mktemp("venue")) as venue, venue.deployment.node.client() as operator:
         clients = {
             (name, version): Subscriber(venue.port, version, name)

@@ -11,8 +11,8 @@ pub(crate) struct PhaseState {
 }
 
 impl PhaseState {
-    /// Returns the phase in effect. `Closed` overrides a halt: it allows no more than a halt does, and the day must
-    /// end.
+    /// Returns the phase in effect. `Closed` overrides a halt, so that the trading day of a halted book still ends.
+    /// That is safe, because `Closed` allows nothing that a halt forbids.
     pub(crate) fn effective(self) -> TradingPhase {
         if self.halted && self.phase != TradingPhase::Closed { TradingPhase::Halt } else { self.phase }
     }

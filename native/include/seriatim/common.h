@@ -4,9 +4,8 @@
  * Results:   0 or more is success, and the function documents what the number means. A negative result is one of the
  *            codes below, and `seriatim_error_message` describes it.
  * Ownership: the caller owns the result of a `_new` or a `_load` until its `_free`. Arguments are borrowed for the
- * call,
- *            and memory that a result points to is borrowed until the next call on the same object. Exceptions are
- *            documented at the function.
+ *            call, and memory that a result points to is borrowed until the next call on the same object. Exceptions
+ *            are documented at the function.
  */
 #pragma once
 
