@@ -120,7 +120,7 @@ def check_distinct(*addresses: str | None) -> None:
 
 
 def read_pem(path: Path) -> bytes:
-    """Read a PEM file. Raises ConfigError."""
+    """Read a PEM file, without zero bytes, because the contents are passed as a C string. Raises ConfigError."""
     try:
         return path.read_bytes().replace(b"\0", b"")
     except OSError as error:

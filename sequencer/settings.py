@@ -43,7 +43,7 @@ class SessionSettings:
     name: str = ""
     """The name by which its user finds it again; empty if it has none."""
     tenant: str = ""
-    """The label of the gateway's client that owns it within its user, if there is one."""
+    """The label of the tenant (a gateway's client) that owns it; empty if it has none."""
 
 
 @dataclass(frozen=True, slots=True)

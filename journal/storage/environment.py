@@ -100,7 +100,7 @@ class Environment:
                 yield transaction
         except lmdb.Error as error:
             code = error.code
-            if code == errno.EIO:
+            if code == errno.EIO:  # LMDB also reports a full disk as EIO.
                 start = used_bytes(self.path)
                 code = probe_space(unfinished_path(self.path), start, start + 2 * size_bytes + TREE_BYTES)
             if code in NO_SPACE:

@@ -25,8 +25,7 @@ typedef struct {
 } seriatim_last_event_t;
 
 /* The events `first` to `last`, to be delivered before anything that is polled next; `epoch` as above. If `last` is
- * less than `first`, a crash may have lost events that the client has; it certainly has if a number lies between
- * them. */
+ * `first - 1`, a crash may have lost events that the client has received. If it is lower, a crash has lost some. */
 typedef struct {
     uint64_t first, last;
     uint32_t epoch;
