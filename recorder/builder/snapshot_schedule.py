@@ -15,7 +15,7 @@ from seriatim.sequencer.recovery.snapshot_store import store_snapshot
 from seriatim.sequencer.replica import Replica
 
 PAUSE_FACTOR = 20
-"""The pause after a snapshot is this many times its duration, which is about a second for a large venue."""
+"""The pause after a snapshot, as a multiple of its duration. A large venue's snapshot takes about a second."""
 
 
 class SnapshotSchedule(Closeable):

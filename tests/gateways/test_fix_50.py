@@ -29,4 +29,4 @@ def test_a_5_0_sp2_client_trades_and_queries_instruments(deployment: Deployment)
             response = client.receive()
             assert (response[326], response[625]) == status
     with pytest.raises(Disconnected):
-        deployment.client("OLD", version="FIXT.1.1").log_on()
+        deployment.client("OLD", version="FIXT.1.1").log_on()  # This client sends no DefaultApplVerID (1137).
