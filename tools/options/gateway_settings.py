@@ -28,7 +28,7 @@ class SettingsFile:
             yield f"{option} {', '.join(_as_list(value))} overrides {key} = {self._table[key]!r} in {self.path}"
 
     def unused_market_keys(self, port_key: str) -> Iterator[str]:
-        """Yield a warning for each market data setting; for a gateway without a market data port."""
+        """Yield a warning for each market data setting in the file. Call it if the gateway has no market data port."""
         for key in MARKET_KEYS:
             if key in self:
                 yield f"{key} in {self.path} has no effect: there is no market data port until {port_key} names one"

@@ -50,8 +50,8 @@ const PARK_MAX: Duration = Duration::from_micros(50);
 pub fn run(session: &mut Session, load: &Load, latencies_ns: &mut [u32]) -> Result<LoadResult, Error> {
     let mut generator = Generator::new(session, load);
     let deadline = generator.start + load.duration;
-    // A window of one measures latency, so the client spins. A larger one measures throughput: a client that has caught
-    // up leaves its core to the journal and the driver, which would otherwise take the node's.
+    // A window of one measures latency, so the client spins. A larger one measures throughput, so an idle client parks.
+    // That frees a core for the journal and driver threads, which would otherwise compete with the node.
     let mut idle = IdleStrategy::new(load.window == 1, PARK_MAX, Parker::new(ptr::null()));
     let mut now = generator.start;
     while now < deadline {
