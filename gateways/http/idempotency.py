@@ -22,7 +22,7 @@ SCHEMA_VERSION_OF_KEYS = 5
 """The schema version in the header of commands that have a key, as in `engine/src/logic.rs`."""
 _NO_OP_COMMAND = SetNumbers(next_in=None, restarts=Boolean.FALSE).encode()
 NO_OP = _NO_OP_COMMAND[:6] + SCHEMA_VERSION_OF_KEYS.to_bytes(2, "little") + _NO_OP_COMMAND[8:]
-"""A no-op command. Like an order it has that schema version, which keeps its checksum stable across upgrades."""
+"""A no-op command. Its header has `SCHEMA_VERSION_OF_KEYS`, which keeps its checksum stable across upgrades."""
 PROBE_LIFE_S = 1e-9
 """Lifetime of a key that is only probed, so that it expires at once."""
 

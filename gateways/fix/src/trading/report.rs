@@ -198,6 +198,7 @@ impl ReportGenerator {
             _ => (ExecKind::New, ""),
         };
         let is_requested = kind == cancelled_codec::SBE_TEMPLATE_ID && CANCELS.contains(&template);
+        // A response to a request is routed like that request. Any other report uses the route stored with the order.
         if previous_id.is_some() && !is_replaced && !is_requested {
             self.route.clear();
             self.route.extend_from_slice(route);
