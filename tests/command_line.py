@@ -22,7 +22,7 @@ def run_process(*arguments: object, **options: Any) -> subprocess.CompletedProce
 def run_main(*arguments: object) -> subprocess.CompletedProcess[str]:
     """Run the command in this process, which saves a child's imports."""
     command, stdout, stderr, code = ["seriatim", *map(str, arguments)], StringIO(), StringIO(), 0
-    handler = patch.object(Log, "handler", Log.handler)  # a command installs its own
+    handler = patch.object(Log, "handler", Log.handler)  # Restores the handler, which a command replaces.
     with patch("sys.argv", command), handler, redirect_stdout(stdout), redirect_stderr(stderr):
         try:
             main()

@@ -15,7 +15,7 @@
     unfiled                      the last block, while recovery restores it (see maintenance/orphan_block.py)
 
 A segment ends where the next one begins: a block at or beyond the next segment's first index is not part of the log.
-The outcome of a failed commit is therefore replaced by starting a new segment at its first index.
+So after a failed commit, a new segment that starts at its first index hides whatever it may have written.
 """
 
 import contextlib
@@ -32,7 +32,7 @@ FORMAT_VERSION = 1
 PACKED_FORMAT = 2
 """First format in which large blocks are packed."""
 TIGHT_FORMAT = 3
-"""First format in which they are packed as a node packs them."""
+"""First format with the current, tighter packing."""
 WAL_FORMAT = 4
 """First format with a write-ahead log."""
 NEWEST_FORMAT = 4
