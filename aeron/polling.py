@@ -181,4 +181,4 @@ class Pollable(ClientResource):
         return 0
 
     def _retain_image(self, session_id: int) -> None:
-        """Retain a session's image forever. An image needs nothing more than its own gate staying entered."""
+        """Retain a session's image forever. For an `Image` this does nothing: its gate already keeps it mapped."""

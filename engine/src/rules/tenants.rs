@@ -17,6 +17,7 @@ impl Engine {
             return false;
         }
         let (user, existing) = (self.users.of(session), self.users.find(&name));
+        // If the session already has a tenant, `user` is that tenant.
         if self.users.parent(user).is_some() {
             return existing == Some(user);
         }

@@ -50,7 +50,8 @@ int seriatim_engine_new(uint32_t orders_max, seriatim_engine_t **engine);
 void seriatim_engine_free(seriatim_engine_t *engine);
 /* Preallocates memory for `orders` more orders; returns 1, or 0 if that fails. */
 int64_t seriatim_engine_make_room(const seriatim_engine_t *engine, uint32_t orders);
-/* Switches the logic version and clears all assignments; returns 1, or 0 if the version is unknown or has no users. */
+/* Switches the logic version and clears all assignments; returns 1, or 0 if the version is unknown or too old for the
+ * engine's users. */
 int64_t seriatim_engine_set_logic_version(const seriatim_engine_t *engine, uint32_t version);
 /* Writes pending events, then executes commands, numbered from `first`, while `events` has space; `executed` receives
  * how many. Returns the number of events written. Call again with the rest until all are executed and fewer than

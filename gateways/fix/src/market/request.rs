@@ -86,7 +86,7 @@ impl Reason {
     }
 }
 
-/// Parses `SubscriptionRequestType` (263). Does not check the length of the request's id.
+/// Parses `SubscriptionRequestType` (263).
 pub fn action_of(message: &Message) -> Result<Action, RequestReject> {
     match message.get(SUBSCRIPTION_REQUEST_TYPE) {
         Some(b"0") => Ok(Action::Snapshot),
