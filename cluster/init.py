@@ -28,6 +28,7 @@ CA_KEY_FILE = "ca.key"
 LOOPBACK = "127.0.0.1"
 PEER_PORT = 9401
 INGRESS_PORT = 9301
+RECORDER_PORT = 9501
 FREE_PORTS = range(20_000, 32_768)
 """Below Linux's ephemeral ports, one of which any process might take while a member is down."""
 
@@ -44,12 +45,13 @@ def init_cluster(
     stall_timeout_ms: int = 1_000,
     segment_bytes: int = SEGMENT_BYTES,
     wal_bytes: int = MEMBER_WAL_BYTES,
+    with_recorders: bool = False,
 ) -> Path:
     """Create a cluster with the member ids 1 to `nodes` in `folder`, and return the path of its cluster file.
 
     `hosts` and the lists of ports have one value per member, or one for all; members that share a host then get
     consecutive ports. Without `hosts` all members are on loopback, by default on ports that are free now. Only with
-    `recorder_ports` does the file name recorders, which clients then wait for.
+    `recorder_ports`, or `with_recorders` for default ports, does the file name recorders, which clients then wait for.
 
     Raises ConfigError if a value is invalid or a file exists. Nothing is left behind after any error.
     """
@@ -60,9 +62,13 @@ def init_cluster(
     if existing := [folder / name for name in names if os.path.lexists(folder / name)]:
         raise ConfigError(f"{existing[0]} already exists, and is never overwritten; choose a new directory")
     member_hosts = _per_member(hosts or [LOOPBACK], nodes, "hosts")
-    free_ports = [] if hosts else _free_ports(2 * nodes, {*peer_ports, *ingress_ports, *recorder_ports})
+    free_ports = [] if hosts else _free_ports(3 * nodes, {*peer_ports, *ingress_ports, *recorder_ports})
     peers = _addresses(member_hosts, peer_ports or free_ports[:nodes] or [PEER_PORT], "peer ports")
-    ingresses = _addresses(member_hosts, ingress_ports or free_ports[nodes:] or [INGRESS_PORT], "ingress ports")
+    ingresses = _addresses(
+        member_hosts, ingress_ports or free_ports[nodes : 2 * nodes] or [INGRESS_PORT], "ingress ports"
+    )
+    if with_recorders and not recorder_ports:
+        recorder_ports = free_ports[2 * nodes :] or [RECORDER_PORT]
     recorders = _addresses(member_hosts, recorder_ports, "recorder ports") if recorder_ports else []
     text = _cluster_text(peers, ingresses, recorders, election_timeout_ms, stall_timeout_ms)
     with contextlib.ExitStack() as undo:

@@ -6,6 +6,7 @@ from typing import Any, TypeVar
 
 import click
 
+from seriatim.cluster.config import CLUSTER_SIZES
 from seriatim.config import DURABILITIES, IPC, default_aeron_dir
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 
@@ -43,6 +44,11 @@ def durability_option(
     return option(
         "--durability", type=click.Choice(list(DURABILITIES)), help=description, **settings or {"default": "fsync"}
     )
+
+
+def nodes_option(description: str, **settings: Any) -> Callable[[F], F]:
+    """The `--nodes` option: 1 for a single node, or the size of a cluster. `settings` replace its default."""
+    return option("--nodes", type=click.Choice((1, *CLUSTER_SIZES)), help=description, **settings or {"default": 1})
 
 
 def channels_option(*names: str, description: str) -> Callable[[F], F]:

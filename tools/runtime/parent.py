@@ -16,3 +16,8 @@ def die_with_parent(parent_pid: int) -> None:
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     if os.getppid() != parent_pid:  # the parent exited before the prctl call
         os.kill(os.getpid(), signal.SIGKILL)
+
+
+def continue_without_parent() -> None:
+    """Have the kernel resume this process when its parent exits, so that it notices that even if it was paused."""
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGCONT)

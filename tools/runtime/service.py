@@ -11,6 +11,7 @@ from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import emit
 from seriatim.tools.output.logs import set_up_logs
+from seriatim.tools.runtime.parent import continue_without_parent
 
 
 def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..., None]]:
@@ -35,6 +36,8 @@ def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..
             if parent_pid is not None and not with_parent:
                 raise click.UsageError("--parent-pid requires --with-parent")
             parent = parent_pid or os.getppid()  # first, because the parent may exit at any time
+            if with_parent:
+                continue_without_parent()
             set_up_logs(as_json)
             state = command(parent_exited=lambda: with_parent and os.getppid() != parent, **options)
             if state_title:

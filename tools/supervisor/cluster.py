@@ -9,12 +9,17 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Self
 
+from seriatim._common.limits import DRIVER_TIMEOUT_MS
+from seriatim.aeron.liveness import is_taken
 from seriatim.auth.keys import read_key
+from seriatim.client import Client, administer
 from seriatim.cluster.config import MemberConfig, load_cluster
 from seriatim.cluster.init import OPERATOR_KEY_FILE
-from seriatim.errors import ConfigError, NoAnswer
-from seriatim.metrics.counters import counts
-from seriatim.tools.supervisor.process import READY_TIMEOUT_S, SERIATIM, STOP_TIMEOUT_S, SupervisedProcess
+from seriatim.config import IPC, ClientConfig
+from seriatim.errors import NoAnswer, NodeFailed
+from seriatim.metrics.counters import node_counts
+from seriatim.tools.supervisor.driver import fresh_aeron_dir
+from seriatim.tools.supervisor.process import SERIATIM, STOP_TIMEOUT_S, SupervisedProcess, start_together
 
 POLL_S = 0.02
 
@@ -31,21 +36,15 @@ class SupervisedMember(SupervisedProcess):
         *,
         program: Sequence[str] = SERIATIM,
     ) -> None:
-        if member.aeron_dir is None:
-            raise ConfigError(f"member {member.id} in {cluster_file} has no aeron-dir, which it needs on one machine")
-        self.id, self.journal, self.aeron_dir, self.ingress = (
-            member.id,
-            member.journal,
-            member.aeron_dir,
-            member.ingress,
-        )
-        arguments = ["node", "--cluster", str(cluster_file), "--member", str(member.id), *options]
-        super().__init__(arguments, "node started", environment, program=program)
+        self.id, self.journal, self.ingress = member.id, member.journal, member.ingress
+        self.aeron_dir = member.aeron_dir or fresh_aeron_dir()
+        self.event_log = member.journal.with_name(f"{member.journal.name}-events")
+        arguments = ["node", "--cluster", str(cluster_file), "--member", str(member.id), "--aeron-dir", self.aeron_dir]
+        super().__init__((*arguments, *options), "node started", environment, program=program)
 
     def counters(self) -> dict[str, int]:
-        """The member's counters without labels; empty unless it is running."""
-        running = counts(self.aeron_dir) if self.is_running else []
-        return {count.name: count.value for count in running if count.who == "node" and not count.labels}
+        """The member's counters without labels; empty until it has started, because a killed one's would linger."""
+        return node_counts(self.aeron_dir) if self.is_ready else {}
 
     def pause(self) -> None:
         """Freeze the process with SIGSTOP."""
@@ -59,9 +58,9 @@ class SupervisedMember(SupervisedProcess):
 
     def close(self) -> None:
         """Kill the member if it is running, and remove the directory that its driver leaves then."""
-        was_started = self.process is not None
         super().close()
-        if was_started:
+        # A driver that still runs there belongs to another process, which is why this one did not start.
+        if self.process is not None and not is_taken(self.aeron_dir, DRIVER_TIMEOUT_MS):
             shutil.rmtree(self.aeron_dir, ignore_errors=True)
 
 
@@ -79,27 +78,71 @@ class SupervisedCluster:
 
     def start(self) -> None:
         """Start the members that are not running, and wait until each has recovered. Raises NodeFailed."""
-        stopped = [member for member in self.members if not member.is_running]
-        for member in stopped:
-            member.spawn()
-        for member in stopped:
-            if not member.wait_ready(READY_TIMEOUT_S):
-                raise NoAnswer(f"member {member.id} did not start: {member.last_log_line()}")
+        start_together(member for member in self.members if not member.is_running)
+
+    def current_leader(self, after_term: int = 0) -> SupervisedMember | None:
+        """The member that serves clients in the newest term, if there is one and that is later than `after_term`."""
+        states = [(member.counters(), member) for member in self.members]
+        newest_term = max(counters.get("term", 0) for counters, _ in states)
+        for counters, member in states:
+            if counters.get("is leader") and counters["term"] == newest_term > after_term:
+                return member
+        return None
 
     def leader(self, timeout_s: float = 60.0, *, after_term: int = 0) -> SupervisedMember:
-        """Wait until a member serves clients in the newest term, which is later than `after_term`, and return it.
-        Raises NoAnswer on timeout.
-        """
+        """Wait until there is a `current_leader`, and return it. Raises NoAnswer on timeout."""
         deadline = time.monotonic() + timeout_s
         while time.monotonic() < deadline:
-            states = [(member.counters(), member) for member in self.members]
-            newest_term = max(counters.get("term", 0) for counters, _ in states)
-            for counters, member in states:
-                if counters.get("is leader") and counters["term"] == newest_term > after_term:
-                    return member
+            if leader := self.current_leader(after_term):
+                return leader
             time.sleep(POLL_S)
-        logs = "\n".join(f"member {member.id}:\n{member.log_tail()}" for member in self.members)
-        raise NoAnswer(f"the cluster elected no leader within {timeout_s} s\n{logs}")
+        raise NoAnswer(f"the cluster elected no leader within {timeout_s} s\n{self.log_tails()}")
+
+    def await_caught_up(self, timeout_s: float = 120.0) -> float:
+        """Wait until every member has executed what the leader has now, and return the seconds that this took. Raises
+        NoAnswer on timeout, and NodeFailed if a member has exited.
+        """
+        started_at, seq = time.monotonic(), 0
+        while not seq:  # the leader may step down at any time
+            seq = self.leader().counters().get("executed seq", 0)
+        behind = self.members
+        while behind := [member for member in behind if member.counters().get("executed seq", 0) < seq]:
+            self.check_running()
+            if time.monotonic() > started_at + timeout_s:
+                raise NoAnswer(f"member {behind[0].id} did not reach seq {seq} in {timeout_s} s\n{self.log_tails()}")
+            time.sleep(POLL_S)
+        return time.monotonic() - started_at
+
+    def check_running(self) -> None:
+        """Raise NodeFailed if a member has exited, unless it was killed."""
+        for member in self.members:
+            if member.process is not None and member.process.poll() not in (None, -signal.SIGKILL):
+                raise NodeFailed(f"member {member.id} has exited: {member.exit_reason()}\n{member.log_tail()}")
+
+    def log_tails(self) -> str:
+        """Each member's last log lines."""
+        return "\n".join(f"member {member.id}:\n{member.log_tail()}" for member in self.members)
+
+    def administer(self, *commands: Any) -> None:
+        """Send operator commands to the leader, over its own media driver. Raises the errors of `administer`."""
+        with Client(ClientConfig(aeron_dir=self.leader().aeron_dir, key=self.key, timeout_s=30.0)) as operator:
+            for command in commands:
+                administer(operator, command)
+
+    def connection(self, aeron_dir: str) -> dict[str, Any]:
+        """The arguments of `venue_config` for an operator's client with that media driver, as text."""
+        return {"cluster_file": str(self.file), "aeron_dir": aeron_dir, "key_file": str(self.key_file)}
+
+    def recorders(self, *options: str) -> dict[int, SupervisedProcess]:
+        """A recorder, not started yet, for each member that has a channel for one; by member id."""
+        recorders = {}
+        for member in self.members:
+            if channel := self.config.member(member.id).recorder:
+                arguments = ["recorder", str(member.journal), str(member.event_log), *options]
+                arguments += ["--aeron-dir", member.aeron_dir, "--key-file", str(self.key_file)]
+                arguments += ["--serve", IPC, "--serve", channel]
+                recorders[member.id] = SupervisedProcess(arguments, "recorder found the media driver")
+        return recorders
 
     def stop(self) -> dict[int, dict[str, Any]]:
         """Stop the running members together, and return their final states by id. Raises NodeFailed."""

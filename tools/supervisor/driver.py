@@ -4,9 +4,10 @@ import os
 import shutil
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
+from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim.tools.supervisor.process import SupervisedProcess
 
 STOP_TIMEOUT_S = 10.0
@@ -15,11 +16,16 @@ LOSSY_FRAME_TYPES = 0xE
 
 
 @contextmanager
-def supervised_driver(*, liveness_s: float, loss: float = 0.0, seed: int = 1) -> Iterator[str]:
-    """Run `seriatim driver` and yield its directory. It drops the fraction `loss` of incoming UDP packets."""
+def supervised_driver(
+    *, liveness_s: float = CLIENT_LIVENESS_NS / 1e9, loss: float = 0.0, seed: int = 1, launcher: Sequence[str] = ()
+) -> Iterator[str]:
+    """Run `seriatim driver` and yield its directory. It drops the fraction `loss` of incoming UDP packets.
+    `launcher` is a prefix for its command.
+    """
     aeron_dir = fresh_aeron_dir()
     arguments = ("driver", "--aeron-dir", aeron_dir, "--liveness-s", str(liveness_s))
     driver = SupervisedProcess(arguments, "driver started", loss_environment(loss, seed) if loss else None)
+    driver.command[:0] = launcher
     try:
         driver.start()
         yield aeron_dir

@@ -5,24 +5,29 @@ import os
 import socket
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from typing import Any
 
 
 @contextmanager
-def python_process(*arguments: object, **options: Any) -> Iterator[subprocess.Popen[str]]:
-    """Run Python with these arguments, and kill it on exit. `options` are those of `Popen`."""
-    with subprocess.Popen([sys.executable, *map(str, arguments)], text=True, **options) as process:
+def python_process(*arguments: object, launcher: Sequence[str] = (), **options: Any) -> Iterator[subprocess.Popen[str]]:
+    """Run Python with these arguments, after the command prefix `launcher`, and kill it on exit. `options` are those of
+    `Popen`.
+    """
+    with subprocess.Popen([*launcher, sys.executable, *map(str, arguments)], text=True, **options) as process:
         try:
             yield process
         finally:
             process.kill()
 
 
-def trader_process(module: str, **settings: Any) -> AbstractContextManager[subprocess.Popen[str]]:
+def trader_process(
+    module: str, launcher: Sequence[str] = (), **settings: Any
+) -> AbstractContextManager[subprocess.Popen[str]]:
     """Run a trader module, out of reach of Ctrl-C. It receives `settings` and `parent_pid` as a JSON object."""
-    return python_process("-m", module, json.dumps({**settings, "parent_pid": os.getpid()}), start_new_session=True)
+    argument = json.dumps({**settings, "parent_pid": os.getpid()})
+    return python_process("-m", module, argument, launcher=launcher, start_new_session=True)
 
 
 def free_port(host: str = "127.0.0.1", kind: socket.SocketKind = socket.SOCK_STREAM) -> int:

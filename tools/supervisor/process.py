@@ -7,7 +7,7 @@ import subprocess
 import sys
 import threading
 from collections import deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Self
 
@@ -175,6 +175,16 @@ class SupervisedProcess:
         for stream in (self.process.stdout, self.process.stderr):
             assert stream is not None
             stream.close()
+
+
+def start_together(processes: Iterable[SupervisedProcess]) -> None:
+    """Start the processes at the same time, and wait until each is ready. Raises NodeFailed or NoAnswer."""
+    started = list(processes)
+    for process in started:
+        process.spawn()
+    for process in started:
+        if not process.wait_ready(READY_TIMEOUT_S):
+            raise NoAnswer(f"a process was not ready within {READY_TIMEOUT_S} s: {process.last_log_line()}")
 
 
 def _plain_text(line: str) -> str:

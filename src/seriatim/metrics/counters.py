@@ -46,6 +46,12 @@ def counts(aeron_dir: str) -> list[Count]:
     return [*_read_aeron_counters(folder), *_read_status_files(folder)]
 
 
+def node_counts(aeron_dir: str) -> dict[str, int]:
+    """The node's counters that have no labels, by name; empty if no node runs."""
+    counters = _read_aeron_counters(driver_folder(aeron_dir))
+    return {count.name: count.value for count in counters if count.who == "node" and not count.labels}
+
+
 def _read_aeron_counters(aeron_dir: str) -> Iterator[Count]:
     """Read Aeron counters. Those of a killed process linger for some seconds, so the newest registration wins."""
     try:
