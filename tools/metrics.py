@@ -19,7 +19,7 @@ from prometheus_client.registry import Collector
 from seriatim._common.log import Log
 from seriatim.errors import ConfigError
 from seriatim.gateways.settings import address_of
-from seriatim.metrics.counters import Count, counts
+from seriatim.metrics.counters import Count, counts, node_counts
 from seriatim.tools.options.shared import driver_option, option
 from seriatim.tools.output.metric_help import help_text
 from seriatim.tools.runtime.service import service
@@ -41,6 +41,7 @@ MONOTONIC = {
     *("connections cut", "blocks", "block bytes", "orders accepted", "orders cancelled", "orders changed", "trades"),
     *("hashes agreed", "packets sent", "packets left out", "snapshot cycles"),
     *("requests", "messages in", "messages out", "subscribers let go"),
+    *("peer messages rejected", "peer messages unsent", "leadership transfers"),
 }
 """Counters that only increase while their process runs."""
 NOT_EXPORTED = re.compile("hash$|checked")
@@ -104,11 +105,13 @@ def histogram(name: str, help_line: str, counters: Iterable[Count]) -> Metric:
 
 def readiness(aeron_dir: str) -> tuple[bool, str]:
     """Return True if the venue accepts orders, and a message with the reason."""
-    node = {
-        counter.name: counter.value for counter in counts(aeron_dir) if counter.who == "node" and not counter.labels
-    }
+    node = node_counts(aeron_dir)
     if not node:
         return False, "no node is running"
+    if node.get("leader id") == 0:
+        return False, "this member knows no leader; see `seriatim cluster status`"
+    if node.get("member healthy") == 0:
+        return False, "this member cannot lead: its disk is full or stalled, or its journal was moved; see its log"
     if node["intake stopped"]:
         return False, "the node is not accepting commands: its disk is full or its journal was moved; see its log"
     silent_s = time.time() - (node["time ns"] + node["wall clock ahead ns"]) / 1e9
@@ -125,6 +128,7 @@ def command(*, listen: str, aeron_dir: str, parent_exited: Callable[[], bool]) -
     """Serve Prometheus metrics for all processes of the local venue.
 
     The metrics are at `/metrics`. `/ready` returns 200 while the venue accepts orders, otherwise 503 with the reason.
+    A member of a cluster is ready while it is healthy, knows a leader and is not far behind.
 
     \b
     Example:

@@ -71,7 +71,10 @@ def view(sample: dict[str, Any]) -> Group:
 
 def rates(sample: dict[str, Any]) -> Table:
     """Table of rates and current gauges."""
-    table = plain_table(f"node: {NODE_STATES[sample['node']]}", "per second", "now", "")
+    title = f"node: {NODE_STATES[sample['node']]}"
+    if member := sample["member"]:
+        title = f"member {member['id']}: {member['role']}, term {member['term']:,}"
+    table = plain_table(title, "per second", "now", "")
     gauges = [(name.replace("_", " "), f"{value:,}") for name, value in sample["state"].items()]
     for row, (name, rate) in enumerate(sample["per_second"].items()):
         label, value = gauges[row] if row < len(gauges) else ("", "")

@@ -93,6 +93,34 @@ PANELS = (
             "round trip to the node, {{name}}": quantile(0.99, FIX_STAGES, "name", '{stage="venue"}'),
         },
     ),
+    Panel(
+        "Cluster: leader and members",
+        "short",
+        {
+            "id of the leader": "max(seriatim_node_member_id * seriatim_node_is_leader)",
+            "members running": "count(seriatim_node_member_id)",
+            "members healthy": "sum(seriatim_node_member_healthy)",
+        },
+    ),
+    Panel(
+        "Cluster: elections in 15 minutes",
+        "short",
+        {"elections": "max(max_over_time(seriatim_node_term[15m]) - min_over_time(seriatim_node_term[15m]))"},
+    ),
+    Panel(
+        "Cluster: lag behind the leader, in blocks",
+        "short",
+        {
+            "member {{peer}}": "clamp_min((seriatim_node_commit_index and seriatim_node_is_leader == 1)"
+            " - on (job, instance) group_right () seriatim_node_peer_commit_index, 0)"
+        },
+    ),
+    Panel("Cluster: write-ahead log in use", "percent", {"{{instance}}": "seriatim_node_wal_used_percent"}),
+    Panel(
+        "Cluster: clock offset from the log's time",
+        "s",
+        {"{{instance}}": "abs(seriatim_node_wall_clock_ahead_seconds) and seriatim_node_member_id"},
+    ),
 )
 
 

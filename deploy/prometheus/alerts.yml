@@ -11,7 +11,7 @@ groups:
           action: Check that the machine is up, then restart `seriatim metrics`.
 
       - alert: NodeDown
-        expr: seriatim_node_up == 0
+        expr: seriatim_node_up == 0 unless max_over_time(seriatim_node_member_id[1d])
         for: 15s
         labels: {severity: page}
         annotations:
@@ -19,7 +19,7 @@ groups:
           action: Check the node's log for the cause and restart it; it recovers from its journal.
 
       - alert: NodeRefusingCommands
-        expr: seriatim_node_intake_stopped == 1
+        expr: seriatim_node_intake_stopped == 1 unless seriatim_node_member_id
         for: 5s
         labels: {severity: page}
         annotations:
@@ -27,7 +27,9 @@ groups:
           action: Free disk space, or move the journal back. The node resumes automatically.
 
       - alert: NodeStuck
-        expr: time() - seriatim_node_time_seconds - seriatim_node_wall_clock_ahead_seconds > 10
+        expr: >-
+          time() - seriatim_node_time_seconds - seriatim_node_wall_clock_ahead_seconds > 10
+          unless seriatim_node_is_leader == 0
         for: 15s
         labels: {severity: page}
         annotations:
@@ -140,3 +142,59 @@ groups:
         annotations:
           summary: The log's time differs from the wall clock by more than a second
           action: Check the system clock with `chronyc tracking`. The log's time follows it.
+
+  # Scrape all members of a cluster in one job.
+  - name: seriatim-cluster
+    rules:
+      - alert: NoLeader
+        expr: >-
+          max by (job) (max_over_time(seriatim_node_cluster_members[1d]))
+          unless max by (job) (seriatim_node_is_leader) == 1
+        for: 15s
+        labels: {severity: page}
+        annotations:
+          summary: The cluster has no leader, so trading has stopped
+          action: Run `seriatim cluster status`, and start or reconnect a majority of the members.
+
+      - alert: FrequentElections
+        expr: max by (job) (max_over_time(seriatim_node_term[15m]) - min_over_time(seriatim_node_term[15m])) > 5
+        labels: {severity: page}
+        annotations:
+          summary: The cluster has held more than five elections in 15 minutes
+          action: Look for packet loss, a stalling disk or an overloaded machine, or raise election-timeout-ms.
+
+      - alert: MemberDown
+        expr: min by (job, peer) (seriatim_node_peer_connected and on (job, instance) seriatim_node_is_leader == 1) == 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: A member is stopped, unreachable or copying segments, so the cluster tolerates one failure less
+          action: Run `seriatim cluster status`, then check the log of the member in the label `peer`.
+
+      - alert: MemberBehind
+        expr: >-
+          (seriatim_node_peer_commit_index and seriatim_node_peer_connected == 1)
+          < on (job, instance) group_left () (seriatim_node_commit_index offset 15s and seriatim_node_is_leader == 1)
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: A member lags the leader by more than 15 s
+          action: Check the disk, processor and network of the member in the label `peer`.
+
+      - alert: MemberUnhealthy
+        expr: seriatim_node_member_healthy == 0
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: A member cannot lead because its disk is full or stalled, or its journal was moved
+          action: Free disk space, check for a hung disk (`dmesg`), or move the journal back. It resumes automatically.
+
+      - alert: MemberClocksDiffer
+        expr: >-
+          max by (job) (seriatim_node_wall_clock_ahead_seconds and seriatim_node_leader_id > 0)
+          - min by (job) (seriatim_node_wall_clock_ahead_seconds and seriatim_node_leader_id > 0) > 0.25
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: The members' clocks differ by more than 250 ms, which a new leader's timestamps take seconds to absorb
+          action: Check each machine's clock with `chronyc tracking`.

@@ -15,9 +15,10 @@ from urllib.parse import urlencode
 import pytest
 
 from seriatim.gateways.fix.client import FixClient
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.tools.supervisor.process import SupervisedProcess, start_together
 from seriatim.tools.supervisor.services import GatewayProcess
 from tests.bus.bus_help import free_port, order, wait_for
+from tests.cluster.cluster_help import new_cluster
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import http_venue
 from tests.sinks.postgres_server import PostgresServer
@@ -62,23 +63,45 @@ def trading(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Cal
         yield address, trade
 
 
+@pytest.fixture(scope="module")
+def members(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[str]]:
+    """A cluster: the address of each member's metrics."""
+    with new_cluster(tmp_path_factory.mktemp("cluster")) as cluster, ExitStack() as stack:
+        addresses = {member.aeron_dir: f"127.0.0.1:{free_port()}" for member in cluster.members}
+        servers = [
+            SupervisedProcess(("metrics", "--listen", address, "--aeron-dir", aeron_dir), "metrics started")
+            for aeron_dir, address in addresses.items()
+        ]
+        for server in servers:
+            stack.callback(server.close)
+        start_together(servers)
+        yield list(addresses.values())
+
+
 def get(address: str, path: str) -> str:
     with urllib.request.urlopen(f"http://{address}{path}", timeout=10) as response:
         return response.read().decode()
 
 
-def test_a_running_venue_exports_every_metric_of_the_dashboard_and_the_alerts(trading: tuple[str, Callable[[], None]]):
+def test_a_running_venue_exports_every_metric_of_the_dashboard_and_the_alerts(
+    trading: tuple[str, Callable[[], None]], members: list[str]
+):
     required = metric_names(ALERTS.read_text()) | metric_names(DASHBOARD.read_text())
     assert len(required) > 20
-    wait_for(lambda: not required - metric_names(get(trading[0], "/metrics")))
+    wait_for(lambda: not required - metric_names(get(trading[0], "/metrics") + get(members[0], "/metrics")))
 
 
 @pytest.mark.skipif(PROMETHEUS is None, reason="Prometheus is not installed")
-def test_every_dashboard_query_returns_data(trading: tuple[str, Callable[[], None]], tmp_path: Path):
+def test_every_dashboard_query_returns_data(
+    trading: tuple[str, Callable[[], None]], members: list[str], tmp_path: Path
+):
     """Refusals are exempt: the workload causes none."""
     assert PROMETHEUS is not None
     metrics_address, trade = trading
-    config = {"scrape_interval": "1s"}, [{"job_name": "seriatim", "static_configs": [{"targets": [metrics_address]}]}]
+    config = (
+        {"scrape_interval": "1s"},
+        [{"job_name": "seriatim", "static_configs": [{"targets": [metrics_address, *members]}]}],
+    )
     (tmp_path / "prometheus.yml").write_text(json.dumps(dict(zip(("global", "scrape_configs"), config, strict=True))))
     address = f"127.0.0.1:{free_port()}"
     queries = {target["expr"] for panel in json.loads(DASHBOARD.read_text())["panels"] for target in panel["targets"]}
@@ -119,4 +142,4 @@ def test_the_dashboard_matches_its_generator():
 def test_prometheus_accepts_the_rules_and_the_alerts_fire_as_expected():
     assert PROMTOOL is not None
     subprocess.run([PROMTOOL, "check", "config", DEPLOY / "prometheus/prometheus.yml"], check=True, timeout=60)
-    subprocess.run([PROMTOOL, "test", "rules", Path(__file__).with_name("alerts_test.yml")], check=True, timeout=60)
+    subprocess.run([PROMTOOL, "test", "rules", *Path(__file__).parent.glob("*alerts_test.yml")], check=True, timeout=60)

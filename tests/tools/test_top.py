@@ -8,9 +8,11 @@ import pytest
 
 from seriatim.metrics._activity import Activity
 from seriatim.metrics.counters import counts, percentile_ns
+from seriatim.tools.metrics import readiness
 from seriatim.tools.supervisor.services import RecorderProcess
 from seriatim.tools.testing import NodeProcess
 from tests.bus.bus_help import instrument, order, wait_for
+from tests.cluster.cluster_help import BOUND_S, followers, new_cluster
 from tests.command_line import SERIATIM
 
 
@@ -54,3 +56,17 @@ def test_a_percentile_lies_in_the_bucket_that_holds_it():
     assert percentile_ns(buckets, 0.99) == 5_000
     assert percentile_ns(buckets, 0.999) == 5_000
     assert percentile_ns({}, 0.5) is None
+
+
+def test_top_and_readiness_show_a_members_role(tmp_path: Path):
+    with new_cluster(tmp_path) as cluster:
+        leader, (follower, other) = cluster.leader(), followers(cluster)
+        assert f"member {leader.id}: leader, term " in top(leader.aeron_dir)
+        wait_for(lambda: readiness(follower.aeron_dir)[0], BOUND_S)
+        member = Activity(follower.aeron_dir).sample()["member"]
+        assert (member["id"], member["role"], member["leader"]) == (follower.id, "follower", leader.id)
+        assert 0 < abs(follower.counters()["wall clock ahead ns"]) < 1e9
+        leader.kill()
+        other.kill()
+        wait_for(lambda: "knows no leader" in readiness(follower.aeron_dir)[1], BOUND_S)
+        assert Activity(follower.aeron_dir).sample()["member"]["role"] == "no leader"

@@ -67,7 +67,11 @@ impl Reporter {
     fn publish_counters(&mut self, member: &mut Member, steady_ns: i64) {
         let Some(node) = member.node() else {
             let connection_count = member.connections().map_or(0, |connections| connections.count());
-            member.replica().inspect(|replica| self.counters.publish_follower(replica, connection_count));
+            let now = crate::agent::now();
+            let wall_ahead_ns = now.wall_ns - member.consensus.time_ns(now);
+            member
+                .replica()
+                .inspect(|replica| self.counters.publish_follower(replica, connection_count, wall_ahead_ns));
             return;
         };
         let (wall_ahead_ns, is_intake_stopped) = (member.consensus.wall_ahead_ns(), !self.is_disk_healthy);

@@ -48,6 +48,7 @@ class Activity:
         state = {count.name: count.value for count in counters if count.who == "node" and not count.labels}
         return {
             "node": "none" if not state else "takes no orders" if state["intake stopped"] else "runs",
+            "member": _member(state),
             "per_second": _rates(deltas, elapsed_s),
             "latency_us": _latencies(deltas),
             "positions": _positions(counters),
@@ -58,6 +59,14 @@ class Activity:
                 if count.name == "rejects" and delta
             },
         }
+
+
+def _member(state: dict[str, int]) -> dict[str, Any] | None:
+    """The node's place in its cluster; None for a single node."""
+    if not state.get("member id"):
+        return None
+    role = "leader" if state["is leader"] else "follower" if state["leader id"] else "no leader"
+    return {"id": state["member id"], "role": role, "term": state["term"], "leader": state["leader id"]}
 
 
 def _key(count: Count) -> tuple[Any, ...]:

@@ -141,7 +141,7 @@ impl Counters {
     }
 
     /// Publishes the counters that apply to a cluster member that is not the leader. It executes only committed blocks.
-    pub fn publish_follower(&mut self, replica: &Replica, connection_count: usize) {
+    pub fn publish_follower(&mut self, replica: &Replica, connection_count: usize, wall_ahead_ns: i64) {
         let (position, hash) = (replica.position(), replica.state_hash());
         (self.pending, self.published) = (None, StateCheck { seq: position.seq, hash });
         let value = |label| match label {
@@ -154,7 +154,8 @@ impl Counters {
             "outcome hash" => Some(replica.engine().outcome_hash()),
             "checked hash" => Some(hash),
             "checked sum" => Some(position.seq ^ hash),
-            "wall clock ahead ns" | "blocks waiting" | "intake stopped" => Some(0),
+            "wall clock ahead ns" => Some(wall_ahead_ns as u64),
+            "blocks waiting" | "intake stopped" => Some(0),
             _ => None,
         };
         for (slot, label) in LABELS.into_iter().enumerate() {
