@@ -2,7 +2,7 @@
 
 import click
 
-from seriatim.tools.drill import fix, kill, marketdata, power_command
+from seriatim.tools.drill import failover, fix, kill, marketdata, power_command
 
 
 @click.group("drill")
@@ -14,11 +14,12 @@ def command() -> None:
     \b
     Examples:
       seriatim drill kill --times 20
+      seriatim drill failover --kills 10
       seriatim drill power --images 500 --json
       seriatim drill marketdata --loss 0.1
       seriatim drill fix --times 50
     """
 
 
-for module in (fix, kill, marketdata, power_command):
+for module in (failover, fix, kill, marketdata, power_command):
     command.add_command(module.command)

@@ -6,8 +6,6 @@ kills come under full load, some while the node is starting or the clients are r
 """
 
 import random
-import signal
-import subprocess
 import time
 from collections.abc import Callable, Sequence
 from contextlib import ExitStack
@@ -20,20 +18,20 @@ import click
 import numpy as np
 
 from seriatim.config import IPC
-from seriatim.errors import NodeFailed
 from seriatim.journal.format.layout import scan
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.tools.drill.coverage import filled_segments, packed_blocks
-from seriatim.tools.drill.event_record import RECEIVED_EVENT, REPEATED_FLAG, read_received
+from seriatim.tools.drill.event_record import REPEATED_FLAG
 from seriatim.tools.drill.journal_checker import JournalHistory, check_events, read_history
 from seriatim.tools.drill.options import drill, drill_folder
+from seriatim.tools.drill.traders import RESPONSE_TIMEOUT_S, Traders
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.helpers import free_port, trader_process
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 from seriatim.tools.supervisor.services import RecorderProcess, await_truncated
 from seriatim.tools.synthetic import definition
@@ -42,9 +40,6 @@ EARLY_KILLS = 0.2
 """Fraction of kills that do not wait until every client has had a response again."""
 EARLY_S_MAX = 2.5
 UNDER_LOAD_S_MAX = 0.3
-RESPONSE_TIMEOUT_S = 60.0
-FINISH_TIMEOUT_S = 120.0
-POLL_S = 0.005
 SEGMENT_MIB = 2
 
 
@@ -68,9 +63,7 @@ class KillRun:
     """The processes and records of a running drill."""
 
     venue: SupervisedNode
-    records: list[Path]
-    """One file per client, in which it records the events that it receives."""
-    traders: list["subprocess.Popen[str]"]
+    traders: Traders
     kills: list[tuple[int, int]] = field(default_factory=list)
     """Wall-clock and monotonic time of each kill, in ns."""
 
@@ -89,40 +82,23 @@ def kill_drill(
         venue = stack.enter_context(SupervisedNode(folder / "journal", aeron_dir=aeron_dir, options=flags))
         venue.administer(definition(1, "OAK"))
         recorder = stack.enter_context(RecorderProcess(venue.journal, folder / "log"))
-        run = KillRun(venue, *_start_traders(stack, options, folder, venue, ipc_and_udp))
-        _await_responses(run, time.monotonic_ns())
+        run = KillRun(venue, Traders(stack, folder, venue.last_log_line))
+        _start_traders(run.traders, options, venue, ipc_and_udp)
+        run.traders.await_responses()
         _await_second_segment(run)
         _kill_repeatedly(run, options, on_progress)
         await_truncated(venue.journal, recorder)
-        _finish(run.traders)
+        received = run.traders.finish()
         state = venue.stop()
     backup(venue.journal, archive)  # completes the archive, which has the truncated segments
-    received = [read_received(record) for record in run.records]
     return _check_run(options, run, state, np.concatenate(received), archive)
 
 
-def _start_traders(
-    stack: ExitStack, options: KillDrillOptions, folder: Path, venue: SupervisedNode, channels: Sequence[str]
-) -> tuple[list[Path], list["subprocess.Popen[str]"]]:
-    records, traders = [], []
+def _start_traders(traders: Traders, options: KillDrillOptions, venue: SupervisedNode, channels: Sequence[str]) -> None:
     for index in range(options.clients):
-        record = folder / f"events-{index}"
-        record.touch()
-        connection = {
-            "aeron_dir": venue.aeron_dir,
-            "ingress": channels[index % len(channels)],
-            "key_file": str(venue.key_file),
-        }
-        trader = trader_process(
-            "seriatim.tools.drill.trader",
-            record=str(record),
-            seed=options.seed + index,
-            rate=options.rate,
-            **connection,
-        )
-        records.append(record)
-        traders.append(stack.enter_context(trader))
-    return records, traders
+        ingress = channels[index % len(channels)]
+        connection = {"aeron_dir": venue.aeron_dir, "ingress": ingress, "key_file": str(venue.key_file)}
+        traders.add(seed=options.seed + index, rate=options.rate, sends_noise=ingress == IPC, connection=connection)
 
 
 def _kill_repeatedly(run: KillRun, options: KillDrillOptions, on_progress: Callable[[int], None]) -> None:
@@ -131,7 +107,7 @@ def _kill_repeatedly(run: KillRun, options: KillDrillOptions, on_progress: Calla
         if rng.random() < EARLY_KILLS:
             time.sleep(rng.uniform(0, EARLY_S_MAX))
         else:
-            _await_responses(run, time.monotonic_ns())
+            run.traders.await_responses()
             time.sleep(rng.uniform(0, UNDER_LOAD_S_MAX))
         run.kills.append((time.time_ns(), time.monotonic_ns()))
         run.venue.kill()
@@ -139,44 +115,11 @@ def _kill_repeatedly(run: KillRun, options: KillDrillOptions, on_progress: Calla
         on_progress(number + 1)
 
 
-def _await_responses(run: KillRun, since_ns: int) -> None:
-    """Wait until every client has received an event after `since_ns`."""
-    deadline = time.monotonic() + RESPONSE_TIMEOUT_S
-    waiting = list(zip(run.records, run.traders, strict=True))
-    while waiting := [(record, trader) for record, trader in waiting if _last_event_ns(record) <= since_ns]:
-        for record, trader in waiting:
-            if trader.poll() is not None:
-                raise NodeFailed(f"the client of {record.name} exited with code {trader.returncode}")
-        if time.monotonic() > deadline:
-            raise NodeFailed(
-                f"{waiting[0][0].name}: no response within {RESPONSE_TIMEOUT_S} s; {run.venue.last_log_line()}"
-            )
-        time.sleep(POLL_S)
-
-
 def _await_second_segment(run: KillRun) -> None:
     """Let the first node fill a segment, because later ones may all be killed too early for that."""
     deadline = time.monotonic() + RESPONSE_TIMEOUT_S
     while scan(run.venue.journal).segments == [1] and time.monotonic() < deadline:
-        _await_responses(run, time.monotonic_ns())
-
-
-def _last_event_ns(record: Path) -> int:
-    """Time of the last recorded event; 0 if there is none."""
-    rows = record.stat().st_size // RECEIVED_EVENT.itemsize
-    return (
-        int(np.fromfile(record, RECEIVED_EVENT, 1, offset=(rows - 1) * RECEIVED_EVENT.itemsize)["time_ns"][0])
-        if rows
-        else 0
-    )
-
-
-def _finish(traders: "list[subprocess.Popen[str]]") -> None:
-    for trader in traders:
-        trader.send_signal(signal.SIGTERM)
-    for trader in traders:
-        if trader.wait(FINISH_TIMEOUT_S):
-            raise NodeFailed(f"a client exited with code {trader.returncode}: its last commands were not acknowledged")
+        run.traders.await_responses()
 
 
 def _check_run(

@@ -24,6 +24,7 @@ import numpy as np
 from seriatim import _native
 from seriatim._common.closeable import Closeable
 from seriatim.client import Client, administer
+from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.journal import Block, JournalReader
 from seriatim.journal.maintenance.backup import backup
@@ -150,32 +151,32 @@ def record_run(folder: Path, trace: Path, seed: int, mutant: str | None) -> Path
     options = ("--segment-mib", "2", "--keep", "0", "--archive", str(folder / "archive"))
     venue = SupervisedNode(journal, options=options, program=program, environment=environment)
     recorder = RecorderProcess(journal, folder / "log", environment)
-    rng = np.random.default_rng(seed)
+    rng, config = np.random.default_rng(seed), venue.client_config(timeout_s=RESPONSE_TIMEOUT_S)
     with Acknowledgements(trace) as acknowledgements, venue, recorder:
-        trade(venue, rng, acknowledgements, BATCHES, define=True)
+        trade(config, rng, acknowledgements, BATCHES, define=True)
         assert venue.process is not None
         venue.kill()
         acknowledgements.killed(venue.process.pid)
         venue.start()
-        trade(venue, rng, acknowledgements, BATCHES // 2)
+        trade(config, rng, acknowledgements, BATCHES // 2)
         venue.stop()
         venue.start()
-        trade(venue, rng, acknowledgements, BATCHES // 4)
+        trade(config, rng, acknowledgements, BATCHES // 4)
         await_truncated(journal, recorder)
-        trade(venue, rng, acknowledgements, BATCHES // 4)
+        trade(config, rng, acknowledgements, BATCHES // 4)
         venue.stop()
     return journal
 
 
 def trade(
-    venue: SupervisedNode,
+    config: ClientConfig,
     rng: np.random.Generator,
     acknowledgements: Acknowledgements,
     batches: int,
     define: bool = False,
 ) -> None:
     """Send batches of varying size and trace the acknowledgements. Returns without waiting for the last batch."""
-    with Client(venue.client_config(timeout_s=RESPONSE_TIMEOUT_S)) as client:
+    with Client(config) as client:
         if define:
             events = administer(client, definition(1, "OAK"))
             acknowledgements.note(int(events["seq"].max()))
@@ -191,7 +192,7 @@ def trade(
             while client.answered < last - BATCH_MAX:
                 trace_responses(client, acknowledgements)
                 if time.monotonic() > deadline:
-                    raise NoAnswer(f"no response within {RESPONSE_TIMEOUT_S} s: {venue.last_log_line()}")
+                    raise NoAnswer(f"the traced venue did not respond within {RESPONSE_TIMEOUT_S} s")
             trace_responses(client, acknowledgements)
 
 

@@ -4,19 +4,26 @@ from typing import Any
 
 import click
 
+from seriatim.tools.drill.cluster_power import cut_power, trace_cluster
 from seriatim.tools.drill.flushes import flush_drill
 from seriatim.tools.drill.mutant import MUTANTS
 from seriatim.tools.drill.options import drill, drill_folder
 from seriatim.tools.drill.power import power_drill
 from seriatim.tools.options.param_types import Integer
-from seriatim.tools.options.shared import option
+from seriatim.tools.options.shared import nodes_option, option
 from seriatim.tools.output import progress
 
-FLUSH_CASES = 12
+IMAGES, CLUSTER_CUTS, FLUSH_CASES = 300, 20, 12
 
 
 @click.command("power", short_help="Simulate power cuts and failed flushes.")
-@option("--images", type=Integer(0), default=300, help="Approximate number of disk images to recover.")
+@nodes_option("With 3 or 5: cut the power of all members of a cluster at once.")
+@option(
+    "--images",
+    type=Integer(0),
+    show_default=f"{IMAGES}; with --nodes {CLUSTER_CUTS}",
+    help="Approximate number of disk images to recover.",
+)
 @option("--flushes", type=Integer(0), show_default=str(FLUSH_CASES), help="Number of runs with one failed flush each.")
 @option("--every-flush", is_flag=True, help="Instead of --flushes: fail every flush in all three ways.")
 @option(
@@ -27,7 +34,9 @@ FLUSH_CASES = 12
     "a failed flush.",
 )
 @drill
-def command(*, images: int, flushes: int | None, every_flush: bool, mutant: str | None, seed: int) -> dict[str, Any]:
+def command(
+    *, nodes: int, images: int | None, flushes: int | None, every_flush: bool, mutant: str | None, seed: int
+) -> dict[str, Any]:
     """Simulate power cuts and failed flushes, and check the recovery.
 
     The drill traces a node's writes and syncs while a client trades and the node is killed, stopped and restarted. For
@@ -41,13 +50,24 @@ def command(*, images: int, flushes: int | None, every_flush: bool, mutant: str 
     Every command acknowledged before a cut must be recovered from every image, in order and once. The drill checks
     several images per second; each failed flush takes a few seconds.
 
+    With --nodes, each cut gives every member an image, and the cluster is started on them, which takes a few seconds.
+    No flushes are failed.
+
     \b
     Examples:
       seriatim drill power --json
+      seriatim drill power --nodes 3
       seriatim drill power --images 2000
       seriatim drill power --images 0 --every-flush
       seriatim drill power --mutant nosync       must fail
     """
+    if nodes > 1:
+        if images == 0 or flushes or every_flush or mutant:
+            raise click.UsageError("--nodes cannot be combined with --images 0, --flushes, --every-flush or --mutant")
+        cuts = images or CLUSTER_CUTS
+        with drill_folder() as folder, progress("cutting power", cuts) as advance:
+            return cut_power(trace_cluster(nodes, seed, folder), cuts, seed, advance)
+    images = IMAGES if images is None else images
     if every_flush and flushes is not None:
         raise click.UsageError("give --flushes or --every-flush, not both")
     cases = FLUSH_CASES if flushes is None and not every_flush else flushes

@@ -1,4 +1,5 @@
-"""Client process of `drill kill`: sends orders at a fixed rate and records each event with its arrival time.
+"""Client process of `drill kill` and `drill failover`: sends orders at a fixed rate and records each event with its
+arrival time.
 
 python -m seriatim.tools.drill.trader SETTINGS      (the arguments of `main`, as JSON)
 
@@ -10,12 +11,12 @@ import json
 import sys
 import time
 from pathlib import Path
-from typing import BinaryIO
+from typing import Any, BinaryIO
 
 import numpy as np
 
 from seriatim.client import Client
-from seriatim.config import IPC, ClientConfig
+from seriatim.cluster.clients import venue_config
 from seriatim.engine import COMMAND
 from seriatim.tools.drill.event_record import RECEIVED_EVENT
 from seriatim.tools.drill.orders import noise, orders
@@ -24,7 +25,7 @@ from seriatim.tools.runtime.signals import stop_signals
 
 BATCHES_PER_S = 100
 NOISE_FRACTION = 0.5
-"""Fraction of IPC batches that are preceded by a noise command: long, random, and rejected, to fill segments."""
+"""Fraction of a noisy trader's batches that are preceded by a noise command: long, random and rejected."""
 IN_FLIGHT_MAX = 4_000
 FINISH_S = 60.0
 RECONNECT_S = 120.0
@@ -75,14 +76,12 @@ class RecordingTrader:
         return self._client.answered < self._client.next_number - 1
 
 
-def main(*, aeron_dir: str, ingress: str, key_file: str, record: str, seed: int, rate: int, parent_pid: int) -> int:
-    """Trade until a stop signal, and return the exit code."""
+def main(*, connection: dict[str, Any], record: str, seed: int, rate: int, sends_noise: bool, parent_pid: int) -> int:
+    """Trade until a stop signal, and return the exit code. `connection` has arguments of `venue_config`."""
     die_with_parent(parent_pid)
-    config = ClientConfig(
-        aeron_dir=aeron_dir, ingress=ingress, key_file=key_file, timeout_s=10.0, reconnect_s=RECONNECT_S
-    )
+    config = venue_config(**connection, timeout_s=10.0, reconnect_s=RECONNECT_S)
     with stop_signals() as stopped, Client(config) as client, Path(record).open("wb", buffering=0) as file:
-        trader = RecordingTrader(client, file, seed, rate, sends_noise=ingress == IPC)
+        trader = RecordingTrader(client, file, seed, rate, sends_noise=sends_noise)
         next_batch_at = time.monotonic()
         while not stopped.is_set():
             if time.monotonic() >= next_batch_at:

@@ -1,0 +1,156 @@
+"""`seriatim drill power --nodes`: cuts the power of all members at the same instant, and restarts the cluster.
+
+All members write to one trace, which therefore orders their writes and syncs and the client's acknowledgements. Each
+cut gives every member one of its possible disk images. Real members then start on them and elect a leader.
+"""
+
+import random
+import shutil
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from seriatim.cluster.clients import venue_config
+from seriatim.cluster.init import init_cluster
+from seriatim.errors import SeriatimError
+from seriatim.journal import JournalReader
+from seriatim.tools.drill.disk import Disk
+from seriatim.tools.drill.power import BATCHES, ERRORS_SHOWN, RESPONSE_TIMEOUT_S, tracing_environment, trade
+from seriatim.tools.drill.trace import Acknowledgements, RecordKind, TraceRecord, read_trace
+from seriatim.tools.journal.replicas import compare_replicas
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.tools.supervisor.driver import supervised_driver
+
+SEGMENT_MIB = 2
+WAL_BYTES = 20 << 20
+OPTIONS = ("--segment-mib", str(SEGMENT_MIB))
+
+
+@dataclass(frozen=True, slots=True)
+class TracedCluster:
+    """The trace of a cluster's run. Its journals have been moved away, to make room for images."""
+
+    file: Path
+    records: list[TraceRecord]
+    member_ids: dict[int, int]
+    """By PID. Other traced processes are copy services, which write nothing that recovery needs."""
+    initial: dict[int, Path]
+    """Each member's journal before its first start."""
+    blocks: list[tuple[int, bytes]]
+    """The last seq and the header hash of each block of the log."""
+
+
+def trace_cluster(nodes: int, seed: int, folder: Path, batches: int = BATCHES) -> TracedCluster:
+    """Trade on a traced cluster whose leader is killed and restarted, and which is then stopped and started again."""
+    file = init_cluster(folder.resolve() / "cluster", nodes, segment_bytes=SEGMENT_MIB << 20, wal_bytes=WAL_BYTES)
+    cluster, trace, rng = SupervisedCluster(file), folder / "trace", np.random.default_rng(seed)
+    initial = {member.id: shutil.copytree(member.journal, folder / f"new-{member.id}") for member in cluster.members}
+    options, member_ids = ("--key-file", str(cluster.key_file), *OPTIONS), {}
+    cluster.members = [
+        SupervisedMember(file, member, options, tracing_environment(member.journal, trace))
+        for member in cluster.config.members
+    ]
+    with ExitStack() as stack:
+        acknowledgements = stack.enter_context(Acknowledgements(trace))
+        connection = cluster.connection(stack.enter_context(supervised_driver()))
+        config = venue_config(**connection, timeout_s=RESPONSE_TIMEOUT_S)
+        stack.callback(cluster.close)
+
+        def start() -> None:
+            cluster.start()
+            member_ids.update({member.process.pid: member.id for member in cluster.members if member.process})
+
+        start()
+        trade(config, rng, acknowledgements, batches // 2, define=True)
+        leader = cluster.leader()
+        leader.kill()
+        assert leader.process is not None
+        acknowledgements.killed(leader.process.pid)
+        trade(config, rng, acknowledgements, batches // 2)
+        cluster.stop()
+        start()  # the killed member now has to copy segments
+        trade(config, rng, acknowledgements, batches // 2)
+        cluster.await_caught_up()
+        cluster.stop()
+    return TracedCluster(file, read_trace(trace), member_ids, initial, _blocks(cluster.members[0].journal))
+
+
+def cut_power(
+    traced: TracedCluster, cuts: int, seed: int, on_progress: Callable[[int], None] = lambda _: None
+) -> dict[str, Any]:
+    """Recover from `cuts` power cuts, each after a random record that follows the first acknowledgement."""
+    rng, records = random.Random(seed), traced.records
+    disks = {member_id: Disk() for member_id in traced.initial}
+    for member_id, disk in disks.items():
+        disk.load(traced.initial[member_id], 0)
+    first = next(index for index, record in enumerate(records) if record.kind is RecordKind.ACKNOWLEDGED) + 1
+    applied, acknowledged, lost, unreadable, hashes_agree, examples = 0, 0, 0, 0, True, []
+    for number, index in enumerate(sorted(rng.choices(range(first, len(records) + 1), k=cuts))):
+        _apply(records[applied:index], traced.member_ids, disks)
+        applied, acknowledged = index, max(disk.acknowledged_seq for disk in disks.values())
+        cluster = SupervisedCluster(traced.file, OPTIONS)
+        kinds = [_write_image(disks[member.id], member.journal, rng, number % 2 == 0) for member in cluster.members]
+        try:
+            intact_seq, agree = _recover(cluster, traced.blocks)
+            lost, hashes_agree = lost + max(acknowledged - intact_seq, 0), hashes_agree and agree
+            problem = "" if agree else "the members differ"
+            if intact_seq < acknowledged:
+                problem = f"the log is intact through seq {intact_seq}, but {acknowledged} was acknowledged"
+        except SeriatimError as error:
+            unreadable, problem = unreadable + 1, str(error)
+        if problem and len(examples) < ERRORS_SHOWN:
+            examples.append(f"power cut after record {index}, {', '.join(kinds)}: {problem}")
+        on_progress(number + 1)
+    return {
+        "nodes": len(disks),
+        "images": cuts,
+        "records": len(records),
+        "acknowledged": acknowledged,
+        "lost": lost,
+        "unreadable": unreadable,
+        "hashes_agree": hashes_agree,
+        "seed": seed,
+        "examples": examples,
+        "passed": not examples,
+    }
+
+
+def _apply(records: list[TraceRecord], member_ids: dict[int, int], disks: dict[int, Disk]) -> None:
+    for record in records:
+        if record.kind in (RecordKind.ACKNOWLEDGED, RecordKind.KILLED):
+            for disk in disks.values():
+                disk.take(record)
+        elif member_id := member_ids.get(record.id >> 32):
+            disks[member_id].take(record)
+
+
+def _write_image(disk: Disk, journal: Path, rng: random.Random, only_synced: bool) -> str:
+    """Replace a journal with one of the disk's images, and return its kind."""
+    images = list(disk.images(rng))
+    image = images[0] if only_synced else rng.choice(images)
+    shutil.rmtree(journal)
+    disk.make(image, journal)
+    return image.how
+
+
+def _recover(cluster: SupervisedCluster, written: list[tuple[int, bytes]]) -> tuple[int, bool]:
+    """Run the cluster until it has a leader that all follow. Returns the last seq through which its log is the written
+    one, and whether the members agree.
+    """
+    with cluster:
+        cluster.await_caught_up()
+        final_states = cluster.stop()
+    journals = {member.id: member.journal for member in cluster.members}
+    replicas = compare_replicas(journals, final_states)
+    # Header hashes are chained, so the common blocks are a prefix.
+    intact = set(written) & set(_blocks(journals[replicas.shortest]))
+    return max((last_seq for last_seq, _ in intact), default=0), replicas.agree
+
+
+def _blocks(journal: Path) -> list[tuple[int, bytes]]:
+    with JournalReader(journal) as reader:
+        return [(block.next_seq - 1, bytes(block.hash())) for block in reader]
