@@ -2,6 +2,7 @@
 SHELL := bash
 PYTHON ?= python3
 SECONDS ?= 20
+NODES ?= 3
 BIN := .venv/bin
 PARTS := aeron cluster engine gateways journal marketdata recorder schemas sequencer simulator sinks tools
 SOURCES := pyproject.toml constraints.txt CMakeLists.txt Cargo.toml Cargo.lock \
@@ -25,7 +26,7 @@ MINUTES ?= 10
 
 .PHONY: demo check test style lint docs setup soak fuzz
 demo: .venv/installed
-	$(BIN)/seriatim demo --page --seconds $(SECONDS)
+	$(BIN)/seriatim demo --page --nodes $(NODES) --seconds $(SECONDS)
 
 # The quick checks, for every commit: formatting, conventions, codecs, golden journals and the matching rules.
 check: style

@@ -17,6 +17,7 @@ from rich.text import Text
 
 from seriatim._transport.drivers import driver_runs
 from seriatim.client import Client, administer
+from seriatim.cluster.init import CLUSTER_FILE
 from seriatim.config import ClientConfig, driver_folder
 from seriatim.engine import Instrument
 from seriatim.errors import ConfigError
@@ -28,11 +29,13 @@ from seriatim.gateways.http.settings import LISTEN as HTTP
 from seriatim.gateways.http.settings import MARKET_LISTEN
 from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.metrics._activity import Activity
+from seriatim.tools.cluster.local import VENUE_TABLE, LeaderActivity, check_gateway_venue, open_cluster
 from seriatim.tools.options.gateway_settings import SettingsFile
 from seriatim.tools.options.param_types import NonEmptyPath
-from seriatim.tools.options.shared import driver_option, option
+from seriatim.tools.options.shared import driver_option, nodes_option, option
 from seriatim.tools.output.tables import console, plain_table, print_line, stderr_console
 from seriatim.tools.runtime.signals import stop_signals
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.process import SupervisedProcess
 from seriatim.tools.top import rates
 
@@ -64,7 +67,11 @@ class Component:
     @property
     def state(self) -> str:
         """The state as shown in the table."""
-        return "running" if self.supervised.is_ready else "restarting"
+        if not self.supervised.is_ready:
+            return "restarting"
+        if isinstance(self.supervised, SupervisedMember):
+            return "leader" if self.supervised.counters().get("is leader") else "follower"
+        return "running"
 
     @property
     def page(self) -> str:
@@ -95,6 +102,7 @@ class Component:
 
 @click.command("up")
 @click.argument("directory", type=NonEmptyPath(file_okay=False), default="my-venue")
+@nodes_option("Number of nodes of a new venue; 3 or 5 form a cluster.", show_default="as before, or 1")
 @option("--http", metavar="HOST:PORT", help=f"HTTP gateway address. [default: {HTTP}]")
 @option("--http-market-data", metavar="HOST:PORT", help=f"Market data WebSocket address. [default: {MARKET_LISTEN}]")
 @option("--fix", metavar="HOST:PORT", help=f"FIX order entry address. [default: {FIX}]")
@@ -104,6 +112,7 @@ class Component:
 def command(
     directory: Path,
     *,
+    nodes: int | None,
     http: str | None,
     http_market_data: str | None,
     fix: str | None,
@@ -117,9 +126,12 @@ def command(
     instrument OAK. The gateways read http.toml and fix.toml in DIRECTORY, if present. An address option overrides the
     file, with a warning.
 
+    A cluster has a recorder beside each member, and the publisher beside the first. A process that exits is restarted.
+
     \b
     Examples:
       seriatim up
+      seriatim up my-cluster --nodes 3
       seriatim up my-venue --http 127.0.0.1:9000
     """
     if driver_runs(driver_folder(aeron_dir)):
@@ -128,13 +140,14 @@ def command(
             "DIRECTORY, --aeron-dir, --http, --http-market-data, --fix and --fix-market-data"
         )
     directory.mkdir(parents=True, exist_ok=True)
-    is_new = not (directory / "journal").exists()
-    secret = api_key(directory)
+    is_new = not any((directory / name).exists() for name in ("journal", CLUSTER_FILE))
+    cluster = open_cluster(directory, nodes)
+    secret = api_key(directory, cluster)
     check_key_listed(directory, secret, aeron_dir)
-    planned = list(plan_components(directory, (http, http_market_data), (fix, fix_market_data), aeron_dir))
+    components = list(plan_components(directory, (http, http_market_data), (fix, fix_market_data), aeron_dir, cluster))
+    last_node = f"member {cluster.members[-1].id}" if cluster else "node"
     with stop_signals() as stopped, ExitStack() as stack:
-        components = []
-        for component in planned:
+        for component in components:
             if stopped.is_set():
                 return
             if not as_json:
@@ -144,23 +157,40 @@ def command(
             while not component.supervised.wait_ready(POLL_S):  # a node may have much to replay
                 if stopped.is_set():
                     return
-            components.append(component)
-            if component.name == "node" and is_new:
-                with Client(ClientConfig(aeron_dir=aeron_dir)) as operator:
-                    administer(operator, FIRST_INSTRUMENT)
+            if component.name == last_node and is_new:
+                list_first_instrument(cluster, aeron_dir)
         if as_json:
             click.echo(json.dumps({"key": secret, **{component.name: component.location for component in components}}))
         else:
-            for component in components:
-                print_line(f"{component.name}: {component.location}")
-            page = next(component.page for component in components if component.page)
-            print_line(f"Trading page: {page}, API key {secret}")
-            print_line(f"The key is stored in {directory / KEY_FILE}. Press Ctrl-C to stop the venue.")
-        supervise(components, Activity(aeron_dir), stopped.wait, live_view=not as_json and console.is_terminal)
+            print_locations(components, directory, secret, cluster)
+        activity = LeaderActivity(cluster) if cluster else Activity(aeron_dir)
+        supervise(components, activity, stopped.wait, live_view=not as_json and console.is_terminal)
 
 
-def api_key(directory: Path) -> str:
-    """Return the venue's HTTP API key. A new venue gets a key and an http.toml that lists it."""
+def list_first_instrument(cluster: SupervisedCluster | None, aeron_dir: str) -> None:
+    """Define FIRST_INSTRUMENT in the cluster, or else in the node."""
+    if cluster:
+        cluster.administer(FIRST_INSTRUMENT)
+        return
+    with Client(ClientConfig(aeron_dir=aeron_dir)) as operator:
+        administer(operator, FIRST_INSTRUMENT)
+
+
+def print_locations(
+    components: list[Component], directory: Path, secret: str, cluster: SupervisedCluster | None
+) -> None:
+    """Print how to reach the running venue."""
+    for component in components:
+        print_line(f"{component.name}: {component.location}")
+    page = next(component.page for component in components if component.page)
+    print_line(f"Trading page: {page}, API key {secret}")
+    if cluster:
+        print_line(f"`seriatim admin` needs the options --cluster {cluster.file} --key-file {cluster.key_file}")
+    print_line(f"The key is stored in {directory / KEY_FILE}. Press Ctrl-C to stop the venue.")
+
+
+def api_key(directory: Path, cluster: SupervisedCluster | None = None) -> str:
+    """Return the venue's HTTP API key. A new venue gets a key and an http.toml that lists it, and names `cluster`."""
     config, key_file = directory / CONFIG_FILE, directory / KEY_FILE
     if not key_file.exists():
         secret = new_secret()
@@ -168,7 +198,8 @@ def api_key(directory: Path) -> str:
             file.write(f"{secret}\n")
     secret = key_file.read_text().strip()
     if not config.exists():
-        config.write_text(f'[key.first]\nhash = "{hash_of(secret)}"\nscopes = ["trade", "operate"]\n')
+        key_table = f'[key.first]\nhash = "{hash_of(secret)}"\nscopes = ["trade", "operate"]\n'
+        config.write_text(f"{VENUE_TABLE}\n{key_table}" if cluster else key_table)
     return secret
 
 
@@ -225,29 +256,55 @@ def fix_options(path: Path, addresses: Addresses, aeron_dir: str) -> tuple[list[
     return options, f"{' and '.join(listen)}, market data {' and '.join(market) or 'off'}"
 
 
-def plan_components(directory: Path, http: Addresses, fix: Addresses, aeron_dir: str) -> Iterator[Component]:
-    """Yield all components in start order. Raises ConfigError for invalid gateway settings."""
-    driver, journal = ("--aeron-dir", aeron_dir), str(directory / "journal")
-    http_arguments = http_options(directory / CONFIG_FILE, http, aeron_dir)
-    fix_arguments, fix_location = fix_options(directory / FIX_FILE, fix, aeron_dir)
-    for name, arguments, ready, location in (
-        ("driver", ("driver",), "driver started", aeron_dir),
-        ("node", ("node", journal, "--outside-driver"), "node started", journal),
-        (
-            "recorder",
-            ("recorder", journal, str(directory / "log")),
-            "recorder found the media driver",
-            str(directory / "log"),
-        ),
-        ("market data", ("marketdata", journal), "publisher found the media driver", f"{journal}-public"),
-        ("http", ("gateway", "http", *http_arguments), "gateway started", ""),
-        ("fix", ("gateway", "fix", *fix_arguments), "gateway started", fix_location),
-    ):
-        yield Component(name, SupervisedProcess((*arguments, *driver), ready), location)
+def plan_components(
+    directory: Path,
+    http: Addresses,
+    fix: Addresses,
+    aeron_dir: str,
+    cluster: SupervisedCluster | None = None,
+    *,
+    published: Path | None = None,
+) -> Iterator[Component]:
+    """Yield all components in start order. `published` is the journal that the publisher reads, by default
+    the first. Raises ConfigError for invalid gateway settings.
+    """
+
+    def component(name: str, arguments: tuple[str, ...], ready: str, location: str) -> Component:
+        return Component(name, SupervisedProcess((*arguments, "--aeron-dir", aeron_dir), ready), location)
+
+    http_file, fix_file = directory / CONFIG_FILE, directory / FIX_FILE
+    if cluster:
+        if not fix_file.exists():
+            fix_file.write_text(VENUE_TABLE)
+        check_gateway_venue(cluster, http_file, read_http_config(http_file, aeron_dir).venue)
+        check_gateway_venue(cluster, fix_file, read_fix_config(fix_file, aeron_dir).venue)
+    http_arguments = http_options(http_file, http, aeron_dir)
+    fix_arguments, fix_location = fix_options(fix_file, fix, aeron_dir)
+    journal = str(published or (cluster.members[0].journal if cluster else directory / "journal"))
+    log = str(directory / "log")
+    yield component("driver", ("driver",), "driver started", aeron_dir)
+    if cluster:
+        for member in cluster.members:
+            yield Component(f"member {member.id}", member, str(member.journal))
+        for member, recorder in zip(cluster.members, cluster.recorders().values(), strict=True):
+            yield Component(f"recorder {member.id}", recorder, str(member.event_log))
+    else:
+        yield component("node", ("node", journal, "--outside-driver"), "node started", journal)
+        yield component("recorder", ("recorder", journal, log), "recorder found the media driver", log)
+    key = ("--key-file", str(cluster.key_file)) if cluster else ()
+    yield component(
+        "market data", ("marketdata", journal, *key), "publisher found the media driver", f"{journal}-public"
+    )
+    yield component("http", ("gateway", "http", *http_arguments), "gateway started", "")
+    yield component("fix", ("gateway", "fix", *fix_arguments), "gateway started", fix_location)
 
 
 def supervise(
-    components: list[Component], activity: Activity, stopped: Callable[[float], bool], *, live_view: bool
+    components: list[Component],
+    activity: Activity | LeaderActivity,
+    stopped: Callable[[float], bool],
+    *,
+    live_view: bool,
 ) -> None:
     """Keep the components running until `stopped`."""
     with ExitStack() as stack:

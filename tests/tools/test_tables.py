@@ -16,6 +16,7 @@ from seriatim.tools.demo import RATE_FIELDS
 from seriatim.tools.demo.run import DemoRun
 from seriatim.tools.demo.stats import percentiles_us
 from seriatim.tools.demo.table import render
+from seriatim.tools.demo.venues import NodeVenue
 from seriatim.tools.main import cli
 from seriatim.tools.output.labels import LABELS, field_rows, size
 from tests.command_line import run_process
@@ -132,14 +133,14 @@ def test_the_demos_live_view_fits_a_terminal_of_80_columns_and_24_lines(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ):
     console = Console(width=COLUMNS)
-    with DemoRun(tmp_path / "journal", tmp_path / "stats", durability="fsync", sessions=2, rate=1_000) as demo:
+    with DemoRun(NodeVenue(tmp_path / "journal", "fsync"), tmp_path / "stats", sessions=2, rate=1_000) as demo:
         book, used_bytes = demo.follow(), demo.journal_bytes()
         rates: dict[str, float] = dict.fromkeys(RATE_FIELDS, 12_345_678.0)
-        console.print(render(demo.stats, rates, demo.counters(), book=book, journal_bytes=used_bytes, left_s=12))
+        console.print(render(demo.stats, rates, demo.venue.counters(), book=book, journal_bytes=used_bytes, left_s=12))
         assert percentiles_us(demo.stats)
-        preallocated = sum(path.stat().st_size for path in demo.journal.iterdir())
+        preallocated = sum(path.stat().st_size for path in demo.venue.journal.iterdir())
         assert 0 < used_bytes < preallocated / 10
-        demo.end()
+        demo.stop_traders()
     lines = capsys.readouterr().out.splitlines()
     assert max(map(len, lines)) <= COLUMNS
     assert len(lines) < 24

@@ -16,11 +16,14 @@ from typing import Any
 import pytest
 from websockets.sync.client import connect
 
-from seriatim.errors import NodeFailed
+from seriatim.errors import ConfigError, NodeFailed
 from seriatim.gateways.fix.client import FixClient
 from seriatim.metrics._activity import Activity
+from seriatim.metrics.counters import node_counts
+from seriatim.tools.cluster.local import LeaderActivity, open_cluster
+from seriatim.tools.supervisor.cluster import SupervisedCluster
 from seriatim.tools.supervisor.process import SupervisedProcess
-from seriatim.tools.up import STOP_TIMEOUT_S, Component, api_key, stop_component, supervise
+from seriatim.tools.up import STOP_TIMEOUT_S, Component, api_key, plan_components, stop_component, supervise
 from tests.bus.bus_help import wait_for
 from tests.command_line import SERIATIM
 from tests.gateways.deployment import self_signed
@@ -36,11 +39,11 @@ def free_ports(count: int) -> list[int]:
 
 @contextmanager
 def up(
-    folder: Path, aeron_dir: Path, ports: list[int], host: str = "127.0.0.1"
+    folder: Path, aeron_dir: Path, ports: list[int], host: str = "127.0.0.1", flags: tuple[str, ...] = ()
 ) -> Iterator[tuple[subprocess.Popen[str], dict[str, Any]]]:
     options = zip(("--http", "--fix", "--fix-market-data", "--http-market-data"), ports, strict=True)
     addresses = [argument for name, port in options for argument in (name, f"{host}:{port}")]
-    command = [*SERIATIM, "up", str(folder), "--aeron-dir", str(aeron_dir), "--json", *addresses]
+    command = [*SERIATIM, "up", str(folder), "--aeron-dir", str(aeron_dir), "--json", *addresses, *flags]
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as process:
         try:
             assert process.stdout is not None
@@ -84,6 +87,44 @@ def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_pat
     with up(folder, aeron_dir, ports) as (_, restarted_info):
         assert restarted_info["key"] == printed_info["key"]
         assert web.request("GET", "/orders", who="first").body[0]["filled"] == "2"
+
+
+@pytest.mark.timeout(400)
+def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_run(tmp_path: Path):
+    folder, aeron_dir, ports = tmp_path / "venue", Path(f"/dev/shm/seriatim-up-cluster-{os.getpid()}"), free_ports(4)
+    with up(folder, aeron_dir, ports, flags=("--nodes", "3")) as (process, printed_info):
+        KEYS["first"] = printed_info["key"]
+        assert {"member 3", "recorder 3", "market data", "fix"} <= printed_info.keys()
+        web, cluster = HttpClient(ports[0]), SupervisedCluster(folder / "cluster.toml")
+        activity = LeaderActivity(cluster)
+
+        def order(side: str, quantity: int) -> None:
+            key = {"Idempotency-Key": side}
+            wait_for(lambda: web.order(side, quantity, "50.25", who="first", headers=key).status == 201, 90)
+
+        order("buy", 3)
+        leader = activity.sample()["member"]
+        pids = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
+        [pid] = [pid for pid in pids if f"--member\0{leader['id']}\0" in Path(f"/proc/{pid}/cmdline").read_text()]
+        os.kill(int(pid), signal.SIGKILL)
+        order("sell", 1)
+        assert activity.sample()["member"]["term"] > leader["term"]
+        wait_for(lambda: node_counts(cluster.members[leader["id"] - 1].aeron_dir).get("term", 0) > leader["term"], 90)
+    assert not any(Path(member.aeron_dir).exists() for member in cluster.members)
+    with pytest.raises(ConfigError, match="was created with --nodes 3"):
+        open_cluster(folder, 1)
+    with up(folder, aeron_dir, ports):
+        wait_for(lambda: web.request("GET", "/orders", who="first").status == 200, 90)
+        assert web.request("GET", "/orders", who="first").body[0]["filled"] == "1"
+
+
+def test_a_cluster_is_refused_for_a_single_nodes_directory_or_gateway_settings(tmp_path: Path):
+    (tmp_path / "single/journal").mkdir(parents=True)
+    with pytest.raises(ConfigError, match="was created with --nodes 1"):
+        open_cluster(tmp_path / "single", 3)
+    api_key(tmp_path)
+    with pytest.raises(ConfigError, match=r"http\.toml does not name the venue's cluster"):
+        list(plan_components(tmp_path, (None, None), (None, None), "unused", open_cluster(tmp_path, 3)))
 
 
 def test_ctrl_c_ends_a_venue_whose_node_does_not_come_back(tmp_path: Path):

@@ -7,6 +7,7 @@ import click
 from seriatim.tools.bench import (
     aeron,
     campaign,
+    catch_up,
     engine,
     fix,
     headline,
@@ -63,6 +64,7 @@ def command(
 for benchmark in (
     aeron,
     campaign,
+    catch_up,
     engine,
     fix,
     journal,

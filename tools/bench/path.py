@@ -22,6 +22,7 @@ from seriatim.journal.writer import SEGMENT_BYTES, SPARES
 from seriatim.sequencer.node.affinity import avoiding_core
 from seriatim.tools.bench import aeron as aeron_bench
 from seriatim.tools.bench import pause
+from seriatim.tools.bench.cluster_path import ClusterPathSettings, measure_cluster
 from seriatim.tools.bench.disk import PageWriter
 from seriatim.tools.bench.journal import measure_sustained
 from seriatim.tools.bench.load import CyclicFlow, fill_book, load, terms, trading, turnover, wait_prepared
@@ -30,7 +31,7 @@ from seriatim.tools.bench.options import RESTING_MAX, WINDOW_MAX, benchmark, cor
 from seriatim.tools.bench.peers import cluster
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.options.param_types import Duration, Integer, Number
-from seriatim.tools.options.shared import durability_option, option
+from seriatim.tools.options.shared import durability_option, nodes_option, option
 from seriatim.tools.output import progress
 from seriatim.tools.supervisor.node import SupervisedNode
 
@@ -146,13 +147,14 @@ def measure_ipc() -> dict[str, Any]:
 
 
 @click.command("path", short_help="Measure order throughput and round trips through a node.")
+@nodes_option("Measure a cluster of this size, and then a single node for comparison.")
 @durability_option(show_default="fsync; with --pause both")
 @option("--seconds", type=Number(0.5), default=10, help="Duration of the load, in seconds.")
 @option("--window", type=Integer(1, WINDOW_MAX), default=WINDOW_MAX, help="Maximum orders in flight under load.")
 @option(
     "--idle-mode",
     type=click.Choice(["hot", "parked"]),
-    show_default="hot; with --pause parked",
+    show_default="hot; with --pause or --nodes parked",
     help="hot: the node busy-spins when idle. parked: it sleeps (the node's default).",
 )
 @option(
@@ -177,6 +179,7 @@ def measure_ipc() -> dict[str, Any]:
 @benchmark("order path and baselines")
 def command(
     *,
+    nodes: int,
     durability: str | None,
     idle_mode: str | None,
     seconds: float,
@@ -195,6 +198,8 @@ def command(
     --pause measures the latency of occasional orders, compared with a write and flush after the same pause, and the CPU
     use of an idle node.
 
+    With --nodes the members share this machine, and the client uses IPC to the leader, as it does to the single node.
+
     \b
     Examples:
       seriatim bench path --durability relaxed
@@ -202,7 +207,12 @@ def command(
       seriatim bench path --window 8192 --core 0 --peer
       seriatim bench path --resting 1000000
       seriatim bench path --pause 10ms
+      seriatim bench path --nodes 3 --json
     """
+    if nodes > 1:
+        if durability or pause_s is not None or core is not None or with_peer:
+            raise click.UsageError("--nodes cannot be combined with --durability, --pause, --core or --peer")
+        return measure_cluster(ClusterPathSettings(nodes, idle_mode or "parked", seconds, window, resting), folder)
     if pause_s is not None and (resting or window != WINDOW_MAX):
         raise click.UsageError("--pause sends single orders to an empty book; omit --window and --resting")
     if pause_s is not None and (core is not None or with_peer):

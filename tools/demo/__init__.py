@@ -1,4 +1,4 @@
-"""`seriatim demo`: a node with simulated traders, a live table, and a replay that verifies the journal."""
+"""`seriatim demo`: a node or a cluster with simulated traders, a live table, and a replay that verifies the result."""
 
 import sys
 import time
@@ -10,16 +10,15 @@ import click
 import numpy as np
 from rich.live import Live
 
-from seriatim.journal import JournalReader
-from seriatim.sequencer.recovery.replay import remaining_blocks, replay
-from seriatim.sequencer.replica import Replica
 from seriatim.tools.demo.page import serve_page
+from seriatim.tools.demo.proof import verify_cluster, verify_replay
 from seriatim.tools.demo.run import DemoRun
 from seriatim.tools.demo.stats import percentiles_us
 from seriatim.tools.demo.table import render
+from seriatim.tools.demo.venues import ClusterVenue, NodeVenue
 from seriatim.tools.options.param_types import Integer, Number
-from seriatim.tools.options.shared import durability_option, new_journal_option, option, segment_option
-from seriatim.tools.output import emit, progress
+from seriatim.tools.options.shared import durability_option, new_journal_option, nodes_option, option, segment_option
+from seriatim.tools.output import emit
 from seriatim.tools.output.tables import console, print_line
 from seriatim.tools.runtime.scratch import scratch_folder
 from seriatim.tools.runtime.signals import stop_signals
@@ -32,6 +31,7 @@ RATE_FIELDS = ("sent", "answered", "accepted", "cancelled", "rejected", "fills")
 
 
 @click.command("demo")
+@nodes_option("Number of nodes. With 3 or 5, the leader is killed while the traders trade.")
 @option("--seconds", type=Number(1), default=20, help="Trading time, in seconds.")
 @option("--sessions", type=Integer(1, 64), default=3, help="Number of trader processes.")
 @option("--rate", type=Integer(100), default=10_000, help="Commands per second per trader.")
@@ -42,6 +42,7 @@ RATE_FIELDS = ("sent", "answered", "accepted", "cancelled", "rejected", "fills")
 @option("--json", "as_json", is_flag=True, help="Print only the summary, as JSON.")
 def command(
     *,
+    nodes: int,
     seconds: float,
     sessions: int,
     rate: int,
@@ -55,60 +56,82 @@ def command(
 
     At the end the journal is replayed independently. The exit code is 1 if the replay's hashes differ from the node's.
 
+    With --nodes the demo runs a cluster, kills its leader and restarts it. At the end it also checks that each
+    acknowledged order was executed once, and that all members have the same hash. --journal keeps the whole cluster.
+
     \b
     Examples:
       seriatim demo
+      seriatim demo --nodes 3
       seriatim demo --seconds 60 --sessions 4 --rate 50000 --durability relaxed
       seriatim demo --journal my-journal && seriatim journal state my-journal
     """
     require_empty(journal)
     if page and (journal is not None or durability != "fsync"):
         raise click.UsageError("--page cannot be combined with --journal or --durability relaxed")
-    if not as_json:
-        print_line(f"Starting a node with a journal, and {sessions} traders …")
-    with ExitStack() as stack:
-        scratch = stack.enter_context(scratch_folder("seriatim-demo-"))
-        folder = journal or scratch / "journal"
-        node_options = ("--segment-mib", str(segment_mib))
-        with DemoRun(
-            folder, scratch / "stats", durability=durability, sessions=sessions, rate=rate, options=node_options
-        ) as session:
-            with serve_page(scratch, session.aeron_dir) if page else nullcontext():
+    if nodes > 1 and durability != "fsync":
+        raise click.UsageError("a cluster acknowledges once a majority has flushed; omit --durability or --nodes")
+    announce = (lambda _: None) if as_json else print_line
+    announce(f"Starting {f'{nodes} nodes' if nodes > 1 else 'a node with a journal'}, and {sessions} traders …")
+    with scratch_folder("seriatim-demo-") as scratch:
+        if nodes > 1:
+            venue = ClusterVenue(journal or scratch, nodes, segment_mib)
+        else:
+            venue = NodeVenue(journal or scratch / "journal", durability, ("--segment-mib", str(segment_mib)))
+        with DemoRun(venue, scratch / "stats", sessions=sessions, rate=rate) as session:
+            with serve_page(scratch, venue) if page else nullcontext():
                 watch(session, seconds, quiet=as_json)
-            if not as_json:
-                print_line("Stopping the traders and the node, then replaying the journal …")
-            state = session.end()
-            stats = np.array(session.stats)
-            journal_bytes = session.journal_bytes()
-        replay_result = verify_replay(folder, state)
-    latency = percentiles_us(stats)
-    summary = {
+            stopped = "the nodes, then replaying the journals" if nodes > 1 else "the node, then replaying the journal"
+            announce(f"Stopping the traders and {stopped} …")
+            summary = finish(session, "quorum" if nodes > 1 else durability)
+    emit(summary, as_json, "summary and journal replay")
+    verdicts = verdicts_of(summary)
+    for text, holds in () if as_json else verdicts:
+        console.print(f"[bold {'green' if holds else 'red'}]{text}[/]")
+    if not all(holds for _, holds in verdicts):
+        sys.exit(1)
+
+
+def finish(session: DemoRun, durability: str) -> dict[str, Any]:
+    """Stop the traders and the venue, verify the journals, and return the summary."""
+    session.stop_traders()
+    venue, stats, cluster_result = session.venue, np.array(session.stats), {}
+    if isinstance(venue, ClusterVenue):
+        states, journals = venue.stop(), {member.id: member.journal for member in venue.cluster.members}
+        acknowledged = dict(zip(stats["session"].tolist(), stats["answered"].tolist(), strict=True))
+        cluster_result = {"nodes": len(journals), "killed_member": venue.killed.id if venue.killed else None}
+        cluster_result |= verify_cluster(journals, states, acknowledged)
+        state = next(states[member_id] for member_id, journal in journals.items() if journal == venue.journal)
+    else:
+        state = venue.node.stop()
+    return {
         "orders_sent": int(stats["sent"].sum()),
         "acknowledged": int(stats["answered"].sum()),
         "executed": int(stats["fills"].sum()) // 2,
-        "latency_us": latency,
-        "journal_bytes": journal_bytes,
+        "latency_us": percentiles_us(stats),
+        "journal_bytes": session.journal_bytes(),
         "durability": durability,
-        "seq": state["seq"],
-        "outcome_hash": state["outcome_hash"],
-        "state_hash": state["state_hash"],
-        "replay": replay_result,
+        **{name: state[name] for name in ("seq", "outcome_hash", "state_hash")},
+        "replay": verify_replay(venue.journal, state),
+        **cluster_result,
     }
-    emit(summary, as_json, "summary and journal replay")
-    if not as_json:
-        verdict = (
-            "[bold green]the replay gives the same hashes[/]"
-            if replay_result["same"]
-            else "[bold red]the replay differs[/]"
-        )
-        console.print(verdict)
-    if not replay_result["same"]:
-        sys.exit(1)
+
+
+def verdicts_of(summary: dict[str, Any]) -> list[tuple[str, bool]]:
+    """A line about each check, and whether it has passed."""
+    is_same = summary["replay"]["same"]
+    verdicts = [("the replay gives the same hashes" if is_same else "the replay differs", is_same)]
+    if "nodes" in summary:
+        lost, repeated, agree = summary["lost"], summary["repeated"], summary["hashes_agree"]
+        orders = f"of {summary['acknowledged']:,} acknowledged orders, {lost:,} were lost and {repeated:,} repeated"
+        hashes = f"all {summary['nodes']} replicas have the same hash" if agree else "the replicas' hashes differ"
+        verdicts += [(orders, not lost and not repeated), (hashes, agree)]
+    return verdicts
 
 
 def watch(session: DemoRun, seconds: float, quiet: bool) -> None:
     """Show the live view until the time is up or a stop signal arrives."""
-    deadline = time.monotonic() + seconds
+    deadline, venue = time.monotonic() + seconds, session.venue
     with stop_signals() as stopped, ExitStack() as stack:
         live = None
         if not quiet and console.is_terminal:
@@ -119,6 +142,9 @@ def watch(session: DemoRun, seconds: float, quiet: bool) -> None:
         next_line = previous_time + PLAIN_REFRESH_S
         while (left_s := deadline - time.monotonic()) > 0 and not stopped.wait(min(REFRESH_S, left_s)):
             session.check()
+            news = venue.advance(seconds - left_s, seconds) if isinstance(venue, ClusterVenue) else None
+            if news and not quiet:
+                print_line(news)
             book, now = session.follow(), time.monotonic()
             stats = np.array(session.stats)
             rates = {
@@ -128,7 +154,9 @@ def watch(session: DemoRun, seconds: float, quiet: bool) -> None:
             previous_stats, previous_time = stats, now
             if live is not None:
                 size = session.journal_bytes()
-                view = render(stats, rates, session.counters(), book=book, journal_bytes=size, left_s=left_s)
+                view = render(
+                    stats, rates, venue.counters(), book=book, journal_bytes=size, left_s=left_s, venue=venue.title
+                )
                 live.update(view, refresh=True)
             elif not quiet and now >= next_line:
                 next_line += PLAIN_REFRESH_S
@@ -143,17 +171,3 @@ def print_status_line(stats: np.ndarray, rates: dict[str, float], left_s: float)
         f"{left_s:>7,.0f}{orders:>14,}{rates['sent']:>12,.0f}{executions:>14,}"
         f"{latency['p50']:>12,.0f}{latency['p99']:>12,.0f}"
     )
-
-
-def verify_replay(journal: Path, state: dict[str, Any]) -> dict[str, Any]:
-    """Replay the journal from its start and compare the result with the node's final state."""
-    progress_bar = progress("replaying the journal", state["seq"])
-    with Replica() as replica, JournalReader(journal) as reader, progress_bar as advance_to:
-        replayed = replay(remaining_blocks(reader), replica, lambda _, seq: advance_to(seq))
-        replayed_state = replica.state.as_dict()
-    names = ("seq", "outcome_hash", "state_hash")
-    return {
-        **{name: replayed_state[name] for name in names},
-        "messages_per_second": round(replayed.messages_per_second),
-        "same": all(replayed_state[name] == state[name] for name in names),
-    }

@@ -4,24 +4,24 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
+from seriatim.tools.demo.venues import ClusterVenue, NodeVenue
 from seriatim.tools.output.tables import print_line
 from seriatim.tools.up import api_key, plan_components, stop_component
 
 PAGE_COMPONENTS = {"recorder", "market data", "http"}
+"""A cluster's recorders have other names; they are already running."""
 ANY_PORTS = "127.0.0.1:0", "127.0.0.1:0"
 """Ephemeral ports, because another venue may be running."""
 
 
 @contextmanager
-def serve_page(folder: Path, aeron_dir: str) -> Iterator[None]:
-    """Serve the page for the node whose journal is in `folder`, and print its URL."""
-    secret = api_key(folder)
+def serve_page(folder: Path, venue: NodeVenue | ClusterVenue) -> Iterator[None]:
+    """Serve the page for the running venue whose files are in `folder`, and print its URL."""
+    cluster = venue.cluster if isinstance(venue, ClusterVenue) else None
+    secret = api_key(folder, cluster)
+    planned = plan_components(folder, ANY_PORTS, ANY_PORTS, venue.aeron_dir, cluster, published=venue.journal)
     with ExitStack() as stack:
-        components = [
-            component
-            for component in plan_components(folder, ANY_PORTS, ANY_PORTS, aeron_dir)
-            if component.name in PAGE_COMPONENTS
-        ]
+        components = [component for component in planned if component.name in PAGE_COMPONENTS]
         for component in components:
             stack.callback(stop_component, component)
             component.supervised.start()

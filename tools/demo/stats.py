@@ -11,6 +11,7 @@ EDGES_NS = np.geomspace(LATENCY_NS_MIN, LATENCY_NS_MAX, BUCKETS)
 
 STATS = np.dtype(
     [
+        ("session", "<i8"),
         ("sent", "<i8"),
         ("answered", "<i8"),
         ("accepted", "<i8"),

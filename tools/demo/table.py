@@ -21,10 +21,11 @@ def render(
     book: TopOfBook,
     journal_bytes: int,
     left_s: float,
+    venue: str = "one node",
 ) -> RenderableType:
     """Statistics on the left and the book on the right, within 80 columns and 24 lines."""
     time_left = f"{left_s:.0f} s left" if left_s > 0 else "ending"
-    title = f"one node, {len(stats)} sessions, {time_left}"
+    title = f"{venue}, {len(stats)} sessions, {time_left}"
     stats_panel = Panel(statistics(stats, rates, counters, journal_bytes), title=title)
     return Columns([stats_panel, Panel(depth(book), title=f"book of {book.symbol}")])
 

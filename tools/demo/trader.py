@@ -9,11 +9,12 @@ import sys
 import time
 from collections import deque
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 
 from seriatim.client import Client
-from seriatim.config import ClientConfig
+from seriatim.cluster.clients import venue_config
 from seriatim.engine import CommandKind, EventKind
 from seriatim.schemas import TimeInForce
 from seriatim.tools.demo import stats as demo_stats
@@ -100,11 +101,14 @@ class Trader:
         self._filled.update(events["cl_ord_id"][filled].tolist())
 
 
-def main(*, aeron_dir: str, stats_file: str, index: int, instruments: int, rate: int, parent_pid: int) -> None:
+def main(
+    *, connection: dict[str, Any], stats_file: str, index: int, instruments: int, rate: int, parent_pid: int
+) -> None:
     """Trade until a stop signal, then wait for the outstanding responses. `index` is its row in `stats_file`."""
     stats = demo_stats.attach(Path(stats_file))[index : index + 1]
-    config = ClientConfig(aeron_dir=aeron_dir, timeout_s=30)
+    config = venue_config(**connection, timeout_s=30)
     with stop_signals() as stopped, Client(config) as client:
+        stats["session"] = client.session
         trader = Trader(client, stats, index, instruments, rate)
         next_batch_at = time.perf_counter()
         while not stopped.is_set() and os.getppid() == parent_pid:

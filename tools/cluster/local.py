@@ -1,0 +1,57 @@
+"""The cluster of a venue whose members all run on this machine, as in `seriatim up --nodes`."""
+
+from pathlib import Path
+from typing import Any
+
+from seriatim.cluster.clients import client_config
+from seriatim.cluster.init import CLUSTER_FILE, OPERATOR_KEY_FILE, init_cluster
+from seriatim.config import ClientConfig
+from seriatim.errors import ConfigError
+from seriatim.metrics._activity import Activity
+from seriatim.tools.supervisor.cluster import SupervisedCluster
+
+VENUE_TABLE = f'[venue]\ncluster = "{CLUSTER_FILE}"\nkey-file = "{OPERATOR_KEY_FILE}"\n'
+"""The table of a gateway's settings file that connects it to the cluster in the same directory."""
+
+
+def open_cluster(directory: Path, nodes: int | None) -> SupervisedCluster | None:
+    """The cluster in a venue's directory, not started yet; None for a single node. A new venue gets `nodes` members.
+
+    Raises ConfigError if an existing venue has another number of nodes.
+    """
+    file = directory / CLUSTER_FILE
+    if not file.exists() and not (directory / "journal").exists() and nodes not in (None, 1):
+        init_cluster(directory, nodes, with_recorders=True)
+    cluster = SupervisedCluster(file) if file.exists() else None
+    existing = len(cluster.members) if cluster else 1
+    if nodes not in (None, existing):
+        raise ConfigError(
+            f"the venue in {directory} was created with --nodes {existing}, which cannot change; omit --nodes, or "
+            "name a new DIRECTORY"
+        )
+    if cluster and not all(member.recorder for member in cluster.config.members):
+        raise ConfigError(
+            "the gateways need a recorder beside each member; add a line such as "
+            f'recorder = "aeron:udp?endpoint=127.0.0.1:9501", each with its own port, to the members in {file}'
+        )
+    return cluster
+
+
+def check_gateway_venue(cluster: SupervisedCluster, settings_file: Path, venue: ClientConfig) -> None:
+    """Raise ConfigError unless `venue`, as read from a gateway's settings file, leads to the cluster."""
+    if venue.members != client_config(cluster.config).members:
+        raise ConfigError(f"{settings_file} does not name the venue's cluster; it needs these lines:\n{VENUE_TABLE}")
+
+
+class LeaderActivity:
+    """The `Activity` of whichever member leads."""
+
+    def __init__(self, cluster: SupervisedCluster) -> None:
+        self._activities = [Activity(member.aeron_dir) for member in cluster.members]
+
+    def sample(self) -> dict[str, Any]:
+        """The leader's sample, or else that of a running member."""
+        samples = [activity.sample() for activity in self._activities]
+        members = [sample for sample in samples if sample["member"]]
+        leaders = [sample for sample in members if sample["member"]["role"] == "leader"]
+        return max(leaders or members, key=lambda sample: sample["member"]["term"], default=samples[0])
