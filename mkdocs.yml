@@ -54,6 +54,7 @@ nav:
       - guides/aeron.md
   - Operations:
       - operations/running.md
+      - operations/cluster.md
       - operations/administration.md
       - operations/security.md
       - operations/journal.md
