@@ -4,6 +4,7 @@ All members write to one trace, which therefore orders their writes and syncs an
 cut gives every member one of its possible disk images. Real members then start on them and elect a leader.
 """
 
+import copy
 import random
 import shutil
 from collections.abc import Callable
@@ -32,14 +33,14 @@ OPTIONS = ("--segment-mib", str(SEGMENT_MIB))
 
 @dataclass(frozen=True, slots=True)
 class TracedCluster:
-    """The trace of a cluster's run. Its journals have been moved away, to make room for images."""
+    """The trace of a cluster's run. Each cut replaces its journals with images."""
 
     file: Path
     records: list[TraceRecord]
     member_ids: dict[int, int]
     """By PID. Other traced processes are copy services, which write nothing that recovery needs."""
-    initial: dict[int, Path]
-    """Each member's journal before its first start."""
+    initial: dict[int, Disk]
+    """Each member's disk before its first start."""
     blocks: list[tuple[int, bytes]]
     """The last seq and the header hash of each block of the log."""
 
@@ -48,7 +49,9 @@ def trace_cluster(nodes: int, seed: int, folder: Path, batches: int = BATCHES) -
     """Trade on a traced cluster whose leader is killed and restarted, and which is then stopped and started again."""
     file = init_cluster(folder.resolve() / "cluster", nodes, segment_bytes=SEGMENT_MIB << 20, wal_bytes=WAL_BYTES)
     cluster, trace, rng = SupervisedCluster(file), folder / "trace", np.random.default_rng(seed)
-    initial = {member.id: shutil.copytree(member.journal, folder / f"new-{member.id}") for member in cluster.members}
+    initial = {member.id: Disk() for member in cluster.members}
+    for member in cluster.members:
+        initial[member.id].load(member.journal, 0)
     options, member_ids = ("--key-file", str(cluster.key_file), *OPTIONS), {}
     cluster.members = [
         SupervisedMember(file, member, options, tracing_environment(member.journal, trace))
@@ -84,9 +87,7 @@ def cut_power(
 ) -> dict[str, Any]:
     """Recover from `cuts` power cuts, each after a random record that follows the first acknowledgement."""
     rng, records = random.Random(seed), traced.records
-    disks = {member_id: Disk() for member_id in traced.initial}
-    for member_id, disk in disks.items():
-        disk.load(traced.initial[member_id], 0)
+    disks = copy.deepcopy(traced.initial)
     first = next(index for index, record in enumerate(records) if record.kind is RecordKind.ACKNOWLEDGED) + 1
     applied, acknowledged, lost, unreadable, hashes_agree, examples = 0, 0, 0, 0, True, []
     for number, index in enumerate(sorted(rng.choices(range(first, len(records) + 1), k=cuts))):
