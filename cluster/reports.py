@@ -45,7 +45,7 @@ class MemberReports:
         _log_events(native)
         progress = ffi.new("seriatim_member_progress_t *")
         lib.seriatim_member_progress(native, progress)
-        own, peers = progress.own, progress.peers[0 : progress.peer_count]
+        own, peers = progress.own, list(progress.peers[0 : progress.peer_count])
         own_values = (
             *(self._member_id, self._member_count, own.term, own.leader, progress.serving),
             *(own.last_index, own.commit, own.checkpointed, progress.wal_used_percent, own.healthy),

@@ -7,6 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from seriatim._transport.drivers import start_driver
+from seriatim.cluster.member_run import MemberRun
+from seriatim.config import NodeConfig
 from seriatim.errors import NodeFailed
 from seriatim.journal import JournalReader
 from seriatim.tools.journal.state import journal_state
@@ -62,6 +65,15 @@ def test_acknowledged_orders_survive_a_killed_leader_and_a_crash_of_all_members(
     after_crash = trade(cluster, 30_000)
     assert after_crash > before_crash + 2_000
     check_journals_agree(cluster, after_crash)
+
+
+def test_a_member_can_report_before_its_agent_has_run(tmp_path: Path):
+    """This happens on a busy machine, and when it is stopped at once."""
+    cluster = new_cluster(tmp_path)
+    member = cluster.members[0]
+    config = NodeConfig(journal=member.journal, aeron_dir=member.aeron_dir, segment_bytes=2 << 20)
+    with start_driver(member.aeron_dir), MemberRun(config, cluster.config, member.id) as run:
+        assert run._reports.publish(run._native)["role"] == "follower"
 
 
 def test_five_members_continue_without_two_but_acknowledge_nothing_without_three(tmp_path: Path):
