@@ -15,7 +15,7 @@ from seriatim.tools.main import cli
 
 ROOT = Path(__file__).parents[2]
 TEXTS = [path.read_text() for path in pages().values()]
-COMMAND_MENTION = r"seriatim ((?:node|driver|demo|(?:flow|journal|bench) [a-z]+|admin [a-z]+(?: [a-z]+)?))"
+COMMAND_MENTION = r"seriatim ((?:node|driver|demo|(?:flow|journal|bench) [a-z][a-z-]*|admin [a-z]+(?: [a-z]+)?))"
 
 
 @pytest.mark.parametrize("page", ["README", "guides/python-client"])
