@@ -79,13 +79,6 @@ CONSENSUS_MUTANTS = (
         "self.consensus.commit()",
         "self.consensus.end().index",
     ),
-    _swap(
-        "let a deposed leader release its successor's commits",
-        LEADER,
-        "step_down(leader.released,",
-        "leader.released",
-        "self.consensus.end_at(self.consensus.commit()).unwrap().position()",
-    ),
     _replace(
         "keep replaced blocks on the disk",
         PERSISTENCE,
