@@ -9,6 +9,7 @@ import ssl
 import sys
 import threading
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -74,7 +75,7 @@ class CopyServer:
                 self._claims.update(peer["id"], is_connected=peer["connected"], checkpointed=peer["checkpointed"])
 
     @contextlib.contextmanager
-    def _claim_errors(self) -> Any:
+    def _claim_errors(self) -> Iterator[None]:
         try:
             yield
         except OSError as error:

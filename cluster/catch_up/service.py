@@ -68,11 +68,17 @@ class CopyService:
         self._started_at = time.monotonic()
         with child_end:
             fds = self._listener.fileno(), child_end.fileno()
-            paths = map(str, (member.journal, cluster.ca, member.certificate, member.key))
-            names = [certificate_name(cluster.cluster_id, other.id) for other in cluster.members]
-            peers = [other.id for other in cluster.members if other.id != member.id]
-            settings = json.dumps(asdict(ServerSettings(*paths, names, peers, *fds)))  # pyright: ignore[reportCallIssue]
-            command = [sys.executable, "-m", "seriatim.cluster.catch_up.server", settings]
+            settings = ServerSettings(
+                journal=str(member.journal),
+                ca=str(cluster.ca),
+                certificate=str(member.certificate),
+                key=str(member.key),
+                names=[certificate_name(cluster.cluster_id, other.id) for other in cluster.members],
+                peers=[other.id for other in cluster.members if other.id != member.id],
+                listener_fd=fds[0],
+                parent_fd=fds[1],
+            )
+            command = [sys.executable, "-m", "seriatim.cluster.catch_up.server", json.dumps(asdict(settings))]
             # A separate process group shields the child from Ctrl-C. `setsid` would too, but the kernel's autogrouping
             # would then cancel the effect of its niceness.
             self._child = subprocess.Popen(

@@ -1,15 +1,20 @@
-"""`seriatim cluster status`, and the repair of a segment, on real members."""
+"""`seriatim cluster status`, the repair of a segment and catch-up from a snapshot, on real members."""
 
 import json
 from pathlib import Path
 
 from seriatim.cluster.catch_up import CopyService
 from seriatim.cluster.status import cluster_status
-from seriatim.journal.format.layout import scan, segment_path
+from seriatim.journal import JournalReader, Meta
+from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.storage.claims import readers
+from seriatim.journal.storage.preallocation import discard
+from seriatim.sequencer.recovery.replay import remaining_blocks, replay
+from seriatim.sequencer.replica import Replica
+from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster
 from tests.bus.bus_help import order, wait_for
-from tests.cluster.cluster_help import BOUND_S, client_of, followers, new_cluster, wait_logged
+from tests.cluster.cluster_help import BOUND_S, client_of, followers, new_cluster, wait_executed, wait_logged
 from tests.cluster.test_member import check_journals_agree, seriatim, trade
 
 WAL_BYTES = 512 << 10
@@ -48,7 +53,7 @@ def test_a_lost_segment_is_fetched_until_the_write_ahead_log_joins_it_although_o
         with client_of(cluster, cluster.leader()) as client:
             for number in range(WAL_RECORDS):
                 client.call(order(10_000 + number))
-        damaged.stop()
+        damaged.kill()  # its metadata then does not show where its segments ended
         segments = [segment_path(damaged.journal, first) for first in scan(damaged.journal).segments]
         segments[-1].write_bytes(b"damaged")
         with CopyService(cluster.config, lagging.id):  # a member that was away, and has not caught up yet
@@ -58,3 +63,31 @@ def test_a_lost_segment_is_fetched_until_the_write_ahead_log_joins_it_although_o
         assert [path.read_bytes() for path in damaged.journal.glob("set-aside/*")] == [b"damaged"]
         lagging.start()
         check_journals_agree(cluster, seq)
+
+
+def test_a_member_continues_from_a_snapshot_when_the_others_have_truncated_what_it_needs(cluster: SupervisedCluster):
+    absent = followers(cluster)[0]
+    others = [member for member in cluster.members if member is not absent]
+    wait_executed(absent, trade(cluster, 1))
+    absent.kill()
+    trade(cluster, 10_000)
+    cluster.stop()
+    for member in others:
+        with JournalReader(member.journal) as reader, Replica() as replica:
+            replay(remaining_blocks(reader), replica)
+            snapshot_path(member.journal, replica.state.index).write_bytes(replica.save(cluster.config.cluster_id))
+        member.spawn()
+    trade(cluster, 20_000)
+    for member in others:
+        *truncated, first_index = scan(member.journal).segments
+        with Meta(member.journal) as meta:
+            meta.set_first_segment(first_index)
+        for first in truncated:
+            discard(segment_path(member.journal, first))
+    absent.start()
+    wait_logged(absent, "snapshot copied")
+    seq = trade(cluster, 30_000)
+    wait_executed(absent, seq)
+    final_state = absent.stop()
+    assert journal_state(absent.journal, key=cluster.key)["state_hash"] == final_state["state_hash"]
+    assert not any("differs" in line for member in cluster.members for line in member.log)

@@ -39,6 +39,7 @@ impl Authority {
 struct Wire {
     frames: Vec<(MemberId, Lane, Vec<u8>)>,
     blocked_lane: Option<Lane>,
+    reopened: Vec<MemberId>,
 }
 
 impl Transport for Wire {
@@ -49,6 +50,10 @@ impl Transport for Wire {
         let tls = &tls[..tls.len().min(TLS_BYTES_PER_FRAME)];
         self.frames.push((to, lane, [envelope, tls].concat()));
         tls.len()
+    }
+
+    fn reopen(&mut self, to: MemberId) {
+        self.reopened.push(to);
     }
 }
 
@@ -225,6 +230,8 @@ fn connections_heal_after_frames_are_lost_in_either_direction() {
         network.take(1);
         network.assert_undisturbed(200);
         assert_eq!(network.notices(1, "no connection to member 1 at host-1:9401"), usize::from(lost_ms > 3_000));
+        let reopened = network.processes[1].wire.reopened.iter().filter(|member| **member == 1);
+        assert_eq!(reopened.count(), usize::from(lost_ms > 3_000));
     }
 }
 

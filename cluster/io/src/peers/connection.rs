@@ -18,6 +18,8 @@ const LENGTH_BYTES: usize = 4;
 pub trait Transport {
     /// Sends one frame: `envelope`, then as much of `tls` as fits. Returns the bytes of `tls` sent; 0 for no frame.
     fn offer(&mut self, to: MemberId, lane: Lane, envelope: &[u8; ENVELOPE_BYTES], tls: &[u8]) -> usize;
+    /// Replaces the streams to a member that has been unreachable for seconds. Called once per outage.
+    fn reopen(&mut self, to: MemberId);
 }
 
 /// A received frame.

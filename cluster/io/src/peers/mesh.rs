@@ -19,7 +19,7 @@ use std::fmt::Display;
 pub(super) const LANES: [Lane; 2] = [Lane::Control, Lane::Blocks];
 /// The most that one call of `maintain` advances the time. A member that was paused must not blame its peers.
 const STEP_NS_MAX: i64 = 50_000_000;
-/// Time without a connection after which a peer is reported.
+/// Time without a connection after which a peer is reported, and its streams are reopened.
 const UNREACHABLE_NS: i64 = 3_000_000_000;
 
 /// The origin of a frame.
@@ -120,6 +120,7 @@ impl Mesh {
             if peer.is_connected(now_ns) {
                 peer.connected_ns = Some(now_ns);
             } else if peer.connected_ns.take_if(|connected_ns| now_ns - *connected_ns > UNREACHABLE_NS).is_some() {
+                out.reopen(peer.id);
                 self.notices.report(Topic::Unreachable(peer.id), now_ns, || {
                     let advice = "check that it runs, that UDP passes both ways, and its log";
                     format!("no connection to member {} at {}: {advice}", peer.id, peer.endpoint)

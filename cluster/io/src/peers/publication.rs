@@ -95,6 +95,16 @@ impl Publication {
         Ok(())
     }
 
+    /// Releases the publication; [`Self::maintain`] adds a new one.
+    fn close(&mut self) {
+        // SAFETY: the client is allocated, as `new` requires; `self` owned the handle, and has now forgotten it.
+        match std::mem::replace(&mut self.state, State::Absent { retry_ns: i64::MIN }) {
+            State::Absent { .. } => 0,
+            State::Adding(adding) => unsafe { aeron_async_add_exclusive_publication_cancel(self.client, adding) },
+            State::Open { raw, .. } => unsafe { aeron_exclusive_publication_close(raw, None, ptr::null_mut()) },
+        };
+    }
+
     /// Sends one unfragmented message, so that the receiver needs no reassembly state for unauthenticated streams.
     fn offer(&mut self, envelope: &[u8], tls: &[u8]) -> usize {
         let State::Open { raw, tls_bytes_max } = self.state else { return 0 };
@@ -102,7 +112,7 @@ impl Publication {
         let mut parts =
             [envelope, tls].map(|part| aeron_iovec_t { iov_base: part.as_ptr().cast_mut(), iov_len: part.len() });
         loop {
-            // SAFETY: the publication is open until `drop`, and Aeron only reads the parts, during the call.
+            // SAFETY: the publication is open in this state, and Aeron only reads the parts, during the call.
             match unsafe { aeron_exclusive_publication_offerv(raw, parts.as_mut_ptr(), 2, None, ptr::null_mut()) } {
                 AERON_PUBLICATION_ADMIN_ACTION => {}
                 0.. => return tls.len(),
@@ -114,12 +124,7 @@ impl Publication {
 
 impl Drop for Publication {
     fn drop(&mut self) {
-        // SAFETY: the client is allocated, as `new` requires; `self` owns the handle and releases it only here.
-        match self.state {
-            State::Absent { .. } => 0,
-            State::Adding(adding) => unsafe { aeron_async_add_exclusive_publication_cancel(self.client, adding) },
-            State::Open { raw, .. } => unsafe { aeron_exclusive_publication_close(raw, None, ptr::null_mut()) },
-        };
+        self.close();
     }
 }
 
@@ -127,5 +132,12 @@ impl Transport for Vec<Publication> {
     fn offer(&mut self, to: MemberId, lane: Lane, envelope: &[u8; ENVELOPE_BYTES], tls: &[u8]) -> usize {
         let publication = self.iter_mut().find(|publication| (publication.to, publication.lane) == (to, lane));
         publication.map_or(0, |publication| publication.offer(envelope, tls))
+    }
+
+    /// A receiver ignores a stream for up to three seconds after its image has timed out, but accepts a new one at
+    /// once.
+    fn reopen(&mut self, to: MemberId) {
+        let is_open = |publication: &Publication| matches!(publication.state, State::Open { .. });
+        self.iter_mut().filter(|publication| publication.to == to && is_open(publication)).for_each(Publication::close);
     }
 }
