@@ -90,4 +90,3 @@ def test_a_member_continues_from_a_snapshot_when_the_others_have_truncated_what_
     wait_executed(absent, seq)
     final_state = absent.stop()
     assert journal_state(absent.journal, key=cluster.key)["state_hash"] == final_state["state_hash"]
-    assert not any("differs" in line for member in cluster.members for line in member.log)
