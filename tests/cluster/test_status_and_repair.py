@@ -57,6 +57,7 @@ def test_a_lost_segment_is_fetched_until_the_write_ahead_log_joins_it_although_o
         segments = [segment_path(damaged.journal, first) for first in scan(damaged.journal).segments]
         segments[-1].write_bytes(b"damaged")
         with CopyService(cluster.config, lagging.id):  # a member that was away, and has not caught up yet
+            wait_for(lambda: cluster_status(cluster.config)["members"][lagging.id - 1]["responds"], BOUND_S)
             damaged.start()
             wait_logged(damaged, "a segment was set aside")
             seq = trade(cluster, 100_000)
