@@ -48,7 +48,7 @@ def test_status_shows_roles_and_lags_and_its_exit_code_whether_there_is_a_leader
 def test_a_lost_segment_is_fetched_until_the_write_ahead_log_joins_it_although_one_source_lags(tmp_path: Path):
     with new_cluster(tmp_path, wal_bytes=WAL_BYTES) as cluster:
         lagging, damaged = followers(cluster)
-        trade(cluster, 1)
+        wait_executed(lagging, trade(cluster, 1))
         lagging.stop()
         with client_of(cluster, cluster.leader()) as client:
             for number in range(WAL_RECORDS):
