@@ -89,7 +89,7 @@ class Members:
 
     def wait_served(self) -> None:
         """Wait until members 2 and 3 respond."""
-        wait_for(lambda: all(member["responds"] for member in cluster_status(members.cluster)["members"][1:]))
+        wait_for(lambda: all(member["responds"] for member in cluster_status(self.cluster)["members"][1:]))
 
     def catch_up(self) -> None:
         catch_up(self.cluster, 1, self.config(1), BLOCKS, self.stop)
