@@ -1,17 +1,17 @@
-"""The journal's writer: appends blocks durably, to the tail or to a segment."""
+"""The journal's writer: appends blocks durably, to the write-ahead log (WAL) or to a segment."""
 
 import contextlib
 import errno
 import os
+import threading
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
 import lmdb
 
 from seriatim._common.closeable import Closeable
-from seriatim._native import ffi
 from seriatim.journal.errors import (
     BlockTooLarge,
     JournalClosed,
@@ -29,6 +29,8 @@ from seriatim.journal.format.layout import (
     META_NAME,
     NEWEST_FORMAT,
     TAIL_NAME,
+    WAL_FORMAT,
+    WAL_INDEX_NAME,
     WAL_NAME,
     check_name,
     scan,
@@ -44,15 +46,8 @@ from seriatim.journal.storage.meta import Meta, create_meta, renew_meta
 from seriatim.journal.storage.preallocation import Preallocator, make_segment_file
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.segment_size import grown_bytes, next_bytes
-from seriatim.journal.storage.tail import (
-    PAGE_BYTES,
-    PAGES_MAX,
-    RESERVED_BYTES_PER_BLOCK,
-    Tail,
-    recoverable_tail,
-    remove_tail,
-)
-from seriatim.journal.storage.wal import Wal
+from seriatim.journal.storage.tail import recoverable_tail, remove_tail
+from seriatim.journal.storage.wal import Appender, Wal, remove_wal
 from seriatim.journal.system.disk_space import NO_SPACE, check_space, remedy, reserve
 from seriatim.journal.system.page_cache import CacheHandover
 from seriatim.journal.system.permissions import make_folder
@@ -64,6 +59,10 @@ SEGMENT_ALIGN_BYTES = 64 << 10
 SPARES = 2
 BATCHES_PER_SEGMENT = 8
 """A commit of several blocks takes at most this part of the smallest segment."""
+WAL_BYTES, WALS_PER_SEGMENT = 4 << 20, 4
+"""Size of a single node's WAL, which is small because each start fills it with zeros, and at most this part of a
+segment.
+"""
 _FIRST_SPARE_TIMEOUT_S = 10.0
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)
 
@@ -85,10 +84,12 @@ class WriterCounters:
 
 
 class JournalWriter(Closeable):
-    """Appends blocks to a journal, which it creates if the directory is missing or empty. Not thread-safe.
+    """Appends blocks to a journal, which it creates if the directory is missing or empty. Not thread-safe, except
+    that one other thread may call `checkpoint` and `check_place`.
 
     Each `append` is durable when it returns. The writer starts a new segment when opened and whenever one is full.
-    Segment sizes grow with the log, up to `segment_bytes`.
+    Segment sizes grow with the log, up to `segment_bytes`. From format 4 on (see `pack_blocks`), a block goes to the
+    WAL if it fits, which takes half as long as a commit to a segment.
 
     `randomness(n)` returns n random bytes (`os.urandom`) and is called only for a new journal. `schema_ir` is
     sbe-tool's IR of schema version `schema_version`.
@@ -110,7 +111,9 @@ class JournalWriter(Closeable):
         check_segment_bytes(segment_bytes)
         self.folder = Path(folder)
         check_name(self.folder)
-        self.counters = WriterCounters()
+        self._counters = WriterCounters()
+        self._mutex = threading.Lock()
+        """Held while segments are written."""
         self._pid = os.getpid()
         self._segment_bytes = segment_bytes
         self._segment: Segment | None = None
@@ -120,10 +123,16 @@ class JournalWriter(Closeable):
         self._in_doubt = False
         self._unflushed_segment: int | None = None
         """First index of a segment in which a commit failed, until that segment is written back."""
-        self._position = START
-        self._tail: Tail | None = None
-        self._wal: Wal | None = None
+        self._segments_end = START
         self._synced_index = 0
+        """The segments hold the blocks through this index, and recovery needs no WAL to find them."""
+        self._is_member = False
+        self._wal: Wal | None = None
+        self.appender: Appender | None = None
+        """Appends to a single node's WAL. A node uses it directly, and calls `append` only for a block that it
+        refuses.
+        """
+        self._wants_wal = False
         self._batch_bytes = grown_bytes(0, segment_bytes) // BATCHES_PER_SEGMENT
         self._created_folders: list[Path] = []
         self.is_new = False
@@ -166,13 +175,13 @@ class JournalWriter(Closeable):
         if self.meta.segment_bytes != self._segment_bytes:
             self.meta.set_segment_bytes(self._segment_bytes)
         self.recovery: RecoveryResult = recover(self.folder, self.meta)
-        self._position = self.recovery.position
-        self._synced_index = self._position.index
-        if self.meta.is_member:
-            self._wal = Wal(self.folder, self._position.index)
-            self._closers.append(self._wal.close)
+        self._segments_end, self._synced_index = self.recovery.position, self.recovery.position.index
+        self._is_member = self.meta.is_member
+        self._closers.append(self._close_wal)
+        if self._is_member:
+            self._wal = Wal(self.folder, self._synced_index)
         else:
-            self._open_tail()
+            self._remove_wal(self.folder)
         mark_running(self.folder)
         self._preallocator = Preallocator(
             self.folder,
@@ -180,7 +189,7 @@ class JournalWriter(Closeable):
             spares,
             self.recovery.spares,
             log_bytes=self._log_bytes,
-            appended_bytes=lambda: self.counters.bytes,
+            appended_bytes=self._appended_bytes,
         )
         self._closers += [self._preallocator.close, self._drop_segment]
         if spares:
@@ -188,145 +197,121 @@ class JournalWriter(Closeable):
         # On a full disk the journal stays readable, and the first append raises `JournalFull`.
         with contextlib.suppress(JournalFull):
             self._roll()
+        self._request_wal()
 
-    def _open_tail(self) -> None:
-        pages = min(PAGES_MAX, self._segment_bytes // RESERVED_BYTES_PER_BLOCK)
-        if pages * PAGE_BYTES < self.meta.tail_bytes:
-            self.meta.release_tail()  # otherwise recovery would report the smaller tail as truncated
+    def _request_wal(self) -> None:
+        """Give a single node a WAL if its format has one: at once, or else when there is space for a segment."""
+        self._wants_wal = self._format_version >= WAL_FORMAT and self._wal is None
+        if self._wants_wal and self._segment is not None:
+            self._create_wal()
+
+    def _create_wal(self) -> None:
+        """Without space for a WAL, every block goes to its segment. Raises `JournalFailed`."""
+        self._wants_wal = False
+        size_bytes = min(WAL_BYTES, self._segment_bytes // WALS_PER_SEGMENT)
         try:
-            self._tail = Tail(self.folder, self._position.index, pages)
+            appender = Appender(self.folder, size_bytes, self._segments_end)
+            self._wal = Wal(self.folder, self._segments_end.index)
         except OSError as error:
             if error.errno not in NO_SPACE:
-                raise
-            return  # every block goes into its segment
-        self._closers.append(self._tail.close)
+                raise self._mark_failed(str(error)) from error
+            remove_wal(self.folder)
+            return
+        with contextlib.suppress(JournalFull):  # the files then stay, unused: the entry may have reached the disk
+            self.meta.set_wal_bytes(size_bytes)
+            self.appender = appender
+
+    def _remove_wal(self, folder: Path | None) -> None:
+        """Remove a single node's WAL, or an older release's tail, whose blocks are durable in segments."""
+        self.meta.set_wal_bytes(0)
+        self.meta.release_tail()
+        if folder is not None:
+            remove_wal(folder)
+            remove_tail(folder)
+
+    def _close_wal(self) -> None:
+        self._segments_end, self._counters.bytes = self.position, self._appended_bytes()  # both remain readable
+        for files in filter(None, (self.appender, self._wal)):
+            files.close()
+        self.appender = self._wal = None
 
     def _log_bytes(self) -> int:
-        return self.recovery.log_bytes + self.counters.stored_bytes
+        return self.recovery.log_bytes + self._counters.stored_bytes
+
+    def _appended_bytes(self) -> int:
+        return self._counters.bytes + (0 if self.appender is None else self.appender.appended_bytes)
 
     @property
     def position(self) -> Position:
-        """The end of the log: what the next block must follow."""
-        return self._position
+        """The end of the log: what the next block must follow. For a cluster member, the end of the segments."""
+        return self._segments_end if self.appender is None else self.appender.end
+
+    @property
+    def counters(self) -> WriterCounters:
+        blocks = self.position.index - self.recovery.position.index
+        return replace(self._counters, blocks=blocks, bytes=self._appended_bytes())
 
     def wait_prepared(self, count: int, timeout_s: float) -> bool:
         """Wait until `count` segments are preallocated. Return False on timeout, or if one cannot be created."""
         return self._preallocator.wait_ready(count, timeout_s)
 
     def pack_blocks(self) -> None:
-        """Upgrade the journal to the newest format, irreversibly: large blocks are stored packed, and older releases
-        refuse the journal. Raises `JournalFull` and `JournalFailed`.
+        """Upgrade the journal to the newest format, irreversibly: large blocks are stored packed, blocks go to the WAL,
+        and older releases refuse the journal. Raises `JournalFull` and `JournalFailed`.
         """
         self._check_usable()
         self.meta.raise_format(NEWEST_FORMAT)
         self._format_version = NEWEST_FORMAT
+        self._request_wal()
 
     def append(
         self, index: int, block: Any, on_durable: Callable[[int], object] = _ignore, *, packed: Any = None
     ) -> None:
         """Commit a block (any contiguous buffer) as log entry `index`.
 
-        `on_durable(index)` is called as soon as the block is on disk, before the writer's bookkeeping; from then on the
-        buffer may change. A node passes the block that it has already packed as `packed`: see `stored_value`.
+        `on_durable(index)` is called once the block is on disk; from then on the buffer may change. A node passes the
+        block that it has already packed as `packed`: see `stored_value`.
 
         Raises `OutOfOrder`, `JournalDamaged` or `BlockTooLarge` if the block does not continue the log, is malformed or
         is too large; nothing has changed then. Raises `JournalFull` if there is no space: append the block again later.
         Raises `JournalFailed` on a disk error, after which the writer is unusable.
         """
-        self._check_usable()
-        if self._wal is not None:
+        if self._is_member:
             raise JournalError(f"{self.folder} is a cluster member's journal, to which only the member can append")
         entry = Block(block)
-        entry.header = memoryview(bytes(entry.header))  # hashed after `on_durable`, when the buffer may change
         if entry.index != index:
             raise JournalError(f"the block's index is {entry.index}, not {index}")
         if packed is not None and packed[:HEADER_BYTES] != entry.header:
             raise JournalError(f"the packed data is not that of block {index}")
-        self._take_back_tail()
-        if self._in_doubt:
-            self._resolve_in_doubt()
-        self._position.check_next(entry)
-        self._in_doubt = True
-        self._store(entry, packed)
+        with self._writing():
+            self.position.check_next(entry)
+            self._store(entry, stored_value(entry, self._format_version, packed))
         on_durable(index)
-        if self._tail is not None:
-            self._tail.publish()
-        self._position = Position.after(entry)
-        self._in_doubt = False
-        self._count_appended(1, len(entry))
-        if self._tail is not None and self._segment is not None:
-            self._tail.lend(self._position)
 
     def append_stored(self, values: Sequence[bytes | memoryview]) -> None:
         """Durably append committed blocks, as another journal's segments store them. Raises as `append`; after
         `JournalFull`, `position` tells how many were appended.
         """
-        self.checkpoint()
-        _check_chain(values, self._position)
-        for batch in _batches(values, self._batch_bytes):
-            self._commit_stored(batch)
-        self._sync_commits()
+        with self._writing():
+            self._checkpoint()
+            _check_chain(values, self.position)
+            for batch in _batches(values, self._batch_bytes):
+                self._append_to_segment(batch)
+            self._sync_commits()
 
     def checkpoint(self) -> int:
         """Move all published blocks durably to segments, and return the index of the segments' last block. Raises
         `JournalFull`, `JournalMoved` and `JournalFailed`.
         """
-        self._check_usable()
-        self._take_back_tail()
-        self._checkpoint()
-        try:
-            for batch in self._wal.batches(self._position, self._batch_bytes) if self._wal is not None else ():
-                self._commit_stored(batch)
-        except OSError as error:
-            raise self._write_error(error.errno or 0, str(error)) from error
-        self._sync_commits()
-        return self._position.index
-
-    def _commit_stored(self, values: Sequence[bytes | memoryview]) -> None:
-        self._commit(self._position.index + 1, values)
-        self._position = Position.after_stored(values[-1])
-        self._count_appended(len(values), sum(map(block_bytes, values)))
-
-    def _sync_commits(self) -> None:
-        if self._synced_index < self._position.index:
-            if self._segment is not None:
-                self._sync_segment()
-            self._write_back()
-            self._synced_index = self._position.index
-
-    @property
-    def lent_tail(self) -> Any:
-        """The `seriatim_tail_t` through which a node appends small blocks itself. The writer catches up with them at
-        its next call.
-        """
-        return self._tail.lent if self._tail is not None else ffi.new("seriatim_tail_t *")
-
-    def _take_back_tail(self) -> None:
-        """Catch up with the blocks that a node has appended to the tail."""
-        if self._tail is None:
-            return
-        try:
-            run = self._tail.take_back(self._position)
-        except OSError as error:
-            raise self._write_error(error.errno or 0, str(error)) from error
-        if run is not None:
-            self._count_appended(run.end.index - self._position.index, len(run.data))
-            self._position = run.end
-        if code := self._tail.lent.error:  # the node failed to write the next block
-            self._tail.lent.error = 0
-            raise self._write_error(code, os.strerror(code))
-
-    def _count_appended(self, blocks: int, size_bytes: int) -> None:
-        self.counters.blocks += blocks
-        self.counters.bytes += size_bytes
-        if self._cache_handover is not None:
-            self._cache_handover.follow(self._segment_used_bytes)
+        with self._writing():
+            self._checkpoint()
+            self._sync_commits()
+            return self._synced_index
 
     def check_place(self) -> None:
-        """Raise `JournalMoved` if the current segment or the tail was moved, deleted or replaced."""
+        """Raise `JournalMoved` if the current segment or the WAL was moved, deleted or replaced."""
         self._check_segment_path()
-        files = self._tail or self._wal
-        for path, key in files.keys.items() if files is not None else ():
+        for path, key in self._wal.keys.items() if self._wal is not None else ():
             if not is_in_place(path, key):
                 raise JournalMoved(
                     f"{path} was moved, deleted or replaced while being written, so readers miss the newest blocks: "
@@ -347,38 +332,80 @@ class JournalWriter(Closeable):
         if not self._closers:
             raise JournalClosed(f"the writer of {self.folder} is closed")
 
-    def _store(self, entry: Block, packed: Any) -> None:
+    @contextlib.contextmanager
+    def _writing(self) -> Iterator[None]:
+        self._check_usable()  # first: a forked child may have inherited a locked mutex
+        with self._mutex:
+            self._check_usable()  # a checkpoint may have failed meanwhile
+            self._resolve_in_doubt()
+            yield
+
+    def _store(self, entry: Block, value: memoryview) -> None:
         if self._segment is None:
-            self._roll()  # fails without space for a segment, even if the tail could take the block
-        tail = self._tail if self._tail is not None and self._tail.accepts(entry) else None
-        if tail is None or not tail.has_capacity(entry):
-            self._checkpoint()
-        if tail is None:
-            self._commit(entry.index, [stored_value(entry, self._format_version, packed)])
+            self._roll()  # fails without space for a segment, even if the WAL could take the block
+        if self._wants_wal:
+            self._create_wal()
+        if self._append_to_wal(value, len(entry)):
             return
+        self._checkpoint()
+        if not self._append_to_wal(value, len(entry)):
+            self._append_to_segment([value])
+
+    def _append_to_wal(self, value: memoryview, size_bytes: int) -> bool:
         try:
-            tail.put(entry)
+            return self.appender is not None and self.appender.append(value, size_bytes)
         except OSError as error:
             raise self._write_error(error.errno or 0, str(error)) from error
 
-    def _checkpoint(self) -> None:
-        """Move the tail's blocks to a segment. Raises as `append`."""
-        if self._tail is None or not self._tail_blocks:
-            return
-        first_index = self._checkpointed_index + 1
-        if self._segment is not None and self._segment.holds(first_index):
-            self._roll()  # Ctrl-C came just after the commit: a new segment supersedes what it wrote
-        self._commit(first_index, self._tail_blocks)
-        self._sync_segment()
-        self._tail.clear()
+    def _append_to_segment(self, values: Sequence[bytes | memoryview]) -> None:
+        """Commit new blocks directly, after a checkpoint."""
+        if self.position != self._segments_end:
+            raise self._mark_failed(f"the file {WAL_INDEX_NAME} does not list the newest blocks")
+        self._in_doubt = True
+        self._commit(values)
+        self._counters.bytes += sum(map(block_bytes, values))
+        if self.appender is not None:
+            self.appender.continue_after(self._segments_end)
+        self._in_doubt = False
 
-    def _commit(self, first_index: int, values: Sequence[bytes | memoryview]) -> None:
+    def _checkpoint(self) -> None:
+        """Move the published blocks durably to segments, and free their space in the WAL."""
+        if self._wal is None:
+            return
+        start = self._segments_end
+        try:
+            for batch in self._wal.batches(start, self._batch_bytes):
+                self._in_doubt = True
+                self._commit(batch)
+                self._in_doubt = False
+        except OSError as error:
+            raise self._write_error(error.errno or 0, str(error)) from error
+        if self._segments_end is not start:  # otherwise each direct commit would pay for a second flush
+            self._sync_commits()
+
+    def _sync_commits(self) -> None:
+        """Make all commits reachable after a power cut, without the search for an orphan block."""
+        if self._synced_index < self._segments_end.index:
+            if self._segment is not None:
+                self._sync_segment()
+            self._write_back()
+            self._synced_index = self._segments_end.index
+        if self.appender is not None:
+            self.appender.checkpointed(self._synced_index)
+
+    def _commit(self, values: Sequence[bytes | memoryview]) -> None:
+        """Commit the blocks after the end of the segments in one transaction."""
         if self._segment is None:
             self._roll()
+        first_index = self._segments_end.index + 1
         try:
             self._put(first_index, values)
         except lmdb.MapFullError:
-            self._commit_in_next_segment(first_index, values)
+            return self._commit_in_next_segment(first_index, values)
+        self._segments_end = Position.after_stored(values[-1])
+        if self._cache_handover is not None:
+            self._cache_handover.follow(self._segment_used_bytes)
+        return None
 
     def _commit_in_next_segment(self, first_index: int, values: Sequence[bytes | memoryview]) -> None:
         """Roll and commit again. Values too large for an empty segment get one of the maximum size."""
@@ -391,7 +418,7 @@ class JournalWriter(Closeable):
                 "make segments larger or blocks smaller"
             ) from None
         self._roll(self._segment_bytes if is_empty else 0)
-        self._commit(first_index, values)
+        self._commit(values)
 
     def _put(self, first_index: int, values: Sequence[bytes | memoryview]) -> None:
         assert self._segment is not None
@@ -405,7 +432,7 @@ class JournalWriter(Closeable):
             self._drop_segment()
             code = error.code if isinstance(error, lmdb.Error) else error.errno or 0
             raise self._write_error(code, str(error)) from error
-        self.counters.stored_bytes += size_bytes
+        self._counters.stored_bytes += size_bytes
         self._segment_used_bytes += size_bytes
 
     def _write_back(self) -> None:
@@ -418,7 +445,7 @@ class JournalWriter(Closeable):
         try:
             write_back(segment_path(self.folder, self._unflushed_segment))
             with Segment(self.folder, self._unflushed_segment) as segment:
-                is_intact = self._checkpointed_index < segment.first_index or segment.holds(self._checkpointed_index)
+                is_intact = self._segments_end.index < segment.first_index or segment.holds(self._segments_end.index)
         except OSError as error:
             raise self._write_error(error.errno or 0, str(error)) from error
         if not is_intact:
@@ -433,18 +460,20 @@ class JournalWriter(Closeable):
 
     def _mark_failed(self, reason: str) -> JournalFailed:
         self._failure = (
-            f"the commit after block {self._position.index} in {self.folder} failed: {reason}. "
+            f"the commit after block {self.position.index} in {self.folder} failed: {reason}. "
             "Check the disk, then restart: the journal is verified at startup"
         )
         return JournalFailed(self._failure)
 
     def _resolve_in_doubt(self) -> None:
-        """Determine the outcome of an append that an exception (Ctrl-C) interrupted."""
+        """Determine the outcome of a commit that an exception (Ctrl-C) interrupted."""
+        if not self._in_doubt:
+            return
         last = self._segment.last() if self._segment is not None else None
-        if self._tail_blocks:
-            last = Block(self._tail_blocks[-1])
-        if last is not None and last.index == self._position.index + 1:
-            self._position = Position.after(last)
+        if last is not None and last.index > self._segments_end.index:
+            self._segments_end = Position.after(last)
+        if self.appender is not None and self.appender.end.index < self._segments_end.index:
+            self.appender.continue_after(self._segments_end)
         self._in_doubt = False
 
     def _roll(self, min_bytes: int = 0) -> None:
@@ -455,21 +484,21 @@ class JournalWriter(Closeable):
         closed_path = self._segment.path if self._segment is not None else None
         self._drop_segment()
         self._write_back()
-        first_index = self._checkpointed_index + 1
+        first_index = self._segments_end.index + 1
         path = segment_path(self.folder, first_index)
         try:
             if not self._preallocator.take(path, min_bytes):
                 size_bytes = min_bytes or next_bytes(self.folder, self._log_bytes(), self._segment_bytes)
                 make_segment_file(path, size_bytes, reserve)
-                self.counters.unprepared += 1
+                self._counters.unprepared += 1
                 self._cache_handover = CacheHandover(closed_path) if closed_path is not None else None
         except OSError as error:
             raise self._write_error(error.errno or 0, str(error)) from error
         # Record it before any of its blocks is acknowledged, so that recovery notices if it goes missing.
-        self.meta.set_newest_segment(first_index, tail_bytes=0 if self._tail is None else self._tail.size_bytes)
+        self.meta.set_newest_segment(first_index)
         self._segment = Segment(self.folder, first_index)
         self._segment_used_bytes = 0
-        self.counters.segments += 1
+        self._counters.segments += 1
         self._advance_commit()
 
     def _advance_commit(self) -> None:
@@ -477,17 +506,7 @@ class JournalWriter(Closeable):
         so the stored position may lag.
         """
         if self.meta.committed().is_lower_bound:
-            self.meta.set_commit(self._checkpointed_index)
-
-    @property
-    def _tail_blocks(self) -> list[bytes]:
-        """The blocks that are only in the tail."""
-        return [] if self._tail is None else self._tail.blocks
-
-    @property
-    def _checkpointed_index(self) -> int:
-        """Index of the last block that is in a segment."""
-        return Block(self._tail_blocks[0]).index - 1 if self._tail_blocks else self._position.index
+            self.meta.set_commit(self._segments_end.index)
 
     def _drop_segment(self) -> None:
         """Close the current segment. Its meta page is flushed first, because recovery looks for an orphan block only in
@@ -517,25 +536,23 @@ class JournalWriter(Closeable):
             return
         try:
             if self._failure is None:
-                with contextlib.suppress(JournalFull):  # the tail keeps its blocks for the next start
-                    self._take_back_tail()
+                with contextlib.suppress(JournalFull), self._writing():  # the WAL keeps its blocks for the next start
                     self._checkpoint()
-                    if self._wal is not None:
-                        self.checkpoint()
                     self._write_back()
             self._drop_segment()
-            if self._failure is None and not self._tail_blocks and self._unflushed_segment is None:
+            if self._failure is None and self.position == self._segments_end and self._unflushed_segment is None:
                 self._advance_commit()
-                self.meta.release_tail()
-                if (folder := self._lock.current_folder) is not None:
-                    remove_tail(folder)
+                folder = self._lock.current_folder
+                if not self._is_member:
+                    self._remove_wal(folder)
+                if folder is not None:
                     clear_running(folder)
         finally:
             self._close_all()
 
     def undo(self) -> None:
         """After a failed start, remove the journal if this writer created it and never used it. Call after `close`."""
-        if not self.is_new or self._position != START or self._in_doubt:
+        if not self.is_new or self.position != START or self._in_doubt:
             return
         self.is_new = False
         with contextlib.suppress(JournalError, OSError):  # another process has started using it

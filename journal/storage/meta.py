@@ -169,15 +169,13 @@ class Meta:
         """First index of the most recently started segment; 0 if there is none."""
         return self._optional(b"newest", 0)
 
-    def set_newest_segment(self, first_index: int, *, tail_bytes: int = 0) -> None:
-        """`tail_bytes` is the size of the writer's tail, 0 if it has none."""
-        values = {b"newest": first_index, b"tail": first_index if tail_bytes else 0, b"tail_bytes": tail_bytes}
-        self._put_all({key: _U64.pack(value) for key, value in values.items()})
+    def set_newest_segment(self, first_index: int) -> None:
+        self._put(b"newest", _U64.pack(first_index))
 
     @property
     def expects_tail(self) -> bool:
-        """True if the last writer had a tail and has not closed. Older releases do not maintain `tail`, but their
-        writes and copies change the newest segment or the commit position.
+        """True if the last writer had a tail and has not closed. Releases without a tail do not maintain `tail`, but
+        their writes and copies change the newest segment or the commit position.
         """
         return self.committed().index < self.newest_segment == self._optional(b"tail", 0)
 
@@ -187,7 +185,7 @@ class Meta:
         return self._optional(b"tail_bytes", 0) if self.expects_tail else 0
 
     def release_tail(self) -> None:
-        """Record that the segments hold all of the tail's blocks. Call before removing or shrinking the tail."""
+        """Record that the segments hold all of the tail's blocks. Call before removing the tail."""
         if self._optional(b"tail", 0):
             self._put(b"tail", _U64.pack(0))
 

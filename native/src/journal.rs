@@ -134,7 +134,13 @@ pub unsafe extern "C" fn seriatim_appender_append(
 ) -> c_int {
     let (appender, stored, is_appended) =
         unsafe { (&*appender, std::slice::from_raw_parts(stored, length), &mut *is_appended) };
-    errno_of(|| appender.append(stored, block_bytes, || ()).map(|result| *is_appended = result))
+    errno_of(|| {
+        *is_appended = appender.append(stored, block_bytes)?;
+        if *is_appended {
+            appender.publish();
+        }
+        Ok(())
+    })
 }
 
 /// # Safety

@@ -2,10 +2,11 @@
 
     main thread          starts and stops everything, and otherwise sleeps
     agent thread         native: receives, stamps and executes commands, and sends responses
-    journal thread       writes small blocks to the tail natively; any other block is an LMDB commit from Python,
-                         which releases the GIL while it waits for the disk
+    journal thread       appends blocks to the write-ahead log natively; any that does not fit is an LMDB commit from
+                         Python, which releases the GIL while it waits for the disk
+    checkpoint thread    moves blocks from the write-ahead log to segments, in batches
 
-No other Python code should run in this process: a busy thread would make every commit wait for the GIL.
+No other Python code should run in this process: a busy thread would make those commits wait for the GIL.
 """
 
 import atexit
@@ -23,7 +24,7 @@ from seriatim._common.log import Log
 from seriatim._native import ffi, lib
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import NodeFailed, SeriatimError, UsedAfterFork, check
-from seriatim.journal import JournalFull, JournalReader, JournalWriter
+from seriatim.journal import JournalFull, JournalMoved, JournalReader, JournalWriter
 from seriatim.journal.format.layout import NEWEST_FORMAT, TIGHT_FORMAT
 from seriatim.journal.member import check_not_member
 from seriatim.journal.storage.lock import check_unlocked
@@ -123,7 +124,11 @@ class Node:
                          from_version=previous_version, to_version=NEWEST_FORMAT)  # fmt: skip
 
     def _start_threads(self) -> None:
-        for name, run in (("agent", self._run_agent), ("journal", self._run_journal)):
+        for name, run in (
+            ("agent", self._run_agent),
+            ("journal", partial(self._run_or_abort, self._commit_blocks)),
+            ("checkpoint", partial(self._run_or_abort, self._checkpoint_blocks)),
+        ):
             # Daemon threads, because the interpreter joins all others before `_stop_all` gets to stop them.
             thread = threading.Thread(target=run, name=f"seriatim-{name}", daemon=True)
             try:
@@ -207,10 +212,12 @@ class Node:
             self._fail(error)
         finally:
             self._ended.set()
+            if (appender := self._writer.appender) is not None:
+                appender.request_checkpoint()  # wakes the checkpoint thread, which ends
 
-    def _run_journal(self) -> None:
+    def _run_or_abort(self, run: Callable[[], None]) -> None:
         try:
-            self._commit_blocks()
+            run()
         except Exception as error:
             try:
                 self._fail(error)
@@ -218,11 +225,11 @@ class Node:
                 lib.seriatim_node_abort(self._native)
 
     def _commit_blocks(self) -> None:
-        native, append, tail = self._native, self._writer.append, self._writer.lent_tail
+        native, append = self._native, self._writer.append
         next_block, buffer = lib.seriatim_node_next_block, ffi.buffer
         persisted = partial(lib.seriatim_node_persisted, native)
         block = ffi.new("seriatim_block_t *")
-        while (outcome := next_block(native, POLL_MS, tail, block)) != ENDED:
+        while (outcome := next_block(native, POLL_MS, self._native_appender(), block)) != ENDED:
             if outcome == BLOCK:
                 try:
                     packed = buffer(block.packed, block.packed_length)
@@ -233,6 +240,18 @@ class Node:
                 log_notices(partial(lib.seriatim_node_notice, native))
             self._watchdog.do_work()
         self._watchdog.check_now()  # so that `stop` can report a moved journal
+
+    def _native_appender(self) -> Any:
+        return ffi.NULL if self._writer.appender is None else self._writer.appender.native
+
+    def _checkpoint_blocks(self) -> None:
+        while not self._ended.is_set():
+            if (appender := self._writer.appender) is None:  # after a start on a full disk, one may follow
+                self._ended.wait(POLL_MS / 1e3)
+            elif appender.await_checkpoint_request(POLL_MS):
+                # The journal thread reports these if they last until the write-ahead log is full.
+                with suppress(JournalFull, JournalMoved):
+                    self._writer.checkpoint()
 
     def _wait_for_space(self, block: Any, full_error: JournalFull, persisted: Callable[[int], object]) -> None:
         """Reject new commands and retry until the disk has space. Stamped commands wait, so nothing is lost.

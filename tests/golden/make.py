@@ -13,6 +13,7 @@ key is `KEY`.
 - `numbered`: version 5, then 6, see `numbered.py`; with a snapshot.
 - `packed`: version 6; journal format 1, then 2, with packed blocks and a kill.
 - `tight`: the same with format 3.
+- `wal`: version 7; journal format 4, as a killed node leaves it: with blocks only in its write-ahead log.
 - `addressed`: version 6, then 7, see `addressed.py`; with a snapshot of tenants and statuses.
 """
 
@@ -295,6 +296,19 @@ def write_packed(venue: SupervisedNode) -> None:
     venue.stop()
 
 
+def write_wal(venue: SupervisedNode) -> None:
+    venue.stop()
+    restart_with_newest_logic(venue)
+    with Client(config(venue)) as client:
+        for number, symbol in ((1, "OAK"), (2, "ELM")):
+            client.call(instrument(number, symbol))
+        trade(client, 24, count=200)
+        venue.stop()
+        venue.start()
+        trade(client, 25, count=200)
+    venue.kill()
+
+
 def write_addressed(venue: SupervisedNode) -> int:
     """Return the seq of the snapshot to keep."""
     venue.stop()
@@ -337,6 +351,7 @@ WRITERS = {
     "numbered": (write_numbered, "fsync", 5),
     "packed": (write_packed, "fsync", 6),
     "tight": (write_packed, "fsync", 6),
+    "wal": (write_wal, "fsync", 7),
     "addressed": (write_addressed, "fsync", 6),
 }
 """By name: the function that writes the journal, its durability, and its initial logic version."""
@@ -366,9 +381,9 @@ def skip(journal: Path, seq: int) -> None:
 
 
 def pack(journal: Path, target: Path) -> None:
-    """Archive the journal's segments and metadata, without LMDB lock files and spare segments."""
+    """Archive the journal's segments, metadata and write-ahead log, without LMDB lock files and spare segments."""
     with tarfile.open(target, "w:xz") as archive:
-        for path in sorted(journal.glob("*.lmdb")):
+        for path in sorted([*journal.glob("*.lmdb"), *journal.glob("wal*")]):
             if not path.name.startswith("spare-"):
                 entry = tarfile.TarInfo(path.name)
                 entry.size = path.stat().st_size

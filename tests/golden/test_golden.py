@@ -30,7 +30,7 @@ from tests.recorder.recorder_help import record_once
 HERE = Path(__file__).parent
 KEY = b"golden"
 NAMES = sorted(path.name.removesuffix(".tar.xz") for path in HERE.glob("*.tar.xz"))
-SCHEMA_VERSIONS = {"day": 2, "halts": 3, "owned": 4, "numbered": 5, "packed": 5, "tight": 5, "addressed": 6}
+SCHEMA_VERSIONS = {"day": 2, "halts": 3, "owned": 4, "numbered": 5, "packed": 5, "tight": 5, "addressed": 6, "wal": 6}
 """Schema version with which each journal was written, if not 0."""
 BYTES_MAX = 1 << 20
 
@@ -69,9 +69,13 @@ def test_a_replay_reproduces_the_recorded_results(name: str, journal: Path):
     assert verify(journal).whole
 
 
-def test_the_journals_of_format_2_and_3_hold_packed_blocks_and_the_older_ones_none(name: str, journal: Path):
+def test_the_journals_from_format_2_on_hold_packed_blocks_and_the_older_ones_none(name: str, journal: Path):
     actual = journal_info(journal).format_version, packed_blocks(journal) > 0
-    assert actual == {"packed": (2, True), "tight": (3, True)}.get(name, (1, False))
+    assert actual == {"packed": (2, True), "tight": (3, True), "wal": (4, True)}.get(name, (1, False))
+
+
+def test_the_newest_blocks_of_the_wal_journal_are_only_in_its_write_ahead_log(tmp_path: Path):
+    assert verify(unpacked("wal", tmp_path)).unfiled_blocks > 2
 
 
 def frames(journal: Path):
@@ -241,5 +245,7 @@ def test_a_current_node_continues_the_journal(name: str, journal: Path, tmp_path
 
 
 def test_there_is_a_golden_journal_of_each_durability_and_they_are_small():
-    assert {"fsync", "relaxed", "day", "halts", "owned", "numbered", "packed", "tight", "addressed"} <= set(NAMES)
+    assert {"fsync", "relaxed", "day", "halts", "owned", "numbered", "packed", "tight", "addressed", "wal"} <= set(
+        NAMES
+    )
     assert sum(path.stat().st_size for path in HERE.iterdir() if path.is_file()) < BYTES_MAX

@@ -12,7 +12,7 @@ from unittest.mock import patch
 
 import numpy as np
 import pytest
-from journal_chain import fill, indices, open_writer
+from journal_chain import LARGE, fill, indices, wal_writer
 
 from seriatim.engine import EVENT
 from seriatim.journal import JournalFailed, JournalFull, verify
@@ -24,7 +24,6 @@ UNAVAILABLE = 77
 HOME = Path(sys.argv[1])
 IMAGE, DISK = HOME / "disk.img", HOME / "disk"
 JOURNAL = DISK / "journal"
-LARGE = {"message_bytes": 3_000}
 MAPPING_READER = (
     "import mmap, sys; f = open(sys.argv[1]); m = mmap.mmap(f.fileno(), 8192, prot=1); m[:]; print(); input()"
 )
@@ -49,7 +48,7 @@ def failing_disk() -> Iterator[None]:
 
 
 def checkpoint() -> None:
-    """The flush of a tail checkpoint fails while a reader has the page mapped."""
+    """The flush of a checkpoint fails while a reader has the page mapped."""
     sync = Segment.sync
 
     def fail_once(segment: Segment) -> None:
@@ -57,7 +56,7 @@ def checkpoint() -> None:
         with failing_disk():
             sync(segment)
 
-    with open_writer(JOURNAL, spares=1) as writer:
+    with wal_writer(JOURNAL, spares=1) as writer:
         assert writer.wait_prepared(1, 60)
         fill(writer, 5)
         run("sync", "-f", DISK)
@@ -70,7 +69,7 @@ def checkpoint() -> None:
         report = verify(JOURNAL)
         assert "the disk differs from the page cache" in report.problems[0]
         assert report.last_good_index == 0
-        with open_writer(JOURNAL) as writer:
+        with wal_writer(JOURNAL) as writer:
             fill(writer, 3)
         assert verify(JOURNAL).whole
         reader.communicate(b"\n")
@@ -86,7 +85,7 @@ def no_space() -> None:
         with patch("seriatim.journal.storage.environment.probe_space", return_value=errno.ENOSPC), failing_disk():
             put_values(*arguments)
 
-    with open_writer(JOURNAL, spares=1) as writer:
+    with wal_writer(JOURNAL, spares=1) as writer:
         assert writer.wait_prepared(1, 60)
         run("sync", "-f", DISK)
         fill(writer, 2, **LARGE)
@@ -98,16 +97,16 @@ def no_space() -> None:
     assert indices(JOURNAL) == [1, 2, 3, 4]
 
 
-def unflushed_tail() -> None:
-    """The flush of a tail block fails. No reader sees the block until recovery has rewritten it."""
-    with open_writer(JOURNAL, spares=0) as writer:
+def unflushed_wal() -> None:
+    """The flush of a record fails. No reader sees the block until recovery has rewritten it."""
+    with wal_writer(JOURNAL, spares=0) as writer:
         fill(writer, 2)
         run("sync", "-f", DISK)
         with failing_disk(), pytest.raises(JournalFailed):
             fill(writer, 1)
     assert indices(JOURNAL) == [1, 2]
-    assert verify(JOURNAL).problems[0].startswith("tail: the disk differs")
-    open_writer(JOURNAL).close()
+    assert verify(JOURNAL).problems[0].startswith("wal: the disk differs")
+    wal_writer(JOURNAL).close()
     reboot()
     assert indices(JOURNAL) == [1, 2, 3]
 
@@ -144,7 +143,7 @@ def main() -> None:
         run("mount", "-o", "loop,commit=600", IMAGE, DISK)
     except (OSError, subprocess.CalledProcessError):
         sys.exit(UNAVAILABLE)
-    {case.__name__: case for case in (checkpoint, no_space, unflushed_tail, event_log)}[sys.argv[2]]()
+    {case.__name__: case for case in (checkpoint, no_space, unflushed_wal, event_log)}[sys.argv[2]]()
 
 
 if __name__ == "__main__":

@@ -1,5 +1,7 @@
 """Builds chains of blocks, as the sequencer would, and journals that hold them."""
 
+import io
+import os
 import random
 import shutil
 from collections.abc import Iterator
@@ -10,13 +12,21 @@ from seriatim.journal import Block, JournalReader, JournalWriter, Position
 from seriatim.journal.format.position import START
 
 SEGMENT_BYTES = 1 << 20
+WAL_BLOCKS = 47
+"""Small blocks that the write-ahead log of such segments holds: three quarters of 63 pages."""
+LARGE = {"messages": 1, "message_bytes": 30_000, "noise": True}
+"""The shape of a block that is too large for one of its records."""
 
 
-def chain(count: int, after: Position = START, *, messages: int = 3, message_bytes: int = 88) -> Iterator[Block]:
-    """`count` blocks that follow `after`, each of `messages` commands."""
+def chain(
+    count: int, after: Position = START, *, messages: int = 3, message_bytes: int = 88, noise: bool = False
+) -> Iterator[Block]:
+    """`count` blocks that follow `after`, each of `messages` commands. `noise` cannot be packed."""
     command = bytes(range(256)) * (message_bytes // 256 + 1)
     for _ in range(count):
         commands = [command[:message_bytes]] * messages
+        if noise:
+            commands = list(map(io.BytesIO(os.urandom(messages * message_bytes)).read, map(len, commands)))
         block = Block.build(
             after.index + 1, after.next_seq, commands, time_ns=after.time_ns + 1, previous_hash=after.hash, term=1
         )  # fmt: skip
@@ -30,6 +40,13 @@ def open_writer(folder: Path, **options: Any) -> JournalWriter:
     return JournalWriter(folder, randomness=random.Random(1).randbytes, **settings)
 
 
+def wal_writer(folder: Path, **options: Any) -> JournalWriter:
+    """A writer of the newest format, which has a write-ahead log, without spare segments."""
+    writer = open_writer(folder, **{"spares": 0} | options)
+    writer.pack_blocks()
+    return writer
+
+
 def write_blocks(folder: Path, count: int, **options: Any) -> list[bytes]:
     """Append `count` blocks, close, and return their bytes."""
     shape = {name: options.pop(name) for name in ("messages", "message_bytes") if name in options}
@@ -37,7 +54,7 @@ def write_blocks(folder: Path, count: int, **options: Any) -> list[bytes]:
         return [bytes(block.data) for block in fill(writer, count, **shape)]
 
 
-def fill(writer: JournalWriter, count: int, **shape: int) -> list[Block]:
+def fill(writer: JournalWriter, count: int, **shape: Any) -> list[Block]:
     """Append `count` blocks."""
     blocks = list(chain(count, writer.position, **shape))
     for block in blocks:

@@ -20,8 +20,9 @@ signal.signal(signal.SIGINT, signal.default_int_handler)  # ignored if the tests
 sys.path.insert(0, sys.argv[2])
 from journal_chain import chain, open_writer
 with open_writer(Path(sys.argv[1]), segment_bytes=256 << 10, spares=2) as writer:
+    writer.pack_blocks()
     while True:
-        for block in chain(1, writer.position, messages=1 + writer.position.index % 50):
+        for block in chain(1, writer.position, messages=1 + writer.position.index % 50, noise=True):
             writer.append(block.index, block.data)
             sys.stdout.buffer.write(block.index.to_bytes(8, "little"))
             sys.stdout.buffer.flush()

@@ -10,7 +10,7 @@ CASES = Path(__file__).with_name("failing_ext4.py")
 UNAVAILABLE = 77
 
 
-@pytest.mark.parametrize("case", ["checkpoint", "no_space", "unflushed_tail", "event_log"])
+@pytest.mark.parametrize("case", ["checkpoint", "no_space", "unflushed_wal", "event_log"])
 def test_acknowledged_blocks_survive_a_failed_flush_and_a_reboot(tmp_path: Path, case: str):
     command = ["unshare", "-m", sys.executable, str(CASES), str(tmp_path), case]
     result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=110)

@@ -13,7 +13,7 @@ IN_SMALL_FILE_SYSTEM = """
 import contextlib, os, shutil, subprocess, sys
 from pathlib import Path
 sys.path.insert(0, sys.argv[2])
-from journal_chain import chain, crash_copy, open_writer
+from journal_chain import chain, crash_copy, wal_writer
 from seriatim.journal import JournalFull, JournalReader, verify
 from seriatim.journal.format.layout import segment_path
 
@@ -27,7 +27,7 @@ def fill_up():
                 while True: file.write(bytes(size))
 
 def append(writer, messages=50):
-    block = next(chain(1, writer.position, messages=messages))
+    block = next(chain(1, writer.position, messages=messages, noise=True))
     writer.append(block.index, block.data)
 
 def append_until_full(writer, messages=50):
@@ -42,7 +42,7 @@ def read():
 """
 
 FULL_BETWEEN_SEGMENTS = """
-with open_writer(folder) as writer:
+with wal_writer(folder, spares=1) as writer:
     append(writer)
     fill_up()
     message = append_until_full(writer)
@@ -59,7 +59,7 @@ assert verify(folder).whole
 """
 
 FULL_IN_A_COMMIT = """
-with open_writer(folder, spares=0) as writer:
+with wal_writer(folder) as writer:
     append(writer)
     path = segment_path(folder, 1)
     # Without its preallocated space a segment hits the full disk in the commit itself.
@@ -71,17 +71,17 @@ with open_writer(folder, spares=0) as writer:
     filler.unlink()
     for _ in range(5): append(writer)
     assert read() == list(range(1, acknowledged + 6))
-with open_writer(folder) as writer:
+with wal_writer(folder, spares=1) as writer:
     assert writer.position.index == acknowledged + 5
 assert verify(folder).whole
 """
 
 FULL_AT_THE_START = """
 from seriatim.journal import JournalError
-with open_writer(folder, spares=0) as writer:
+with wal_writer(folder) as writer:
     for _ in range(5): append(writer)
 fill_up()
-with open_writer(folder, spares=1) as writer:
+with wal_writer(folder, spares=1) as writer:
     append_until_full(writer)
     assert read() == [1, 2, 3, 4, 5]
     filler.unlink()
@@ -91,32 +91,35 @@ assert read() == [1, 2, 3, 4, 5, 6]
 
 
 FULL_AFTER_A_KILL = """
-with open_writer(folder, spares=0) as writer:
-    append(writer, 8000)  # nearly all of its segment
+from seriatim.journal.storage.environment import used_bytes
+with wal_writer(folder) as writer:
+    append(writer, 7000)
+    while used_bytes(segment_path(folder, 1)) < 960 << 10: append(writer, 320)  # nearly all of the segment
     for _ in range(20): append(writer, 30)
+    last = writer.position.index
     left = crash_copy(folder)
 shutil.rmtree(folder)
 folder = left
 fill_up()
 try:
-    open_writer(folder)
-    raise AssertionError("the tail was checkpointed without disk space")
+    wal_writer(folder, spares=1)
+    raise AssertionError("the WAL was checkpointed without disk space")
 except JournalFull as error:
     assert "No space left on device; free some space, and start again. Nothing is lost" in str(error), error
-assert read() == list(range(1, 22))
+assert read() == list(range(1, last + 1))
 assert verify(folder).whole
 os.truncate(filler, filler.stat().st_size - (500 << 10))  # less than the next segment takes
-with open_writer(folder, spares=0) as writer:
+with wal_writer(folder) as writer:
     append_until_full(writer)
     filler.unlink()
     append(writer)
-assert read() == list(range(1, 23))
+assert read() == list(range(1, last + 2))
 """
 
 FULL_WHILE_IT_GROWS = """
 def used(): return 1 - shutil.disk_usage(folder).free / shutil.disk_usage(folder).total
 
-with open_writer(folder, segment_bytes=256 << 20, spares=2) as writer:
+with wal_writer(folder, segment_bytes=256 << 20, spares=2) as writer:
     message = append_until_full(writer, messages=5000)
     assert "no space for the next block" in message, message
     acknowledged = writer.position.index
@@ -124,7 +127,7 @@ with open_writer(folder, segment_bytes=256 << 20, spares=2) as writer:
     assert max(sizes) > 8 and sizes[-1] == 8, sizes
     assert used() > 0.9, "the remaining space is too small for a segment"
     assert read() == list(range(1, acknowledged + 1))
-with open_writer(folder, segment_bytes=256 << 20, spares=2) as writer:
+with wal_writer(folder, segment_bytes=256 << 20, spares=2) as writer:
     append_until_full(writer, messages=5000)
     acknowledged = writer.position.index
     subprocess.run(["mount", "-o", "remount,size=300m", folder.parent], check=True)
@@ -160,10 +163,10 @@ def test_a_full_disk_stops_appends_keeps_acknowledged_blocks_and_recovers(tmp_pa
     ("messages", "limit_bytes"), [(50, 64 << 10), (2000, 400 << 10), (1, 64 << 10), (1, (64 << 10) + 100)]
 )
 def test_a_file_size_limit_is_reported_as_a_full_disk(tmp_path: Path, messages: int, limit_bytes: int):
-    """The limit may fall within a commit, or within a page of the tail."""
+    """The limit may fall within a commit, or within a page of the WAL."""
     scenario = f"""
 import resource
-with open_writer(folder, spares=0) as writer:
+with wal_writer(folder) as writer:
     append(writer, {messages})
     resource.setrlimit(resource.RLIMIT_FSIZE, ({limit_bytes}, resource.RLIM_INFINITY))
     append_until_full(writer, {messages})
@@ -176,16 +179,16 @@ assert read() == list(range(1, acknowledged + 2))
     run(tmp_path, scenario)
 
 
-def test_recovery_checkpoints_the_tail_despite_a_file_size_limit_within_the_last_segment(tmp_path: Path):
+def test_recovery_checkpoints_the_wal_despite_a_file_size_limit_within_the_last_segment(tmp_path: Path):
     scenario = """
 import resource
-with open_writer(folder, spares=0) as writer:
+with wal_writer(folder) as writer:
     append(writer, 5000)
     append(writer, 1)
     left = crash_copy(folder)
 folder = left
 resource.setrlimit(resource.RLIMIT_FSIZE, (400 << 10, resource.RLIM_INFINITY))
-with open_writer(folder, spares=0) as writer:
+with wal_writer(folder) as writer:
     assert writer.position.index == 2
     append_until_full(writer)
 assert read() == [1, 2]

@@ -2,30 +2,30 @@
 
 import os
 import shutil
+import struct
 from pathlib import Path
 
 import lmdb
 import pytest
 
 from seriatim._common.log import Log
-from seriatim.journal import JournalDamaged, JournalReader, JournalWriter, NotAJournal, verify
+from seriatim.journal import JournalDamaged, JournalReader, Meta, NotAJournal, verify
 from seriatim.journal.format.layout import (
     META_NAME,
     RUNNING_NAME,
-    TAIL_END_NAME,
-    TAIL_NAME,
+    WAL_INDEX_NAME,
+    WAL_NAME,
     scan,
     segment_path,
     snapshot_path,
 )
 from seriatim.journal.maintenance.backup import backup, salvage_copy
-from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.preallocation import adopt, discard
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.tail import END, PAGE_BYTES
+from seriatim.journal.storage.wal import PAGE_BYTES
 from seriatim.tools.journal.inspect import dump_messages, journal_info
 from tests.files import file_contents
-from tests.journal.journal_chain import crash_copy, fill, indices, open_writer, write_blocks
+from tests.journal.journal_chain import LARGE, crash_copy, fill, indices, open_writer, wal_writer, write_blocks
 
 LOG = Log("test")
 FIRST, MIDDLE, NEWEST = (segment_path(Path(), index).name for index in (1, 4, 7))
@@ -37,21 +37,21 @@ LOSSES = {
     "oldest cut short": ([], [FIRST], range(4, 12)),
     "middle cut short": ([], [MIDDLE], [1, 2, 3, *range(7, 12)]),
     "newest cut short": ([], [NEWEST], range(1, 7)),
-    "tail": ([TAIL_NAME], [], range(1, 9)),
-    "tail cut short": ([], [TAIL_NAME], range(1, 11)),
-    "tail cut short, and its end gone": ([TAIL_END_NAME], [TAIL_NAME], range(1, 11)),
-    "all but LMDB's files": ([TAIL_NAME, TAIL_END_NAME, RUNNING_NAME], [], range(1, 9)),
+    "wal": ([WAL_NAME], [], range(1, 9)),
+    "wal cut short": ([], [WAL_NAME], range(1, 11)),
+    "wal cut short, and its index gone": ([WAL_INDEX_NAME], [WAL_NAME], range(1, 11)),
+    "all but LMDB's files": ([WAL_NAME, WAL_INDEX_NAME, RUNNING_NAME], [], range(1, 9)),
 }
 
 
 @pytest.fixture(scope="module")
 def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Segments of blocks 1 to 3, 4 to 6, and 7 and 8; a writer was killed with 9 to 11 in its tail."""
+    """Segments of blocks 1 to 3, 4 to 6, and 7 and 8; a writer was killed with 9 to 11 in its WAL."""
     folder = tmp_path_factory.mktemp("crashed") / "journal"
     for _ in range(2):
         write_blocks(folder, 3, spares=0)
-    with open_writer(folder, spares=0) as writer:
-        fill(writer, 2, message_bytes=3_000)
+    with wal_writer(folder) as writer:
+        fill(writer, 2, **LARGE)
         fill(writer, 3)
         return crash_copy(folder)
 
@@ -66,7 +66,7 @@ def lose(folder: Path, loss: str) -> list[int]:
     for name in deleted:
         (folder / name).unlink()
     for name in shortened:
-        os.truncate(folder / name, 2 * PAGE_BYTES)
+        os.truncate(folder / name, (4 if name == WAL_NAME else 2) * PAGE_BYTES)
     return list(remaining)
 
 
@@ -110,8 +110,8 @@ def test_every_loss_is_detected_and_nothing_is_changed(crashed: Path, tmp_path: 
     ("loss", "snapshot", "copied"),
     [
         ("newest", None, range(1, 7)),
-        ("tail", None, range(1, 9)),
-        ("tail cut short", None, range(1, 11)),
+        ("wal", None, range(1, 9)),
+        ("wal cut short", None, range(1, 11)),
         ("middle cut short", None, range(1, 4)),
         ("middle", 5, range(1, 4)),
         ("middle", 6, range(7, 12)),
@@ -185,11 +185,11 @@ def test_a_backup_does_not_hide_what_its_copy_has_lost(crashed: Path, tmp_path: 
         backup(crashed, copy)
 
 
-@pytest.mark.parametrize("tail_end", [None, END.pack(7, 6), END.pack(9, 10)], ids=["gone", "old", "one behind"])
-def test_after_a_power_cut_readers_see_what_recovery_would_find(crashed: Path, tmp_path: Path, tail_end: bytes | None):
-    (crashed / TAIL_END_NAME).unlink()
-    if tail_end is not None:
-        (crashed / TAIL_END_NAME).write_bytes(tail_end)
+@pytest.mark.parametrize("published", [None, 6, 10, 11], ids=["gone", "old", "one behind", "without its slots"])
+def test_after_a_power_cut_readers_see_what_recovery_would_find(crashed: Path, tmp_path: Path, published: int | None):
+    (crashed / WAL_INDEX_NAME).unlink()
+    if published is not None:
+        (crashed / WAL_INDEX_NAME).write_bytes(struct.pack("<Qq", published, ~published))
     assert indices(crashed) == list(range(1, 12))
     assert journal_info(crashed).last_index == backup(crashed, tmp_path / "copy").last_index == 11
 
@@ -206,18 +206,18 @@ def test_a_reader_notices_a_segment_that_is_lost_while_it_reads(folder: Path):
         assert [block.index for block in reader] == [7, 8, 9]
 
 
-def test_a_tail_that_is_lost_under_a_running_writer_is_noticed(folder: Path):
-    with open_writer(folder, spares=0) as writer:
+def test_a_wal_that_is_lost_under_a_running_writer_is_noticed(folder: Path):
+    with wal_writer(folder) as writer:
         fill(writer, 3)
-        (folder / TAIL_NAME).unlink()
-        with pytest.raises(JournalDamaged, match="tail"):
+        (folder / WAL_NAME).unlink()
+        with pytest.raises(JournalDamaged, match="wal"):
             indices(folder)
     assert indices(folder) == [1, 2, 3]
 
 
-def test_a_writer_that_closes_without_a_block_leaves_no_expected_tail(folder: Path):
+def test_a_writer_that_closes_without_a_block_leaves_no_expected_wal(folder: Path):
     write_blocks(folder, 3, spares=0)
-    write_blocks(folder, 0, spares=0)
+    wal_writer(folder).close()
     assert indices(folder) == [1, 2, 3]
 
 
@@ -231,24 +231,25 @@ def test_without_its_meta_a_journal_is_salvaged_with_that_of_another(crashed: Pa
     assert indices(tmp_path / "copy") == list(range(1, 12))
 
 
-@pytest.mark.parametrize(
-    ("is_recorded", "size_bytes"), [(True, 32 * PAGE_BYTES), (False, 0), (False, 32 * PAGE_BYTES + 1)]
-)
-def test_the_size_of_the_tail_is_checked(crashed: Path, is_recorded: bool, size_bytes: int):
-    if not is_recorded:  # Clear the tail's size in the meta file, which older releases do not record.
-        with Meta(crashed) as meta:
-            meta.set_newest_segment(meta.newest_segment)
-    (crashed / TAIL_END_NAME).write_bytes(b"")
+@pytest.mark.parametrize("size_bytes", [0, 32 * PAGE_BYTES, 32 * PAGE_BYTES + 1])
+def test_the_size_of_the_wal_is_checked(crashed: Path, size_bytes: int):
+    (crashed / WAL_INDEX_NAME).write_bytes(b"")
     assert indices(crashed) == list(range(1, 12))
-    os.truncate(crashed / TAIL_NAME, size_bytes)
+    os.truncate(crashed / WAL_NAME, size_bytes)
     with pytest.raises(JournalDamaged, match="cut short"):
         indices(crashed)
 
 
-def test_a_crash_while_the_tail_shrinks_leaves_a_valid_journal(crashed: Path, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(JournalWriter, "_roll", lambda _: crash_copy(crashed))
+def test_a_crash_while_the_wal_shrinks_leaves_a_valid_journal(crashed: Path, monkeypatch: pytest.MonkeyPatch):
+    set_wal_bytes, seen = Meta.set_wal_bytes, []
+
+    def set_after_a_crash(meta: Meta, size_bytes: int) -> None:
+        seen.append(indices(crash_copy(crashed)))
+        set_wal_bytes(meta, size_bytes)
+
+    monkeypatch.setattr(Meta, "set_wal_bytes", set_after_a_crash)
     open_writer(crashed, spares=0, segment_bytes=256 << 10).close()
-    assert indices(crashed.with_name(f"{crashed.name}-left")) == list(range(1, 12))
+    assert seen == [list(range(1, 12))] * 3
 
 
 def test_a_reader_does_not_recreate_a_segment_that_is_removed_as_it_opens(

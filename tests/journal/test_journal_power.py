@@ -19,7 +19,6 @@ def after_a_power_cut(folder: Path, before: int, size_bytes: int) -> tuple[Path,
     """A copy of a live journal of `before + 1` blocks, without the last meta page."""
     crashed = folder.with_name("cut")
     with open_writer(folder, spares=0) as writer:  # so that no file is created during the copy
-        writer._tail = None  # as on a disk without space for a tail: blocks go directly to segments
         segment = segment_path(folder, writer.position.index + 1)
         *blocks, last = chain(before + 1, writer.position, messages=1, message_bytes=size_bytes)
         for block in blocks:

@@ -52,9 +52,9 @@ from seriatim.tools.synthetic import definition
 FAILURES = {"EIO": errno.EIO, "ENOSPC": errno.ENOSPC, "killed": 0}
 """The errno of a failed flush. With 0 the process is killed before it sees the failure."""
 SEGMENT_FILES = "[0-9]*.lmdb"
-BLOCKS = (0, 0, 0, 1, 1, 0, 0, 1, 0, 0)
-"""The batches that a client sends in one run of the node: 0 is one order, which goes into the tail; N is N long
-commands.
+BLOCKS = (0, 0, 0, 1, 1, 1, 1, 0, 0, 3, 0, 0)
+"""The steps of one run of the node: 0 sends an order, N sends N long commands. Single ones fill enough of the
+write-ahead log for a checkpoint; several in one block go directly to a segment.
 """
 SEGMENT_FILLING = (48, 48, 48, 0, 0)
 CLIENT_TIMEOUT_S = 5.0
@@ -157,16 +157,17 @@ def _logged_on(venue: SupervisedNode) -> Client:
 
 
 STEPS: tuple[tuple[str, Callable[[FlushRun, str], None]], ...] = (
-    ("new journal", lambda run, fault: run.node(fault, BLOCKS, stops=False)),
+    ("new journal", lambda run, fault: run.node(fault, (0,), stops=True)),
+    ("restart", lambda run, fault: run.node(fault, BLOCKS, stops=False)),
     ("first snapshot", lambda run, fault: run.command(fault, "snapshot")),
     ("recovery", lambda run, fault: run.node(fault, BLOCKS + SEGMENT_FILLING, stops=True)),
     ("second snapshot", lambda run, fault: run.command(fault, "snapshot")),
     ("truncation", lambda run, fault: run.command(fault, "truncate", "--archive", str(run.folder / "archive"))),
 )
 NO_FAULT = "0:0:"
-TAIL_RELEASE_FLUSH = Flush(0, SEGMENT_FILES, 2)
-"""The flush after the first commit, which frees the tail's pages for reuse. It is the most critical, so it comes
-first.
+CHECKPOINT_FLUSH = Flush(0, SEGMENT_FILES, 2)
+"""The flush that ends the first stop's checkpoint, after which the write-ahead log is deleted. It is the most critical,
+so it comes first.
 """
 
 
@@ -235,7 +236,7 @@ def _count_flushes(run: FlushRun) -> tuple[list[FlushRun], list[Flush]]:
 def _ordered_cases(flushes: list[Flush], rng: random.Random) -> Iterator[tuple[Flush, str]]:
     """Every flush once, then again with the other failures. Flushes of segments, which hold most of the acknowledged
     data, alternate with the others, so that a short run has both."""
-    shuffled = sorted(rng.sample(flushes, len(flushes)), key=lambda flush: flush != TAIL_RELEASE_FLUSH)
+    shuffled = sorted(rng.sample(flushes, len(flushes)), key=lambda flush: flush != CHECKPOINT_FLUSH)
     failures = rng.sample(list(FAILURES), len(FAILURES))
     segment_flushes = [flush for flush in shuffled if flush.files == SEGMENT_FILES]
     others = [flush for flush in shuffled if flush.files != SEGMENT_FILES]

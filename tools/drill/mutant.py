@@ -3,7 +3,7 @@
 python -m seriatim.tools.drill.mutant nosync node my-journal
 
 `nosync`: LMDB does not sync, so a finished commit is not on the disk. `nosearch`: recovery trusts LMDB's end of the log
-and misses an unreferenced last block. `reuse`: tail pages are reused before their blocks are synced to a segment.
+and misses an unreferenced last block. `reuse`: the write-ahead log is reused before its blocks are synced to a segment.
 `nowriteback`: data that a failed flush left in the page cache is trusted and not rewritten.
 """
 
@@ -19,6 +19,11 @@ from seriatim.tools.main import main
 MUTANTS = ("nosync", "nosearch", "reuse", "nowriteback")
 
 
+def _free_without_sync(self: JournalWriter) -> None:
+    if self.appender is not None:
+        self.appender.checkpointed(self._segments_end.index)
+
+
 def inject(mutant: str) -> None:
     """Inject the bug into this process."""
     if mutant == "nosync":
@@ -26,7 +31,9 @@ def inject(mutant: str) -> None:
     elif mutant == "nosearch":
         recovery.restore_orphan = lambda _folder, _segments, position, _format: position
     elif mutant == "reuse":
-        JournalWriter._sync_segment = lambda self: None  # noqa: ARG005 - matches the method's signature
+        open_lmdb = lmdb.open  # only segments are opened without `metasync`
+        lmdb.open = lambda path, **options: open_lmdb(path, sync=options.get("metasync", True), **options)
+        JournalWriter._sync_commits = _free_without_sync
     elif mutant == "nowriteback":
         recovery.write_back = writer.write_back = lambda _path: None
 

@@ -29,7 +29,8 @@ from seriatim.errors import ConfigError, NoAnswer
 from seriatim.journal import Block, JournalReader
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
-from seriatim.journal.storage.tail import PAGES_MAX
+from seriatim.journal.storage.wal import PAGE_BYTES
+from seriatim.journal.writer import WALS_PER_SEGMENT
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.drill.coverage import filled_segments, packed_blocks
 from seriatim.tools.drill.disk import Disk, DiskImage
@@ -44,7 +45,8 @@ IMAGES_PREFIX = "seriatim-images-"
 TRACER_LIBRARY = "libseriatim_recorder.so"
 BATCHES = 200
 BATCH_MAX = 400
-SINGLES = 2 * PAGES_MAX + 10
+SEGMENT_MIB = 2
+SINGLES = 2 * (SEGMENT_MIB << 20) // WALS_PER_SEGMENT // PAGE_BYTES + 10
 NOISE_EVERY, NOISE_COMMANDS = 10, 7
 """Seven noise commands (long, random, and rejected) precede every tenth batch, so that `BATCHES` fill more than one
 segment.
@@ -148,7 +150,7 @@ def record_run(folder: Path, trace: Path, seed: int, mutant: str | None) -> Path
     """Run a node under the I/O tracer and return its journal."""
     journal = folder / "journal"
     environment, program = tracing_environment(journal, trace), program_of(mutant)
-    options = ("--segment-mib", "2", "--keep", "0", "--archive", str(folder / "archive"))
+    options = ("--segment-mib", str(SEGMENT_MIB), "--keep", "0", "--archive", str(folder / "archive"))
     venue = SupervisedNode(journal, options=options, program=program, environment=environment)
     recorder = RecorderProcess(journal, folder / "log", environment)
     rng, config = np.random.default_rng(seed), venue.client_config(timeout_s=RESPONSE_TIMEOUT_S)
@@ -197,7 +199,7 @@ def trade(
 
 
 def trade_singly(client: Client, rng: np.random.Generator, acknowledgements: Acknowledgements) -> None:
-    """Send single orders until the tail has filled twice."""
+    """Send single orders until the write-ahead log has wrapped around twice."""
     for order in orders(rng, SINGLES, first_id=1 + BATCHES * BATCH_MAX).reshape(-1, 1):
         client.send(order)
         acknowledgements.note(int(client.wait_all()["seq"].max()))

@@ -30,8 +30,8 @@ IMAGES, CLUSTER_CUTS, FLUSH_CASES = 300, 20, 12
     "--mutant",
     type=click.Choice(MUTANTS),
     help="Inject a bug to prove that the drill detects it. nosync: LMDB does not sync. nosearch: recovery misses an "
-    "unreferenced last block. reuse: tail pages are reused before a sync. nowriteback: the page cache is trusted after "
-    "a failed flush.",
+    "unreferenced last block. reuse: the write-ahead log is reused before a sync. nowriteback: the page cache is "
+    "trusted after a failed flush.",
 )
 @drill
 def command(

@@ -119,7 +119,7 @@ def verify_command(folder: Path, as_json: bool) -> None:
     """Check every page, block and frame of the journal in directory JOURNAL.
 
     The check runs in a child process. The exit code is 1 if it finds a problem. A node may be writing the journal; the
-    newest small blocks, which are still in the tail, are then not checked.
+    newest blocks, which are still in the write-ahead log, are then not checked.
 
     \b
     Examples:

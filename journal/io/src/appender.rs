@@ -59,9 +59,9 @@ impl Appender {
         })
     }
 
-    /// Writes and flushes a block in its stored form, calls `on_durable`, and publishes it. `block_bytes` is its
-    /// unpacked size. Returns false if it does not continue the log, is too large for a record, or needs a checkpoint.
-    pub fn append(&self, stored: &[u8], block_bytes: usize, on_durable: impl FnOnce()) -> io::Result<bool> {
+    /// Writes and flushes a block in its stored form; `block_bytes` is its unpacked size. Returns false if it does not
+    /// continue the log, is too large for a record, or needs a checkpoint first.
+    pub fn append(&self, stored: &[u8], block_bytes: usize) -> io::Result<bool> {
         let state = &mut *lock(&self.state);
         self.finish_pending(state)?;
         let checkpointed = self.checkpointed.load(Ordering::Acquire);
@@ -74,16 +74,21 @@ impl Appender {
         }
         state.pending = Some(Step::Write);
         self.finish_pending(state)?;
-        state.end = end;
-        on_durable();
-        // The block is durable whether or not this succeeds; the next append repeats it and reports the error.
-        state.pending = self.files.publish(&state.record.locations).is_err().then_some(Step::Publish);
+        (state.end, state.pending) = (end, Some(Step::Publish));
         self.appended_bytes.fetch_add(block_bytes as u64, Ordering::Relaxed);
-        if state.ring.used_percent() >= CHECKPOINT_PERCENT && state.requested_at != Some(checkpointed) {
+        Ok(true)
+    }
+
+    /// Shows the block just appended to readers and checkpoints. If that fails, the next append reports the error.
+    pub fn publish(&self) {
+        let state = &mut *lock(&self.state);
+        let checkpointed = self.checkpointed.load(Ordering::Acquire);
+        state.ring.checkpointed(checkpointed);
+        let is_due = state.ring.used_percent() >= CHECKPOINT_PERCENT && state.requested_at != Some(checkpointed);
+        if self.finish_pending(state).is_ok() && is_due {
             state.requested_at = Some(checkpointed);
             self.request_checkpoint();
         }
-        Ok(true)
     }
 
     /// Takes the pending step. A record whose write failed is completed and then superseded, because recovery needs an

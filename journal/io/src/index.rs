@@ -9,6 +9,7 @@ use std::io;
 use std::ops::RangeInclusive;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 const NAME: &str = "wal-index";
 const HEADER_BYTES: u64 = 16;
@@ -17,6 +18,7 @@ const SLOT_BYTES: usize = 16;
 const BATCH_SLOTS: usize = 256;
 /// A read of the header may overlap a write of it.
 const HEADER_READS_MAX: usize = 4;
+const HEADER_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub struct IndexFile(File);
 
@@ -56,6 +58,17 @@ impl IndexFile {
             }
         }
         Ok(None)
+    }
+
+    /// Like [`IndexFile::last`], but also outlasts a writer that was descheduled in the middle of the header.
+    pub fn await_last(&self) -> io::Result<Option<u64>> {
+        let deadline = Instant::now() + HEADER_TIMEOUT;
+        loop {
+            match self.last()? {
+                None if Instant::now() < deadline => std::thread::sleep(HEADER_TIMEOUT / 1_000),
+                last => return Ok(last),
+            }
+        }
     }
 
     /// Returns the locations of a prefix of `indexes`, which must be published. Empty if the first has no slot.

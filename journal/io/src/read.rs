@@ -50,7 +50,7 @@ pub fn checkpoint_batch(
     mut take: impl FnMut(&[u8]),
 ) -> io::Result<u64> {
     let changed = |name| io::Error::other(format!("the file {name} has changed since it was written"));
-    let last_index = files.index.last()?.ok_or_else(|| changed("wal-index"))?;
+    let last_index = files.index.await_last()?.ok_or_else(|| changed("wal-index"))?;
     let (mut stored, mut total_bytes) = (Vec::new(), 0);
     while end.index < last_index {
         let locations = files.index.locations(end.index + 1..=last_index)?;

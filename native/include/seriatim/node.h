@@ -4,7 +4,7 @@
 
 #include <aeronc.h>
 
-#include "blocks.h"
+#include "journal.h"
 #include "replica.h"
 
 typedef struct seriatim_node seriatim_node_t;
@@ -57,15 +57,6 @@ typedef struct {
     size_t packed_length;
 } seriatim_block_t;
 
-/* The journal's tail (journal/storage/tail.py), lent by its writer. Each block that fits goes into the next page. */
-typedef struct {
-    seriatim_log_end_t end; /* of the last block */
-    int file, end_file;     /* the descriptors of `tail` and `tail-end` */
-    uint32_t used, pages;   /* used and total pages; `pages` is 0 while the tail is not lent */
-    uint32_t room_bytes;    /* total size allowed for further blocks */
-    int error;              /* errno of a failed write, or 0 */
-} seriatim_tail_t;
-
 /* A warning for the node's log. */
 typedef struct {
     uint8_t kind;                 /* 1: logons were denied; 2: sessions are running out */
@@ -81,10 +72,10 @@ int seriatim_node_new(
 void seriatim_node_free(seriatim_node_t *node);
 /* Runs in the calling thread until the node is stopped. */
 int seriatim_node_run(const seriatim_node_t *node);
-/* Commits small blocks to `tail`, and waits for the next one that does not go there. Returns 1 for a block, 0 on
- * timeout, 2 if the node has ended, 3 if a notice is pending. */
+/* Commits blocks through `appender`, unless it is NULL, and waits for the next one that it does not take. Returns 1 for
+ * a block, 0 on timeout, 2 if the node has ended, 3 if a notice is pending. */
 int seriatim_node_next_block(
-    const seriatim_node_t *node, uint32_t timeout_ms, seriatim_tail_t *tail, seriatim_block_t *block);
+    const seriatim_node_t *node, uint32_t timeout_ms, const seriatim_appender_t *appender, seriatim_block_t *block);
 /* Requests packed blocks, as the newest journal format stores them. */
 void seriatim_node_pack_blocks(const seriatim_node_t *node);
 /* Reports that all blocks up to `index` are committed. */

@@ -3,6 +3,7 @@
 use super::node_config::{NodeConfig, Parts};
 use super::replica::State;
 use crate::error::guard;
+use journal_io::Appender;
 use messages::durability::Durability;
 use sequencer::egress::Egress;
 use sequencer::replica::Replica;
@@ -13,7 +14,6 @@ use sequencer_io::node::agent::Agent;
 use sequencer_io::node::counters::labels;
 use sequencer_io::node::handoff::{JournalHandoff, Next};
 use sequencer_io::node::notices::Notice;
-use sequencer_io::node::tail::Tail;
 use std::cell::UnsafeCell;
 use std::ffi::{c_char, c_int};
 use std::time::Duration;
@@ -70,16 +70,16 @@ pub unsafe extern "C" fn seriatim_node_run(node: *const Node) -> c_int {
 }
 
 /// # Safety
-/// `node` is live, `tail` is its writer's, `block` is writable, and only one thread ever calls this.
+/// `node` is live, `appender` is live or null, `block` is writable, and only one thread ever calls this.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_node_next_block(
     node: *const Node,
     timeout_ms: u32,
-    tail: *mut Tail,
+    appender: *const Appender,
     block: *mut NextBlock,
 ) -> c_int {
-    let (node, tail) = unsafe { (&*node, &mut *tail) };
-    match node.handoff.next_block(Duration::from_millis(u64::from(timeout_ms)), tail) {
+    let (node, appender) = unsafe { (&*node, appender.as_ref()) };
+    match node.handoff.next_block(Duration::from_millis(u64::from(timeout_ms)), appender) {
         Next::Block { index, bytes, length, packed } => {
             unsafe { *block = NextBlock { index, bytes, length, packed: packed.cast(), packed_length: packed.len() } };
             1

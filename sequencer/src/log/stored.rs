@@ -5,7 +5,7 @@ use super::packing::{pack, unpack};
 use crate::limits::{BLOCK_BODY_BYTES_MAX, BLOCK_HEADER_BYTES};
 
 /// Blocks up to this size are stored unpacked, because packing would not shorten the write.
-const UNPACKED_BYTES_MAX: usize = 4096;
+pub const UNPACKED_BYTES_MAX: usize = 4096;
 
 /// Converts between a block and its stored form. The buffer grows to the largest block and is kept.
 #[derive(Default)]

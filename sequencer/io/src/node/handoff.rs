@@ -1,15 +1,16 @@
 //! The handoff between the agent and the journal thread: the journal waits for a block, the agent passes it one, and
-//! the journal reports the commit. Small blocks are written to the journal's tail here; Python stores the others. There
-//! is no queue, so the open block grows for as long as a commit takes.
+//! the journal reports the commit. Blocks are appended to the write-ahead log here; Python stores what it refuses.
+//! There is no queue, so the open block grows for as long as a commit takes.
 
 use super::notices::{Notice, Notices};
 use super::packed::PackedBlock;
-use super::tail::Tail;
 use crate::clock::steady_ns;
 use crate::histogram::LatencyHistogram;
 use aeron_io::parking::Unparker;
+use journal_io::Appender;
 use sequencer::limits::BLOCK_HEADER_BYTES;
 use sequencer::log::frame::SequencedFrame;
+use sequencer::log::stored::UNPACKED_BYTES_MAX;
 use sequencer::node::Journal;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicPtr, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -110,8 +111,9 @@ impl JournalHandoff {
         self.agent.unpark_local();
     }
 
-    /// Journal: waits for the next block that does not go into the tail.
-    pub fn next_block(&self, timeout: Duration, tail: &mut Tail) -> Next {
+    /// Journal: waits for the next block that does not go into the write-ahead log. If the cause is an error, the
+    /// journal's writer meets it again and reports it.
+    pub fn next_block(&self, timeout: Duration, appender: Option<&Appender>) -> Next {
         if self.journal.set(std::thread::current()).is_ok() {
             self.is_block_requested.store(true, Ordering::Release);
         }
@@ -124,14 +126,16 @@ impl JournalHandoff {
                 let (bytes, length) = (self.bytes.load(Ordering::Relaxed), self.length.load(Ordering::Relaxed));
                 // SAFETY: the agent keeps the block's bytes alive and unchanged until it is persisted.
                 let block = unsafe { std::slice::from_raw_parts(bytes, length) };
-                if !tail.put(block) {
-                    let mut packed = self.packed.lock().unwrap_or_else(PoisonError::into_inner);
-                    let packed = if self.packs() { packed.finish(index, block) } else { block };
+                let packed = self.stored_form(index, block);
+                // SAFETY: the agent swaps the packed block only after this one is persisted.
+                let stored = unsafe { &*packed };
+                let Some(appender) = appender.filter(|appender| appender.append(stored, length).unwrap_or(false))
+                else {
                     return Next::Block { index, bytes, length, packed };
-                }
+                };
                 self.persisted(index);
-                tail.publish();
-                should_busy_wait = self.hot;
+                appender.publish();
+                should_busy_wait = self.hot && length <= BUSY_WAIT_BYTES_MAX;
                 busy_wait_until = Instant::now() + BUSY_WAIT;
             }
             if self.notices.is_pending() {
@@ -150,6 +154,15 @@ impl JournalHandoff {
                 std::thread::park_timeout(deadline - now);
             }
         }
+    }
+
+    /// Journal: returns the block as it is stored. The lock is released, so that the agent can swap in the next block
+    /// as soon as this one is persisted.
+    fn stored_form(&self, index: u64, block: &[u8]) -> *const [u8] {
+        if !self.packs() || block.len() <= UNPACKED_BYTES_MAX {
+            return block;
+        }
+        self.packed.lock().unwrap_or_else(PoisonError::into_inner).finish(index, block)
     }
 
     /// Journal: takes the next notice to log.

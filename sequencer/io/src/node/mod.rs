@@ -11,7 +11,6 @@ mod packed;
 pub mod response_channel;
 mod response_stream;
 pub mod statistics;
-pub mod tail;
 pub mod users;
 
 /// The node core, responding over Aeron.

@@ -1,6 +1,4 @@
-"""Single orders: the node appends their blocks directly to the journal's tail, and the writer moves them to
-segments.
-"""
+"""The node appends blocks natively to the write-ahead log (WAL), and another thread moves them to segments."""
 
 import os
 import threading
@@ -10,21 +8,25 @@ import pytest
 
 from seriatim.client import Client
 from seriatim.config import ClientConfig, NodeConfig
-from seriatim.journal import JournalFailed, JournalReader, verify
-from seriatim.journal.format.layout import TAIL_END_NAME, TAIL_NAME
-from seriatim.journal.storage.tail import BYTES_MAX, END, PAGE_BYTES, PAGES_MAX, RESERVED_BYTES_PER_BLOCK
+from seriatim.journal import Block, JournalFailed, JournalReader, verify
+from seriatim.journal.format.block import ENTRY_EMPTY
+from seriatim.journal.format.layout import WAL_NAME
+from seriatim.journal.member import read_stored
+from seriatim.journal.storage.wal import PAGE_BYTES
+from seriatim.journal.writer import WALS_PER_SEGMENT
 from seriatim.sequencer.node import Node
+from seriatim.sequencer.node.conductor import open_writer
 from tests.bus.bus_help import flow, instrument, order, replayed, send_all, stamped, wait_for
 
 SEGMENT_BYTES = 2 << 20
-PAGES = min(PAGES_MAX, SEGMENT_BYTES // RESERVED_BYTES_PER_BLOCK)
+PAGES = SEGMENT_BYTES // WALS_PER_SEGMENT // PAGE_BYTES
 
 
 def embedded_node(journal: Path, aeron_dir: str) -> Node:
     return Node(NodeConfig(journal=journal, aeron_dir=aeron_dir, own_driver=False, segment_bytes=SEGMENT_BYTES))
 
 
-def test_a_reader_misses_no_order_while_pages_are_reused_and_a_replay_agrees(journal: Path, aeron_dir: str):
+def test_a_reader_misses_no_order_while_space_is_reused_and_a_replay_agrees(journal: Path, aeron_dir: str):
     read_indexes: list[int] = []
 
     def read_available(reader: JournalReader) -> int:
@@ -50,37 +52,43 @@ def test_a_reader_misses_no_order_while_pages_are_reused_and_a_replay_agrees(jou
     assert sum(1 for _ in stamped(journal)) == 1 + count + 200
 
 
-def test_a_modified_tail_is_not_moved_to_a_segment(journal: Path, aeron_dir: str):
+def test_a_modified_wal_is_not_moved_to_a_segment(journal: Path, aeron_dir: str):
     node = embedded_node(journal, aeron_dir)
     node.start()
     with Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         client.call(instrument())
         client.call(order(1))
-    tail = os.open(journal / TAIL_NAME, os.O_RDWR)
-    os.pwrite(tail, bytes(PAGE_BYTES), PAGE_BYTES)
-    os.close(tail)
+    with (journal / WAL_NAME).open("r+b") as wal:
+        os.pwrite(wal.fileno(), b"rot", 3 * PAGE_BYTES + 170)  # within the first frame of block 2
     with pytest.raises(JournalFailed, match="has changed since it was written"):
         node.stop()
 
 
-def test_large_blocks_are_moved_to_a_segment_before_all_pages_are_used(journal: Path, aeron_dir: str):
-    tail_lengths, padding = [], bytes(3_000)
+def test_blocks_are_moved_to_a_segment_long_before_the_wal_is_full(journal: Path, aeron_dir: str):
     with embedded_node(journal, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
-        for number in range(1, PAGES):
-            client.call(bytes(order(number)) + padding)
-            first, last = END.unpack((journal / TAIL_END_NAME).read_bytes())
-            tail_lengths.append(last + 1 - first)
-    # The bounds are loose because the tail also holds a few small blocks of the node itself.
-    assert 0.8 * BYTES_MAX < max(tail_lengths) * len(padding) < 1.5 * BYTES_MAX
-    assert sum(1 for _ in stamped(journal)) == PAGES - 1
+        assert read_stored(journal, 1, 0) == []
+        for number in range(PAGES // 4):
+            client.call(order(1 + number))
+        wait_for(lambda: read_stored(journal, 1, 0))
+
+
+def test_a_node_continues_in_the_last_term_of_a_clusters_backup(journal: Path, aeron_dir: str):
+    node = embedded_node(journal, aeron_dir)
+    with open_writer(node.config) as writer:
+        writer.append(1, Block.build(1, 1, [], term=7, entry_type=ENTRY_EMPTY).data)
+    with node, Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+        client.call(instrument())
+    with JournalReader(journal) as reader:
+        assert {block.term for block in reader} == {7}
+    assert sum(1 for _ in stamped(journal)) == 1
 
 
 def test_no_order_waits_for_a_page_to_be_read_from_the_disk(journal: Path, aeron_dir: str):
     with embedded_node(journal, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         client.call(instrument())
         client.call(order(1))
-        with (journal / TAIL_NAME).open("rb") as tail:
-            os.posix_fadvise(tail.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        with (journal / WAL_NAME).open("rb") as wal:
+            os.posix_fadvise(wal.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
         before = journal_thread_read_bytes()
         for number in range(2, PAGES // 2):
             client.call(order(number))
