@@ -22,12 +22,14 @@ pub struct SimulatedMember {
     block_bytes: usize,
     /// False if its state was made to diverge.
     has_valid_hash: bool,
+    /// True if its last duty cycle did no work. A leader reacts to an executed command only in the next one.
+    pub is_idle: bool,
 }
 
 impl SimulatedMember {
     /// Wraps a member that has just been created.
     pub fn new(core: Member<Outbound>, block_bytes: usize, has_valid_hash: bool) -> Self {
-        Self { core, leadership: None, block_bytes, has_valid_hash }
+        Self { core, leadership: None, block_bytes, has_valid_hash, is_idle: false }
     }
 
     fn index(&self) -> usize {
@@ -83,7 +85,7 @@ impl SimulatedMember {
             deliver(outbound, self.leadership.as_mut(), context);
         }
         self.track_role(cluster, context);
-        result.map(drop)
+        result.map(|work| self.is_idle = work == 0)
     }
 
     fn duty_cycle(

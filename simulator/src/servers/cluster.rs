@@ -169,7 +169,8 @@ impl Cluster {
 
     /// Returns the leader's node, if each member is out or has executed and published the whole log.
     pub fn converged_node(&self) -> Option<&Node<Outbound>> {
-        let (leader, end) = (self.member(self.leader()?)?, self.checker.end());
+        let Process::Running(running) = &self.hosts[self.leader()?].process else { return None };
+        let (leader, end) = (&running.core, self.checker.end());
         let has_converged = |host: &Host| match (&host.condition, host.member()) {
             (Condition::Intact, Some(member)) => {
                 let published = host.disk.image.checkpointed + host.disk.published.len() as u64;
@@ -178,7 +179,7 @@ impl Cluster {
             }
             (condition, _) => matches!(condition, Condition::Out),
         };
-        leader.node().filter(|_| self.hosts.iter().all(has_converged))
+        leader.node().filter(|_| running.is_idle && self.hosts.iter().all(has_converged))
     }
 
     /// Describes each member's state.
