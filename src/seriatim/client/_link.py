@@ -266,16 +266,21 @@ class Link:
             return connection
         return self._connection
 
-    def disconnect_if_silent(self) -> bool:
-        """After a read: close the connection if not even a heartbeat has come for long. Returns True if it did."""
+    def is_silent(self) -> bool:
+        """After a read: True if not even a heartbeat has come for long."""
         now = time.monotonic()
-        if now < self._listen_at or self._connection is None:
+        if now >= self._listen_at and self._connection is not None:
+            self._listen_at = now + LISTEN_INTERVAL_S
+            heard_bytes = self._connection.heard_bytes()
+            if heard_bytes != self._heard_bytes:
+                self._heard_bytes, self._heard_at = heard_bytes, now
+        return now - self._heard_at > silence_s(self.config)
+
+    def disconnect_if_silent(self) -> bool:
+        """After a read: close the connection if it is silent. Returns True if it did."""
+        if time.monotonic() < self._listen_at or self._connection is None:
             return False
-        self._listen_at = now + LISTEN_INTERVAL_S
-        heard_bytes = self._connection.heard_bytes()
-        if heard_bytes != self._heard_bytes:
-            self._heard_bytes, self._heard_at = heard_bytes, now
-        elif now - self._heard_at > silence_s(self.config):
+        if self.is_silent():
             self._disconnect()
         return self._connection is None
 
