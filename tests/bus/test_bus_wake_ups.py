@@ -15,7 +15,7 @@ from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
 from seriatim.schemas import Side
 from seriatim.sequencer.node import Node
-from seriatim.sequencer.node import conductor as node
+from seriatim.sequencer.node import resources as node
 from tests.bus.bus_help import instrument, order, small_config
 
 PARK_MAX_S = 20.0

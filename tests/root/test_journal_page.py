@@ -26,6 +26,7 @@ def test_the_python_example_prints_what_its_docstring_says(tmp_path: Path):
 def test_a_new_journal_takes_as_much_disk_as_the_page_says(tmp_path: Path):
     documented_mib = int(PAGE.partition("A new journal takes ")[2].split()[0])
     with open_writer(NodeConfig(journal=tmp_path / "journal")) as writer:
+        writer.pack_blocks()  # as a node does; this creates the write-ahead log
         assert writer.wait_prepared(2, 60.0)
         used_bytes = sum(path.stat().st_blocks * 512 for path in writer.folder.iterdir())
     assert documented_mib - 1 < used_bytes / MIB <= documented_mib
