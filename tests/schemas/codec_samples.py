@@ -271,6 +271,32 @@ SAMPLES: list[Message] = [
     bus.NamedSessionsRequest(correlation_id=99, proof=HASH, user="desk"),
     bus.NamedSessions(rows=10, rows_left=3, row_bytes=88, crc=7),
     *MARKET_SAMPLES,
+    bus.RaftMessage(
+        cluster=CLUSTER,
+        term=9,
+        index=4711,
+        log_term=8,
+        commit=4709,
+        commit_term=7,
+        reject_hint=4700,
+        time=TIME_NS,
+        body_length=88,
+        kind=bus.RaftKind.APPEND_RESPONSE,
+        reject=bus.Boolean.TRUE,
+    ),
+    bus.MemberStatus(
+        cluster=CLUSTER,
+        term=9,
+        leader=2,
+        index=4711,
+        commit=4709,
+        checkpointed=4600,
+        seq=1_000_001,
+        state_hash=77,
+        settings_digest=78,
+        role=bus.MemberRole.LEADER,
+        healthy=bus.Boolean.TRUE,
+    ),
 ]
 
 

@@ -68,7 +68,7 @@ def test_info_summarises_the_journal(written: Written):
     assert not info["running"]
     assert info["term"] == 1
     assert info["format_version"] == 4
-    assert "format version 3" in " ".join(run("info", written.folder).split())
+    assert "format version 4" in " ".join(run("info", written.folder).split())
     assert "closed cleanly" in run("info", written.folder)
     assert "term 1" in run("info", written.folder)
 

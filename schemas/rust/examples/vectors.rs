@@ -68,6 +68,8 @@ macro_rules! vector {
     };
 }
 
+#[path = "parts/cluster.rs"]
+mod cluster;
 #[path = "parts/market.rs"]
 mod market;
 
@@ -393,7 +395,7 @@ fn from_hex(text: &str) -> Vec<u8> {
 
 fn main() {
     let bus = [bus_headers(), order_entry(), sessions(), events(), administration(), follow_protocol()];
-    let vectors: Vec<Vector> = bus.into_iter().flatten().chain(market::market()).collect();
+    let vectors: Vec<Vector> = bus.into_iter().flatten().chain(market::market()).chain(cluster::cluster()).collect();
     if std::env::args().nth(1).as_deref() != Some("check") {
         for vector in &vectors {
             let hex: String = (vector.encode)().iter().map(|byte| format!("{byte:02x}")).collect();

@@ -1,0 +1,17 @@
+//! Test vectors of the messages between members.
+
+use super::*;
+use seriatim::{member_role::MemberRole, raft_kind::RaftKind};
+
+pub fn cluster() -> Vec<Vector> {
+    vec![
+        vector!(raft_message_codec::RaftMessage, RaftMessageEncoder, RaftMessageDecoder, {
+            cluster: &CLUSTER, term: 9, index: 4711, log_term: 8, commit: 4709, commit_term: 7, reject_hint: 4700,
+            time (time_opt): Some(TIME_NS), body_length: 88, kind: RaftKind::AppendResponse, reject: Boolean::True,
+        }),
+        vector!(member_status_codec::MemberStatus, MemberStatusEncoder, MemberStatusDecoder, {
+            cluster: &CLUSTER, term: 9, leader: 2, index: 4711, commit: 4709, checkpointed: 4600, seq: 1_000_001,
+            state_hash: 77, settings_digest: 78, role: MemberRole::Leader, healthy: Boolean::True,
+        }),
+    ]
+}
