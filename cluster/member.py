@@ -26,7 +26,7 @@ from seriatim.errors import ConfigError, NodeFailed, SeriatimError, UsedAfterFor
 from seriatim.journal import JournalDamaged, JournalFull
 from seriatim.journal.storage.lock import check_unlocked
 from seriatim.sequencer.node.affinity import avoiding_core
-from seriatim.sequencer.node.conductor import state_summary
+from seriatim.sequencer.node.conductor import FULL_RETRY_S, state_summary
 from seriatim.sequencer.node.ingress import check_channels
 from seriatim.sequencer.node.resources import check_driver, start_own_driver
 from seriatim.sequencer.replica import Replica, State
@@ -34,7 +34,6 @@ from seriatim.sequencer.replica import Replica, State
 log = Log("seriatim.node")
 
 T = TypeVar("T")
-FULL_RETRY_S = 0.5
 
 
 class ClusterMember:

@@ -7,8 +7,9 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
+from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._native import ffi, lib
 from seriatim.cluster.config import ClusterConfig
@@ -35,7 +36,7 @@ RETAINED_BYTES = 64 << 20
 """Memory for recent blocks, about nine million orders. A follower that is further behind copies segments."""
 
 
-class MemberRun:
+class MemberRun(Closeable):
     """A native member with its journal writer and Aeron client. A context manager; use it from one thread at a time.
 
     `replica` is that of an earlier run, which saves replaying the journal from its start.
@@ -129,10 +130,8 @@ class MemberRun:
         self._is_moved = is_moved
         lib.seriatim_member_set_blocked(self._native, self._is_full or self._is_moved)
 
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
+    def close(self) -> None:
+        """Free the native member, its Aeron client and its journal writer."""
         self._stack.close()
 
 

@@ -11,8 +11,9 @@ import subprocess
 import sys
 import time
 from dataclasses import asdict, dataclass
-from typing import Any, Self
+from typing import Any
 
+from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, certificate_name
@@ -41,7 +42,7 @@ class ServerSettings:
     parent_fd: int
 
 
-class CopyService:
+class CopyService(Closeable):
     """Serves this member's segments, snapshots and status to the other members. It also holds a retention claim for
     each of them, so that journal truncation keeps the blocks that they have not stored yet.
 
@@ -111,12 +112,6 @@ class CopyService:
         self._child.wait()
         self._channel.close()
         self._listener.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def _listen(member: MemberConfig) -> socket.socket:

@@ -5,8 +5,9 @@ import ssl
 import threading
 import time
 from dataclasses import dataclass
-from typing import Any, Self
+from typing import Any
 
+from seriatim._common.closeable import Closeable
 from seriatim.cluster.catch_up.protocol import (
     RESPONSE_BYTES_MAX,
     CopyFailed,
@@ -34,7 +35,7 @@ class Inventory:
     skips: dict[int, bytes]
 
 
-class Source:
+class Source(Closeable):
     """A connection to one member's copy service. Any call raises CopyFailed, also after `timeout_s` without progress,
     and Stopped once `stop` is set.
     """
@@ -98,12 +99,6 @@ class Source:
 
     def close(self) -> None:
         self._connection.close()
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def _describe(error: OSError) -> str:

@@ -192,11 +192,6 @@ impl Consensus {
         self.clock.at(now.steady_ns)
     }
 
-    /// Returns the steady time of Raft's next tick.
-    pub fn next_tick_ns(&self) -> i64 {
-        self.next_tick_ns
-    }
-
     /// Returns true if this member is the leader of `term`.
     pub(crate) fn leads(&self, term: u64) -> bool {
         self.role() == MemberRole::Leader && self.term() == term

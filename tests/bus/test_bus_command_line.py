@@ -16,7 +16,8 @@ from seriatim.engine import EventKind
 from seriatim.tools.main import COMMANDS as TOP_LEVEL_COMMANDS
 from seriatim.tools.main import cli
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, popen, send_all, small_node, wait_for
-from tests.bus.command_line import ESCAPE, SERIATIM, assert_fails, run, run_subprocess
+from tests.bus.command_line import ESCAPE, assert_fails, run_subprocess
+from tests.command_line import SERIATIM, run_main
 from tests.idling import idling
 
 
@@ -113,7 +114,7 @@ def test_a_signal_stops_a_node_cleanly_and_prints_its_state(number: signal.Signa
         assert len(state["outcome_hash"]) == 16
         assert not Path(venue.aeron_dir).exists()
         assert not any(Path(f"/proc/{pid}").exists() for pid in pids)
-    replayed_state = json.loads(run("journal", "state", journal, "--json").stdout)
+    replayed_state = json.loads(run_main("journal", "state", journal, "--json").stdout)
     assert {name: replayed_state[name] for name in ("seq", "outcome_hash", "state_hash")} == {
         name: state[name] for name in ("seq", "outcome_hash", "state_hash")
     }
@@ -140,7 +141,7 @@ def test_an_unknown_durability_is_reported(journal: Path):
 def test_a_journal_in_use_by_another_node_is_refused(journal: Path):
     with small_node(journal) as venue:
         assert_fails(
-            run("node", journal, "--aeron-dir", f"{venue.aeron_dir}-2"),
+            run_main("node", journal, "--aeron-dir", f"{venue.aeron_dir}-2"),
             f"process {popen(venue).pid} writes to",
             "stop it first",
         )
@@ -150,12 +151,12 @@ def test_a_journal_in_use_by_another_node_is_refused(journal: Path):
 
 def test_a_file_is_refused_as_a_journal(tmp_path: Path):
     (tmp_path / "file").write_text("not a folder")
-    assert_fails(run("node", tmp_path / "file"), "is a file")
+    assert_fails(run_main("node", tmp_path / "file"), "is a file")
 
 
 def test_a_directory_with_unrelated_files_is_left_untouched(tmp_path: Path):
     (tmp_path / "letter.txt").write_text("dear diary")
-    assert_fails(run("node", tmp_path), str(tmp_path))
+    assert_fails(run_main("node", tmp_path), str(tmp_path))
     assert [path.name for path in tmp_path.iterdir()] == ["letter.txt"]
 
 
@@ -167,9 +168,9 @@ def test_a_directory_with_unrelated_files_is_left_untouched(tmp_path: Path):
     ],
 )
 def test_an_invalid_channel_is_reported(journal: Path, tmp_path: Path, channel: str):
-    run("keygen", tmp_path / "key")
+    run_main("keygen", tmp_path / "key")
     allowed = ("--key-file", tmp_path / "key", "--listen-beyond-loopback")
-    result = run(
+    result = run_main(
         "node", journal, "--segment-mib", "2", "--ingress", channel, "--aeron-dir", tmp_path / "driver", *allowed
     )
     assert_fails(result, f"channel {channel!r}: ", "looks like aeron:ipc, or like aeron:udp?endpoint=127.0.0.1:9301")
@@ -178,27 +179,27 @@ def test_an_invalid_channel_is_reported(journal: Path, tmp_path: Path, channel: 
 
 
 def test_a_missing_external_driver_is_reported(journal: Path, tmp_path: Path):
-    result = run("node", journal, "--segment-mib", "2", "--outside-driver", "--aeron-dir", tmp_path / "nobody")
+    result = run_main("node", journal, "--segment-mib", "2", "--outside-driver", "--aeron-dir", tmp_path / "nobody")
     assert_fails(result, "no media driver runs in", "nobody", "seriatim driver --aeron-dir")
 
 
 def test_a_second_driver_in_one_directory_is_refused(tmp_path: Path):
     with MediaDriver(str(tmp_path / "driver")):
-        assert_fails(run("driver", "--aeron-dir", tmp_path / "driver"), "driver")
+        assert_fails(run_main("driver", "--aeron-dir", tmp_path / "driver"), "driver")
 
 
 def test_a_missing_key_file_is_reported(journal: Path):
-    assert_fails(run("node", journal, "--key-file", "no-such-key"), "no-such-key")
+    assert_fails(run_main("node", journal, "--key-file", "no-such-key"), "no-such-key")
 
 
 def test_a_file_that_is_not_lobster_is_reported(tmp_path: Path):
     (tmp_path / "orders.csv").write_text("a,b,c\n")
-    assert_fails(run("flow", "lobster", tmp_path / "orders.csv"), "not a LOBSTER message file")
+    assert_fails(run_main("flow", "lobster", tmp_path / "orders.csv"), "not a LOBSTER message file")
 
 
 @pytest.mark.parametrize("command", ["state", "info", "dump"])
 def test_journal_commands_report_a_missing_journal(tmp_path: Path, command: str):
-    assert_fails(run("journal", command, tmp_path / "nowhere"), "nowhere")
+    assert_fails(run_main("journal", command, tmp_path / "nowhere"), "nowhere")
 
 
 @pytest.fixture(scope="module")
@@ -214,21 +215,23 @@ def written_journal(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def test_journal_state_replays_and_measures(written_journal: Path):
-    state = json.loads(run("journal", "state", written_journal, "--json").stdout)
+    state = json.loads(run_main("journal", "state", written_journal, "--json").stdout)
     assert state["seq"] >= 2_003
     assert state["messages_per_second"] > 10_000
     assert len(state["state_hash"]) == 16
 
 
 def test_journal_info_describes_the_journal(written_journal: Path):
-    info = json.loads(run("journal", "info", written_journal, "--json").stdout)
+    info = json.loads(run_main("journal", "info", written_journal, "--json").stdout)
     assert info["last_seq"] >= 2_003
     assert info["running"] is False
     assert "segments" in info
 
 
 def test_journal_dump_decodes_what_was_sent(written_journal: Path):
-    lines = run("journal", "dump", written_journal, "--from-seq", "3", "--count", "2", "--json").stdout.splitlines()
+    lines = run_main(
+        "journal", "dump", written_journal, "--from-seq", "3", "--count", "2", "--json"
+    ).stdout.splitlines()
     first, second = map(json.loads, lines)
     assert (first["seq"], second["seq"]) == (3, 4)
     assert first["body"]["message"] == "DefineInstrument"
@@ -240,7 +243,7 @@ def test_journal_dump_decodes_what_was_sent(written_journal: Path):
     "arguments", [("state",), ("info",), ("dump", "--count", "20")], ids=lambda arguments: arguments[0]
 )
 def test_output_in_a_pipe_is_plain_text(written_journal: Path, arguments: tuple[str, ...]):
-    result = run("journal", *arguments, written_journal)
+    result = run_main("journal", *arguments, written_journal)
     assert result.returncode == 0
     assert result.stdout
     assert ESCAPE not in result.stdout + result.stderr
@@ -255,7 +258,7 @@ def test_the_demo_verifies_its_journal_by_replay(tmp_path: Path):
     assert summary["replay"]["same"] is True
     assert summary["orders_sent"] == summary["acknowledged"] > 1_000
     assert summary["executed"] > 0
-    replayed_state = json.loads(run("journal", "state", journal, "--json").stdout)
+    replayed_state = json.loads(run_main("journal", "state", journal, "--json").stdout)
     assert replayed_state["state_hash"] == summary["state_hash"]
 
 
@@ -309,7 +312,7 @@ def test_a_directory_that_is_not_a_driver_directory_is_never_deleted(tmp_path: P
     user_directory.mkdir()
     (user_directory / "thesis.txt").write_text("mine")
     for arguments in (("driver", "--aeron-dir", user_directory), ("node", journal, "--aeron-dir", user_directory)):
-        assert_fails(run(*arguments), "precious", "choose a new directory")
+        assert_fails(run_main(*arguments), "precious", "choose a new directory")
     assert (user_directory / "thesis.txt").read_text() == "mine"
 
 
@@ -317,12 +320,14 @@ def test_demo_and_flow_refuse_a_non_empty_journal_directory(tmp_path: Path):
     used = tmp_path / "used"
     used.mkdir()
     (used / "something").touch()
-    assert_fails(run("demo", "--journal", used), "used", "name a new directory")
-    assert_fails(run("flow", "synthetic", "--operations", "1000", "--journal", used), "used", "name a new directory")
+    assert_fails(run_main("demo", "--journal", used), "used", "name a new directory")
+    assert_fails(
+        run_main("flow", "synthetic", "--operations", "1000", "--journal", used), "used", "name a new directory"
+    )
 
 
 def test_journal_verify_reports_an_intact_journal(written_journal: Path):
-    report = json.loads(run("journal", "verify", written_journal, "--json").stdout)
+    report = json.loads(run_main("journal", "verify", written_journal, "--json").stdout)
     assert report["whole"] is True
     assert report["blocks"] > 0
 

@@ -16,7 +16,7 @@ from seriatim.client import Client
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.sequencer.node import Node, conductor
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
-from tests.bus.command_line import SERIATIM
+from tests.command_line import SERIATIM
 
 FORKING_PROGRAM = """
 import os, sys

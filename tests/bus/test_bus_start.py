@@ -18,7 +18,8 @@ from seriatim.journal import JournalReader, JournalWriter
 from seriatim.sequencer.node import Node
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, popen, small_config, small_node
-from tests.bus.command_line import SERIATIM, assert_fails, run, run_subprocess
+from tests.bus.command_line import assert_fails, run_subprocess
+from tests.command_line import SERIATIM, run_main
 
 
 def test_a_refused_start_leaves_no_journal(journal: Path, tmp_path: Path, aeron_dir: str):
@@ -26,24 +27,25 @@ def test_a_refused_start_leaves_no_journal(journal: Path, tmp_path: Path, aeron_
     unrelated.mkdir()
     (unrelated / "thesis.txt").touch()
     own_directory = ("--aeron-dir", str(tmp_path / "driver"))
-    assert_fails(run("node", journal, "--aeron-dir", unrelated), "unrelated", "choose a new directory")
-    assert_fails(run("node", journal, "--aeron-dir", ""), "--aeron-dir", "is empty")
-    assert_fails(run("driver", "--aeron-dir", ""), "--aeron-dir", "is empty")
+    assert_fails(run_main("node", journal, "--aeron-dir", unrelated), "unrelated", "choose a new directory")
+    assert_fails(run_main("node", journal, "--aeron-dir", ""), "--aeron-dir", "is empty")
+    assert_fails(run_main("driver", "--aeron-dir", ""), "--aeron-dir", "is empty")
     assert_fails(run_subprocess("node", journal, "--aeron-dir", "bad\udcff"), "--aeron-dir", "is not UTF-8")
-    assert_fails(run("node", journal, "--outside-driver", *own_directory), "no media driver runs in")
-    assert_fails(run("node", journal, "--aeron-dir", aeron_dir), "a media driver is running in")
+    assert_fails(run_main("node", journal, "--outside-driver", *own_directory), "no media driver runs in")
+    assert_fails(run_main("node", journal, "--aeron-dir", aeron_dir), "a media driver is running in")
     duplicate_ingress = ("--ingress", "aeron:ipc", "--ingress", "aeron:ipc")
     assert_fails(
-        run("node", journal, *own_directory, *duplicate_ingress), "channel 'aeron:ipc' is given twice; specify it once"
+        run_main("node", journal, *own_directory, *duplicate_ingress),
+        "channel 'aeron:ipc' is given twice; specify it once",
     )
     equivalent_ingress = ("--ingress", "aeron:ipc?term-length=64k", "--ingress", "aeron:ipc")
     assert_fails(
-        run("node", journal, *own_directory, *equivalent_ingress),
+        run_main("node", journal, *own_directory, *equivalent_ingress),
         "'aeron:ipc' is given twice, also as 'aeron:ipc?term-length=64k'",
     )
     with small_node(tmp_path / "first", aeron_dir):
         assert_fails(
-            run("node", journal, "--outside-driver", "--aeron-dir", aeron_dir), "receives commands on aeron:ipc"
+            run_main("node", journal, "--outside-driver", "--aeron-dir", aeron_dir), "receives commands on aeron:ipc"
         )
     assert not journal.exists()
     assert not (tmp_path / "driver").exists()
@@ -61,7 +63,7 @@ def test_a_second_node_on_a_journal_reports_it_in_use_whatever_its_driver_option
             ("--outside-driver", *used_directory),
             ("--outside-driver", *unused_directory),
         ):
-            second = run("node", journal, *driver)
+            second = run_main("node", journal, *driver)
             assert_fails(second, message)
             assert "driver" not in second.stderr
         assert not (tmp_path / "none").exists()
@@ -96,7 +98,7 @@ def test_the_smallest_segment_holds_the_largest_block(
         client.wait_all()
     with JournalReader(journal) as reader:
         assert max(len(block) for block in reader) > (1 << 20) - 200
-    smaller = run("node", tmp_path / "other", "--segment-mib", "1")
+    smaller = run_main("node", tmp_path / "other", "--segment-mib", "1")
     assert smaller.returncode == 2
     assert "1 is not in the range 2<=x<=65536" in smaller.stderr
     with pytest.raises(ConfigError, match="segment_bytes is 1048576; it must be a whole number of at least 2097152"):
@@ -136,7 +138,7 @@ def test_a_node_preallocates_order_capacity_at_startup(journal: Path, aeron_dir:
             resident_bytes.append(memory_bytes(venue)[1])
             venue.stop()
     assert resident_bytes[1] - resident_bytes[0] > 0.9 * 64 * 1_000_000
-    assert_fails(run("node", journal, "--room-orders", "-1"), "--room-orders")
+    assert_fails(run_main("node", journal, "--room-orders", "-1"), "--room-orders")
     with pytest.raises(ConfigError, match=r"room_orders is -1; it must be a whole number from 0 to"):
         NodeConfig(journal=journal, room_orders=-1)
 

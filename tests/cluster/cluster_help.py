@@ -1,13 +1,17 @@
 """Helpers for tests of clusters of real processes."""
 
+import subprocess
 from pathlib import Path
 from typing import Any
 
 from seriatim.client import Client
 from seriatim.cluster.init import init_cluster
 from seriatim.config import ClientConfig
+from seriatim.journal import JournalReader
+from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, wait_for
+from tests.command_line import run_process
 
 WAL_BYTES = 20 << 20
 """The smallest size whose records hold two full blocks."""
@@ -42,3 +46,39 @@ def wait_executed(member: SupervisedMember, seq: int) -> None:
 def wait_logged(member: SupervisedMember, text: str) -> str:
     """Wait for a log line that contains `text`, and return it."""
     return wait_for(lambda: next((line for line in list(member.log) if text in line), None), BOUND_S)
+
+
+def trade(cluster: SupervisedCluster, first_id: int, count: int = 2_000) -> int:
+    """Send orders to the leader, and return the seq of the last."""
+    with client_of(cluster, cluster.leader()) as client:
+        if first_id == 1:
+            client.call(instrument())
+        client.send(flow(first_id, count, first_id))
+        client.wait_all()
+        return int(client.call(order(first_id + count))["seq"][0])
+
+
+def header_hashes(journal: Path) -> list[bytes]:
+    with JournalReader(journal) as reader:
+        return [block.hash() for block in reader]
+
+
+def check_journals_agree(cluster: SupervisedCluster, seq: int) -> None:
+    """Stop the cluster once all members have executed `seq`. Their journals must be prefixes of one log that has it."""
+    for member in cluster.members:
+        wait_executed(member, seq)
+    final_states = cluster.stop()
+    logs = [header_hashes(member.journal) for member in cluster.members]
+    longest = max(logs, key=len)
+    for member, log in zip(cluster.members, logs, strict=True):
+        assert log == longest[: len(log)]
+        replayed = journal_state(member.journal, key=cluster.key)
+        assert replayed["seq"] >= seq
+        assert (replayed["seq"], replayed["state_hash"]) == tuple(
+            final_states[member.id][name] for name in ("seq", "state_hash")
+        )
+
+
+def seriatim(*arguments: object) -> subprocess.CompletedProcess[str]:
+    """Run the command in a child process."""
+    return run_process(*arguments, timeout=BOUND_S)

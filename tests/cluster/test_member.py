@@ -1,8 +1,6 @@
 """Members as real processes: replication, failover, handing over, and journals that must not join."""
 
 import shutil
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -11,42 +9,19 @@ from seriatim._transport.drivers import start_driver
 from seriatim.cluster.member_run import MemberRun
 from seriatim.config import NodeConfig
 from seriatim.errors import NodeFailed
-from seriatim.journal import JournalReader
-from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from tests.bus.bus_help import flow, instrument, order, wait_for
-from tests.cluster.cluster_help import BOUND_S, client_of, followers, new_cluster, wait_executed, wait_logged
-
-
-def trade(cluster: SupervisedCluster, first_id: int, count: int = 2_000) -> int:
-    """Send orders to the leader, and return the seq of the last."""
-    with client_of(cluster, cluster.leader()) as client:
-        if first_id == 1:
-            client.call(instrument())
-        client.send(flow(first_id, count, first_id))
-        client.wait_all()
-        return int(client.call(order(first_id + count))["seq"][0])
-
-
-def header_hashes(journal: Path) -> list[bytes]:
-    with JournalReader(journal) as reader:
-        return [block.hash() for block in reader]
-
-
-def check_journals_agree(cluster: SupervisedCluster, seq: int) -> None:
-    """Stop the cluster once all members have executed `seq`. Their journals must be prefixes of one log that has it."""
-    for member in cluster.members:
-        wait_executed(member, seq)
-    final_states = cluster.stop()
-    logs = [header_hashes(member.journal) for member in cluster.members]
-    longest = max(logs, key=len)
-    for member, log in zip(cluster.members, logs, strict=True):
-        assert log == longest[: len(log)]
-        replayed = journal_state(member.journal, key=cluster.key)
-        assert replayed["seq"] >= seq
-        assert (replayed["seq"], replayed["state_hash"]) == tuple(
-            final_states[member.id][name] for name in ("seq", "state_hash")
-        )
+from tests.bus.bus_help import order, wait_for
+from tests.cluster.cluster_help import (
+    BOUND_S,
+    check_journals_agree,
+    client_of,
+    followers,
+    new_cluster,
+    seriatim,
+    trade,
+    wait_executed,
+    wait_logged,
+)
 
 
 def test_acknowledged_orders_survive_a_killed_leader_and_a_crash_of_all_members(cluster: SupervisedCluster):
@@ -142,11 +117,6 @@ def test_a_member_that_was_rolled_back_stops_and_harms_nothing(cluster: Supervis
     cluster.leader().kill()
     with pytest.raises(NodeFailed, match="an earlier run found the journal"):
         member.start()
-
-
-def seriatim(*arguments: object) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-m", "seriatim", *map(str, arguments)]
-    return subprocess.run(command, capture_output=True, text=True, timeout=BOUND_S, check=False)
 
 
 def replace_journal(member: SupervisedMember, source: Path) -> None:

@@ -14,8 +14,17 @@ from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster
 from tests.bus.bus_help import order, wait_for
-from tests.cluster.cluster_help import BOUND_S, client_of, followers, new_cluster, wait_executed, wait_logged
-from tests.cluster.test_member import check_journals_agree, seriatim, trade
+from tests.cluster.cluster_help import (
+    BOUND_S,
+    check_journals_agree,
+    client_of,
+    followers,
+    new_cluster,
+    seriatim,
+    trade,
+    wait_executed,
+    wait_logged,
+)
 
 WAL_BYTES = 512 << 10
 WAL_RECORDS = 200

@@ -11,8 +11,7 @@ from seriatim.cluster.certificates import generate
 from seriatim.cluster.config import load_cluster
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from tests.bus.bus_help import free_udp_port, wait_for
-from tests.cluster.cluster_help import BOUND_S, new_cluster, wait_logged
-from tests.cluster.test_member import trade
+from tests.cluster.cluster_help import BOUND_S, new_cluster, trade, wait_logged
 
 STREAMS = (106, 107)
 

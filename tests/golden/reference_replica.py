@@ -134,7 +134,7 @@ class ReferenceReplica:
             assert self.engine.set_listed(entry.user, listed=entry.listed is Boolean.TRUE)
             return []
         opened = OpenEpoch.wrap(body)
-        # Before logic version 5 the engine did not keep the sessions' users, so it is told them again.
+        # Before logic version 5 the engine did not keep the sessions' users, so they are passed to it again.
         replays_users = self._logic_version < 5
         self._logic_version = opened.logic_version
         self.engine.follow_logic(opened.logic_version)

@@ -12,12 +12,11 @@ from seriatim.tools.demo.proof import verify_cluster
 from seriatim.tools.drill.journal_checker import read_history
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.output.labels import field_rows
-from tests.command_line import SERIATIM
+from tests.command_line import run_process
 
 
 def seriatim(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    command = [*SERIATIM, *arguments]
-    return subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=280, check=False)
+    return run_process(*arguments, cwd=folder, timeout=280)
 
 
 def result_of(folder: Path, *arguments: str) -> dict[str, Any]:

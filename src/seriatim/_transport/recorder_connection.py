@@ -26,8 +26,9 @@ LOOK_FOR_S = 2.0
 
 
 def recorder_channel(config: ClientConfig) -> str:
-    """Where a client without `recorders` looks for one: where it was told to, or else beside a single node on its
-    machine; empty for nowhere."""
+    """The recorder channel of a client without `recorders`: the configured one, or else a local single node's ingress.
+    Empty if there is none.
+    """
     if config.recorder is not None:
         return config.recorder
     return config.ingress if config.ingress.startswith(IPC) and not config.members else ""

@@ -68,11 +68,6 @@ impl AeronPeers {
     pub fn take_notice(&mut self) -> Option<String> {
         self.mesh.take_notice()
     }
-
-    /// Returns true if both lanes to and from this member are authenticated and alive.
-    pub fn is_connected(&self, member: MemberId) -> bool {
-        self.mesh.is_connected(member)
-    }
 }
 
 impl Peers for AeronPeers {
