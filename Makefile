@@ -32,9 +32,10 @@ demo: .venv/installed
 check: style
 	$(BIN)/pytest -q -n auto tests/tidy tests/golden tests/engine tests/schemas -m 'not slow and not serial'
 
-# Tests that measure time run last and alone, also if others have failed (exit code 1).
+# Tests that measure time run last and alone, also if others have failed (exit code 1). A crashed worker ends the run:
+# pytest-xdist 3.8 would hand its finished files to the others, which then wait forever.
 test: setup
-	@$(BIN)/pytest -n $(WORKERS) --dist loadfile --no-loadscope-reorder -m 'not serial'; shared=$$?; \
+	@$(BIN)/pytest -n $(WORKERS) --dist loadfile --no-loadscope-reorder --max-worker-restart 0 -m 'not serial'; shared=$$?; \
 	[ $$shared -le 1 ] && $(BIN)/pytest -m serial $(SERIAL) && exit $$shared
 
 docs: setup

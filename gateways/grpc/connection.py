@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from typing import get_args
 
+from seriatim._transport.connection import FRAME_ALIGNMENT
 from seriatim._transport.recorder_connection import recorder_channel
 from seriatim._transport.response_stream import Streams
 from seriatim.aeron import Aeron, MessageBatch
@@ -32,6 +33,17 @@ class BadMessage(ValueError):
 def template_of(message: bytes | memoryview) -> int:
     """Return the template id in a message's header."""
     return int.from_bytes(message[2:4], "little")
+
+
+def follows_logon(response: bytes | memoryview) -> bool:
+    """Return True if a response has a frame that only authenticated peers get. A heartbeat may precede it."""
+    offset = 0
+    while offset < len(response):
+        if template_of(response[offset:]) not in PRE_LOGON_TEMPLATES:
+            return True
+        offset += decode(bytes(response), offset).encoded_length
+        offset += -offset % FRAME_ALIGNMENT
+    return False
 
 
 def user_of(message: bytes) -> str:
@@ -109,7 +121,7 @@ class VenueConnection:
             return ()
         self._counts["messages out"] += len(self._batch)
         if not self.is_logged_on:
-            self.is_logged_on = any(template_of(message) not in PRE_LOGON_TEMPLATES for message in self._batch)
+            self.is_logged_on = any(map(follows_logon, self._batch))
             if self.is_logged_on:
                 self._quota.acquire(self, self._user or "")
         return self._batch

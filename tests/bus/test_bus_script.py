@@ -58,3 +58,43 @@ def test_a_directory_is_enough_to_configure_a_node():
 def test_settings_of_the_wrong_type_are_refused_at_once(make: Any, given: Any):
     with pytest.raises(ConfigError, match=r"expected settings of type \w+Config\(…\), not "):
         make(given)
+
+
+CLOSES_AFTER_ITS_STREAMS = """
+import atexit, sys
+from pathlib import Path
+
+def close():
+    zeroes = [bytearray(size) for size in range(8, 2_048, 8) for _ in range(200)]  # overwrites freed memory
+    client.close()
+    print("closed")
+
+atexit.register(close)  # before the import, so it runs after the Aeron clients have closed
+
+from seriatim import Client, ClientConfig, Link, Node, NodeConfig
+from seriatim.errors import Disconnected
+
+node = Node(NodeConfig(journal=Path(sys.argv[1]), segment_bytes=2 << 20))
+node.start()
+config = ClientConfig(reconnect_s=0.1)
+client = Link(config) if sys.argv[2] == "link" else Client(config)
+client.connect()
+if sys.argv[2] == "link":
+    link, client = client, client.session()
+if sys.argv[2] == "failed reconnect":
+    node.stop()
+    try:
+        list(client.events(timeout_s=30))
+    except Disconnected:
+        atexit.unregister(close)
+        close()
+"""
+
+
+@pytest.mark.parametrize("case", ["failed reconnect", "client", "link"])
+def test_closing_a_session_does_not_touch_streams_that_are_already_freed(journal: Path, case: str):
+    environment = {**os.environ, "AERON_DIR": f"/dev/shm/seriatim-script-{os.getpid()}", "PYTHONMALLOC": "malloc"}
+    command = [sys.executable, "-c", CLOSES_AFTER_ITS_STREAMS, str(journal), case]
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
+    assert result.returncode == 0, result.stderr
+    assert "closed" in result.stdout.splitlines()

@@ -21,7 +21,8 @@ from seriatim.client import _path_link as path_link
 from seriatim.config import ClientConfig, Fallback
 from seriatim.engine import CancelOn, CancelOrder, ConfigureSession
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, NodeFailed
-from seriatim.schemas import Connect, Logoff, RefusalReason
+from seriatim.gateways.grpc.connection import follows_logon
+from seriatim.schemas import Connect, Heartbeat, Logoff, RefusalReason, SessionOpened
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, order, popen, wait_for
@@ -105,6 +106,16 @@ def test_a_wrong_key_is_refused_through_the_gateway(venue: SupervisedNode, gatew
     with pytest.raises(LogonRefused) as refused:
         Client(replace(grpc_only_config(venue, f"127.0.0.1:{gateway.port}"), key=b"wrong")).connect()
     assert refused.value.reason is RefusalReason.LOGON_DENIED
+    wait_for(lambda: not any(thread.name == "seriatim-relay" for thread in threading.enumerate()))
+
+
+def test_a_logon_is_recognized_behind_a_heartbeat_in_the_same_message():
+    def message(*frames: Any) -> bytes:
+        return b"".join(frame.encode() + bytes(-frame.encoded_length % 8) for frame in frames)
+
+    heartbeat, opened = Heartbeat(time=1, seq=2), SessionOpened(session=1, session_epoch=1, next_number=1, window=8)
+    assert follows_logon(message(heartbeat, opened))
+    assert not follows_logon(message(heartbeat, heartbeat))
 
 
 @pytest.mark.parametrize(

@@ -205,7 +205,8 @@ class Link:
     @property
     def is_connected(self) -> bool:
         """Whether the node is there, as far as is known."""
-        return self._connection is not None and not lib.seriatim_link_check_connected(self.native)
+        has_streams = self._connection is not None and self._connection.is_open  # they are also freed at exit
+        return has_streams and not lib.seriatim_link_check_connected(self.native)
 
     @guarded
     def come_back(self, patience_s: float | None = None) -> "list[LinkSession]":
@@ -389,7 +390,7 @@ class Line:
 
     def is_alive(self) -> bool:
         """Whether the node is still there."""
-        return lib.seriatim_link_check_connected(self._link.native) == 0
+        return self._link.is_connected
 
     def heard_bytes(self) -> int:
         """Nobody asks: the link listens for all of its sessions."""

@@ -44,6 +44,14 @@ class PathLink(SessionLink):
         counts them."""
         return {} if self._paths is None else self._paths.commands(self.next_number)
 
+    def _first_logon(self, connection: SessionConnection) -> None:
+        try:
+            super()._first_logon(connection)
+        except BaseException:
+            if self._paths is not None:
+                self._paths.close()  # the caller has no open client to close, and a relay has threads
+            raise
+
     def close(self) -> None:
         """Closes the connection. The session stays: `connect` takes it up again, as does another client under its id.
 

@@ -137,7 +137,9 @@ class SessionLink:
                 if self._missed is not None:
                     self._missed.close()
                     self._missed = None
-                lib.seriatim_session_leave(self._native)
+                # The native session points to the streams, which are freed by a failed reconnect and at exit.
+                if self._connection is not None and self._connection.is_alive():
+                    lib.seriatim_session_leave(self._native)
                 ffi.release(self._native)
                 self._native = None
             if self._connection is not None:
@@ -163,6 +165,8 @@ class SessionLink:
     def native_session(self) -> Any:
         """The native session, for native loops such as benchmarks; they may use it while nobody else does."""
         self._check_open()
+        if self._connection is None:
+            self._reconnect()
         return self._native
 
     @property
