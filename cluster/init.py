@@ -30,7 +30,9 @@ PEER_PORT = 9401
 INGRESS_PORT = 9301
 RECORDER_PORT = 9501
 FREE_PORTS = range(20_000, 32_768)
-"""Below Linux's ephemeral ports, one of which any process might take while a member is down."""
+"""The range from which default loopback ports are chosen. It lies below Linux's ephemeral ports, which any process
+might take while a member is down.
+"""
 
 
 def init_cluster(
@@ -76,7 +78,7 @@ def init_cluster(
             missing.mkdir()
             undo.callback(_remove_if_empty, missing)
             sync_parent(missing)
-        # The file gets its name last, so that a cluster whose creation was killed cannot be started.
+        # The cluster file is renamed into place last, so that a cluster whose creation was killed cannot be started.
         draft = folder / f"{CLUSTER_FILE}.new"
         _write(draft, text, undo)
         try:

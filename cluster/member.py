@@ -40,8 +40,8 @@ class ClusterMember:
     """A member of a cluster, used like `Node`. A context manager: entering starts it; leaving stops it, and raises its
     failure if it had one.
 
-    `config` has the member's journal and channels, and the settings that apply while it leads. The durability is always
-    `quorum`.
+    `config` has the member's journal and channels, and the settings that apply while it leads. Its `durability` must be
+    left at the default, because a cluster's is always `quorum`.
     """
 
     def __init__(
@@ -138,13 +138,13 @@ class ClusterMember:
             run, self._run = self._run or self._wait_for_space(partial(self._reopen, None)), None
             while run is not None:
                 with run:
-                    behind = run.run(self._stopping, self._service.set_status)
+                    through_index = run.run(self._stopping, self._service.set_status)
                     self._state = run.state()
                     replica = run.release_replica()
-                if not behind:
+                if not through_index:
                     return
-                log.info("catching up from another member", index=self._state.index, through_index=behind)
-                self._wait_for_space(partial(self._catch_up, behind, run.status))
+                log.info("catching up from another member", index=self._state.index, through_index=through_index)
+                self._wait_for_space(partial(self._catch_up, through_index, run.status))
                 run = self._wait_for_space(partial(self._reopen, replica))
         except Exception as error:
             self._failure = error

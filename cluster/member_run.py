@@ -31,7 +31,7 @@ from seriatim.sequencer.replica import Replica, State, read_state
 log = Log("seriatim.node")
 
 CHECKPOINT_INTERVAL_S = 0.2
-"""The write-ahead log and its index hold several times what a disk can flush in this time."""
+"""The write-ahead log and its index hold several times as many blocks as a disk can flush in this interval."""
 RETAINED_BYTES = 64 << 20
 """Memory for recent blocks, about nine million orders. A follower that is further behind copies segments."""
 
@@ -72,8 +72,8 @@ class MemberRun(Closeable):
         """Run until `stopping` is set, and return 0; or until the member has fallen behind, and return the index
         through which it must copy blocks. Raises the member's failure.
         """
-        behind = ffi.new("uint64_t *")
-        agent = _AgentThread(partial(lib.seriatim_member_run, self._native, behind))
+        through_index = ffi.new("uint64_t *")
+        agent = _AgentThread(partial(lib.seriatim_member_run, self._native, through_index))
         try:
             while agent.is_alive():
                 if stopping.wait(CHECKPOINT_INTERVAL_S):
@@ -85,18 +85,19 @@ class MemberRun(Closeable):
                 set_status(self.status)
                 self._watchdog.do_work()
         except BaseException:
-            self._set_full(True)  # nothing checkpoints any more, so a leader must not wait for its commands
+            self._set_full(True)  # checkpoints have ended, so a leader must hand over without draining
             lib.seriatim_member_stop(self._native)
             agent.join()
             if agent.error is None:
                 raise
         if isinstance(agent.error, MemberUnfit):
-            # Only this leader knows what was lost. After a restart the member could vote for a log without it.
+            # Persist it: only the current leader can detect the loss. After a restart this member could otherwise vote
+            # for a candidate that lacks the lost blocks.
             self._writer.meta.mark_unfit(str(agent.error))
         if agent.error is not None:
             raise agent.error
         self._checkpoint()
-        return behind[0]
+        return through_index[0]
 
     def state(self) -> State:
         """The state after the run."""

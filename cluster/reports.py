@@ -55,8 +55,8 @@ class MemberReports:
         # There are no peers before the agent's first report.
         for counter, value in zip(self._own_counters + self._peer_counters, (*own_values, *peer_values), strict=False):
             counter.value = int(value)
-        numbers = ("term", "leader", "last_index", "commit", "checkpointed", "seq", "healthy")
-        return {name: getattr(own, name) for name in numbers} | {
+        status_fields = ("term", "leader", "last_index", "commit", "checkpointed", "seq", "healthy")
+        return {name: getattr(own, name) for name in status_fields} | {
             "id": self._member_id,
             "role": MemberRole(own.role).name.lower() if peers else "follower",
             "state_hash": f"{own.state_hash:016x}",

@@ -14,7 +14,7 @@ from seriatim.cluster.config import ClusterConfig
 
 TIMEOUT_S = 2.0
 STALE_MS = 2_000
-"""Age from which a running member's status shows that it is paused or hung, although its copy service responds."""
+"""Age after which a running member's status means that it is paused or hung, although its copy service responds."""
 LEADER = "leader"
 
 Status = dict[str, Any]

@@ -16,9 +16,11 @@ from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.sequencer.node.conductor import open_writer
 
 SHORT_BATCHES = 3
+"""Consecutive batches of less than half of `BATCH_BYTES` that show the end of a source to be near."""
 TIMEOUT_S = 15.0
-"""Time without progress after which the member rejoins Raft. The blocks that it waits for may be in no segment until
-it has voted."""
+"""Time without progress after which the member rejoins Raft. The others may need its vote to commit the blocks that it
+waits for.
+"""
 
 
 def catch_up(

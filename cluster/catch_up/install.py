@@ -1,4 +1,4 @@
-"""Puts copied segments, snapshots and overrides into a journal whose writer is closed.
+"""Installs copied segments, snapshots and skips (overrides of poison commands) in a journal whose writer is closed.
 
 No segment is ever deleted: one that is damaged, or that precedes a gap, is moved to the directory `set-aside`.
 """
@@ -51,7 +51,7 @@ def check_values(values: list[bytes], first_index: int, position: Position | Non
 
 
 def invalid_block(error: JournalDamaged | OutOfOrder) -> CopyFailed:
-    """The error for a block that a source has sent."""
+    """The error to raise when a source has sent an invalid block."""
     return CopyFailed(f"it has sent an invalid block: {getattr(error, 'detail', error)}")
 
 
@@ -116,8 +116,8 @@ def copy_snapshot(source: Source, inventory: Inventory, meta: Meta, from_index: 
 
 
 def begin_at(meta: Meta, first_index: int) -> None:
-    """Make this segment the journal's first. The older ones leave a gap until the last is gone, so an interrupted call
-    leaves a journal that does not open, and `repair` completes it.
+    """Make the segment that starts at `first_index` the journal's first, and set the older ones aside. After an
+    interrupted call the journal does not open, because of the gap before that segment, until `repair` has completed it.
     """
     folder = meta.path.parent
     meta.set_first_segment(first_index)
@@ -133,10 +133,10 @@ def begin_at(meta: Meta, first_index: int) -> None:
 
 
 def store_skips(meta: Meta, skips: dict[int, bytes], key: bytes, next_seq: int) -> None:
-    """Store the source's overrides for the commands before `next_seq`, if they are signed with the operator's key."""
+    """Store the source's skips of the commands before `next_seq`. Raises CopyFailed if one is not signed with `key`."""
     for seq in sorted(skips.keys() - meta.skips().keys()):
         if seq >= next_seq:
-            return  # an override ahead of the journal would keep it from opening
+            return  # a journal with a skip beyond its end does not open
         if skips[seq] != seal(key, meta.cluster_id, seq, int.from_bytes(skips[seq][:4], "little")):
             raise CopyFailed(f"its override for seq {seq} is not signed with this member's key (--key-file)")
         meta.put_skip(seq, skips[seq])

@@ -12,7 +12,7 @@ PREFIX = struct.Struct("<II")
 """Lengths of the JSON object and of the payload."""
 VALUE_LENGTH = struct.Struct("<I")
 BATCH_BYTES = 2 << 20
-"""Blocks or snapshot bytes per response: enough to hide a round trip and a flush, and little to repeat."""
+"""Bytes of blocks or of a snapshot per response: enough to amortise a round trip and a flush, and cheap to retry."""
 REQUEST_BYTES_MAX = 4_096
 RESPONSE_BYTES_MAX = 16 << 20
 

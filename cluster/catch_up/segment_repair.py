@@ -29,6 +29,7 @@ from seriatim.journal.storage.wal import WalDamaged, recoverable_wal
 SEGMENT_BYTES_MAX = 32 << 20
 """Size of a replacement segment, which is assembled in memory."""
 BEYOND_ALL = Position(index=1 << 62)
+"""A position after every block. With it as the end of the segments, no block of the write-ahead log is needed."""
 
 
 @dataclass(slots=True)
@@ -39,9 +40,9 @@ class Hole:
     end_index: int
     """Exclusive. At the end of the journal it is a minimum, because the member may have had more."""
     before: Position | None
-    """The position before the first block, if it is known."""
+    """The end of the log before the hole's first block, if it is known."""
     end_hash: bytes | None
-    """The hash of the last block, as the next segment names it; None at the end of the journal."""
+    """The hash of the hole's last block, from the next segment's first header; None at the end of the journal."""
 
 
 def repair(cluster: ClusterConfig, member_id: int, config: NodeConfig, stop: threading.Event) -> None:
@@ -54,10 +55,12 @@ def repair(cluster: ClusterConfig, member_id: int, config: NodeConfig, stop: thr
     folder, sources = config.journal, Sources(cluster, member_id, stop)
     with contextlib.closing(WriterLock(folder)), preventing_truncation(folder), Meta(folder) as meta:
         segments = scan(folder).segments
+        # Segments that precede the first one were left by an interrupted `begin_at`.
         if is_interrupted := meta.first_segment in segments[1:]:
             begin_at(meta, meta.first_segment)
         holes, intact_end = find_holes(folder, meta)
-        # With a hole at the end, only damage that no further blocks would remove is the write-ahead log's own.
+        # If the last segments are lost, so are the blocks that the write-ahead log continues. That is not damage of its
+        # own.
         problem = _wal_problem(folder, BEYOND_ALL if holes and holes[-1].end_hash is None else intact_end)
         if problem or not (holes or is_interrupted):
             raise JournalDamaged(
@@ -69,7 +72,7 @@ def repair(cluster: ClusterConfig, member_id: int, config: NodeConfig, stop: thr
                 log.warning("blocks are damaged or missing, and are copied again", first_index=holes[0].first_index)
                 filler = _Filler(meta, config, holes.pop(0), intact_end.index + 1)
                 sources.copy(filler.next_index, filler.copy_from)
-                if filler.has_skipped:
+                if filler.has_used_snapshot:
                     holes, intact_end = find_holes(folder, meta)
 
 
@@ -108,24 +111,24 @@ def _position_after(report: SegmentReport) -> Position:
 class _Filler:
     """Fills one hole."""
 
-    def __init__(self, meta: Meta, config: NodeConfig, hole: Hole, intact_end: int) -> None:
+    def __init__(self, meta: Meta, config: NodeConfig, hole: Hole, intact_end_index: int) -> None:
         self._meta = meta
         self._key = config.key
         self._folder = config.journal
         self._hole = hole
-        self._intact_end = intact_end
-        self.has_skipped = False
+        self._intact_end_index = intact_end_index
+        self.has_used_snapshot = False
         """True if no source had the hole's blocks, so that the journal now begins later, with a snapshot."""
 
     def next_index(self) -> int:
         return self._hole.first_index
 
     def copy_from(self, source: Source) -> bool:
-        """Copy what this source has of the hole. Return True if it is gone."""
+        """Copy this source's part of the hole. Return True if the hole is closed."""
         hole, inventory = self._hole, source.inventory()
         if inventory.first_index > hole.first_index:
-            self._skip(*copy_snapshot(source, inventory, self._meta, hole.first_index))
-            self.has_skipped = True
+            self._begin_at_snapshot(*copy_snapshot(source, inventory, self._meta, hole.first_index))
+            self.has_used_snapshot = True
         else:
             while values := self._fetch(source):
                 self._store(values)
@@ -139,11 +142,14 @@ class _Filler:
         store_skips(self._meta, inventory.skips, self._key, hole.before.next_seq if hole.before else 0)
         return True
 
-    def _skip(self, first_index: int, values: list[bytes]) -> None:
-        """Let the journal begin as early as possible, given a snapshot that belongs to these blocks."""
+    def _begin_at_snapshot(self, first_index: int, values: list[bytes]) -> None:
+        """Make the journal begin after the hole's start, because the sources have truncated it. A snapshot has been
+        copied, and `values` are the source's blocks from `first_index` on, which link to it. Intact later segments are
+        kept.
+        """
         hole = self._hole
         if hole.end_hash is not None and first_index >= hole.end_index:
-            if first_index < self._intact_end:
+            if first_index < self._intact_end_index:
                 begin_at(self._meta, hole.end_index)
                 return
             hole.end_hash = None
@@ -171,7 +177,7 @@ class _Filler:
         position = check_values(values, hole.first_index, hole.before)
         if position.index + 1 == hole.end_index and hole.end_hash not in (None, position.hash):
             raise CopyFailed(f"its block {position.index} is not the one that this member's next block follows")
-        if hole.end_hash is None:  # a segment that is missing until the repair is complete, so that a crash resumes it
+        if hole.end_hash is None:  # names a segment that does not exist, so a crash leads to another repair
             self._meta.set_newest_segment(max(position.index + 1, hole.end_index))
         self._set_aside_unusable()
         write_segment(self._folder, hole.first_index, values)

@@ -34,7 +34,7 @@ from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.journal.member import read_stored
 
 HANDSHAKES_MAX = 32
-"""Unauthenticated connections. Beyond this the oldest is closed, so idle strangers cannot shut members out."""
+"""Limit on unauthenticated connections. Beyond it the oldest is closed, so idle ones cannot lock members out."""
 HANDSHAKE_TIMEOUT_S = 5.0
 IDLE_TIMEOUT_S = 60.0
 ACCEPT_PAUSE_S = 0.1

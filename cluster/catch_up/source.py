@@ -61,7 +61,7 @@ class Source(Closeable):
         return fields["status"] | {"age_ms": fields["age_ms"]}
 
     def inventory(self) -> Inventory:
-        """The start of the member's journal, its snapshots and its overrides."""
+        """The start of the member's journal, its snapshots and its skips."""
         fields, _ = self._request(get="inventory")
         skips = {int(seq): bytes.fromhex(value) for seq, value in fields["skips"].items()}
         return Inventory(fields["first"], fields["snapshots"], skips)

@@ -1,4 +1,4 @@
-"""Chooses the member to copy from, and moves on when it fails."""
+"""Chooses the member to copy from, and tries the next if that one fails."""
 
 import math
 import threading
@@ -33,25 +33,27 @@ class Sources:
         self._stop = stop
         self._log = ThrottledLog("seriatim.cluster")
 
-    def copy(self, needs: Callable[[], int], step: Callable[[Source], bool], timeout_s: float = math.inf) -> bool:
-        """Call `step` with one source after another, until it returns True. Return False after `timeout_s` without
+    def copy(
+        self, next_index: Callable[[], int], copy_from: Callable[[Source], bool], timeout_s: float = math.inf
+    ) -> bool:
+        """Call `copy_from` with one source after another, until it returns True. Return False after `timeout_s` without
         progress. Raises Stopped.
 
-        `needs()` is the index of the next block wanted. Members that still have it come first; among them the leader
-        comes last, to spare it.
+        `next_index()` is the index of the next block wanted. Members that still have it come first; among them the
+        leader comes last, to spare it.
         """
-        needed, progress_at = needs(), time.monotonic()
+        needed, progress_at = next_index(), time.monotonic()
         while (waited_s := time.monotonic() - progress_at) < timeout_s:
             for member_id in self._ranked(needed, is_overdue=waited_s >= SNAPSHOT_DELAY_S):
                 try:
                     with self._connect(member_id) as source:
-                        if step(source):
+                        if copy_from(source):
                             return True
                 except CopyFailed as error:
                     self._report(member_id, error)
             if self._stop.wait(RETRY_S):
                 raise Stopped
-            if (next_needed := needs()) != needed:
+            if (next_needed := next_index()) != needed:
                 needed, progress_at = next_needed, time.monotonic()
         return False
 

@@ -7,10 +7,10 @@ use sequencer::node::steady_time::SteadyTime;
 /// A member's estimate of the log's time.
 pub struct LogClock {
     time: SteadyTime,
-    /// Term of the leader whose time it follows, 0 if that came through another member. `None` while it has only this
-    /// member's wall clock.
+    /// Term of the leader whose time this clock follows; 0 if the time came from a peer that is not the leader. `None`
+    /// while it derives only from this member's wall clock.
     source_term: Option<u64>,
-    /// Lead of the wall clock when it last slewed towards it.
+    /// Distance by which the wall clock was ahead when this clock last slewed towards it; negative if it was behind.
     pub wall_ahead_ns: i64,
 }
 
@@ -39,7 +39,7 @@ impl LogClock {
         }
     }
 
-    /// Adopts the time in another member's message, if this member has not heard a leader since it started.
+    /// Adopts the time in another member's message, unless this clock already derives from a leader's.
     pub fn follow_peer(&mut self, steady_ns: i64, time_ns: i64) {
         if self.source_term.is_none() {
             self.follow_leader(steady_ns, time_ns, 0);

@@ -60,6 +60,6 @@ pub struct EpochConfig {
     pub assigned: Vec<Assigned>,
     /// The names of all users.
     pub users: Vec<UserName>,
-    /// True if gateways cannot log on for other names.
+    /// True if a gateway may log on only for the names in `users`.
     pub listed_users_only: bool,
 }

@@ -20,7 +20,7 @@ use sequencer::log::end::LogEnd;
 
 /// Uncommitted blocks that a leader may have: one is being flushed while the next is on its way.
 const UNCOMMITTED_BLOCKS_MAX: u64 = 2;
-/// Unacknowledged blocks per follower. One that lags gets this many per flush.
+/// Limit on unacknowledged blocks per follower. A lagging follower thus writes up to this many with one flush.
 const UNACKNOWLEDGED_BLOCKS_MAX: usize = 256;
 /// Ticks without a write after which the commit index is written on its own.
 const COMMIT_RECORD_TICKS: i64 = 2;
@@ -181,7 +181,7 @@ impl Consensus {
         self.is_disk_healthy
     }
 
-    /// Returns the lead of the wall clock over the log's time, as of when this member last led or knew no leader.
+    /// Returns how far the wall clock was ahead of the log's time, when this member last led or knew no leader.
     pub fn wall_ahead_ns(&self) -> i64 {
         self.clock.wall_ahead_ns
     }
@@ -197,7 +197,7 @@ impl Consensus {
         self.role() == MemberRole::Leader && self.term() == term
     }
 
-    /// Returns true if this member should be the leader when it can.
+    /// Returns true if this member may lead: its disk is healthy, and it is not stopping.
     pub(crate) fn is_eligible(&self) -> bool {
         self.is_disk_healthy && !self.is_stopping
     }
@@ -226,7 +226,8 @@ impl Consensus {
         work += self.receive(peers)?;
         let is_stalled = |since_ns| now.steady_ns - since_ns > self.config.stall_timeout_ns;
         self.is_disk_healthy = !storage.is_full() && !self.persistence.waiting_since_ns().is_some_and(is_stalled);
-        // Slewing once per tick would set the time back in steps, during which stamps stand still.
+        // The clock slews in every cycle. Doing so once per Raft tick would set it back in steps, and freeze the
+        // timestamps after each.
         if self.role() == MemberRole::Leader || self.leader() == 0 {
             self.clock.follow_wall(now);
         }
@@ -245,7 +246,8 @@ impl Consensus {
         if self.raft.raft.lead_transferee.is_some_and(|successor| self.healthy_peers().all(|id| id != successor)) {
             self.raft.raft.abort_leader_transfer();
         }
-        // An ineligible member stops short of campaigning. The leader's lease has expired by then, so it still votes.
+        // An ineligible member's election timer halts one tick before it would campaign. The leader's lease has expired
+        // by then, so it still grants votes.
         let would_campaign = self.raft.raft.election_elapsed + 1 >= self.raft.raft.randomized_election_timeout();
         if is_leader || self.is_eligible() || !would_campaign {
             self.raft.tick();

@@ -1,5 +1,5 @@
-//! Compares this member's state hash with its peers'. Every member notes the hash at the end of each block, and reports
-//! the newest. The hash is chained, so one comparison covers all earlier frames.
+//! Compares this member's state hash with its peers'. Every member records the hash at the end of each block, and
+//! reports the newest. The hash is chained, so one comparison covers all earlier frames.
 
 use crate::config::MemberId;
 use crate::error::MemberError;
@@ -33,7 +33,7 @@ impl StateHashes {
         hashes
     }
 
-    /// Notes the hash of a replica that has executed a whole block.
+    /// Records the hash of a replica that has just finished a block.
     pub fn record(&mut self, replica: &Replica) {
         if self.history.len() == HISTORY_MAX {
             self.history.pop_front();
@@ -41,7 +41,7 @@ impl StateHashes {
         self.history.push_back((replica.position().seq, replica.state_hash()));
     }
 
-    /// Returns the last seq noted, with its hash.
+    /// Returns the last seq recorded, with its hash.
     pub fn newest(&self) -> (u64, u64) {
         self.history[self.history.len() - 1]
     }

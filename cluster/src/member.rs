@@ -164,11 +164,11 @@ impl<A: ResponseStreams> Member<A> {
     pub fn has_stopped(&self, now: Now) -> bool {
         let Some(stop_ns) = self.stop_ns else { return false };
         let config = self.consensus.config();
-        let has_successor =
+        let can_hand_over =
             self.consensus.role() == MemberRole::Leader && self.consensus.healthy_peers().next().is_some();
         let is_executed = self.node().map_or(self.executed().index == self.consensus.commit(), Node::is_finished);
         let is_overdue = now.steady_ns - stop_ns > config.stall_timeout_ns + 2 * config.election_timeout_ns;
-        is_overdue || !has_successor && is_executed && self.consensus.is_durable()
+        is_overdue || !can_hand_over && is_executed && self.consensus.is_durable()
     }
 
     /// Returns the node, while this member serves clients as the leader.

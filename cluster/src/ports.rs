@@ -39,6 +39,6 @@ pub trait Storage {
     fn publish(&mut self, location: Location);
     /// Returns the index of the last block that is durable in a segment.
     fn checkpointed(&mut self) -> u64;
-    /// Returns true while a write or a checkpoint fails for lack of space.
+    /// Returns true while writes or checkpoints are blocked: the disk is full, or the journal has been moved.
     fn is_full(&self) -> bool;
 }

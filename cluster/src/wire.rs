@@ -84,7 +84,7 @@ pub enum Rejection {
     UnknownSender,
 }
 
-/// Encodes a Raft message that `block_bytes` of a block follow.
+/// Encodes a Raft message without its block. `block_bytes` is the length of the block that the caller sends after it.
 pub fn encode_raft(cluster: &ClusterId, raft: &Message, time_ns: Option<i64>, block_bytes: usize) -> [u8; RAFT_BYTES] {
     let listed = KINDS.iter().find(|(_, message_type)| *message_type == raft.msg_type);
     let (kind, _) = *listed.expect("members neither forward proposals nor read through Raft");
@@ -148,9 +148,10 @@ fn decode_raft<'a>(root: &[u8], block: &'a [u8]) -> Option<(ClusterId, Received<
         (Some(index) == message.index.checked_add(1) && (1..=message.term).contains(&term)).then_some(())?;
         message.entries.push(Entry { index, term, ..Entry::default() });
     }
-    // Raft treats term 0 as a local message, and gives the blocks that it does not have term 0.
-    let names_block = kind != RaftKind::Append || (message.index == 0) == (message.log_term == 0);
-    let is_valid = message.term != 0 && names_block && block.len() == fields.body_length() as usize;
+    // raft-rs takes a message of term 0 for a local one. It also reports term 0 for an entry that it lacks, so an
+    // append with `log_term` 0 would match at any index.
+    let is_valid_log_term = kind != RaftKind::Append || (message.index == 0) == (message.log_term == 0);
+    let is_valid = message.term != 0 && is_valid_log_term && block.len() == fields.body_length() as usize;
     is_valid.then(|| (fields.cluster(), Received::Raft { message, block, time_ns: fields.time() }))
 }
 

@@ -12,8 +12,8 @@ use std::ops::Range;
 /// The contents of a write-ahead log.
 #[derive(Debug)]
 pub struct Recovered {
-    /// The state for further records. The file must be flushed before the first: after a process crash the newest
-    /// record may be only in the page cache.
+    /// The writer's state, from which to continue. The file must be flushed before the next record is written: after a
+    /// process crash the newest record may be only in the page cache.
     pub ring: Ring,
     /// The hard state of the newest record.
     pub state: HardState,
@@ -121,8 +121,8 @@ pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
     Ok(Recovered { ring, state: newest.state, blocks })
 }
 
-/// Returns the blocks after `checkpointed` of a damaged `file`, up to the first that no valid record holds as
-/// committed.
+/// Returns the consecutive blocks after `checkpointed` that a damaged `file` still holds. A block counts only if its
+/// record is valid, and has a commit index that covers it.
 pub fn salvage(file: &[u8], checkpointed: u64) -> Vec<Location> {
     let Some((_, salt)) = read_file_header(file) else { return Vec::new() };
     let mut committed = BTreeMap::new();

@@ -129,9 +129,9 @@ impl Ring {
         fits
     }
 
-    /// Like [`Ring::append`] for the blocks after the checkpoint, but in the reserved last quarter of the ring. This
-    /// frees all older records. It is the way out for a member whose ring has filled behind an uncommitted block, which
-    /// no checkpoint can free. Returns false unless the record holds all blocks through `needed_through`.
+    /// Like [`Ring::append`] for the blocks after the checkpoint, but may use the reserved last quarter of the ring.
+    /// This frees all older records. A member needs it when an uncommitted block, which no checkpoint can free, pins
+    /// the oldest record of a full ring. Returns false unless the record holds all blocks through `needed_through`.
     pub fn rewrite<'a>(
         &mut self,
         state: HardState,

@@ -17,7 +17,7 @@ NO_LIMIT = (1 << 63) - 1
 
 def read_recent(folder: Path, index: int, last_index: int, bytes_max: int) -> tuple[bytes | None, int]:
     """Concatenate the published blocks from `index` to at most `last_index`, and return them with the index of the last
-    published block. They are empty if block `index` is not published yet, and None if it can only be in a segment.
+    published block. The result is empty if block `index` is not published yet; None if only a segment has it.
 
     The blocks are unchecked: the writer may be reusing their space, in which case a segment has them.
     """
@@ -25,7 +25,7 @@ def read_recent(folder: Path, index: int, last_index: int, bytes_max: int) -> tu
 
 
 def published_index(folder: Path) -> int:
-    """The last published block; 0 after a single node's clean stop, and possibly after a power cut."""
+    """The index of the last published block; 0 after a single node's clean stop, and possibly after a power cut."""
     in_wal = read_wal(folder, 1, 0, 0)
     return last_published_in_tail(folder) if in_wal is None else in_wal[1]
 

@@ -41,7 +41,7 @@ class WalDamaged(JournalDamaged):
 
 
 class Wal:
-    """The open files, for checkpoints. Opening starts the index anew after block `checkpointed`. Raises OSError."""
+    """The open files, for checkpoints. Opening resets the index to block `checkpointed`. Raises OSError."""
 
     def __init__(self, folder: Path, checkpointed: int) -> None:
         _allocate_index(folder)
@@ -145,7 +145,7 @@ def read_wal(folder: Path, first: int, last: int, bytes_max: int) -> tuple[bytes
 
 
 def recoverable_wal(folder: Path, end: Position) -> StoredBlocks:
-    """The blocks after `end` that a WAL without a writer shows to be committed. Raises `WalDamaged`, `NotReadable`."""
+    """The committed blocks after `end` in a WAL that has no writer. Raises `WalDamaged`, `NotReadable`."""
     stored, damage = ffi.new("seriatim_bytes_t **"), ffi.new("seriatim_bytes_t **")
     _check_read(folder, lib.seriatim_wal_recover(os.fsencode(folder), end.to_native(), stored, damage))
     blocks = StoredBlocks(_split(take_bytes(stored[0])))

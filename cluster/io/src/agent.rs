@@ -1,4 +1,4 @@
-//! A member's main thread: runs the core's duty cycle over Aeron and the disk thread, and does the housekeeping.
+//! A member's agent thread: runs the core's duty cycle over Aeron and the disk thread, and does the housekeeping.
 
 use crate::Member;
 use crate::control::Control;
@@ -33,7 +33,7 @@ pub enum Ended {
     Behind(u64),
 }
 
-/// The state of a member's main thread.
+/// The state of a member's agent thread.
 pub struct Agent {
     /// The member core.
     pub member: Member,

@@ -19,7 +19,7 @@ pub struct LogEvent {
     pub is_warning: bool,
     /// The constant text that names the event.
     pub text: &'static str,
-    /// Further text, or nothing.
+    /// Variable details; may be empty.
     pub detail: String,
     /// The member's term at the time.
     pub term: u64,
@@ -47,13 +47,13 @@ pub struct Progress {
     pub is_serving: bool,
     /// Percentage of the write-ahead log that is in use.
     pub wal_used_percent: u64,
-    /// Totals of its Raft.
+    /// Raft's counters since the member started.
     pub counts: ConsensusCounts,
     /// The other members.
     pub peers: Vec<PeerProgress>,
 }
 
-/// Requests to the agent, and its reports. The agent locks only in its housekeeping.
+/// Requests to the agent, and its reports. The agent locks only in its housekeeping, or to queue a warning.
 pub struct Control {
     /// The disk's state.
     pub disk: DiskState,

@@ -22,7 +22,7 @@ enum Request {
 pub struct DiskState {
     /// Index of the last block that is durable in a segment.
     pub checkpointed: AtomicU64,
-    /// True while checkpoints fail for lack of space, or the journal is away from its path.
+    /// True while checkpoints fail for lack of space, or the journal's directory has been moved.
     pub is_checkpoint_blocked: AtomicBool,
     /// True while the write-ahead log fails for lack of space, as it can on a copy-on-write file system.
     is_wal_full: AtomicBool,
@@ -44,7 +44,7 @@ pub struct DiskThread<'a> {
     written: SyncSender<Record>,
 }
 
-/// Creates both sides. The queues are preallocated, and large enough for all that a member may have outstanding.
+/// Creates both sides. The queues are preallocated, and hold every request that can be outstanding, so no send blocks.
 pub fn connect(state: &DiskState) -> (Disk<'_>, DiskThread<'_>) {
     let (request_sender, request_receiver) = sync_channel(PUBLISHED_BLOCKS_MAX as usize + 1);
     let (record_sender, record_receiver) = sync_channel(1);

@@ -17,12 +17,14 @@ const DETAILS_INTERVAL_NS: i64 = 100_000_000;
 /// Minimum interval between warnings about invalid messages.
 const REJECTION_INTERVAL_NS: i64 = 10_000_000_000;
 
-/// The statistics of a member, and the state of it that was last logged.
+/// A member's statistics, and its state as last logged.
 pub struct Reporter {
     counters: Counters,
     pub statistics: CommandStatistics,
     commits: Commits,
+    /// Steady time at which the detailed counters are next published.
     details_ns: i64,
+    /// Steady time before which no further invalid message is logged.
     rejection_ns: i64,
     leader: MemberId,
     is_serving: bool,

@@ -125,7 +125,8 @@ impl raft::Storage for BlockLog {
         Ok(self.end().index)
     }
 
-    /// The snapshot has no data. It only tells a follower where this memory begins.
+    /// The snapshot has no data. It only gives a follower the index and term of `base`, through which it must copy
+    /// segments.
     fn snapshot(&self, _request_index: u64, _to: u64) -> raft::Result<Snapshot> {
         let mut snapshot = Snapshot::default();
         (snapshot.mut_metadata().index, snapshot.mut_metadata().term) = (self.base.index, self.base.term);

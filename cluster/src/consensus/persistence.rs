@@ -1,5 +1,5 @@
-//! Writes Raft's blocks and hard state to the write-ahead log, and holds back the messages that depend on them. All
-//! that accumulates during one flush goes into the next record.
+//! Writes Raft's blocks and hard state to the write-ahead log, and holds back the messages that depend on them.
+//! Everything that accumulates during one flush goes into the next record (group commit).
 
 use super::log::BlockLog;
 use crate::ports::Storage;
@@ -33,10 +33,11 @@ pub struct Persistence {
     /// The buffer for the next record.
     record: Record,
     writing: Option<Write>,
-    /// The hard state of the newest record.
+    /// The hard state of the newest record, which may still be being written.
     written_state: HardState,
-    /// The log is in the written records through this index.
+    /// Index of the last block that is in a record, including the one being written.
     written_index: u64,
+    /// Steady time at which the newest record's write began.
     written_ns: i64,
     /// True if the newest record holds more than a commit index. Corruption of the newest record would pass for a torn
     /// write, so another one follows it soon.
@@ -44,6 +45,7 @@ pub struct Persistence {
     batches: VecDeque<Batch>,
     durable_batch: u64,
     pub durable_term: u64,
+    /// Index of the last block that readers can see.
     published: u64,
     pub checkpointed: u64,
 }
@@ -110,8 +112,8 @@ impl Persistence {
         true
     }
 
-    /// Starts the next record if one is needed. One that only advances the commit index could delay a block by a flush,
-    /// so it waits until the disk has been idle for `idle_ns`.
+    /// Starts the next record if one is needed. A record that only advances the commit index could delay a block by a
+    /// flush, so it waits until `idle_ns` after the previous write began.
     pub fn write(&mut self, state: HardState, log: &BlockLog, storage: &mut impl Storage, now_ns: i64, idle_ns: i64) {
         let has_changes = self.has_changes(state, log);
         let is_commit_due =
@@ -119,6 +121,7 @@ impl Persistence {
         if self.writing.is_none() && (has_changes || is_commit_due) {
             self.start_write(state, log, storage, has_changes, now_ns);
         }
+        // Batches that add nothing become durable with the record in flight, or at once if that holds no changes.
         if !self.has_changes(state, log)
             && let Some(newest) = self.batches.back()
         {
@@ -131,8 +134,8 @@ impl Persistence {
 
     /// Returns true if blocks, the term or the vote are in no record yet.
     fn has_changes(&self, state: HardState, log: &BlockLog) -> bool {
-        let has_voted = (state.term, state.vote) != (self.written_state.term, self.written_state.vote);
-        has_voted || self.written_index < log.end().index
+        let has_new_term_or_vote = (state.term, state.vote) != (self.written_state.term, self.written_state.vote);
+        has_new_term_or_vote || self.written_index < log.end().index
     }
 
     fn start_write(

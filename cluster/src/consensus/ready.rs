@@ -1,4 +1,4 @@
-//! Carries out what Raft has decided: stores its entries, and sends its messages as early as is safe.
+//! Handles Raft's `Ready` batches: stores their entries, and sends their messages as early as is safe.
 
 use super::persistence::Batch;
 use super::{COMMIT_RECORD_TICKS, Consensus};

@@ -57,10 +57,12 @@ impl Consensus {
         let log = &self.raft.raft.raft_log;
         let (last_index, is_current) = (log.last_index(), message.term >= self.term());
         match message.msg_type {
+            // A leader caps a heartbeat's commit index at the last block that the receiver has acknowledged.
             MessageType::MsgHeartbeat if is_current && message.commit > last_index => {
                 return Err(MemberError::LostBlocks { acknowledged: message.commit, last_index });
             }
-            // A snapshot has no data. It tells where the leader's memory begins; a member without that block is behind.
+            // A snapshot has no data. It names the last block that has left the leader's memory; a member without that
+            // block is behind.
             MessageType::MsgSnapshot => {
                 let has_block = message.index <= log.committed || log.match_term(message.index, message.log_term);
                 let behind = MemberError::Behind { leader: message.from, index: message.index };

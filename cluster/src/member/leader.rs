@@ -21,7 +21,8 @@ use sequencer::sequencer::{CheckedCommand, Sequencer, SequencerConfig};
 /// failed transfers would stop all progress.
 const TRANSFER_INTERVAL_TIMEOUTS: i64 = 3;
 
-/// Shorter than a single node's, because a client detects a killed or paused leader by its silence.
+/// Interval of the heartbeats to clients. It is shorter than a single node's, because a client detects a killed or
+/// paused leader by its silence.
 const CLIENT_HEARTBEAT_INTERVAL_NS: i64 = 200_000_000;
 
 pub(super) struct Leader<A> {
@@ -79,7 +80,8 @@ impl<A: ResponseStreams> Member<A> {
         }
     }
 
-    /// Turns a deposed leader into a follower. Its uncommitted blocks stay in the log until Raft decides their fate.
+    /// Turns a deposed leader into a follower. Its uncommitted blocks stay in the log until Raft commits or replaces
+    /// them.
     pub(super) fn demote(&mut self, observer: &mut impl MemberObserver) -> Result<(), MemberError> {
         let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Failed) else { return Ok(()) };
         let mut hashing = HashingObserver { hashes: &mut self.hashes, observer };
@@ -124,7 +126,7 @@ impl<P: Peers, S: Storage> Journal for ReplicatedJournal<'_, P, S> {
     }
 }
 
-/// An observer that also notes the state hash after each block.
+/// An observer that also records the state hash after each block.
 struct HashingObserver<'a, W> {
     hashes: &'a mut StateHashes,
     observer: &'a mut W,

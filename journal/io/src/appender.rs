@@ -79,7 +79,7 @@ impl Appender {
         Ok(true)
     }
 
-    /// Shows the block just appended to readers and checkpoints. If that fails, the next append reports the error.
+    /// Publishes the block just appended to readers and checkpoints. If that fails, the next append reports the error.
     pub fn publish(&self) {
         let state = &mut *lock(&self.state);
         let checkpointed = self.checkpointed.load(Ordering::Acquire);
@@ -91,8 +91,8 @@ impl Appender {
         }
     }
 
-    /// Takes the pending step. A record whose write failed is completed and then superseded, because recovery needs an
-    /// unbroken sequence of records.
+    /// Performs the pending step. A record whose write failed is written again and then superseded, because recovery
+    /// needs an unbroken sequence of records.
     fn finish_pending(&self, state: &mut State) -> io::Result<()> {
         if let Some(failure) = &state.failure {
             return Err(copy_of(failure));

@@ -54,12 +54,12 @@ impl WalFiles {
         self.log.sync_data()
     }
 
-    /// Shows consecutive committed blocks to readers and checkpoints. They must be durable at their locations.
+    /// Makes consecutive committed blocks visible to readers and checkpoints. They must be durable at their locations.
     pub fn publish(&self, locations: &[Location]) -> io::Result<()> {
         self.index.publish(locations)
     }
 
-    /// Starts the index anew, after the segments' last block.
+    /// Resets the index, so that the last published block is the segments' last one.
     pub fn reset_index(&self, checkpointed: u64) -> io::Result<()> {
         self.index.set_last(checkpointed)
     }

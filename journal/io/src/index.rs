@@ -16,7 +16,7 @@ const HEADER_BYTES: u64 = 16;
 const SLOT_BYTES: usize = 16;
 /// Maximum slots per system call.
 const BATCH_SLOTS: usize = 256;
-/// A read of the header may overlap a write of it.
+/// Attempts to read the header, because a read that overlaps a write of it is torn.
 const HEADER_READS_MAX: usize = 4;
 const HEADER_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -60,7 +60,8 @@ impl IndexFile {
         Ok(None)
     }
 
-    /// Like [`IndexFile::last`], but also outlasts a writer that was descheduled in the middle of the header.
+    /// Like [`IndexFile::last`], but retries for a while, in case the writer was descheduled in the middle of the
+    /// header.
     pub fn await_last(&self) -> io::Result<Option<u64>> {
         let deadline = Instant::now() + HEADER_TIMEOUT;
         loop {
@@ -89,7 +90,7 @@ fn slot_offset(index: u64) -> u64 {
     HEADER_BYTES + index % PUBLISHED_BLOCKS_MAX * SLOT_BYTES as u64
 }
 
-/// Returns the number of slots from this block's on that one system call covers.
+/// Returns the number of slots that one system call covers, starting at this block's.
 fn batch_slots(index: u64) -> usize {
     BATCH_SLOTS.min((PUBLISHED_BLOCKS_MAX - index % PUBLISHED_BLOCKS_MAX) as usize)
 }

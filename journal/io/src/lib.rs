@@ -1,5 +1,5 @@
-//! The files of the write-ahead log: `wal` holds the records, and `wal-index` shows readers which of their blocks are
-//! committed. docs/internals/journal-format.md has the byte formats.
+//! The files of the write-ahead log: `wal` holds the records, and `wal-index` *publishes* their committed blocks, which
+//! makes them visible to readers and checkpoints. docs/internals/journal-format.md has the byte formats.
 #![forbid(unsafe_code)]
 
 mod appender;

@@ -70,8 +70,8 @@ pub fn checkpoint_batch(
     Ok(last_index)
 }
 
-/// Passes to `take` the stored form of the blocks after `end` that a log without a writer shows to be committed. If the
-/// log is damaged, these are the blocks before the damage, which is returned.
+/// Reads a log that has no writer, and passes its committed blocks after `end` to `take` in their stored form. If the
+/// log is damaged, it passes the blocks before the damage, and returns the damage.
 pub fn committed_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u8])) -> io::Result<Option<Damage>> {
     let published = published_after(folder, end.index)?;
     let Some(file) = if_exists(std::fs::read(folder.join(files::NAME)))? else {
@@ -91,15 +91,15 @@ pub fn committed_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u
     Ok(damage.map(|damage| if matches!(damage, Damage::Block(_)) { Damage::Block(end.index + 1) } else { damage }))
 }
 
-/// The part of an index file that has survived.
+/// The contents of an index file, as far as they have survived a crash.
 #[derive(Default)]
-struct Publications {
+struct IndexContents {
     last_index: u64,
     /// Consecutive from the block after the checkpoint.
     locations: Vec<Location>,
 }
 
-impl Publications {
+impl IndexContents {
     /// Returns the damage if a block after `index` was published.
     fn lost_after(&self, index: u64) -> Option<Damage> {
         (self.last_index > index).then_some(Damage::Block(index + 1))
@@ -117,13 +117,13 @@ impl Publications {
     }
 }
 
-fn published_after(folder: &Path, checkpointed: u64) -> io::Result<Publications> {
-    let Some(index) = if_exists(IndexFile::open(folder, false))? else { return Ok(Publications::default()) };
+fn published_after(folder: &Path, checkpointed: u64) -> io::Result<IndexContents> {
+    let Some(index) = if_exists(IndexFile::open(folder, false))? else { return Ok(IndexContents::default()) };
     let (last_index, mut locations) = (index.last()?.unwrap_or(0), Vec::new());
     loop {
         let batch = index.locations(checkpointed + locations.len() as u64 + 1..=last_index)?;
         if batch.is_empty() {
-            return Ok(Publications { last_index, locations });
+            return Ok(IndexContents { last_index, locations });
         }
         locations.extend(batch);
     }

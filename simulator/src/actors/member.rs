@@ -17,6 +17,7 @@ use cluster::ports::Now;
 pub struct SimulatedMember {
     /// The production code.
     pub core: Member<Outbound>,
+    /// Present while it serves clients as the leader.
     leadership: Option<NodeChecker>,
     /// Limit on the size of the open block, so that blocks fit a small disk. Client messages beyond it are delayed.
     block_bytes: usize,
@@ -41,7 +42,7 @@ impl SimulatedMember {
         self.leadership.as_ref().is_some_and(|leadership| leadership.superseded_after.is_some())
     }
 
-    /// Tells its checker if a later leader has committed a block.
+    /// Marks it as superseded once a later leader has committed a block.
     pub fn watch_successor(&mut self, cluster: &ConsensusChecker, context: &mut Context) {
         if let Some(leadership) = &mut self.leadership
             && leadership.superseded_after.is_none()

@@ -148,7 +148,8 @@ impl ConsensusChecker {
         }
     }
 
-    /// Checks a message that a member has sent. A leader that serves clients passes the time of its last stamp.
+    /// Checks a message that a member has sent. `last_stamp_ns` is the log's last timestamp if it serves clients as the
+    /// leader.
     pub fn on_sent(&mut self, sent: &PeerMessage, last_stamp_ns: Option<i64>, context: &mut Context) {
         let Some((message, time_ns)) = decode(sent) else { return };
         let (member, checker) = (sent.from as usize - 1, &mut context.checker);

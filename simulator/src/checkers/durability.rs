@@ -1,4 +1,4 @@
-//! Checks the members' promises against what each would recover from its disk after a crash.
+//! Checks the members' votes and acknowledgements against what each would recover from its disk after a crash.
 
 use crate::environment::member_disk::DiskImage;
 use crate::report::{Count, RunReport};
@@ -47,9 +47,9 @@ impl DurabilityChecker {
         let blocks = wal.blocks.iter().map(|location| (header(*location), location.offset)).collect();
         let new = DurableLog { state: wal.state, checkpointed: image.checkpointed, blocks };
         let old = &self.members[member];
-        let mut kept =
+        let mut overlapping =
             (new.checkpointed + 1..).zip(&new.blocks).filter_map(|(index, new)| Some((old.get(index)?, new)));
-        if let Some((old, new)) = kept.find(|(old, new)| old != new) {
+        if let Some((old, new)) = overlapping.find(|(old, new)| old != new) {
             report.count(if old.0 == new.0 { Count::RingRewrites } else { Count::Truncations });
         }
         let (before, after) = (old.state, new.state);

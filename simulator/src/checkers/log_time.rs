@@ -16,7 +16,7 @@ enum Knowledge {
 /// The origins of the log's time, and the members that know it.
 pub struct LogTimeChecker {
     members: Vec<Knowledge>,
-    /// For each leader that began from its wall clock, the lead of its time over virtual time.
+    /// For each leader that began from its wall clock, the offset of its time from virtual time.
     origins_ns: Vec<i64>,
 }
 
@@ -56,7 +56,7 @@ impl LogTimeChecker {
         self.check(time_ns, now_ns)
     }
 
-    /// Checks that a time derives from an origin. It can have gained by slewing, and lost by that and by delays.
+    /// Checks that a time derives from an origin. Slewing may have moved it either way, and message delays only back.
     pub fn check(&self, time_ns: i64, now_ns: i64) -> Result<(), String> {
         let (elapsed_ns, lead_ns) = (now_ns - START_NS, time_ns - now_ns);
         let allowed_ns = -elapsed_ns - elapsed_ns / SLEW_DIVISOR..=elapsed_ns / SLEW_DIVISOR;

@@ -51,7 +51,7 @@ enum Process {
         until_ns: i64,
     },
     Running(Box<SimulatedMember>),
-    /// It copies segments through this block, or until no member has offered any by that time.
+    /// It copies segments through block `through`. After `until_ns` it gives up if no member has further blocks.
     CatchingUp {
         through: u64,
         until_ns: i64,
@@ -63,8 +63,9 @@ enum Condition {
     Intact,
     /// Its state hash is wrong from this seq on.
     Diverged(u64),
-    /// It runs from an old disk that lacks the blocks of a heartbeat, and hears only that leader. If that has not
-    /// exposed it by `until_ns` it gets its own disk back, because Raft is not safe with such a member.
+    /// It runs from an old disk that lacks blocks which `heartbeat` shows it has acknowledged, and receives only that
+    /// leader's messages. If that has not exposed it by `until_ns` it gets its own disk back, because Raft is not safe
+    /// with such a member.
     RolledBack {
         intact: DiskImage,
         heartbeat: Heartbeat,
@@ -84,7 +85,7 @@ struct Host {
     paused_until_ns: i64,
     /// Earliest start after a graceful stop.
     restart_ns: i64,
-    /// Lead of the wall clock over virtual time.
+    /// Offset of the wall clock from virtual time.
     skew_ns: i64,
     /// Virtual time at which the steady clock showed 0.
     booted_ns: i64,
@@ -151,7 +152,7 @@ impl Cluster {
         &mut self.hosts[index].disk
     }
 
-    /// Sets the lead of a member's wall clock over virtual time.
+    /// Sets the offset of a member's wall clock from virtual time.
     pub fn set_skew(&mut self, index: usize, skew_ns: i64) {
         self.hosts[index].skew_ns = skew_ns;
     }
@@ -250,9 +251,9 @@ impl Cluster {
         let Process::Running(member) = &mut host.process else { return };
         let mut port = self.network.port(index, context.now_ns);
         damage::confine(&host.condition, &member.core, &mut port, context);
-        let has_served = member.core.node().is_some();
+        let was_serving = member.core.node().is_some();
         let result = member.step(now, &mut port, &mut host.disk, &mut self.checker, context);
-        let last_stamp_ns = member.core.node().filter(|_| has_served).map(|_| member.core.consensus.end().time_ns);
+        let last_stamp_ns = member.core.node().filter(|_| was_serving).map(|_| member.core.consensus.end().time_ns);
         for message in port.sent {
             if !is_rolled_back {
                 self.checker.on_sent(&message, last_stamp_ns, context);

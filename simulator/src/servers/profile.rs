@@ -10,8 +10,8 @@ use journal::record::PAGE_BYTES;
 const ELECTION_TIMEOUT_NS_MIN: i64 = 4_000_000;
 /// Range of the election timeout, in duty cycles of one member.
 const ELECTION_TIMEOUT_CYCLES: (i64, i64) = (25, 45);
-/// Choices of the ring's pages, of the block size and of [`Profile::commands_one_in`]. Two blocks must fit into one
-/// record, an eighth of the ring, and the clients must not outrun small blocks.
+/// Choices of the ring's size in pages, [`Profile::block_bytes`] and [`Profile::commands_one_in`]. Two blocks must fit
+/// into one record, an eighth of the ring, and the clients must not outrun small blocks.
 const SIZES: [(usize, usize, u64); 4] = [(16, 1_500, 16), (16, 1_500, 128), (32, 4_000, 8), (64, 10_000, 4)];
 
 /// The settings of one run.

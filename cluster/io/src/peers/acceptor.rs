@@ -1,7 +1,7 @@
 //! The receiving end of one lane from one peer: a TLS server.
 //!
-//! A new handshake runs beside the established connection, and replaces it only once it has succeeded. While a process
-//! is heard, no other process is accepted under the same member id.
+//! A new handshake runs beside the established connection, and replaces it only once it has succeeded. While that
+//! connection is alive, no other process is accepted under the same member id.
 
 use super::SILENCE_NS;
 use super::connection::{Connection, Failure, Frame, Transport};
@@ -10,11 +10,11 @@ use super::envelope::Envelope;
 use rustls::{ServerConfig, ServerConnection};
 use std::sync::Arc;
 
-/// Handshakes in progress, so that a stranger's does not displace the peer's.
+/// Limit on concurrent handshakes. It is above one, so that an unauthenticated sender does not displace the peer's.
 const HANDSHAKES_MAX: usize = 4;
 /// Average interval between handshakes. Each costs the member's thread a signature, so a flood must be bounded.
 const HANDSHAKE_INTERVAL_NS: i64 = 10_000_000;
-/// Handshakes allowed at once. A member that was paused finds all the attempts that its peer made meanwhile.
+/// Handshakes allowed in a burst. A member that was paused receives all the attempts that its peer made meanwhile.
 const HANDSHAKE_BURST: i64 = 64;
 
 /// The reason for which a frame is refused.
@@ -31,7 +31,7 @@ pub struct Acceptor {
     established: Option<Connection>,
     /// Oldest first, and at most one per stream.
     handshakes: Vec<Connection>,
-    /// Time up to which the handshakes' budget is spent.
+    /// The rate limit on handshakes: each adds one interval, and none is accepted while this lies in the future.
     budget_ns: i64,
     /// Time at which another process first dialed while the established connection was alive.
     rival_ns: Option<i64>,
@@ -58,7 +58,7 @@ impl Acceptor {
             return self.handshake(frame, now_ns, transport, take);
         };
         connection.receive(frame, now_ns, take).map_err(|failure| {
-            self.established.take().map(|mut ended| ended.flush(transport)); // its alert
+            self.established.take().map(|mut ended| ended.flush(transport)); // sends the TLS alert
             Refusal::Failed(failure)
         })
     }
@@ -74,7 +74,8 @@ impl Acceptor {
         if let Some(established) = self.established.as_ref().filter(|connection| connection.is_alive(now_ns)) {
             let (old, new) = (established.id(), frame.envelope.connection);
             if new.incarnation != old.incarnation {
-                // A member that has just restarted also gets here, but then its predecessor is never heard again.
+                // A peer that has just restarted also gets here. It is no duplicate, because its old connection stays
+                // silent.
                 let is_duplicate = established.heard_ns - *self.rival_ns.get_or_insert(now_ns) > SILENCE_NS;
                 return if is_duplicate { Err(Refusal::Duplicate) } else { Ok(()) };
             }

@@ -14,7 +14,7 @@ use std::io::{self, BufRead, ErrorKind, IoSlice, Write};
 /// Length of the prefix that holds a message's length.
 const LENGTH_BYTES: usize = 4;
 
-/// Streams to the other members. Each keeps the order of its frames, and loses some only when it reconnects.
+/// Streams to the other members. Each delivers its frames in order, and loses frames only when it reconnects.
 pub trait Transport {
     /// Sends one frame: `envelope`, then as much of `tls` as fits. Returns the bytes of `tls` sent; 0 for no frame.
     fn offer(&mut self, to: MemberId, lane: Lane, envelope: &[u8; ENVELOPE_BYTES], tls: &[u8]) -> usize;
@@ -22,7 +22,7 @@ pub trait Transport {
     fn reopen(&mut self, to: MemberId);
 }
 
-/// A received frame.
+/// A received frame: one unfragmented Aeron message, not a frame of the log.
 pub struct Frame<'a> {
     pub envelope: Envelope,
     pub tls: &'a [u8],
@@ -67,7 +67,8 @@ pub struct Connection {
     /// Time at which the authenticated other end was last heard, or else the time of creation.
     pub heard_ns: i64,
     sent_ns: i64,
-    /// True once a message or a keepalive has arrived, which shows that the other end has accepted this one.
+    /// True once a message or a keepalive has arrived, which shows that the other end has accepted this end's
+    /// certificate.
     pub is_confirmed: bool,
 }
 
@@ -198,7 +199,7 @@ impl Connection {
     }
 }
 
-/// Returns the length of a message with its prefix, as far as its first bytes show it.
+/// Returns the length of a message with its prefix, or only the prefix's length while that is incomplete.
 fn expected_bytes(message: &[u8]) -> Result<usize, Failure> {
     match message.first_chunk().map_or(0, |prefix| u32::from_le_bytes(*prefix) as usize) {
         length @ ..=MESSAGE_BYTES_MAX => Ok(LENGTH_BYTES + length),

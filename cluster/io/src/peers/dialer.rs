@@ -54,7 +54,7 @@ impl Dialer {
         self.connection.as_mut().map_or(0, |connection| connection.flush(transport))
     }
 
-    /// Handles a reply. One to an earlier attempt, or to another process with this member's id, is ignored.
+    /// Handles a reply. A reply to an earlier attempt, or to another process with this member's id, is ignored.
     pub fn receive(&mut self, frame: &Frame, now_ns: i64, transport: &mut dyn Transport) -> Result<(), Failure> {
         let Some(connection) = self.connection.as_mut().filter(|connection| connection.owns(frame)) else {
             return Ok(());

@@ -17,7 +17,8 @@ use std::fmt::Display;
 
 /// Both lanes, each at its own index.
 pub(super) const LANES: [Lane; 2] = [Lane::Control, Lane::Blocks];
-/// The most that one call of `maintain` advances the time. A member that was paused must not blame its peers.
+/// Limit on the time that one call of `maintain` adds, so that a pause of this process does not time out its
+/// connections.
 const STEP_NS_MAX: i64 = 50_000_000;
 /// Time without a connection after which a peer is reported, and its streams are reopened.
 const UNREACHABLE_NS: i64 = 3_000_000_000;
@@ -51,8 +52,9 @@ pub struct Mesh {
     id: MemberId,
     peers: Vec<Peer>,
     notices: Notices,
-    /// Time for which this member has been running.
+    /// The connections' clock: the time for which this member has been running, without its pauses.
     now_ns: i64,
+    /// The steady time of the last call of `maintain`.
     steady_ns: Option<i64>,
 }
 

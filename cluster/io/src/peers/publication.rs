@@ -55,7 +55,7 @@ impl Publication {
     /// # Safety
     /// `client` stays allocated until the result is dropped.
     pub unsafe fn new(client: *mut aeron_t, to: MemberId, endpoint: &str, lane: Lane) -> Result<Self, Error> {
-        // Terms can be small, because a message is cut into frames and the rest waits in its connection.
+        // Aeron's term buffers can be small, because a message is cut into frames and the rest waits in its connection.
         let channel = channel(endpoint, if lane == Lane::Control { "term-length=64k" } else { "term-length=512k" })?;
         Ok(Self { client, to, lane, channel, state: State::Absent { retry_ns: i64::MIN } })
     }

@@ -41,13 +41,13 @@ impl Cluster {
             _ => random.below(image.file.len() as u64) as usize / PAGE_BYTES * PAGE_BYTES + random.below(256) as usize,
         };
         image.file[offset] ^= 1 << random.below(8);
-        let promises = |wal: &Recovered| (wal.state.term, wal.state.vote, wal.blocks.clone());
+        let durable_state = |wal: &Recovered| (wal.state.term, wal.state.vote, wal.blocks.clone());
         match image.recover() {
             Err(_) => {
                 host.condition = Condition::Out;
                 context.report.count(Count::BitRotFound);
             }
-            Ok(after) if promises(&after) == promises(&before) => {
+            Ok(after) if durable_state(&after) == durable_state(&before) => {
                 context.report.count(Count::BitRotHarmless);
                 let mut pairs = after.blocks.iter().map(|block| (image.read(*block), host.disk.image.read(*block)));
                 context.checker.require(pairs.all(|(new, old)| new == old), || "a corrupt block was recovered".into());
@@ -113,8 +113,8 @@ impl Cluster {
     }
 }
 
-/// Lets a rolled-back member hear only the leader that knows of its loss, and checks that this leader does not refill
-/// its log, which would hide the loss of its vote.
+/// Drops a rolled-back member's messages unless they come from the leader that knows of its loss. Checks that this
+/// leader does not refill its log, which would hide the loss of its vote.
 pub(super) fn confine(condition: &Condition, member: &Member<Outbound>, port: &mut PeerPort, context: &mut Context) {
     let Condition::RolledBack { heartbeat, .. } = condition else { return };
     let sender = Some((heartbeat.leader, heartbeat.term));

@@ -120,8 +120,8 @@ impl Cluster {
         context.report.count(Count::Partitions);
     }
 
-    /// Sends random bytes, or a copy of a message in transit that is truncated, names another cluster, or comes from a
-    /// stranger. Bit flips are left out, because TLS detects them.
+    /// Sends random bytes, or a copy of a message in transit that is truncated, names another cluster, or has an
+    /// unknown sender. Bit flips are left out, because TLS detects them.
     fn send_garbage(&mut self, index: usize, context: &mut Context) {
         let (random, to, count) = (&mut context.random, index as u64 + 1, self.hosts.len() as u64);
         let bytes = (0..1 + random.below(200)).map(|_| random.next_u64() as u8).collect();

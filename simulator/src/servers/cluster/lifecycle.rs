@@ -85,18 +85,18 @@ impl Cluster {
     /// Copies some blocks from the segments of any reachable member. It rejoins without them if none has more: the
     /// others may need its vote before they can commit them.
     fn catch_up(&mut self, index: usize, through: u64, until_ns: i64, context: &mut Context) {
-        let (now_ns, own) = (context.now_ns, self.hosts[index].disk.image.checkpointed);
+        let (now_ns, own_last) = (context.now_ns, self.hosts[index].disk.image.checkpointed);
         let offer = |(other, host): (usize, &Host)| {
             let is_serving = !matches!(host.process, Process::Down { .. }) && now_ns >= host.paused_until_ns;
             let last = host.disk.image.checkpointed;
-            (is_serving && last > own && self.network.connects(index, other, now_ns)).then_some(last)
+            (is_serving && last > own_last && self.network.connects(index, other, now_ns)).then_some(last)
         };
         let offers: Vec<_> = self.hosts.iter().enumerate().filter_map(offer).collect();
         let host = &mut self.hosts[index];
         match context.random.pick(&offers) {
-            _ if own >= through || offers.is_empty() && now_ns >= until_ns => self.start(index, context),
+            _ if own_last >= through || offers.is_empty() && now_ns >= until_ns => self.start(index, context),
             Some(last) if host.disk.can_checkpoint() => {
-                host.disk.image.checkpointed = last.min(own + context.random.between(1, COPIED_BLOCKS_MAX) as u64);
+                host.disk.image.checkpointed = last.min(own_last + context.random.between(1, COPIED_BLOCKS_MAX) as u64);
             }
             _ => {}
         }
@@ -139,7 +139,7 @@ impl Cluster {
 
     /// Handles the error that has ended a member's duty cycles. Only a damaged member may stop.
     pub(super) fn fail(&mut self, index: usize, error: MemberError, context: &mut Context) {
-        let found = match (&error, &self.hosts[index].condition) {
+        let counter = match (&error, &self.hosts[index].condition) {
             (MemberError::Behind { index: through, .. }, Condition::Intact | Condition::Diverged(_)) => {
                 context.report.count(Count::CatchUps);
                 let until_ns = context.now_ns + self.profile.election_timeout_ns;
@@ -155,7 +155,7 @@ impl Cluster {
             }
             _ => return context.checker.report_violation(|| format!("member {} failed: {error:?}", index + 1)),
         };
-        context.report.count(found);
+        context.report.count(counter);
         self.end_process(index, Interrupted::Kept, Process::Down { until_ns: 0 }, context);
         self.hosts[index].condition = Condition::Out;
     }
