@@ -50,7 +50,7 @@ impl Wal {
         Some((record, next))
     }
 
-    /// Writes the sectors that the bits of `sectors` select, repeating every 64.
+    /// Writes sector n of the record if bit n % 64 of `sectors` is set.
     fn write(&mut self, record: &Record, sectors: u64) {
         for (number, sector) in record.bytes.chunks(SECTOR_BYTES).enumerate() {
             if sectors >> (number % 64) & 1 == 1 {

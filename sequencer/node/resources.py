@@ -92,7 +92,7 @@ class NodeResources:
 
     def _native_config(self) -> Any:
         config = self._config
-        subscriptions = ffi.new("aeron_subscription_t *[]", [each.pointer for each in self._subscriptions])
+        subscriptions = ffi.new("aeron_subscription_t *[]", [ingress.pointer for ingress in self._subscriptions])
         counters = ffi.new("int64_t *[]", [ffi.cast("int64_t *", counter.address) for counter in self._counters])
         (users, keys), assigned = native_users(config), native_assigned(config)
         self._arrays = (subscriptions, counters, users, keys, assigned)  # the struct points to them

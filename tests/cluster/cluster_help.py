@@ -14,7 +14,7 @@ from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, wait_for
 from tests.command_line import run_process
 
 WAL_BYTES = 20 << 20
-"""The smallest size whose records hold two full blocks."""
+"""A small size at which one record, an eighth of the log, still holds two blocks of the largest size."""
 BOUND_S = 60.0
 
 

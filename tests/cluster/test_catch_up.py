@@ -148,7 +148,7 @@ def corrupt(members: Members, member: int, index: int) -> bytes:
     return bytes(data)
 
 
-def test_blocks_come_packed_from_a_follower_and_signed_skips_with_them(members: Members, events: list[str]):
+def test_packed_blocks_and_signed_skips_are_copied_from_a_follower(members: Members, events: list[str]):
     members.store(1, 5)
     for member in (2, 3):
         members.store(member, BLOCKS)
@@ -170,7 +170,7 @@ def test_blocks_come_packed_from_a_follower_and_signed_skips_with_them(members: 
 
 
 @pytest.mark.parametrize("fault", ["corrupt", "behind", "stalled", "truncated"])
-def test_another_source_is_used_if_the_follower_is(
+def test_another_source_is_used_if_the_follower_cannot_supply_the_blocks(
     members: Members, fault: str, events: list[str], monkeypatch: pytest.MonkeyPatch
 ):
     members.store(2, 20 if fault == "behind" else BLOCKS)
@@ -198,7 +198,7 @@ def test_another_source_is_used_if_the_follower_is(
     assert reason is None or any("member 2" in event and reason in event for event in events)
 
 
-def test_it_waits_for_a_source_until_it_is_stopped(members: Members, events: list[str]):
+def test_a_catch_up_waits_for_a_source_until_it_is_stopped(members: Members, events: list[str]):
     thread = threading.Thread(target=members.catch_up)
     thread.start()
     wait_for(lambda: any("cannot copy from member 3" in event for event in events))
@@ -241,7 +241,7 @@ def resume(members: Members, state: Path) -> None:
     members.catch_up()
 
 
-def test_a_truncated_source_supplies_its_newest_valid_snapshot_whenever_the_copy_crashes(members: Members):
+def test_catch_up_from_the_newest_valid_snapshot_survives_a_crash_at_any_step(members: Members):
     members.store(1, 15)
     members.store(2, BLOCKS)
     members.truncate(2, 21, 20, 25, 33)
@@ -256,7 +256,7 @@ def test_a_truncated_source_supplies_its_newest_valid_snapshot_whenever_the_copy
         members.assert_recovers(25)
 
 
-def test_damaged_and_missing_segments_are_fetched_again_whenever_the_repair_crashes(members: Members):
+def test_repair_of_damaged_and_missing_segments_survives_a_crash_at_any_step(members: Members):
     for member in (1, 2):
         members.store(member, BLOCKS)
     members.serve(2)
@@ -285,7 +285,7 @@ def test_damaged_and_missing_segments_are_fetched_again_whenever_the_repair_cras
     ("own_blocks", "lost", "snapshot", "first_index"),
     [(40, [11], 35, 21), (40, [1, 11, 21], 20, 21), (40, [11, 21, 31], 35, 35), (30, [11], 35, 35)],
 )
-def test_blocks_that_nobody_has_are_replaced_by_a_snapshot(
+def test_blocks_that_no_member_has_are_replaced_by_a_snapshot(
     members: Members, own_blocks: int, lost: list[int], snapshot: int, first_index: int
 ):
     members.store(1, own_blocks)
@@ -367,7 +367,7 @@ def test_a_member_rejoins_if_no_segment_holds_the_blocks_that_it_needs(
     assert (reported[0], reported[-1]) == (0, 20)
 
 
-def test_a_member_that_restarts_is_awaited_before_a_snapshot_leaves_a_gap(
+def test_a_catch_up_waits_for_a_restarting_source_before_it_uses_a_snapshot(
     members: Members, monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 60.0)

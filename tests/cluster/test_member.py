@@ -90,7 +90,7 @@ def test_a_leader_whose_journal_is_moved_hands_over(cluster: SupervisedCluster):
     check_journals_agree(cluster, trade(cluster, 1))
 
 
-def test_a_member_that_missed_what_the_others_no_longer_have_in_memory_copies_it(cluster: SupervisedCluster):
+def test_a_member_copies_the_blocks_that_the_leader_no_longer_has_in_memory(cluster: SupervisedCluster):
     absent = followers(cluster)[0]
     absent.stop()
     trade(cluster, 1, 50_000)

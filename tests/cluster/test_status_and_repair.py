@@ -28,10 +28,10 @@ from tests.cluster.cluster_help import (
 
 WAL_BYTES = 512 << 10
 WAL_RECORDS = 200
-"""More than the write-ahead log holds, at one page each."""
+"""More records than the write-ahead log holds, at one page each."""
 
 
-def test_status_shows_roles_and_lags_and_its_exit_code_whether_there_is_a_leader(cluster: SupervisedCluster):
+def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(cluster: SupervisedCluster):
     leader, (paused, follower) = cluster.leader(), followers(cluster)
     paused.pause()
     seq = trade(cluster, 1)
@@ -54,7 +54,7 @@ def test_status_shows_roles_and_lags_and_its_exit_code_whether_there_is_a_leader
         assert text in done.stdout
 
 
-def test_a_lost_segment_is_fetched_until_the_write_ahead_log_joins_it_although_one_source_lags(tmp_path: Path):
+def test_repair_of_the_last_segment_reaches_the_write_ahead_log_although_one_source_lags(tmp_path: Path):
     with new_cluster(tmp_path, wal_bytes=WAL_BYTES) as cluster:
         lagging, damaged = followers(cluster)
         wait_executed(lagging, trade(cluster, 1))

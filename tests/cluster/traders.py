@@ -1,4 +1,4 @@
-"""Traders that keep orders in flight through each kind of client, and note which orders are accepted when."""
+"""Traders that keep orders in flight through each kind of client, and record when each order is accepted."""
 
 import itertools
 import time
@@ -123,7 +123,7 @@ class FixTrader(Trader):
 
 
 class HttpTrader(Trader):
-    """Sends one request at a time, and repeats it with the same key if the gateway says so."""
+    """Sends one request at a time, and retries it with the same idempotency key after a 429, 503 or 504."""
 
     def __init__(self, port: int) -> None:
         super().__init__()

@@ -71,7 +71,7 @@ def test_readers_and_checkpoints_get_only_published_blocks(folder: Path, wal: Me
 @pytest.mark.parametrize(
     ("commit", "published", "expected"), [(0, 0, 0), (2, 0, 2), (2, 4, 4), (4, 1, 4), (2, None, 2)]
 )
-def test_a_restart_checkpoints_what_is_known_to_be_committed_and_keeps_the_log(
+def test_a_restart_checkpoints_the_committed_blocks_and_keeps_the_wal(
     folder: Path, wal: MemberWal, commit: int, published: int | None, expected: int
 ):
     with open_writer(folder, spares=0):
@@ -101,7 +101,7 @@ def test_a_superseded_block_does_not_pass_for_the_published_one_whose_record_is_
         open_writer(folder)
 
 
-def test_a_member_without_its_log_is_refused(folder: Path, wal: MemberWal):
+def test_a_member_without_its_wal_is_refused(folder: Path, wal: MemberWal):
     (wal.folder / WAL_NAME).unlink()
     assert not verify(folder).whole
     with pytest.raises(JournalDamaged, match="the file wal is missing"):

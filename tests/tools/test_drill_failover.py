@@ -32,7 +32,7 @@ from tests.recorder.recorder_help import make_journal
 
 @pytest.mark.timeout(600)
 def test_a_cluster_loses_nothing_in_a_drill_whose_checker_detects_each_kind_of_fault(tmp_path: Path):
-    """One test, so that one drill serves it all."""
+    """The checks share one test, because a drill is slow."""
     record = run_faults(FailoverOptions(nodes=3, kills=1, seed=5, clients=2, rate=300), tmp_path)
     verdict = check_record(record)
     assert verdict["passed"], verdict

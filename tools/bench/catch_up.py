@@ -24,7 +24,7 @@ from seriatim.tools.output import progress
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 
 SLICE_S = 0.25
-"""Duration of the load between two looks at the member's progress."""
+"""Duration of the load between two checks of the member's progress."""
 BASELINE_S = 2.0
 FILL_WINDOW = 8_192
 CATCH_UP_S_MAX = 600.0

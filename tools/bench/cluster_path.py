@@ -67,7 +67,7 @@ def measure_cluster(settings: ClusterPathSettings, folder: Path) -> dict[str, An
 
 @contextmanager
 def stable_leader(cluster: SupervisedCluster) -> Iterator[tuple[SupervisedMember, ClientConfig]]:
-    """Yield the leader and the settings of its IPC client. If that fails because of an election, raises NodeFailed."""
+    """Yield the leader and the settings of its IPC client. Raises NodeFailed if the body fails after an election."""
     for member in cluster.members:
         wait_prepared(member.journal)
     leader = cluster.leader()

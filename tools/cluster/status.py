@@ -12,7 +12,7 @@ from seriatim.tools.output import emit
 from seriatim.tools.output.tables import console, plain_table, print_line
 
 NO_LEADER = 3
-"""Exit code; 1 and 2 are those of other errors."""
+"""Exit code if there is no leader; other errors use 1 and 2."""
 
 
 @click.command("status", short_help="Show each member's role, term and lag.")

@@ -13,7 +13,9 @@ from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.process import start_together
 
 KILL_SHARE, KILL_S_MAX = 0.3, 7.0
-"""The leader is killed after this share of the trading time, or these seconds, and restarted after twice as long."""
+"""The leader is killed after this fraction of the trading time, at most `KILL_S_MAX`, and restarted at twice that
+time.
+"""
 
 
 class NodeVenue:

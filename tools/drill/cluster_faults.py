@@ -21,7 +21,7 @@ class Fault(StrEnum):
     LEADER_KILL = "leader_kill"
     FOLLOWER_KILL = "follower_kill"
     MAJORITY_KILL = "majority_kill"
-    """The leader, and during the election enough others, or all, so that no quorum is left."""
+    """Kills the leader, and then so many followers that no majority is left."""
     PAUSE = "pause"
     PARTITION = "partition"
 
@@ -55,7 +55,9 @@ class FaultInjector:
         self._election_timeout_s = cluster.config.election_timeout_ns / 1e9
 
     def inject(self, fault: Fault) -> None:
-        """Return when the clients are served again. Members that are not needed for that stay dead."""
+        """Inject a fault, and return once the clients are served again. Killed members stay down unless the majority
+        needs them.
+        """
         leader = self._cluster.leader()
         followers = [member for member in self._cluster.members if member is not leader]
         self._rng.shuffle(followers)
@@ -101,7 +103,9 @@ class FaultInjector:
         time.sleep(2 * self._election_timeout_s)
 
     def _links_to_cut(self, victim: SupervisedMember) -> list[Link]:
-        """Its links with all peers, one peer, or peers and clients; or with all peers in one direction."""
+        """Choose the victim's links to cut: both ways to all peers, to one, or to peers and clients; or one way to all
+        peers.
+        """
         peers = [member.id for member in self._cluster.members if member is not victim]
         outbound, inbound = [(victim.id, peer) for peer in peers], [(peer, victim.id) for peer in peers]
         one_peer = self._rng.choice(list(zip(outbound, inbound, strict=True)))

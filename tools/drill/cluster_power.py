@@ -38,7 +38,7 @@ class TracedCluster:
     file: Path
     records: list[TraceRecord]
     member_ids: dict[int, int]
-    """By PID. Other traced processes are copy services, which write nothing that recovery needs."""
+    """Member id by PID. Other traced processes are copy services, which write nothing that recovery needs."""
     initial: dict[int, Disk]
     """Each member's disk before its first start."""
     blocks: list[tuple[int, bytes]]
@@ -139,8 +139,8 @@ def _write_image(disk: Disk, journal: Path, rng: random.Random, only_synced: boo
 
 
 def _recover(cluster: SupervisedCluster, written: list[tuple[int, bytes]]) -> tuple[int, bool]:
-    """Run the cluster until it has a leader that all follow. Returns the last seq through which its log is the written
-    one, and whether the members agree.
+    """Run the cluster until all members have caught up with a leader. Return the last seq through which its log equals
+    `written`, and whether the members agree.
     """
     with cluster:
         cluster.await_caught_up()

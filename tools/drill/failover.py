@@ -63,7 +63,7 @@ class Outage(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class FailoverRecord:
-    """All that a drill leaves for its checker. Journals and final states are by member id."""
+    """The input of the drill's checker. Journals and final states are by member id."""
 
     journals: Mapping[int, Path]
     final_states: Mapping[int, Mapping[str, Any]]
@@ -73,7 +73,7 @@ class FailoverRecord:
     term: int
     """The last Raft term, which is the number of elections."""
     network_problem: str | None
-    """The reason that there were no partitions."""
+    """The reason why partitions were impossible; None if they were possible."""
 
 
 def run_faults(
@@ -111,9 +111,9 @@ def _start_cluster(
     """Start the members and their recorders, and list an instrument."""
     hosts = [network.address(member_id) for member_id in range(1, nodes + 1)] if network else []
     file = init_cluster(folder / "cluster", nodes, hosts=hosts, segment_bytes=SEGMENT_MIB << 20, with_recorders=True)
-    reach = ["--listen-beyond-loopback"] if network else []
-    cluster = SupervisedCluster(file, ["--segment-mib", str(SEGMENT_MIB), *reach])
-    recorders = cluster.recorders("--segment-mib", "4", "--snapshot-every", str(SNAPSHOT_EVERY), *reach)
+    listen_options = ["--listen-beyond-loopback"] if network else []
+    cluster = SupervisedCluster(file, ["--segment-mib", str(SEGMENT_MIB), *listen_options])
+    recorders = cluster.recorders("--segment-mib", "4", "--snapshot-every", str(SNAPSHOT_EVERY), *listen_options)
     if network:
         for member in cluster.members:
             member.command[:0] = recorders[member.id].command[:0] = network.launcher(member.id)

@@ -25,7 +25,7 @@ class Traders:
     def __init__(self, stack: ExitStack, folder: Path, venue_log: Callable[[], str]) -> None:
         self._stack, self._folder, self._venue_log = stack, folder, venue_log
         self._processes: dict[Path, subprocess.Popen[str]] = {}
-        """By the file in which each records its events."""
+        """The processes, keyed by the file in which each records its events."""
 
     def add(self, **settings: Any) -> None:
         """Start another trader, with the arguments of `trader_process`."""

@@ -43,7 +43,9 @@ class SupervisedMember(SupervisedProcess):
         super().__init__((*arguments, *options), "node started", environment, program=program)
 
     def counters(self) -> dict[str, int]:
-        """The member's counters without labels; empty until it has started, because a killed one's would linger."""
+        """The member's unlabelled counters; empty unless it is ready, because those of a killed process would be
+        stale.
+        """
         return node_counts(self.aeron_dir) if self.is_ready else {}
 
     def pause(self) -> None:
@@ -57,7 +59,7 @@ class SupervisedMember(SupervisedProcess):
         self.process.send_signal(signal.SIGCONT)
 
     def close(self) -> None:
-        """Kill the member if it is running, and remove the directory that its driver leaves then."""
+        """Kill the member if it is running, and remove the directory that its media driver leaves behind."""
         super().close()
         # A driver that still runs there belongs to another process, which is why this one did not start.
         if self.process is not None and not is_taken(self.aeron_dir, DRIVER_TIMEOUT_MS):
@@ -130,7 +132,9 @@ class SupervisedCluster:
                 administer(operator, command)
 
     def connection(self, aeron_dir: str) -> dict[str, Any]:
-        """The arguments of `venue_config` for an operator's client with that media driver, as text."""
+        """The arguments of `venue_config`, as strings, for an operator's client that uses the media driver in
+        `aeron_dir`.
+        """
         return {"cluster_file": str(self.file), "aeron_dir": aeron_dir, "key_file": str(self.key_file)}
 
     def recorders(self, *options: str) -> dict[int, SupervisedProcess]:

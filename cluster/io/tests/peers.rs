@@ -63,7 +63,7 @@ struct Process {
     id: MemberId,
     /// The member whose address it listens on.
     address: MemberId,
-    /// The member that its envelopes name.
+    /// The sender's id in its envelopes.
     claims: MemberId,
     session: i32,
     inbox: Vec<(i32, Vec<u8>)>,
@@ -146,12 +146,12 @@ impl Network {
         std::mem::take(&mut self.processes[index].received)
     }
 
-    /// Counts a process's notices that contain `text`, and discards all.
+    /// Counts a process's notices that contain `text`, and discards all of its notices.
     fn notices(&mut self, index: usize, text: &str) -> usize {
         std::iter::from_fn(|| self.processes[index].mesh.take_notice()).filter(|notice| notice.contains(text)).count()
     }
 
-    /// Checks that members 1 and 2 exchange messages on both lanes, without a loss or a stranger's, for this long.
+    /// Checks that members 1 and 2 exchange messages on both lanes for this long, lose none, and receive no one else's.
     fn assert_undisturbed(&mut self, duration_ms: i64) {
         for round in 0..duration_ms / 50 {
             let (lane, message) = ([Lane::Control, Lane::Blocks][round as usize % 2], round.to_le_bytes());

@@ -19,7 +19,7 @@ impl BlockCodec {
         if block.len() <= UNPACKED_BYTES_MAX {
             return block;
         }
-        // One byte less than the block: `unpack` recognises the packed form by its being shorter.
+        // The limit is one byte less than the block, because `unpack` recognises the packed form by its shorter length.
         match pack(&block[BLOCK_HEADER_BYTES..], self.body_after(block, block.len() - 1)) {
             Some(length) => &self.buffer[..BLOCK_HEADER_BYTES + length],
             None => block,

@@ -14,7 +14,7 @@ use messages::refusal_reason::RefusalReason;
 use std::collections::VecDeque;
 
 struct HeldRefusal {
-    /// The frame that must be executed first.
+    /// Seq of the frame that must be executed before the refusal is sent.
     seq: u64,
     connection: ConnectionId,
     refusal: Refusal,
@@ -73,8 +73,8 @@ impl<A: ResponseStreams> Node<A> {
         self.egress.expect_move(logon, self.sequencer.positions().stamped);
     }
 
-    /// Sends the refusals whose frame has been executed, and stamps a tick if the next one's frame is missing. Returns
-    /// the number sent.
+    /// Sends the refusals whose frame has been executed. If the next refusal's frame has not been stamped yet, stamps a
+    /// tick as that frame. Returns the number of refusals released.
     #[cold]
     pub(super) fn release_refusals(&mut self) -> usize {
         let positions = self.sequencer.positions();

@@ -178,7 +178,7 @@ fn nats_7549_bit_errors_on_a_minority_lose_nothing() {
 }
 
 /// <https://github.com/tigerbeetle/tigerbeetle/pull/2678>: a primary that reached only some replicas kept its view, and
-/// the others made no progress. Here the rest cannot disturb a leader with a majority, and replace one without.
+/// the others made no progress. Here a leader stays while it reaches a majority, and is replaced once it does not.
 #[test]
 fn tigerbeetle_2678_a_leader_lasts_exactly_as_long_as_it_reaches_a_majority() {
     let mut scenario = Scenario::new(5);

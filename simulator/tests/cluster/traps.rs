@@ -137,7 +137,7 @@ fn a_superseded_leader_does_not_move_a_logon() {
     scenario.finish();
 }
 
-/// Each start writes a record, and no checkpoint can free the ring behind an uncommitted block.
+/// Each start writes a record, and no checkpoint can free the records that follow an uncommitted block.
 #[test]
 fn a_ring_that_fills_behind_an_uncommitted_block_is_rewritten() {
     let mut scenario = Scenario::with(3, 0, |profile| (profile.wal_bytes, profile.block_bytes) = (17 * 4096, 1_500));
