@@ -125,7 +125,7 @@ def command(
     parent_exited: Callable[[], bool],
     **settings: Any,
 ) -> dict[str, Any]:
-    """Run a node on the journal in directory JOURNAL, which is created if missing, or a member of a cluster.
+    """Run a node on the journal in directory JOURNAL, which is created if missing. With --cluster, run a member.
 
     The node replays the journal and then accepts commands until SIGINT or SIGTERM. It finishes the commands that it has
     accepted and prints its final state.
@@ -133,7 +133,7 @@ def command(
     \b
     Examples:
       seriatim node my-journal
-      seriatim node --cluster venue/cluster.toml --member 2 --key-file venue.key
+      seriatim node --cluster venue/cluster.toml --member 2 --key-file venue/operator.key
       seriatim node my-journal --durability relaxed --low-latency
       seriatim node my-journal --outside-driver --aeron-dir /dev/shm/venue
       seriatim node my-journal --key-file venue.key --ingress aeron:ipc \\

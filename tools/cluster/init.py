@@ -90,15 +90,6 @@ def init_command(
         f"Created cluster {cluster.cluster_id.hex()}. No member needs {CA_KEY_FILE}: store it safely. Start them with:"
     )
     for member in cluster.members:
-        arguments = [
-            "seriatim",
-            "node",
-            "--cluster",
-            str(file),
-            "--member",
-            str(member.id),
-            "--key-file",
-            str(key_file),
-        ]
+        argv = ["seriatim", "node", "--cluster", str(file), "--member", str(member.id), "--key-file", str(key_file)]
         is_local = member.address[0].startswith(("127.", "::1", "localhost"))
-        print(" ", shlex.join(arguments if is_local else [*arguments, "--listen-beyond-loopback"]))
+        print(" ", shlex.join(argv if is_local else [*argv, "--listen-beyond-loopback"]))

@@ -193,7 +193,7 @@ def command(*, nodes: int, kills: int, clients: int, rate: int, seed: int) -> di
     and one is partitioned from its peers: fully, partly or one way. Each fault takes a few seconds.
 
     Partitions need the right to make network namespaces, which root has and `unshare -Ur` grants. They leave the
-    machine's own network alone. `partitioned` reports whether there were any.
+    machine's own network alone. `partitioned` reports whether they were possible.
 
     Afterwards, every acknowledged command must be in each member's journal exactly once, with the same seq and order
     ID, and the members' hashes must agree. `failover_ms` is the time for which a client gets no response when the
