@@ -5,7 +5,7 @@ use journal::recovery::Damage;
 use sequencer::replica::Replica;
 use sequencer_io::error::{Code, Error};
 
-const KEEP_STOPPED: &str = "It could break its promises to the others, so it must be replaced: keep it stopped. \
+const KEEP_STOPPED: &str = "Its vote could lose committed commands, so retire it: keep it stopped. \
     The cluster continues while a majority runs";
 
 /// Describes the failure of a duty cycle.

@@ -208,6 +208,10 @@ fn back_pressure_drops_whole_messages_and_spares_the_control_lane() {
 fn a_restarted_member_is_connected_within_a_second_and_is_not_called_a_duplicate() {
     for down_ms in [0, 100, 400, 600, 2_000] {
         let mut network = Network::new(2);
+        network.start(&network.authority.config(2)).address = 9; // a stray process, long before
+        network.run(100);
+        network.processes.pop();
+        network.run(2_000);
         network.processes.pop();
         network.run(down_ms);
         network.start(&network.authority.config(2));

@@ -2,7 +2,7 @@
 //! promoted, and back when it steps down.
 
 use super::ingress::{Ingress, PollAction, read_connect, read_logon};
-use super::responses::{Connect, ResponseStreams};
+use super::responses::{CHALLENGE_BYTES, Connect, ResponseStreams, write_challenge};
 use super::streams::IngressStreams;
 use super::{Node, NodeError, NodeObserver};
 use crate::egress::Egress;
@@ -84,6 +84,8 @@ impl<A: ResponseStreams> Node<A> {
         while self.sequencer.positions().executed < self.sequencer.positions().released {
             self.execute(0, observer).map_err(NodeError::Frame)?;
         }
+        // A second challenge tells a client that its logon is gone, long before it would notice the closed stream.
+        self.egress.connections.push_to_all(CHALLENGE_BYTES, |buffer| write_challenge(buffer, 0, &[0; 32]));
         self.flush();
         let Self { sequencer, egress: Egress { mut connections, .. }, mut streams, .. } = self;
         streams.connections().for_each(|connection| connections.cut(connection));

@@ -11,7 +11,7 @@ use messages::challenge_codec;
 use messages::logon_codec::LogonDecoder;
 use messages::refusal_reason::RefusalReason;
 
-const CHALLENGE_BYTES: usize = MESSAGE_HEADER_BYTES + challenge_codec::SBE_BLOCK_LENGTH as usize;
+pub(super) const CHALLENGE_BYTES: usize = MESSAGE_HEADER_BYTES + challenge_codec::SBE_BLOCK_LENGTH as usize;
 
 /// State of an outbound stream after a flush.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,14 +66,15 @@ pub fn redirect(out: &mut impl FrameOutput, correlation_id: u64, leader: u64) {
     out.push(REFUSED_BYTES, |buffer| refusal.write(buffer));
 }
 
+/// Encodes a challenge, and returns its length.
+pub(super) fn write_challenge(buffer: &mut [u8], correlation_id: u64, nonce: &[u8; 32]) -> usize {
+    message!(challenge_codec::ChallengeEncoder, buffer, |encoder| encoder.correlation_id(correlation_id).nonce(nonce))
+}
+
 /// Queues the first message to a client: a challenge, or a refusal of its protocol version.
 pub fn greet(out: &mut impl FrameOutput, correlation_id: u64, is_supported_version: bool, nonce: &[u8; 32]) {
     if is_supported_version {
-        out.push(CHALLENGE_BYTES, |buffer| {
-            message!(challenge_codec::ChallengeEncoder, buffer, |challenge| {
-                challenge.correlation_id(correlation_id).nonce(nonce)
-            })
-        });
+        out.push(CHALLENGE_BYTES, |buffer| write_challenge(buffer, correlation_id, nonce));
     } else {
         let reason = RefusalReason::UnsupportedVersion;
         let refusal = Refusal { number: correlation_id, expected: 0, session: 0, reason };

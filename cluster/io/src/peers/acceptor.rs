@@ -33,8 +33,8 @@ pub struct Acceptor {
     handshakes: Vec<Connection>,
     /// The rate limit on handshakes: each adds one interval, and none is accepted while this lies in the future.
     budget_ns: i64,
-    /// Time at which another process first dialed while the established connection was alive.
-    rival_ns: Option<i64>,
+    /// Times at which another process first and last dialed while the established connection was alive.
+    rival_ns: Option<(i64, i64)>,
 }
 
 impl Acceptor {
@@ -76,7 +76,10 @@ impl Acceptor {
             if new.incarnation != old.incarnation {
                 // A peer that has just restarted also gets here. It is no duplicate, because its old connection stays
                 // silent.
-                let is_duplicate = established.heard_ns - *self.rival_ns.get_or_insert(now_ns) > SILENCE_NS;
+                let ongoing = self.rival_ns.filter(|(_, last_ns)| now_ns - last_ns <= 2 * SILENCE_NS);
+                let first_ns = ongoing.map_or(now_ns, |(first_ns, _)| first_ns);
+                self.rival_ns = Some((first_ns, now_ns));
+                let is_duplicate = established.heard_ns - first_ns > SILENCE_NS;
                 return if is_duplicate { Err(Refusal::Duplicate) } else { Ok(()) };
             }
             if new.attempt.wrapping_sub(old.attempt) as i32 <= 0 {
