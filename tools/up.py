@@ -102,7 +102,7 @@ class Component:
 
 @click.command("up")
 @click.argument("directory", type=NonEmptyPath(file_okay=False), default="my-venue")
-@nodes_option("Number of nodes of a new venue; 3 or 5 form a cluster.", show_default="as before, or 1")
+@nodes_option("Number of nodes of a new venue; 3 or 5 form a cluster.", show_default="that of the existing venue, or 1")
 @option("--http", metavar="HOST:PORT", help=f"HTTP gateway address. [default: {HTTP}]")
 @option("--http-market-data", metavar="HOST:PORT", help=f"Market data WebSocket address. [default: {MARKET_LISTEN}]")
 @option("--fix", metavar="HOST:PORT", help=f"FIX order entry address. [default: {FIX}]")

@@ -154,7 +154,7 @@ def measure_ipc() -> dict[str, Any]:
 @option(
     "--idle-mode",
     type=click.Choice(["hot", "parked"]),
-    show_default="hot; with --pause or --nodes parked",
+    show_default="hot, but parked with --pause or --nodes",
     help="hot: the node busy-spins when idle. parked: it sleeps (the node's default).",
 )
 @option(

@@ -46,7 +46,8 @@ from seriatim.tools.output import emit
     type=IntegerList(1, PORT_MAX),
     metavar="PORT,...",
     show_default="no recorders",
-    help="UDP port on which the recorder beside each member serves clients, or one port as above. Gateways need them.",
+    help="UDP port on which the recorder beside each member serves clients, or one port as above. Gateways need "
+    "recorders.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
 def init_command(

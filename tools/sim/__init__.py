@@ -64,7 +64,7 @@ A cluster has these instead of clock-back and old-streams:
 @option(
     "--nodes",
     type=click.Choice([1, 3, 5]),
-    help="A single node, or the members of a cluster. [default: 1; all mutants with --mutants]",
+    help="A single node, or the members of a cluster. [default: 1; with --mutants, a single node and a cluster]",
 )
 @option(
     "--steps",

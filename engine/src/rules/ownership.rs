@@ -94,8 +94,8 @@ impl Engine {
                 || (self.users.quota_used(user, |user| self.users.risk_entry_count(user)) as usize) < free)
     }
 
-    /// Returns true if a live order quota could be reached. None can below a third of the capacity, not even a
-    /// tenant's, whose orders count twice.
+    /// Returns true if a live order quota could be reached. That is impossible below a third of the capacity, even for
+    /// a tenant, whose orders count twice.
     #[inline]
     pub(super) fn is_near_capacity(&self) -> bool {
         self.books.orders.live() >= self.orders_max / 3 - self.orders_max / ORDERS_RESERVED

@@ -30,8 +30,8 @@ pub trait Ingress {
     fn refresh(&mut self) -> usize;
     /// Returns the id of the stream at `index`. Ids are never reused.
     fn name(&self, index: usize) -> i64;
-    /// Passes complete messages of one stream to `take`, up to a fair limit or until `take` stops it. Returns the
-    /// amount received. An error means that the ingress has failed permanently.
+    /// Passes complete messages of one stream to `take`, up to a fair limit or until `take` stops it. Returns a work
+    /// count, such as the number of fragments. An error means that the ingress has failed permanently.
     fn receive(&mut self, index: usize, take: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String>;
 }
 
@@ -64,7 +64,7 @@ struct StreamPoll {
 }
 
 impl<A: ResponseStreams> Node<A> {
-    /// Polls every stream once and returns the amount received. `is_stopped` is true if the journal cannot be written.
+    /// Polls every stream once and returns the work count. `is_stopped` is true if the journal cannot be written.
     #[inline]
     pub(super) fn poll_ingress(
         &mut self,
@@ -135,7 +135,7 @@ impl<A: ResponseStreams> Node<A> {
         }
     }
 
-    /// Handles a command that does not start a run, and returns the bytes after it.
+    /// Handles one command that the fast path, `Sequencer::on_run`, did not stamp, and returns the bytes after it.
     #[cold]
     fn command<'a>(&mut self, bytes: &'a [u8], poll: &mut StreamPoll, observer: &mut impl NodeObserver) -> &'a [u8] {
         match self.sequencer.on_command(poll.connection, bytes) {

@@ -21,7 +21,7 @@ pub struct Session {
     pub owner: UserName,
     /// Name under which the owner can find the session.
     pub name: Option<Box<SessionName>>,
-    /// The client of a gateway that it belongs to, within its owner.
+    /// The tenant that the session belongs to: one client of the gateway that logs on as `owner`.
     pub tenant: Option<Box<Tenant>>,
     /// The last client tag that a logon set.
     pub tag: ClientTag,
@@ -302,8 +302,8 @@ impl Sessions {
         }
     }
 
-    /// Applies a node restart at `time_ns`: ends all logons, and raises the lowest new id to `first_new`. Returns the
-    /// sessions that were logged on.
+    /// Applies a new epoch (a restart or a new leader) at `time_ns`: ends all logons, and raises the lowest new id to
+    /// `first_new`. Returns the sessions that were logged on.
     pub fn open_epoch(&mut self, first_new: u32, time_ns: i64) -> Vec<u32> {
         self.first_new = self.first_new.max(first_new);
         let mut ended = Vec::new();

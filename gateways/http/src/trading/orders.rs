@@ -74,7 +74,7 @@ pub struct CommandResult {
     pub kind: u8,
     /// The `OutcomeKind`, if that event is an `Outcome`.
     pub outcome: u8,
-    /// The reject reason, if the command was rejected.
+    /// The reject reason if the command was rejected, or the `MassCancelResponse` of a mass cancel.
     pub reason: u8,
 }
 

@@ -64,7 +64,8 @@ pub const HAS_ORIG_CL_ORD_ID: Condition = Condition {
     requirement: "needs OrigClOrdID (41), which is checked instead",
 };
 
-/// The venue knows no external identifiers, but an exchange symbol (SecurityIDSource 8) is its own.
+/// SecurityID (48) accompanies a Symbol (55). It is compared with the symbol only if SecurityIDSource (22) is 8,
+/// exchange symbol, because the venue knows no external identifiers.
 pub const SECURITY_ID_CONSISTENT: Condition = Condition {
     holds: |message, value| {
         let is_exchange_symbol = message.get(SECURITY_ID_SOURCE) == Some(b"8");
