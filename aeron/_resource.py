@@ -7,7 +7,9 @@ from seriatim.aeron._gate import Gate
 
 
 class ClientResource(Closeable):
-    """A publication, subscription, image or counter, guarded by a gate. As a context manager it closes on exit."""
+    """A publication, subscription, image or counter, whose gate keeps it from being freed during a call. As a context
+    manager it closes on exit.
+    """
 
     _gate: Gate
 

@@ -7,7 +7,7 @@ use sequencer::node::NodeError;
 /// A condition that ends a member's duty cycles.
 #[derive(Debug)]
 pub enum MemberError {
-    /// The leader no longer has the blocks that this member needs in memory. The caller copies them from another
+    /// The blocks that this member needs are no longer in the leader's memory. The caller copies them from another
     /// member's segments, and then creates a new member.
     Behind {
         /// The leader's id.

@@ -68,6 +68,7 @@ pub struct Member<A> {
     next_transfer_ns: i64,
     /// Steady time at which [`Member::stop`] was called.
     stop_ns: Option<i64>,
+    /// True while `Consensus::poll` runs, and so still true after it has panicked.
     is_in_consensus: bool,
 }
 

@@ -36,7 +36,7 @@ class BodyReader:
                 if not message.get("more_body"):
                     return chunks[0] if len(chunks) == 1 else b"".join(chunks)
         except asyncio.CancelledError:
-            if task in self._started_at:
+            if task in self._started_at:  # not cancelled by `cancel_timed_out`, which removes the entry
                 raise
             task.uncancel()
             raise HttpError(408, "too_slow", f"the body did not arrive within {READ_TIMEOUT_S:.0f} s") from None

@@ -130,7 +130,8 @@ def _with_disk_problems(folder: Path, report: Report, *, is_live: bool) -> Repor
     """
     problems, last_good = [disk_mismatch(folder / META_NAME)], report.last_good_index
     for segment in report.segments:
-        # A direct read blocks writes to the same file, and a running writer has flushed all other pages.
+        # In the segment being written, compare only LMDB's meta pages: the writer has flushed all others, and a direct
+        # read would block its writes.
         end_bytes = HEAD_BYTES if is_live and segment is report.segments[-1] else None
         problems.append(disk_mismatch(segment_path(folder, segment.first_index), end_bytes))
         if problems[-1] is not None:
@@ -271,7 +272,9 @@ def _check_meta(folder: Path) -> MetaReport:
 
 
 def _run(folder: Path, tasks: list[str], on_line: Callable[[str], None]) -> str:
-    """Run one child, which prints a line per task. Return the cause of its failure, in case it did not finish."""
+    """Run one child, and pass each line that it prints to `on_line`. Return the cause of its failure, in case it did
+    not finish.
+    """
     command = [sys.executable, "-m", "seriatim.journal.maintenance.verification_worker", str(folder), *tasks]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as child:
         assert child.stdout is not None

@@ -19,9 +19,9 @@ pub const BLOCK_HEADER_BYTES: usize = 88;
 /// Blocks in memory: one is open, one is being written, and the rest absorb disk stalls.
 pub const BLOCKS_IN_FLIGHT_MAX: u64 = 32;
 
-/// Maximum unpersisted bytes of one connection, if there are several. It applies with `fsync`, where the others'
-/// commands wait until these bytes are on disk. It is the size of two messages, so that one fills the next block while
-/// the other is committed.
+/// Maximum unpersisted bytes of one sender (a user, or one connection of the operator) while there are several
+/// connections. It applies with `fsync`, where the others' commands wait until these bytes are on disk. It is the size
+/// of two messages, so that one fills the next block while the other is committed.
 pub const CONNECTION_IN_FLIGHT_BYTES_MAX: usize = 2 * INGRESS_MESSAGE_BYTES_MAX;
 
 /// Maximum unacknowledged commands per session. It bounds the outcomes stored for duplicates.

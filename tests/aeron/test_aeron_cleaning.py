@@ -8,7 +8,9 @@ from seriatim.aeron import Aeron, MediaDriver
 
 IPC = "aeron:ipc?term-length=512k|mtu=65504"
 MESSAGE = b"\xff" * 40_000
-"""Longer than the driver's cleaning threshold, a sixteenth of a term. Every second one ends within a cache line."""
+"""Longer than the driver's cleaning threshold, a sixteenth of a term. Every other message ends in the middle of a cache
+line.
+"""
 
 
 def test_exactly_the_consumed_bytes_are_zeroed(driver: MediaDriver, aeron: Aeron, stream_id: int) -> None:

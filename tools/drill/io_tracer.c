@@ -50,7 +50,7 @@ typedef struct {
 static struct {
     uint64_t inode;
     uint32_t kind; /* 0: not traced; SYNC: a file; SYNC_FOLDER, SYNC_PARENT */
-    bool synced;
+    bool is_dsync;
     char name[NAME_BYTES_MAX];
 } opened[FDS_MAX];
 
@@ -68,15 +68,15 @@ static struct {
 } fault;
 
 __attribute__((constructor)) static void start(void) {
-    const char *to = getenv("SERIATIM_RECORD_TO"), *of = getenv("SERIATIM_RECORD_FOLDER");
-    if (to == NULL || of == NULL || strlen(of) >= sizeof folder) {
+    const char *trace_path = getenv("SERIATIM_RECORD_TO"), *traced_folder = getenv("SERIATIM_RECORD_FOLDER");
+    if (trace_path == NULL || traced_folder == NULL || strlen(traced_folder) >= sizeof folder) {
         return;
     }
     const char *fail = getenv("SERIATIM_FAIL_FLUSH");
     fault.is_set = fail != NULL && sscanf(fail, "%u:%d:%63s", &fault.number, &fault.error, fault.pattern) >= 2;
-    strcpy(folder, of);
+    strcpy(folder, traced_folder);
     folder_length = strlen(folder);
-    record_fd = (int)syscall(SYS_openat, AT_FDCWD, to, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+    record_fd = (int)syscall(SYS_openat, AT_FDCWD, trace_path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
 }
 
 /* One writev to a file opened with O_APPEND: records of several threads and processes never interleave. */
@@ -151,7 +151,7 @@ static int after_open(int fd, const char *name, int flags, bool existed) {
     opened[fd].kind = SYNC;
     opened[fd].inode = status.st_ino;
     snprintf(opened[fd].name, NAME_BYTES_MAX, "%s", name);
-    opened[fd].synced = (flags & O_DSYNC) != 0; /* O_SYNC contains its bit */
+    opened[fd].is_dsync = (flags & O_DSYNC) != 0; /* O_SYNC contains its bit */
     if (!existed) {
         done(record((record_t){.kind = CREATE, .inode = status.st_ino, .payload = strlen(name)}, name), 0);
     } else if (flags & O_TRUNC) {
@@ -198,9 +198,9 @@ static _Thread_local bool write_fails;
 static ssize_t written(uint64_t id, ssize_t result) { return write_fails ? fail_flush(id) : done(id, result); }
 
 static uint64_t record_write(int fd, const void *bytes, size_t length, off_t offset) {
-    write_fails = opened[fd].synced && flush_fails(fd);
+    write_fails = opened[fd].is_dsync && flush_fails(fd);
     bool zeros = is_zeros(bytes, length);
-    uint32_t flags = (opened[fd].synced ? DURABLE_WHEN_DONE : 0) | (zeros ? ZEROS : 0) | (write_fails ? FAILS : 0);
+    uint32_t flags = (opened[fd].is_dsync ? DURABLE_WHEN_DONE : 0) | (zeros ? ZEROS : 0) | (write_fails ? FAILS : 0);
     record_t entry = {.kind = WRITE, .flags = flags, .inode = opened[fd].inode, .offset = offset, .length = (int64_t)length};
     entry.payload = zeros ? 0 : length;
     return record(entry, bytes);

@@ -33,8 +33,7 @@ const KEYS: [u8; 4] = *b"KEYS";
 const ENGINE: [u8; 4] = *b"ENGN";
 
 impl Replica {
-    /// Encodes the state after the last complete block. The commands that the operator has marked to be skipped are not
-    /// included.
+    /// Encodes the state after the last complete block. The operator's skips are not part of it.
     pub fn save(&self, cluster: &ClusterId) -> Vec<u8> {
         let mut writer = Writer::new(MAGIC, format_version(self.engine.logic_version()));
         writer.section(POSITION, |out| {
