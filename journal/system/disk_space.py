@@ -16,9 +16,7 @@ _LOCK_HEADER_BYTES, _READER_BYTES = 192, 64
 """Its layout on 64-bit Linux; the header includes the first slot."""
 NO_SPACE = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 OTHER_BYTES = 5 << 20
-"""Space that a journal needs besides its segments: `meta.lmdb`, lock files and a small write-ahead log. A node can run
-without a larger one.
-"""
+"""Space that a journal needs besides its segments: `meta.lmdb`, lock files and a single node's write-ahead log."""
 SEGMENT_MIB_MIN = 2
 """The smallest segment of a node's journal; see `NODE_SEGMENT_BYTES_MIN`."""
 _STAT_BLOCK_BYTES = 512

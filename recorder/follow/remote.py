@@ -32,6 +32,7 @@ log = Log("seriatim.follow")
 PAUSE_S = 0.001
 RECONNECT_PAUSE_S = 0.25
 CONTENTS = {"order": FollowContent.ORDER, "events": FollowContent.EVENTS}
+"""The streams that a follower can request; "order" is the log of commands."""
 TEMPLATE_ID, BLOCK_TEMPLATE = slice(2, 4), BlockHeader.TEMPLATE_ID.to_bytes(2, "little")
 """The position of the template id in a message, and its value in a block."""
 REFUSALS = {

@@ -39,7 +39,7 @@ def demo(folder: Path, *options: str) -> Iterator[subprocess.Popen[str]]:
 
 def wait_until_trading(process: subprocess.Popen[str]) -> None:
     assert process.stdout is not None
-    assert any(line.split()[:2] == ["s", "left"] for line in process.stdout)
+    assert any(line.split()[:2] == ["s", "left"] for line in process.stdout)  # the header of the progress table
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP, signal.SIGINT], ids=lambda number: number.name)
