@@ -136,11 +136,11 @@ class Times:
         self._counts[self._sum] += time_ns
 
 
-def percentile_ns(buckets: Mapping[float, int], quantile: float) -> float | None:
-    """The `quantile` (0 to 1) of a histogram that maps upper bounds to counts, by linear interpolation within a bucket.
-    None if the histogram is empty.
+def percentile_ns(buckets: Mapping[float, int], share: float) -> float | None:
+    """The quantile `share` (0 to 1) of a histogram that maps upper bounds to counts, by linear interpolation within a
+    bucket. None if the histogram is empty.
     """
-    rank = quantile * sum(buckets.values())
+    rank = share * sum(buckets.values())
     lower = 0.0
     for upper, count in sorted(buckets.items()):
         if count and rank <= count:
