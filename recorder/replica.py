@@ -47,7 +47,7 @@ class RecordingReplica(Replica):
         return Recorded(
             out.commands,
             Events(_rows(out.events, out.event_count, EVENT), _rows(out.terms, out.term_count, TERMS)),
-            # The native fields have the names of the parameters of `EventLogWriter.append`.
+            # Natively, and in `EventLogWriter.append`, the last three are named `told`, `answered` and `kept`.
             [(entry.session, entry.number) for entry in _entries(out.sessions, out.session_count)],
             [(entry.session, entry.number) for entry in _entries(out.told, out.told_count)],
             [(entry.seq, entry.session, entry.number) for entry in _entries(out.answered, out.answered_count)],

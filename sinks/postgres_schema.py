@@ -55,4 +55,6 @@ MIGRATIONS = (
         FROM seriatim.orders JOIN seriatim.instruments ON id = instrument WHERE left_to_trade > 0;
     """,
 )
-"""The tables hold ticks and lots; the views convert them to decimal prices and quantities."""
+"""The tables hold ticks and lots; the views convert them to decimal prices and quantities. The table `place` holds the
+position in the event log from which the sink continues.
+"""

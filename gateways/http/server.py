@@ -104,7 +104,7 @@ async def _serve(
                 ssl_cert_reqs=ssl.CERT_NONE if authorities is None else ssl.CERT_REQUIRED,
             )
         )
-        host, port = address_of(config.listen)[0], listener.getsockname()[1]  # a certificate may have only the name
+        host, port = address_of(config.listen)[0], listener.getsockname()[1]  # a certificate may name no IP address
         address = f"{'http' if tls is None else 'https'}://{f'[{host}]' if ':' in host else host}:{port}"
         market = "nowhere" if market_data.address is None else "{}:{}".format(*market_data.address)
         log.info("gateway started", address=address, market_data=market, venue=" ".join(config.venue.ingress_channels))

@@ -26,7 +26,8 @@ impl Session {
             return self.on_reset_logon(message, number, handler);
         }
         if self.day_began_ns > 0 {
-            // Accepting yesterday's numbers would hide the messages that the client sends after its own reset.
+            // The day's first logon resets both sequence numbers. Accepting yesterday's numbers would hide the messages
+            // that the client sends after its own reset.
             if number > 1 && number >= self.next_in && self.last_received_ns - self.day_began_ns < DAY_START_GRACE_NS {
                 self.next_in += u64::from(number == self.next_in);
                 return self.log_out_on_error("A new trading day has started: log on with MsgSeqNum (34) 1", handler);

@@ -126,7 +126,7 @@ impl Session {
         Ok(link.core.core_mut(self.slot).send_rows(rows, &mut link.outbox))
     }
 
-    /// Sends one command. Returns false if the window is full.
+    /// Sends one command. Returns false if the window is full or the quota is used up.
     pub fn send_body(&mut self, body: &[u8]) -> Result<bool, Error> {
         let is_accepted = self.push_body(body)?;
         self.flush().ok();
@@ -191,7 +191,7 @@ impl Session {
 
     /// Busy-waits briefly for the imminent response of a `relaxed` node, which is faster than parking and waking.
     pub fn busy_wait(&mut self) {
-        let is_relaxed = self.last_event().epoch != 0;
+        let is_relaxed = self.last_event().epoch != 0; // only set under `relaxed`
         let deadline = Instant::now() + BUSY_WAIT;
         while is_relaxed && matches!(self.wait(Duration::ZERO), Ok(false)) && Instant::now() < deadline {
             std::thread::yield_now(); // the node may have been woken on this core
