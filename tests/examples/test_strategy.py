@@ -56,6 +56,7 @@ class Quoter:
         return self.last_id
 
 
+# `seriatim sim --help` describes each fault.
 @pytest.mark.seriatim(seeds=10, clients=0, faults=("crash", "restart", "cut", "ghost", "twice", "slow-disk"))
 def test_a_quoter_has_two_orders_in_the_book_under_any_fault(simulated_venue):
     client = simulated_venue.client()

@@ -180,6 +180,7 @@ pub fn are_limits_valid(limits: &SetLimits) -> bool {
 /// Returns true if the session options are valid. A grace period requires cancel on disconnect.
 pub fn are_session_options_valid(requested: &ConfigureSession, logic_version: u32) -> bool {
     let mut cancel_on = requested.cancel_on;
+    // The unconfirmed-logon flag is valid only with a grace period; otherwise it counts as an unknown bit.
     if logic_version >= CONFIRMED_LOGONS && !requested.grace_ns.is_none() {
         cancel_on.set_unconfirmed_logon(false);
     }

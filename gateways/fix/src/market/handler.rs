@@ -74,6 +74,7 @@ impl SessionHandler for Context<'_> {
         self.handler.outgoing.send(outbound.kind, outbound.route, self.now_ns, |body| body.fields(outbound.fields));
     }
 
+    /// Serves an application message, or queues it behind the requests that are waiting.
     fn command(&mut self, message: &Message, _next_in: u64) {
         let handler = &mut *self.handler;
         let is_next = handler.waiting.is_empty();
