@@ -1,6 +1,6 @@
 """Client connections. This subclasses uvicorn's protocol, because ASGI has no hook for any of the following.
 
-- A plain order (a `POST /orders` with one order) bypasses ASGI and FastAPI, which cost several times as much as it.
+- A plain order (a `POST /orders` with one order) bypasses ASGI and FastAPI, whose overhead is several times its cost.
 - A request that offers another protocol (`Upgrade: h2c`) is served in HTTP/1.1. uvicorn would drop its body.
 - A connection that completes no request is closed. uvicorn only times the pause after a response.
 - A market data WebSocket is relayed to the market data port.

@@ -78,12 +78,12 @@ def command(
             venue = ClusterVenue(journal or scratch, nodes, segment_mib)
         else:
             venue = NodeVenue(journal or scratch / "journal", durability, ("--segment-mib", str(segment_mib)))
-        with DemoRun(venue, scratch / "stats", sessions=sessions, rate=rate) as session:
+        with DemoRun(venue, scratch / "stats", sessions=sessions, rate=rate) as run:
             with serve_page(scratch, venue) if page else nullcontext():
-                watch(session, seconds, quiet=as_json)
+                watch(run, seconds, quiet=as_json)
             stopped = "the nodes, then replaying the journals" if nodes > 1 else "the node, then replaying the journal"
             announce(f"Stopping the traders and {stopped} …")
-            summary = finish(session, "quorum" if nodes > 1 else durability)
+            summary = finish(run, "quorum" if nodes > 1 else durability)
     emit(summary, as_json, "summary and journal replay")
     verdicts = verdicts_of(summary)
     for text, holds in () if as_json else verdicts:
@@ -92,10 +92,10 @@ def command(
         sys.exit(1)
 
 
-def finish(session: DemoRun, durability: str) -> dict[str, Any]:
+def finish(run: DemoRun, durability: str) -> dict[str, Any]:
     """Stop the traders and the venue, verify the journals, and return the summary."""
-    session.stop_traders()
-    venue, stats, cluster_result = session.venue, np.array(session.stats), {}
+    run.stop_traders()
+    venue, stats, cluster_result = run.venue, np.array(run.stats), {}
     if isinstance(venue, ClusterVenue):
         states, journals = venue.stop(), {member.id: member.journal for member in venue.cluster.members}
         acknowledged = dict(zip(stats["session"].tolist(), stats["answered"].tolist(), strict=True))
@@ -109,7 +109,7 @@ def finish(session: DemoRun, durability: str) -> dict[str, Any]:
         "acknowledged": int(stats["answered"].sum()),
         "executed": int(stats["fills"].sum()) // 2,
         "latency_us": percentiles_us(stats),
-        "journal_bytes": session.journal_bytes(),
+        "journal_bytes": run.journal_bytes(),
         "durability": durability,
         **{name: state[name] for name in ("seq", "outcome_hash", "state_hash")},
         "replay": verify_replay(venue.journal, state),
@@ -129,31 +129,31 @@ def verdicts_of(summary: dict[str, Any]) -> list[tuple[str, bool]]:
     return verdicts
 
 
-def watch(session: DemoRun, seconds: float, quiet: bool) -> None:
+def watch(run: DemoRun, seconds: float, quiet: bool) -> None:
     """Show the live view until the time is up or a stop signal arrives."""
-    deadline, venue = time.monotonic() + seconds, session.venue
+    deadline, venue = time.monotonic() + seconds, run.venue
     with stop_signals() as stopped, ExitStack() as stack:
         live = None
         if not quiet and console.is_terminal:
             live = stack.enter_context(Live(console=console, auto_refresh=False))
         elif not quiet:
             print_line(PLAIN_HEADER)
-        previous_stats, previous_time = np.array(session.stats), time.monotonic()
+        previous_stats, previous_time = np.array(run.stats), time.monotonic()
         next_line = previous_time + PLAIN_REFRESH_S
         while (left_s := deadline - time.monotonic()) > 0 and not stopped.wait(min(REFRESH_S, left_s)):
-            session.check()
+            run.check()
             news = venue.advance(seconds - left_s, seconds) if isinstance(venue, ClusterVenue) else None
             if news and not quiet:
                 print_line(news)
-            book, now = session.follow(), time.monotonic()
-            stats = np.array(session.stats)
+            book, now = run.follow(), time.monotonic()
+            stats = np.array(run.stats)
             rates = {
                 name: float(stats[name].sum() - previous_stats[name].sum()) / (now - previous_time)
                 for name in RATE_FIELDS
             }
             previous_stats, previous_time = stats, now
             if live is not None:
-                size = session.journal_bytes()
+                size = run.journal_bytes()
                 view = render(
                     stats, rates, venue.counters(), book=book, journal_bytes=size, left_s=left_s, venue=venue.title
                 )

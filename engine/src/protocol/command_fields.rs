@@ -79,8 +79,8 @@ impl<'a> Fields<'a> {
     }
 
     pub fn mass_cancel(&self) -> MassCancel {
-        // Schema versions 0 and 1 had no account. The block length decides, because the header's version was never
-        // checked.
+        // Schema versions 0 and 1 had no account. The block length decides: the header's version was never validated,
+        // so a logged command may carry any.
         let version = if self.block < mass_cancel_codec::SBE_BLOCK_LENGTH { 0 } else { SBE_SCHEMA_VERSION };
         let fields = Fields { bytes: self.bytes, block: self.block, version };
         let message = wrap!(mass_cancel_codec::MassCancelDecoder, fields);

@@ -16,7 +16,7 @@ const HEADER_BYTES: u64 = 16;
 const SLOT_BYTES: usize = 16;
 /// Maximum slots per system call.
 const BATCH_SLOTS: usize = 256;
-/// Attempts to read the header, because a read that overlaps a write of it is torn.
+/// Maximum number of attempts to read the header; a read that overlaps a write of it is torn.
 const HEADER_READS_MAX: usize = 4;
 const HEADER_TIMEOUT: Duration = Duration::from_secs(1);
 

@@ -44,7 +44,7 @@ impl Outbox {
         Self { client, publication, registration, unparker: None, frames, stream_end: ptr::null(), is_abandoned: false }
     }
 
-    /// Returns true if the receiver is woken after a send. Such a receiver also wakes the peers that it sends to.
+    /// Returns true if the receiver is woken after a send. Waking is mutual: it then also wakes this process.
     pub fn wakes_receiver(&self) -> bool {
         matches!(self.unparker, Some(Some(_)))
     }
@@ -138,8 +138,8 @@ impl Outbox {
 impl FrameOutput for Outbox {
     #[inline(always)]
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
-        // The driver zeroed this memory on another core. Prefetching overlaps the cache misses with other work; a flush
-        // would stall on each line.
+        // The driver zeroed this memory on another core. Prefetching overlaps the cache misses with other work; without
+        // it, `flush` would stall on each cache line.
         let next = self.stream_end.wrapping_add(self.frames.open_bytes());
         prefetch_address_to_write(next.wrapping_add(LINE_BYTES));
         prefetch_address_to_write(next.wrapping_add(2 * LINE_BYTES));

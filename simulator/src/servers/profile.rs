@@ -23,7 +23,7 @@ pub struct Profile {
     pub tick_interval_ns: i64,
     /// Size of each write-ahead log.
     pub wal_bytes: usize,
-    /// Size of the open block from which a leader gets no more messages from clients.
+    /// Size at which the open block counts as full: the leader then receives no more client messages.
     pub block_bytes: usize,
     /// A member's memory for recent blocks.
     pub retained_bytes: usize,
