@@ -65,7 +65,7 @@ def command(
         if lines:
             print("\n".join(lines), flush=True)
 
-    def on_updates(books: Books, updates: np.ndarray) -> None:
+    def on_past_updates(books: Books, updates: np.ndarray) -> None:
         nonlocal earlier
         if last is None:
             print_trades(books, trades_of(books, updates, instruments))
@@ -73,7 +73,7 @@ def command(
             earlier = np.concatenate((earlier, trades_of(books, updates, instruments)))
             earlier = earlier[max(len(earlier) - last, 0) :]
 
-    with stop_signals() as stopped, market_view(journal, on_updates=on_updates, **source) as market:
+    with stop_signals() as stopped, market_view(journal, on_updates=on_past_updates, **source) as market:
         resolve_instruments(market.books, instruments)
         if not as_json:
             print(HEADER, flush=True)

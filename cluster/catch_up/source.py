@@ -36,8 +36,8 @@ class Inventory:
 
 
 class Source(Closeable):
-    """A connection to one member's copy service. Any call raises CopyFailed, also after `timeout_s` without progress,
-    and Stopped once `stop` is set.
+    """A connection to one member's copy service. Every call raises CopyFailed on an error or after `timeout_s` without
+    progress, and Stopped once `stop` is set.
     """
 
     def __init__(

@@ -36,7 +36,7 @@ use crate::protocol::event::{Administered, Event, RejectReason};
 pub(crate) type CommandResult = Result<(), RejectReason>;
 
 impl Engine {
-    /// Acknowledges an administrative command. `id` is the instrument, session or account that it addressed.
+    /// Acknowledges an administrative command; see [`Administered::id`] for `id`.
     pub(crate) fn administered(&mut self, session: u32, template: u16, id: u32, events: &mut Vec<Event>) {
         self.sink(events).emit(Event::Administered(Administered { template, id, session }));
     }

@@ -13,7 +13,7 @@ NEEDED_AT_RUN_TIME = {
     "seriatim/tools/bench/peers/driver.cpp": "`seriatim bench engine --peers` compiles it",
     "seriatim/tools/bench/peers/ClusterEcho.java": "`seriatim bench path --peer` runs it",
 }
-"""The files other than Python and the page, each with its reason."""
+"""The files other than Python and the web page, each with its reason."""
 PAGE = "seriatim/gateways/http/page/"
 
 

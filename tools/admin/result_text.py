@@ -78,7 +78,7 @@ def user_status(command: SetUserStatus, events: Sequence[Event]) -> Iterable[str
     """The user's new status, and a warning if the name has never been used."""
     owner = f"user {command.user}" if command.user else f"the owner of session {command.session}"
     yield f"{owner} is {USER_RESULTS[command.action]}"
-    if any(isinstance(event, Administered) and event.id == 0 for event in events):
+    if any(isinstance(event, Administered) and event.id == 0 for event in events):  # `id` is its session count
         yield f"{owner} has never opened a session: this applies from its first logon; check the name"
 
 

@@ -301,7 +301,7 @@ pub struct Administered {
     pub session: u32,
     /// The command's template id.
     pub template: u16,
-    /// The instrument, session or account that the command addressed.
+    /// The instrument, session or account that the command addressed; for `SetUserStatus`, the user's session count.
     pub id: u32,
 }
 

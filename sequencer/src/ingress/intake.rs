@@ -1,5 +1,5 @@
 //! Decides which command of each session may enter the log next. This is an overlay on the replicated session state: it
-//! also covers frames that are stamped and not yet executed, and a leader change would discard it.
+//! also covers frames that are stamped and not yet executed, and a leader change discards it.
 
 use crate::collections::by_connection::ByConnection;
 use crate::collections::by_id::ById;
