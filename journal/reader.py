@@ -154,14 +154,18 @@ class JournalReader(Closeable):
         return self._block
 
     def run(self, last_index: int | None = None) -> Run | None:
-        """The next available blocks as one run, or None if there are none yet or block `last_index` has been read."""
+        """The next available blocks as one run, or None if there are none yet or block `last_index` has been read.
+
+        A run lies in one epoch: a node begins a segment with each, and a cluster a term.
+        """
         self._release_block()
         if last_index is not None and self._next_index > last_index:
             return None
         if self._run is None and not self._read():
             return None
         assert self._run is not None
-        if last_index is not None and self._run.end.index > last_index:
+        spans_terms = self._run.block_at(self._run_offset).term != self._run.end.term
+        if spans_terms or (last_index is not None and self._run.end.index > last_index):
             block = self._next_of_run()
             return Run(block.data, block.index, block.first_seq, Position.after(block))
         run, self._run = self._run.suffix(self._run_offset) if self._run_offset else self._run, None

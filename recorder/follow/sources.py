@@ -105,7 +105,7 @@ class JournalSource:
         except HistoryTruncated as error:
             raise truncated_error(self.next_seq, journal_start(self._journal)) from error
         # If the follower started beyond the journal's end, it could not be checked for a rewind then, so check now. A
-        # run lies in one segment, and thus in one epoch.
+        # run lies in one epoch.
         if run is not None and self._epoch is not None and run.first_seq < min(self.next_seq, run.end.next_seq):
             epoch = next(frame.epoch for block in run for frame in block.frames())
             check_not_rewound(run.first_seq if epoch > self._epoch else None, self.next_seq)

@@ -13,9 +13,10 @@ from seriatim.journal import JournalWriter
 from seriatim.journal.member import read_stored
 from seriatim.marketdata import Publisher, PublisherConfig
 from seriatim.recorder import Recorder
+from seriatim.recorder.follow import follow
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
-from tests.bus.bus_help import flow, instrument, order, send_all
+from tests.bus.bus_help import flow, instrument, order, send_all, wait_for
 from tests.cluster.cluster_help import client_of, followers, new_cluster, wait_executed
 
 
@@ -71,3 +72,16 @@ def test_a_log_that_is_ahead_of_the_journal_waits_for_it_and_keeps_its_records(
             assert (builder.state.seq, builder.state.state_hash) == (state.seq, state.state_hash)
             assert builder.recorded == 0
     assert not list(log.glob("set-aside*"))
+
+
+def test_a_position_before_a_change_of_leader_is_not_taken_for_rewound(journals: tuple[Path, Path], tmp_path: Path):
+    journal, log = journals[1], tmp_path / "log"
+    settings = RecorderConfig(journal=journal, log=log, aeron_dir=str(tmp_path / "no-driver"), segment_bytes=1 << 20)
+    with Recorder(settings) as recorder:
+        recorder.catch_up()
+    with follow(journal=journal) as commands:
+        epochs = [epoch for batch in iter(commands.poll, None) for epoch in batch.rows["epoch"].tolist()]
+    next_seq = epochs.index(epochs[-1]) + 1
+    assert next_seq > 2_000
+    with follow(next_seq, "events", log=log, epoch=epochs[next_seq - 2]) as events:
+        assert wait_for(events.poll).rows["seq"][0] >= next_seq
