@@ -92,6 +92,15 @@ class Closable(Protocol):
     def close(self) -> None: ...
 
 
+class Borrower(Protocol):
+    """An object whose native code keeps pointers to Aeron objects, without entering their gates."""
+
+    def _release_at_exit(self) -> bool:
+        """Stop using the pointers. Return False if another thread still does."""
+        ...
+
+
+_borrowers: "weakref.WeakSet[Borrower]" = weakref.WeakSet()
 _open_drivers: "weakref.WeakSet[Closable]" = weakref.WeakSet()
 _open_clients: "weakref.WeakSet[Closable]" = weakref.WeakSet()
 
@@ -101,7 +110,14 @@ def close_at_exit(owner: Closable, *, driver: bool = False) -> None:
     (_open_drivers if driver else _open_clients).add(owner)
 
 
+def release_at_exit(borrower: Borrower) -> None:
+    """Have `borrower` release its pointers at interpreter exit, before the clients are closed."""
+    _borrowers.add(borrower)
+
+
 @atexit.register
 def _close_all() -> None:
-    for owner in [*_open_clients, *_open_drivers]:
+    """Daemon threads still run. If one of them uses pointers, the clients are left to the driver's timeout."""
+    are_released = [borrower._release_at_exit() for borrower in list(_borrowers)]
+    for owner in [*(_open_clients if all(are_released) else ()), *_open_drivers]:
         owner.close()

@@ -31,6 +31,7 @@ from seriatim._transport.connector import Connector, silence_s
 from seriatim._transport.recorder_connection import RecorderLines, recorder_channel
 from seriatim._transport.response_stream import new_correlation_id
 from seriatim._transport.session_claim import Claim
+from seriatim.aeron._gate import release_at_exit
 from seriatim.client._instruments import instruments
 from seriatim.client.history import SessionHistory
 from seriatim.config import IPC, check_settings
@@ -135,6 +136,7 @@ class FixGateway:
             for loop in self._loops:
                 loop.start()
             stack.callback(self._shut_down)
+            release_at_exit(self)
             self._stack = stack.pop_all()
         return self
 
@@ -164,6 +166,9 @@ class FixGateway:
         if self._connection is not None:
             self._connection.close()
         ffi.release(self._gateway)
+
+    def _release_at_exit(self) -> bool:
+        return not any(loop.is_alive() for loop in self._loops)
 
     def __exit__(self, *_: object) -> None:
         self._stack.close()
@@ -227,13 +232,16 @@ class FixGateway:
             log.warning("the venue is gone; clients stay while it comes back")
         try:
             self._connection = self._connector.connect(time.monotonic() + CONNECT_TIMEOUT_S)
+            # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
+            if not (self._has_started and self.config.venue.members):
+                self._load_instruments()
+            streams = self._connection.native()  # the driver may have failed meanwhile
         except (Disconnected, NoAnswer) as error:
             self._status.venue = f"not reached: {error}"
             log.warning("no venue yet", error=str(error))
             return
         self._needs_connection = False
-        self._load_instruments()
-        lib.seriatim_fix_connected(self._gateway, self._connection.native(), round(silence_s(self.config.venue) * 1e9))
+        lib.seriatim_fix_connected(self._gateway, streams, round(silence_s(self.config.venue) * 1e9))
         event = "the venue is back" if self._has_started else "gateway started"
         log.info(event, ports=self.ports, venue=self._connection.ingress)
         self._status.venue, self._has_started = CONNECTED, True

@@ -12,6 +12,8 @@ from seriatim import Client, Node, NodeConfig, Recorder
 from seriatim.errors import ConfigError
 from seriatim.journal.storage.lock import is_marked_running
 from seriatim.marketdata import Publisher
+from seriatim.tools.supervisor.services import RecorderProcess
+from tests.bus.bus_help import small_node
 
 NEVER_STOPS_NODE = """
 import os, sys
@@ -62,24 +64,29 @@ def test_settings_of_the_wrong_type_are_refused_at_once(make: Any, given: Any):
 
 CLOSES_AFTER_ITS_STREAMS = """
 import atexit, sys
+from contextlib import suppress
 from pathlib import Path
 
 def close():
     zeroes = [bytearray(size) for size in range(8, 2_048, 8) for _ in range(200)]  # overwrites freed memory
+    if sys.argv[2].startswith("call"):
+        with suppress(Disconnected):
+            client.call(NewOrder(1, 1, Side.BUY, quantity=1, price=1))
     client.close()
     print("closed")
 
 atexit.register(close)  # before the import, so it runs after the Aeron clients have closed
 
 from seriatim import Client, ClientConfig, Link, Node, NodeConfig
+from seriatim.engine import NewOrder, Side
 from seriatim.errors import Disconnected
 
 node = Node(NodeConfig(journal=Path(sys.argv[1]), segment_bytes=2 << 20))
 node.start()
 config = ClientConfig(reconnect_s=0.1)
-client = Link(config) if sys.argv[2] == "link" else Client(config)
+client = Link(config) if sys.argv[2].endswith("link") else Client(config)
 client.connect()
-if sys.argv[2] == "link":
+if sys.argv[2].endswith("link"):
     link, client = client, client.session()
 if sys.argv[2] == "failed reconnect":
     node.stop()
@@ -91,10 +98,44 @@ if sys.argv[2] == "failed reconnect":
 """
 
 
-@pytest.mark.parametrize("case", ["failed reconnect", "client", "link"])
-def test_closing_a_session_does_not_touch_streams_that_are_already_freed(journal: Path, case: str):
+@pytest.mark.parametrize("case", ["failed reconnect", "call on client", "call on link"])
+def test_a_session_does_not_touch_streams_that_are_already_freed(journal: Path, case: str):
     environment = {**os.environ, "AERON_DIR": f"/dev/shm/seriatim-script-{os.getpid()}", "PYTHONMALLOC": "malloc"}
     command = [sys.executable, "-c", CLOSES_AFTER_ITS_STREAMS, str(journal), case]
     result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
     assert result.returncode == 0, result.stderr
     assert "closed" in result.stdout.splitlines()
+
+
+EXITS_DURING_A_NATIVE_CALL = """
+import atexit, sys, threading, time
+
+atexit.register(time.sleep, 0.2)  # runs last, and gives the thread time to crash
+
+from seriatim import ClientConfig, Link
+from seriatim.gateways.fix import FixConfig, FixGateway
+from seriatim.gateways.fix.client import FixClient
+
+config = ClientConfig(aeron_dir=sys.argv[1], timeout_s=30)
+if sys.argv[2] == "link":
+    link = Link(config)
+    link.connect()
+    threading.Thread(target=link.ready, args=(60,), daemon=True).start()
+    while not link.turn.holder:
+        time.sleep(0.01)
+else:
+    gateway = FixGateway(FixConfig(venue=config, listen=("127.0.0.1:0",))).__enter__()
+    threading.Thread(target=gateway.run, args=(lambda: False,), daemon=True).start()
+    FixClient("127.0.0.1", gateway.ports[0], sender="DESK", target="SERIATIM", timeout_s=30).log_on()
+"""
+
+
+def test_a_script_exits_cleanly_while_a_daemon_thread_uses_its_streams(journal: Path, aeron_dir: str):
+    with (
+        small_node(journal, aeron_dir),
+        RecorderProcess(journal, journal.with_name("log"), aeron_dir=aeron_dir),
+    ):
+        for case in ("link", "fix gateway"):
+            command = [sys.executable, "-c", EXITS_DURING_A_NATIVE_CALL, aeron_dir, case]
+            result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+            assert (result.returncode, "Traceback" in result.stderr) == (0, False), (case, result.stderr)

@@ -183,15 +183,10 @@ class Connection:
         """The same after a connection before this one."""
         return lib.seriatim_session_resume(session, self.native(), logon.native(), trouble)
 
-    @property
-    def is_open(self) -> bool:
-        """False once the streams are closed."""
-        return not self._aeron.closed
-
     def is_alive(self) -> bool:
         """Whether the node is still there at both ends."""
         try:
-            return self.is_open and self._publication.is_connected and self._subscription.is_connected
+            return not self._aeron.closed and self._publication.is_connected and self._subscription.is_connected
         except AeronError:
             return False
 

@@ -24,13 +24,14 @@ from seriatim._transport.connection import Connection, LoggedOn, SessionConnecti
 from seriatim._transport.connector import Connector, silence_s
 from seriatim._transport.response_stream import new_correlation_id
 from seriatim._transport.session_claim import Claim
+from seriatim.aeron._gate import release_at_exit
 from seriatim.client._blocking import REST_MAX_S, Buffers, Client
 from seriatim.client._calls import NO_EVENTS
 from seriatim.client._catch_up import Missed
 from seriatim.client._session_link import LISTEN_INTERVAL_S, RECONNECT_PAUSE_S, checked
 from seriatim.config import ClientConfig, check_settings
 from seriatim.engine import EventKind
-from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, SeriatimError
+from seriatim.errors import ConcurrentUse, ConfigError, Disconnected, LogonRefused, NoAnswer, SeriatimError
 from seriatim.schemas import MissedReason, RefusalReason
 
 READY_MAX = 4_096
@@ -130,6 +131,7 @@ class Link:
         """Connects. Raises NoAnswer if no node answers in time, ConfigError if this link is connected already."""
         if self._native is not None:
             raise ConfigError("this link is connected; close it first, or make another")
+        release_at_exit(self)
         connection = self._connector.connect()
         native = ffi.new("seriatim_link_t **")
         try:
@@ -151,6 +153,13 @@ class Link:
                     session.close()
                 ffi.release(self._native)
                 self._native = None
+
+    def _release_at_exit(self) -> bool:
+        try:
+            self.close()
+        except ConcurrentUse:
+            return False
+        return True
 
     def session(self, session: int = 0, **named: Any) -> "LinkSession":
         """Logs a session on over this link; the arguments are those of `seriatim.Client`."""
@@ -205,8 +214,7 @@ class Link:
     @property
     def is_connected(self) -> bool:
         """Whether the node is there, as far as is known."""
-        has_streams = self._connection is not None and self._connection.is_open  # they are also freed at exit
-        return has_streams and not lib.seriatim_link_check_connected(self.native)
+        return self._connection is not None and not lib.seriatim_link_check_connected(self.native)
 
     @guarded
     def come_back(self, patience_s: float | None = None) -> "list[LinkSession]":

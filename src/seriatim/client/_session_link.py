@@ -15,11 +15,13 @@ from seriatim._native import ffi, lib
 from seriatim._transport.connection import LoggedOn, SessionConnection
 from seriatim._transport.connector import Connector, silence_s
 from seriatim._transport.session_claim import NO_TAG, Claim
+from seriatim.aeron._gate import release_at_exit
 from seriatim.client._calls import LastEvent
 from seriatim.client._catch_up import Missed
 from seriatim.config import ClientConfig, check_settings
 from seriatim.errors import (
     CommandRefused,
+    ConcurrentUse,
     ConfigError,
     Disconnected,
     LogLost,
@@ -100,6 +102,7 @@ class SessionLink:
         """
         if self._native is not None:
             raise ConfigError(f"this client is connected, with session {self.session}; close it first, or make another")
+        release_at_exit(self)
         if not self.config.members:
             return self._first_logon(self._open_connection(math.inf))
         deadline = time.monotonic() + self.config.timeout_s
@@ -137,7 +140,7 @@ class SessionLink:
                 if self._missed is not None:
                     self._missed.close()
                     self._missed = None
-                # The native session points to the streams, which are freed by a failed reconnect and at exit.
+                # The native session points to the streams, which a failed reconnect has freed.
                 if self._connection is not None and self._connection.is_alive():
                     lib.seriatim_session_leave(self._native)
                 ffi.release(self._native)
@@ -145,6 +148,13 @@ class SessionLink:
             if self._connection is not None:
                 self._connection.close()
                 self._connection = None
+
+    def _release_at_exit(self) -> bool:
+        try:
+            self.close()
+        except ConcurrentUse:
+            return False
+        return True
 
     @property
     def session(self) -> int:
