@@ -21,20 +21,21 @@ from seriatim.client import Client
 from seriatim.client._calls import LastEvent
 from seriatim.client._catch_up import Missed
 from seriatim.client._link import CATCHING_UP_MAX, Link
-from seriatim.config import IPC, ClientConfig
+from seriatim.config import IPC, ClientConfig, RecorderConfig
 from seriatim.engine import EVENT, BustTrade, DropCopy, EventKind
 from seriatim.errors import LogRewound
 from seriatim.journal import JournalReader
 from seriatim.journal.storage.environment import Environment, open_environment
 from seriatim.recorder.event_log import EventLog, reader
+from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.schemas import Boolean, EventsRequest, MissedReason, Roles, Side, decode
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.settings import venue_settings
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, wait_for
-from tests.recorder.recorder_help import RecorderProcess, record_once, running
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, free_udp_port, instrument, order, send_all, wait_for
+from tests.recorder.recorder_help import RecorderProcess, record_once, recording, running
 
 ORDERS = 60
 """Number of resting orders, of one lot each."""
@@ -403,3 +404,22 @@ def test_many_sessions_of_a_link_catch_up_a_few_at_a_time(
                 "only the first session waits for a recorder"
             )
     assert 0 < peak_connections <= CATCHING_UP_MAX
+
+
+def test_a_client_asks_another_recorder_for_events_that_one_no_longer_has(tmp_path: Path, aeron_dir: str):
+    channels = tuple(f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}" for _ in range(2))
+    config = ClientConfig(aeron_dir=aeron_dir, key=b"venue", recorders=channels, timeout_s=30.0)
+    shared: dict[str, Any] = {"journal": tmp_path / "journal", "aeron_dir": aeron_dir, "key": config.key}
+    with running(tmp_path, aeron_dir, is_recorded=False, key=config.key), ExitStack() as stack:
+        with Client(config) as maker, Client(config) as other:
+            session, first = maker.session, maker.call(instrument())
+            send_all(other, flow(1, 15_000))
+        for number, channel in enumerate(channels):
+            log = tmp_path / f"log-{number}"
+            stack.enter_context(recording(RecorderConfig(log=log, serve=(channel,), segment_bytes=1 << 20, **shared)))
+        for number, expected in enumerate((first["kind"][0], EventKind.EVENTS_MISSED)):
+            log = tmp_path / f"log-{number}"
+            wait_for(lambda log=log: len(segments(log)) > 1)
+            min(log.glob("0*.lmdb")).unlink()
+            with Client(config, session=session, last_event=0) as maker:
+                assert poll_events(maker, 1)["kind"].tolist() == [expected]

@@ -6,6 +6,7 @@ from collections import Counter
 
 from seriatim._common.limits import MEMBER_SILENCE_S, NODE_SILENCE_S
 from seriatim._transport.connection import Connection, NotLeader
+from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim.config import ClientConfig
 from seriatim.errors import Disconnected, NoAnswer, SeriatimError
 
@@ -23,7 +24,7 @@ def silence_s(config: ClientConfig) -> float:
 class Connector:
     """Makes successive connections to the leader. It tries the members in turn, and follows their redirects.
 
-    A member refuses a connection unless it leads, and closes it when it steps down. No logon is therefore redirected.
+    A member refuses a connection unless it leads, and closes it when it steps down. So only connections are redirected.
     """
 
     def __init__(self, config: ClientConfig) -> None:
@@ -69,6 +70,7 @@ class Connector:
         attempt_s = ATTEMPTS_S[min(self._timeouts[channel], len(ATTEMPTS_S) - 1)]
         connection = Connection(self._config, deadline, channel, attempt_s if len(self._channels) > 1 else math.inf)
         self._timeouts.clear()
+        prefer_recorder_of(self._config, channel)
         return connection
 
     def _redirect(self, channel: str, leader: int) -> bool:

@@ -10,7 +10,13 @@ STEP_MAX_S = 0.05
 """The most that one poll adds to a wait: a connection advances only when it is polled."""
 
 _preferred: dict[tuple[str, ...], str] = {}
-"""By list of recorders: the one that last responded to this process, so that not every query waits for a dead one."""
+"""By list of recorders: the one that this process asks first, so that not every query waits for a dead one."""
+
+
+def prefer_recorder_of(config: ClientConfig, leader_channel: str) -> None:
+    """Ask the leader's recorder first from now on: it is the least behind, and the old leader's may be stuck."""
+    if config.members and len(config.recorders) == len(config.members):
+        _preferred[config.recorders] = config.recorders[config.members.index(leader_channel)]
 
 
 class RecorderChoice:
@@ -21,6 +27,7 @@ class RecorderChoice:
         self.channel = _preferred.get(self._channels, self._channels[0])
         """The recorder to ask; empty if the client has none."""
         self._timeouts = 0
+        self._lacking: set[str] = set()
         self._waited_s = self._polled_at = 0.0
 
     def is_overdue(self, now: float, *, is_reached: bool) -> bool:
@@ -38,6 +45,14 @@ class RecorderChoice:
         self._waited_s = 0.0
         if len(self._channels) > 1:
             _preferred[self._channels] = channel
+
+    def should_ask_others(self, channel: str) -> bool:
+        """The recorder on `channel` lacks the data. Returns False if all the others have had their turn since it first
+        said so.
+        """
+        is_new = channel not in self._lacking
+        self._lacking.add(channel)
+        return is_new and len(self._channels) > 1
 
     def on_failure(self, channel: str) -> None:
         """The connection to the recorder on `channel` was lost or given up."""

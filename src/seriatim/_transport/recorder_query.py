@@ -28,7 +28,7 @@ class Question:
     A recorder must answer within `patience_s`; if the client was told of none, one is looked for during `LOOK_FOR_S`.
     With `lines` it takes one of them, and gives it back when all is answered.
 
-    Of several recorders it asks the next when one is gone, or lags because its member is down or cut off.
+    Of several recorders it asks the next when one is gone, lacks the data, or lags because its member is down.
     """
 
     def __init__(
@@ -120,6 +120,10 @@ class Question:
             return
         self._give_up_at = time.monotonic() + self._patience_s  # it is there, and perhaps behind
         if isinstance(message, FollowPosition):
+            return
+        is_lacking = isinstance(message, FollowEnded) and message.reason in (FollowEnd.GONE, FollowEnd.FAILED)
+        if is_lacking and self._choice.should_ask_others(self._line.channel):
+            self.lose(f"the one on {self._line.channel} does not have them")
             return
         self._choice.on_response(self._line.channel)
         behind = data[message.encoded_length :]
