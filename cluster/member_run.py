@@ -18,6 +18,7 @@ from seriatim.cluster.reports import MemberReports
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit, check
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
+from seriatim.journal.storage.sync_marker import mark_in_sync
 from seriatim.journal.storage.wal import WalDamaged
 from seriatim.schemas import AssignedKind
 from seriatim.sequencer.node.conductor import open_writer, recover_replica
@@ -83,6 +84,8 @@ class MemberRun(Closeable):
                 log_notices(partial(lib.seriatim_member_notice, self._native))
                 self.status = self._reports.publish(self._native)
                 set_status(self.status)
+                if self._reports.is_in_sync:
+                    mark_in_sync(self._writer.folder)
                 self._watchdog.do_work()
         except BaseException:
             self._set_full(True)  # checkpoints have ended, so a leader must hand over without draining

@@ -39,6 +39,9 @@ class MemberReports:
         peer_labels = [f"{name}{{peer={peer_id}}}" for peer_id in peer_ids for name in PEER_COUNTERS]
         self._own_counters = aeron.add_counters(NODE, list(OWN_COUNTERS), cluster.cluster_id)
         self._peer_counters = aeron.add_counters(NODE_PARTS, peer_labels, cluster.cluster_id)
+        self._leader_commit: int | None = None
+        self.is_in_sync = False
+        """True if, at the last `publish`, the member led or had reached a commit index that its leader reported."""
 
     def publish(self, native: Any) -> dict[str, Any]:
         """Log the member's events, update the counters, and return its status."""
@@ -46,6 +49,7 @@ class MemberReports:
         progress = ffi.new("seriatim_member_progress_t *")
         lib.seriatim_member_progress(native, progress)
         own, peers = progress.own, list(progress.peers[0 : progress.peer_count])
+        self.is_in_sync = self._has_reached_leader(own, peers) or progress.serving
         own_values = (
             *(self._member_id, self._member_count, own.term, own.leader, progress.serving),
             *(own.last_index, own.commit, own.checkpointed, progress.wal_used_percent, own.healthy),
@@ -65,6 +69,17 @@ class MemberReports:
                 {"id": peer.id, "connected": peer.connected, "checkpointed": peer.checkpointed} for peer in peers
             ],
         }
+
+    def _has_reached_leader(self, own: Any, peers: list[Any]) -> bool:
+        """Compares with an earlier report, because under load a follower is always a little behind the latest."""
+        leader = next((peer for peer in peers if peer.connected and peer.id == peer.leader == own.leader), None)
+        if leader is None:
+            self._leader_commit = None
+            return False
+        has_reached = own.commit >= (leader.commit if self._leader_commit is None else self._leader_commit)
+        if has_reached or self._leader_commit is None:
+            self._leader_commit = leader.commit
+        return has_reached
 
 
 def _log_events(native: Any) -> None:

@@ -46,7 +46,9 @@ class Feed:
         self._heartbeat_interval_s = config.heartbeat_interval_s
         self._sent_at = 0.0
         self.is_stalled = False
-        """True while publication is stalled. Heartbeats then stop, so that receivers treat their books as stale."""
+        """True while the feed may be behind the venue. Heartbeats and snapshots then stop, so that receivers treat
+        their books as stale.
+        """
         self._counters = aeron.add_counters(MARKET_COUNTER_TYPE_ID, COUNTERS, cluster_id)
 
     def send(self, packets: Packets) -> None:
@@ -58,9 +60,10 @@ class Feed:
     def do_work(self) -> bool:
         """Send queued packets, a heartbeat if due, snapshots and responses. Return True if there was any work."""
         worked = sum(outbox.poll() for outbox in self._all_outboxes) > 0
-        if not self.is_stalled and time.monotonic() - self._sent_at > self._heartbeat_interval_s:
-            self.send(self._market.heartbeat())
-        worked |= sum(cycle.poll(self._market) for cycle in self._snapshot_cycles) > 0
+        if not self.is_stalled:
+            if time.monotonic() - self._sent_at > self._heartbeat_interval_s:
+                self.send(self._market.heartbeat())
+            worked |= sum(cycle.poll(self._market) for cycle in self._snapshot_cycles) > 0
         return self._requests.poll(self._history, self._market) or worked
 
     def publish(self, seq: int) -> dict[str, int]:

@@ -111,7 +111,7 @@ class Publisher(LogBuilder):
             return False
         if self._link.service is not None:
             # A full disk does not affect receivers while packets can still be published and buffered in memory.
-            self._link.service.is_stalled = self._full and self._writer.wants_commit
+            self._link.service.is_stalled = self._is_stale or (self._full and self._writer.wants_commit)
         return self._link.do_work()
 
     def _commit(self) -> bool:

@@ -11,7 +11,6 @@ from typing import Any
 from seriatim.config import RecorderConfig, check_settings
 from seriatim.errors import ReplicaDiffers
 from seriatim.journal.format.run import Run
-from seriatim.journal.storage.lock import is_locked
 from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
 from seriatim.recorder.endpoints import EndpointOpener
 from seriatim.recorder.hash_check import HashChecker
@@ -64,12 +63,8 @@ class Recorder(LogBuilder):
 
     def _begin_serving(self, cluster_id: bytes) -> None:
         self.watch = HashChecker(self.live)  # `live` has the running node's counters
-        opener = EndpointOpener(self.config, cluster_id, self._recording, self._may_be_stale)
+        opener = EndpointOpener(self.config, cluster_id, self._recording, lambda: self._is_stale)
         self._link = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.who, opener))
-
-    def _may_be_stale(self) -> bool:
-        """True if a cluster may have continued without this journal's member, which is down or cut off."""
-        return self._is_beside_member and (self.live.has_no_leader or not is_locked(self.config.journal))
 
     def _serve(self) -> bool:
         try:

@@ -23,7 +23,8 @@ from seriatim.journal.format.layout import scan
 from seriatim.journal.format.run import Run
 from seriatim.journal.storage.bounds import journal_end, journal_start
 from seriatim.journal.storage.claims import reader_claim
-from seriatim.journal.storage.lock import is_end_known
+from seriatim.journal.storage.lock import is_end_known, is_locked
+from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.journal.system.inotify import DirectoryWatch
 from seriatim.recorder.builder.live_node import LiveNode
 from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
@@ -115,6 +116,8 @@ class LogBuilder(ABC):
         self.log = Log(f"seriatim.{self.who}")
         self.recorded = 0
         """Commands recorded since it was started."""
+        self._is_stale = False
+        """True if a cluster may have continued without this journal's member."""
         self._on_progress = on_progress
         self._stack = ExitStack()
         self._caught_up = False
@@ -166,6 +169,7 @@ class LogBuilder(ABC):
                 self._snapshot_folder, config.snapshot_every, cluster_id, self._snapshot_seq, self.log
             )
             self.snapshots = self._stack.enter_context(schedule)
+            self._check_member()
             self._begin_serving(cluster_id)
         except BaseException:
             self._stack.close()
@@ -460,6 +464,7 @@ class LogBuilder(ABC):
                 f"the {self.what} in {self._settings.log} was damaged: restart the {self.who}, which rebuilds it "
                 f"from seq {damaged.first_seq} on"
             )
+        self._check_member()
         self._advance_claim()
         if self.snapshots.is_due(self._seq) and self._commit():  # so no snapshot is ever ahead of the log
             self.snapshots.take(self._replica)
@@ -471,6 +476,16 @@ class LogBuilder(ABC):
             self._status_logged_at = now
             behind_s = round(lag.behind_ns / 1e9, 3)
             self.log.info(self.who, seq=lag.seq, behind_seq=lag.behind_seq, behind_s=behind_s, **fields)
+
+    def _check_member(self) -> None:
+        journal, was_stale = self._settings.journal, self._is_stale
+        self._is_stale = self._is_beside_member and (
+            self.live.has_no_leader or not is_in_sync(journal) or not is_locked(journal)
+        )
+        if self._is_stale != was_stale:
+            self.log.info(
+                "the member is down, behind or without a leader" if self._is_stale else "the member is in sync"
+            )
 
     def _advance_claim(self) -> None:
         if self._claim is not None and self._needed_from() > self._claim.index:

@@ -1,5 +1,6 @@
 """Follows a venue's commands or events from any position into the live stream, locally or remotely."""
 
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Literal
 
@@ -9,7 +10,14 @@ from seriatim.auth.keys import one_key
 from seriatim.config import default_aeron_dir, driver_folder
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import EventLog
-from seriatim.recorder.follow.arguments import SEQ_MAX, check_connection, check_integer, check_position, check_sources
+from seriatim.recorder.follow.arguments import (
+    SEQ_MAX,
+    check_channels,
+    check_connection,
+    check_integer,
+    check_position,
+    check_sources,
+)
 from seriatim.recorder.follow.commands import COMMAND_ROW, Commands, SequencedCommand
 from seriatim.recorder.follow.follower import Follower
 from seriatim.recorder.follow.remote import RemoteSource
@@ -24,7 +32,7 @@ def follow(
     *,
     journal: Path | str | None = None,
     log: Path | str | None = None,
-    channel: str | None = None,
+    channel: str | Sequence[str] | None = None,
     from_index: int = 0,
     epoch: int | None = None,
     behind_max: int | None = None,
@@ -41,7 +49,7 @@ def follow(
 
     On the node's host pass its `journal`, a recorder's event `log`, or both. Commands are read from the journal. Events
     are read from the event log if given, and otherwise computed by a private engine. On other hosts pass the `channel`
-    of a recorder's replay service.
+    of a recorder's replay service, or a list with those of a cluster's recorders, which are tried in turn.
 
     `key_file` (or `key`, as bytes) holds the operator's key, or the key of a `user` with the role `observe`. The replay
     service requires it, and a journal's overrides are authenticated with the operator's key.
@@ -61,12 +69,12 @@ def follow(
     check_sources(journal, log, channel)
     key = one_key(key, key_file)
     check_connection({
-        "channel": channel, "response_channel": response_channel, "aeron_dir": aeron_dir,
+        "response_channel": response_channel, "aeron_dir": aeron_dir,
         "user": user, "timeout_s": timeout_s, "reconnect_s": reconnect_s,
     })  # fmt: skip
     source: Source
     if channel is not None:
-        address = driver_folder(aeron_dir or default_aeron_dir()), channel, response_channel
+        address = driver_folder(aeron_dir or default_aeron_dir()), check_channels(channel), response_channel
         source = RemoteSource(address, content, position, key, user, timeout_s=timeout_s, reconnect_s=reconnect_s)
     elif content == "order":
         if journal is None:

@@ -42,11 +42,18 @@ def check_sources(journal: Any, log: Any, channel: Any) -> None:
         raise ConfigError("channel is for following remotely, journal and log locally: specify one or the other")
 
 
+def check_channels(channel: Any) -> list[str]:
+    """One channel or several, as a list. Raises ConfigError."""
+    channels = list(channel) if isinstance(channel, list | tuple) and channel else [channel]
+    for each in channels:
+        check_channel("channel", each)
+    return channels
+
+
 def check_connection(settings: dict[str, Any]) -> None:
     """Raise ConfigError for an invalid channel, directory, user or timeout."""
-    for name in ("channel", "response_channel"):
-        if settings[name] is not None:
-            check_channel(name, settings[name])
+    if settings["response_channel"] is not None:
+        check_channel("response_channel", settings["response_channel"])
     if settings["aeron_dir"] is not None:
         driver_folder(settings["aeron_dir"])
     check_user_name(settings["user"])

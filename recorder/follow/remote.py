@@ -2,7 +2,9 @@
 
 import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import cycle
 from typing import Any
 
 from seriatim._common.limits import NODE_SILENCE_S
@@ -50,12 +52,12 @@ REFUSALS = {
 class RemoteSource:
     """A follower's source that streams from a recorder. It tracks the position up to which everything was received, and
     resumes there on each connection, without gaps or duplicates. `next_seq` is the position up to which batches were
-    returned.
+    returned. Each attempt to connect goes to the next of the channels in `address`.
     """
 
     def __init__(
         self,
-        address: tuple[str, str, str | None],
+        address: tuple[str, Sequence[str], str | None],
         content: str,
         position: tuple[int, int, int | None],
         key: bytes,
@@ -64,12 +66,13 @@ class RemoteSource:
         timeout_s: float,
         reconnect_s: float,
     ) -> None:
-        self._address = address
+        self._aeron_dir, channels, self._response_channel = address
+        self._channels, self._channel = cycle(channels), channels[0]
         self._content = CONTENTS[content]
         self._seq, self._index, self._epoch = position  # the next position to receive
         self.next_seq = self._seq
         self._key, self._user = key, user
-        self._timeout_s, self._reconnect_s = timeout_s, reconnect_s
+        self._timeout_s, self._reconnect_s = timeout_s / len(channels), reconnect_s
         self._end_seq = 0  # as last reported by the service
         self._returned_seq = 0  # last seq returned to the caller
         self._cluster = NO_CLUSTER
@@ -79,6 +82,10 @@ class RemoteSource:
         self._lost_reason: str | None = None
         self._connect_steps: Iterator[str] | None = None
         self._connect_deadline = self._retry_at = self._reconnect_deadline = 0.0
+        for _ in channels[1:]:
+            with suppress(NoAnswer, Disconnected):
+                self._connect()
+                return
         self._connect()
 
     @property
@@ -120,7 +127,7 @@ class RemoteSource:
             self._on_blocks()  # first, because this message may end the stream
             self._dispatch(decode(data), data)
         except (JournalError, CodecError) as error:
-            self._lost_reason = f"the data received on {self._address[1]} is damaged: {error}"
+            self._lost_reason = f"the data received on {self._channel} is damaged: {error}"
 
     def _poll(self) -> int:
         """Process received messages, and return the number of fragments."""
@@ -128,7 +135,7 @@ class RemoteSource:
         try:
             self._on_blocks()
         except JournalError as error:
-            self._lost_reason = f"the data received on {self._address[1]} is damaged: {error}"
+            self._lost_reason = f"the data received on {self._channel} is damaged: {error}"
         return count
 
     def _dispatch(self, message: Any, data: memoryview) -> None:
@@ -196,17 +203,18 @@ class RemoteSource:
     def _connecting(self) -> Iterator[str]:
         """Connect step by step. Whenever it must wait, yields the message to report if that wait times out."""
         self._is_streaming, self._lost_reason = False, None
-        self._connection = RecorderLine(*self._address, self._on_message)
+        self._channel = next(self._channels)
+        self._connection = RecorderLine(self._aeron_dir, self._channel, self._response_channel, self._on_message)
         for timeout_message in self._connection.connecting(self._key, self._request):
             if self._lost_reason is not None:
                 raise Disconnected(self._lost_reason)
             yield timeout_message
         try:
             while not self._is_streaming and not self._batches:
-                yield "the recorder did not start the stream"
+                yield f"the recorder on {self._channel} did not start the stream; in a cluster, check its member"
                 self._poll_connecting()
         except AeronError as error:
-            raise Disconnected(f"cannot reach a recorder on {self._address[1]}: {error}") from error
+            raise Disconnected(f"cannot reach a recorder on {self._channel}: {error}") from error
         self._received_at = time.monotonic()
 
     def _poll_connecting(self) -> None:
@@ -229,7 +237,7 @@ class RemoteSource:
 
     def _check_deadline(self, timeout_message: str, deadline: float) -> None:
         if time.monotonic() > deadline:
-            raise NoAnswer(f"{timeout_message} (waited {self._timeout_s} s)")
+            raise NoAnswer(f"{timeout_message} (waited {round(self._timeout_s, 3)} s)")
 
     def _reconnect(self) -> None:
         """Take one step of reconnecting. Raises Disconnected after `reconnect_s`, and any permanent error at once."""

@@ -113,7 +113,8 @@ class ReplayService(Closeable):
                 self._end_seq = journal_end(self._config.journal)
         self._cycles += 1
         self._end_disabled_users()
-        sent = [follower.do_work(self._end_seq, last_index) for follower in self._followers.values()]
+        is_stale = self._may_be_stale()
+        sent = [follower.do_work(self._end_seq, last_index, is_stale=is_stale) for follower in self._followers.values()]
         self._remove_ended()
         return bool(requests) or any(sent)
 

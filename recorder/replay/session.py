@@ -94,15 +94,17 @@ class ReplaySession:
         self.send(FollowEnded(correlation_id=self.correlation_id, seq=seq, reason=reason).encode())
         self._ending = True
 
-    def do_work(self, end_seq: int, last_index: int | None = None) -> bool:
+    def do_work(self, end_seq: int, last_index: int | None = None, *, is_stale: bool = False) -> bool:
         """Send what the quota allows, up to block `last_index`. Return True if any work was done. `end_seq` is the end
-        of the journal.
+        of the journal. While that `is_stale`, a peer that waits for more gets no heartbeat, and so gives this recorder
+        up.
         """
         self._last_index = last_index
         now = time.monotonic()
         self._quota.refill(now)
         try:
-            self._send_position(now, end_seq)
+            if not is_stale or (not isinstance(self._source, Response) and self.next_seq <= end_seq):
+                self._send_position(now, end_seq)
             sent = sum(self._offer_queued())
         except AeronError:
             self.ended = True

@@ -14,6 +14,7 @@ from threading import Event
 import pytest
 
 from seriatim._common.limits import NODE_SILENCE_S
+from seriatim._transport.recorder_choice import RecorderChoice
 from seriatim.client import Client, Link, administer
 from seriatim.client._instruments import instruments
 from seriatim.cluster.clients import client_config
@@ -21,17 +22,21 @@ from seriatim.cluster.config import load_cluster
 from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, NoAnswer
+from seriatim.gateways.fix.client import FixClient
+from seriatim.marketdata import Receiver
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.follow import follow
 from seriatim.schemas import Side
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.process import READY_TIMEOUT_S
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import free_udp_port, instrument, order, wait_for
+from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
+from tests.bus.bus_help import free_udp_port, has_logged, instrument, order, suspended, wait_for
 from tests.cluster.cluster_help import BOUND_S, followers, new_cluster, wait_executed
 from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, LinkTrader, Trader
-from tests.gateways.http_venue import write_http_config
+from tests.gateways.deployment import order as fix_order
+from tests.gateways.http_venue import HttpClient, write_http_config
 
 FAILOVER_BOUND_S = 20.0
 """Far above a failover on an idle machine, for the sake of a loaded one."""
@@ -44,8 +49,8 @@ class ClusterVenue:
     cluster: SupervisedCluster
     config: ClientConfig
     recorders: list[RecorderProcess]
-    fix_port: int
-    http_port: int
+    fix: GatewayProcess
+    http: GatewayProcess
 
     def accepted(self, member: SupervisedMember) -> Counter[int]:
         """The quantities of the accepted orders in the event log beside a member."""
@@ -77,7 +82,7 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterVenue]:
             stack.callback(process.close)
             process.spawn()
         assert all(process.wait_ready(READY_TIMEOUT_S) for process in (*recorders, fix, http))
-        yield ClusterVenue(cluster, config, recorders, fix.port, http.port)
+        yield ClusterVenue(cluster, config, recorders, fix, http)
 
 
 @pytest.fixture
@@ -97,8 +102,8 @@ def test_every_order_is_accepted_once_although_the_leader_fails(venue: ClusterVe
         "client": ClientTrader(venue.config),
         "link": LinkTrader(venue.config),
         "polled link": LinkTrader(venue.config, polls_first=True),
-        "fix": FixTrader(venue.fix_port, fault.upper()),
-        "http": HttpTrader(venue.http_port),
+        "fix": FixTrader(venue.fix.port, fault.upper()),
+        "http": HttpTrader(venue.http.port),
     }
     stopped, aborted = Event(), Event()
     with ThreadPoolExecutor(len(traders)) as pool:
@@ -141,6 +146,7 @@ def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(v
     with Link(venue.config) as link, Client(venue.config) as client:
         for session in (link.session(), client):
             assert session.call(order(1, quantity=10**6))["kind"].tolist() == [EventKind.ACCEPTED]
+    assert RecorderChoice(venue.config).channel == venue.config.recorders[venue.cluster.leader().id - 1]
 
 
 def test_a_member_whose_channel_aeron_refuses_is_skipped(venue: ClusterVenue):
@@ -205,6 +211,67 @@ def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVe
         # Another list, for which this process has no preferred recorder yet.
         config = replace(config, recorders=(channel, f"{leaders_recorder}|alias=tables"))
         assert number in instruments(config)["id"]
+
+
+def test_consumers_beside_a_paused_member_do_not_take_its_journal_for_current(venue: ClusterVenue):
+    """Its recorder and publisher use the clients' media driver, so they stay reachable and see none of its counters."""
+    member, config, folder = followers(venue.cluster)[0], venue.config, venue.cluster.file.parent
+    channel, key = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}", ("--key-file", str(venue.cluster.key_file))
+    channels, options = [channel, config.recorders[venue.cluster.leader().id - 1]], (*key, "--serve", channel)
+    with (
+        RecorderProcess(member.journal, folder / "extra-paused", aeron_dir=config.aeron_dir, options=options),
+        PublisherProcess(member.journal, folder / "public", config.aeron_dir, *key),
+        Receiver(aeron_dir=config.aeron_dir) as receiver,
+        follow(1, "events", channel=channels, aeron_dir=config.aeron_dir, key=config.key, timeout_s=20) as follower,
+    ):
+        receiver.wait_until_current(BOUND_S)
+        member.pause()
+        with Client(config) as seller, Client(config) as buyer:
+            administer(seller, instrument(4))
+            seller.call(order(1, Side.SELL, instrument=4))
+            session, last_event = seller.session, seller.last_event
+            seller.close()
+            seq = buyer.call(order(1, Side.BUY, instrument=4))["seq"][0]
+        with Client(
+            replace(config, recorders=(channel,), reconnect_s=1), session=session, last_event=last_event
+        ) as late:
+            assert next(late.events())["kind"].tolist() == [EventKind.EVENTS_MISSED]
+        received: list[tuple[int, int]] = []
+
+        def have_noticed() -> bool:
+            receiver.poll()
+            if (events := follower.poll()) is not None:
+                received.extend(events.rows[["seq", "index"]].tolist())
+            return follower.next_seq > seq and not receiver.is_current
+
+        wait_for(have_noticed, BOUND_S)
+        assert received == sorted(set(received))
+        with Receiver(aeron_dir=config.aeron_dir) as newcomer, pytest.raises(NoAnswer):
+            newcomer.wait_until_current(1.5)
+        member.resume()
+        receiver.wait_until_current(BOUND_S)
+
+
+def test_both_gateways_trade_after_a_failover_although_no_recorder_responds(venue: ClusterVenue):
+    http = HttpClient(venue.http.port)
+    for who, side, price in (("alice", "sell", "160"), ("bob", "buy", "1")):
+        wait_for(lambda who=who, side=side, price=price: http.order(side, 10**6, price, who=who).status == 201, BOUND_S)
+    with FixClient("127.0.0.1", venue.fix.port, sender="ALONE", target="SERIATIM", timeout_s=BOUND_S) as fix:
+        with ExitStack() as stack:
+            for process in (venue.fix, venue.http):
+                process.log.clear()
+            for recorder in venue.recorders:
+                stack.enter_context(suspended(recorder))
+            with suspended(venue.http):  # so that alice misses her fill
+                venue.cluster.leader().stop()
+                with Client(venue.config) as buyer:
+                    buyer.call(order(1, price=16_000, quantity=10**6))
+            fix.send("D", fix_order("alone", 1, 10**6, "1"))
+            assert fix.receive(BOUND_S)[150] == "0"
+            wait_for(lambda: has_logged(venue.http, "the venue is back"), BOUND_S)
+            assert http.order("buy", 10**6, "1", who="bob").status == 201
+        assert not has_logged(venue.fix, "the instruments cannot be asked for")
+        assert not has_logged(venue.http, "a session is gone")
 
 
 def test_all_recorders_have_the_same_events_and_agree_with_their_members_hash(venue: ClusterVenue):
