@@ -131,11 +131,13 @@ else:
 
 
 def test_a_script_exits_cleanly_while_a_daemon_thread_uses_its_streams(journal: Path, aeron_dir: str):
+    """The allocator overwrites what is freed."""
+    environment = {**os.environ, "GLIBC_TUNABLES": "glibc.malloc.tcache_count=0:glibc.malloc.perturb=165"}
     with (
         small_node(journal, aeron_dir),
         RecorderProcess(journal, journal.with_name("log"), aeron_dir=aeron_dir),
     ):
         for case in ("link", "fix gateway"):
             command = [sys.executable, "-c", EXITS_DURING_A_NATIVE_CALL, aeron_dir, case]
-            result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+            result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
             assert (result.returncode, "Traceback" in result.stderr) == (0, False), (case, result.stderr)

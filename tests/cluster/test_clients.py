@@ -7,13 +7,14 @@ import time
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from dataclasses import dataclass, replace
 from threading import Event
 
 import pytest
 
 from seriatim._common.limits import NODE_SILENCE_S
+from seriatim._transport.connector import Connector
 from seriatim._transport.recorder_choice import RecorderChoice
 from seriatim.client import Client, Link, administer
 from seriatim.client._instruments import instruments
@@ -27,7 +28,7 @@ from seriatim.marketdata import Receiver
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow
-from seriatim.schemas import Side
+from seriatim.schemas import Challenge, Side
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.process import READY_TIMEOUT_S
@@ -147,6 +148,14 @@ def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(v
         for session in (link.session(), client):
             assert session.call(order(1, quantity=10**6))["kind"].tolist() == [EventKind.ACCEPTED]
     assert RecorderChoice(venue.config).channel == venue.config.recorders[venue.cluster.leader().id - 1]
+
+
+def test_a_leader_that_steps_down_challenges_its_clients_again(venue: ClusterVenue):
+    """They take that for the end of their logon, and need not wait for silence."""
+    with closing(Connector(venue.config).connect()) as connection:
+        for member in followers(venue.cluster):
+            member.pause()
+        connection._await_message(Challenge, 0)
 
 
 def test_a_member_whose_channel_aeron_refuses_is_skipped(venue: ClusterVenue):
