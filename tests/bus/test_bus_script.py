@@ -110,7 +110,7 @@ def test_a_session_does_not_touch_streams_that_are_already_freed(journal: Path, 
 EXITS_DURING_A_NATIVE_CALL = """
 import atexit, sys, threading, time
 
-atexit.register(time.sleep, 0.2)  # runs last, and gives the thread time to crash
+atexit.register(lambda: print("alive:", connection.is_alive()))  # before the import, so it runs last
 
 from seriatim import ClientConfig, Link
 from seriatim.gateways.fix import FixConfig, FixGateway
@@ -120,6 +120,7 @@ config = ClientConfig(aeron_dir=sys.argv[1], timeout_s=30)
 if sys.argv[2] == "link":
     link = Link(config)
     link.connect()
+    connection = link._connection
     threading.Thread(target=link.ready, args=(60,), daemon=True).start()
     while not link.turn.holder:
         time.sleep(0.01)
@@ -127,17 +128,16 @@ else:
     gateway = FixGateway(FixConfig(venue=config, listen=("127.0.0.1:0",))).__enter__()
     threading.Thread(target=gateway.run, args=(lambda: False,), daemon=True).start()
     FixClient("127.0.0.1", gateway.ports[0], sender="DESK", target="SERIATIM", timeout_s=30).log_on()
+    connection = gateway._connection
 """
 
 
-def test_a_script_exits_cleanly_while_a_daemon_thread_uses_its_streams(journal: Path, aeron_dir: str):
-    """The allocator overwrites what is freed."""
-    environment = {**os.environ, "GLIBC_TUNABLES": "glibc.malloc.tcache_count=0:glibc.malloc.perturb=165"}
+def test_streams_that_a_daemon_thread_uses_are_not_freed_at_exit(journal: Path, aeron_dir: str):
     with (
         small_node(journal, aeron_dir),
         RecorderProcess(journal, journal.with_name("log"), aeron_dir=aeron_dir),
     ):
         for case in ("link", "fix gateway"):
             command = [sys.executable, "-c", EXITS_DURING_A_NATIVE_CALL, aeron_dir, case]
-            result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
-            assert (result.returncode, "Traceback" in result.stderr) == (0, False), (case, result.stderr)
+            result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+            assert (result.returncode, "alive: True" in result.stdout) == (0, True), (case, result.stderr)
