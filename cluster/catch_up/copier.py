@@ -35,8 +35,9 @@ def catch_up(
     """Append blocks from the other members to this member's journal, whose writer must be closed.
 
     Returns once the segments reach block `through_index` and are close to the end of a source's, or once `stop` is set.
-    It also returns if no member has supplied a block for `TIMEOUT_S`. `on_progress` gets the index of the last block
-    several times a second. After a crash the journal opens, or `repair` completes it.
+    It also returns if no member has supplied a block for `TIMEOUT_S`, or none does while they have no leader.
+    `on_progress` gets the index of the last block several times a second. After a crash the journal opens, or `repair`
+    completes it.
 
     Raises the errors of `JournalWriter`, OSError, and ConfigError if the certificate cannot be used.
     """

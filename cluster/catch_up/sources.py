@@ -31,13 +31,14 @@ class Sources:
         self._peers = [other.id for other in cluster.members if other.id != member_id]
         self._tls = tls_context(member.certificate, member.key, cluster.ca, is_server=False)
         self._stop = stop
+        self._is_vote_needed = False
         self._log = ThrottledLog("seriatim.cluster")
 
     def copy(
         self, next_index: Callable[[], int], copy_from: Callable[[Source], bool], timeout_s: float = math.inf
     ) -> bool:
         """Call `copy_from` with one source after another, until it returns True. Return False after `timeout_s` without
-        progress. Raises Stopped.
+        progress; with a timeout, also as soon as there is none and the others cannot elect a leader. Raises Stopped.
 
         `next_index()` is the index of the next block wanted. Members that still have it come first; among them the
         leader comes last, to spare it.
@@ -55,21 +56,28 @@ class Sources:
                 raise Stopped
             if (next_needed := next_index()) != needed:
                 needed, progress_at = next_needed, time.monotonic()
+            elif self._is_vote_needed and timeout_s < math.inf:
+                break
         return False
 
     def _ranked(self, first_index: int, *, is_overdue: bool) -> list[int]:
+        roles: list[str | None] = []
+
         def rank(member_id: int) -> tuple[bool, bool, int] | None:
             try:
                 with self._connect(member_id) as source:
-                    is_leader = source.status().get("role") == "leader"
-                    return source.inventory().first_index > first_index, is_leader, member_id
+                    roles.append(role := source.status().get("role"))
+                    return source.inventory().first_index > first_index, role == "leader", member_id
             except CopyFailed as error:
                 self._report(member_id, error)
                 return None
 
         with ThreadPoolExecutor(len(self._peers)) as pool:
             ranks = sorted(filter(None, pool.map(rank, self._peers)))
-        needs_snapshot = is_overdue or sum(is_truncated for is_truncated, _, _ in ranks) == len(self._peers)
+        truncated = sum(is_truncated for is_truncated, _, _ in ranks)
+        # Rejoining would restart the wait for a snapshot, which then might never end.
+        self._is_vote_needed = "candidate" in roles and "leader" not in roles and not truncated
+        needs_snapshot = is_overdue or truncated == len(self._peers)
         return [member_id for is_truncated, _, member_id in ranks if needs_snapshot or not is_truncated]
 
     def _connect(self, member_id: int) -> Source:
