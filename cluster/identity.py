@@ -6,6 +6,7 @@ from seriatim.cluster.config import ClusterConfig
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import NotAJournal
 from seriatim.journal.maintenance.inventory import missing_wal
+from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
 from seriatim.journal.storage.meta import Meta
 
 MUST_BE_REPLACED = (
@@ -41,6 +42,11 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
         raise MemberUnfit(f"an earlier run found the journal in {journal} unfit: {unfit_reason}")
     elif loss := missing_wal(journal, wal_bytes):
         raise MemberUnfit(f"{loss.partition(';')[0]}. {MUST_BE_REPLACED}")  # without the advice for a single node
+    elif wal_bytes < MEMBER_WAL_BYTES_MIN:
+        problem = (
+            f"has a write-ahead log of {wal_bytes} bytes, but a member needs {MEMBER_WAL_BYTES_MIN} or it can stall; "
+            "create the cluster again with `seriatim cluster init`"
+        )
     else:
         return
     raise ConfigError(f"the journal in {journal} {problem}")

@@ -7,17 +7,21 @@ from pathlib import Path
 
 import lmdb
 
+from seriatim.errors import ConfigError
 from seriatim.journal.errors import HistoryTruncated, JournalDamaged, JournalError, NotAJournal
 from seriatim.journal.format.layout import check_name, scan, sync_parent
 from seriatim.journal.format.position import START
 from seriatim.journal.storage.lock import WriterLock
 from seriatim.journal.storage.meta import Meta, create_member_meta
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.wal import PAGE_BYTES, WAL_BYTES_MAX, WAL_BYTES_MIN, Appender
+from seriatim.journal.storage.wal import PAGE_BYTES, WAL_BYTES_MAX, Appender
 from seriatim.journal.system.permissions import make_folder
 from seriatim.journal.writer import SEGMENT_BYTES, check_segment_bytes, journal_error
 
 MEMBER_WAL_BYTES = 64 << 20
+MEMBER_WAL_BYTES_MIN = 17 << 20
+"""One record takes at most an eighth of the log. It must hold two uncommitted blocks of 1 MiB, and the empty blocks of
+later elections; otherwise the member can stall for good."""
 
 
 def create_member_journal(
@@ -32,13 +36,16 @@ def create_member_journal(
     wal_bytes: int = MEMBER_WAL_BYTES,
 ) -> None:
     """Create a member's empty journal in a missing or empty directory. `wal_bytes` is the size of its write-ahead log.
-    One record in it may take an eighth of that, which must be enough for any block.
 
-    Raises `NotAJournal` if the directory is not empty, `JournalFull`, `JournalReadOnly`, `JournalFailed`.
+    Raises `ConfigError` for an invalid `wal_bytes`, `NotAJournal` if the directory is not empty, `JournalFull`,
+    `JournalReadOnly`, `JournalFailed`.
     """
     check_segment_bytes(segment_bytes)
-    if not WAL_BYTES_MIN <= wal_bytes <= WAL_BYTES_MAX or wal_bytes % PAGE_BYTES:
-        raise ValueError(f"wal_bytes must be a multiple of {PAGE_BYTES} from {WAL_BYTES_MIN} to {WAL_BYTES_MAX}")
+    if not MEMBER_WAL_BYTES_MIN <= wal_bytes <= WAL_BYTES_MAX or wal_bytes % PAGE_BYTES:
+        raise ConfigError(
+            f"wal_bytes is {wal_bytes}, but must be a multiple of {PAGE_BYTES} from {MEMBER_WAL_BYTES_MIN} to "
+            f"{WAL_BYTES_MAX}"
+        )
     if len(cluster_id) != 16 or member_id not in members or min(members) < 1:
         raise ValueError("cluster_id must have 16 bytes, and member_id must be one of members, which are positive")
     check_name(folder)

@@ -23,7 +23,7 @@ from seriatim.journal.storage.preallocation import write_zeros
 from seriatim.journal.system.permissions import PRIVATE, file_mode
 
 PAGE_BYTES = 4096
-WAL_BYTES_MIN, WAL_BYTES_MAX = 9 * PAGE_BYTES, (4 << 30) - PAGE_BYTES
+WAL_BYTES_MAX = (4 << 30) - PAGE_BYTES
 """The limits of `Ring::create`."""
 INDEX_BYTES = 16 + 16 * (1 << 14)
 """A header and `PUBLISHED_BLOCKS_MAX` slots."""

@@ -30,7 +30,7 @@ from seriatim.errors import ConfigError
 from seriatim.journal import Block, JournalDamaged, JournalReader, Meta, verify
 from seriatim.journal.format.layout import NEWEST_FORMAT, scan, segment_path, snapshot_path
 from seriatim.journal.format.packing import stored_value
-from seriatim.journal.member import read_stored
+from seriatim.journal.member import MEMBER_WAL_BYTES_MIN, read_stored
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.preallocation import discard
 from seriatim.sequencer.node import Node
@@ -51,7 +51,7 @@ class Members:
     """Three journals that hold parts of one log, and their copy services. Member 1 is the one that copies."""
 
     def __init__(self, folder: Path, log: list[bytes], stack: ExitStack) -> None:
-        self.file = init_cluster(folder, segment_bytes=SEGMENT_BYTES, wal_bytes=1 << 20)
+        self.file = init_cluster(folder, segment_bytes=SEGMENT_BYTES, wal_bytes=MEMBER_WAL_BYTES_MIN)
         self.cluster = load_cluster(self.file)
         self.log = log
         self.own = self.journal(1)
@@ -316,7 +316,7 @@ def test_claims_follow_the_peers_and_are_alive_only_while_they_are_connected(mem
 
 def test_only_members_are_served_and_strangers_do_no_harm(members: Members, tmp_path: Path, events: list[str]):
     cluster, service = members.cluster, members.serve(2)
-    other = load_cluster(init_cluster(tmp_path / "other", segment_bytes=SEGMENT_BYTES, wal_bytes=1 << 20))
+    other = load_cluster(init_cluster(tmp_path / "other", segment_bytes=SEGMENT_BYTES, wal_bytes=MEMBER_WAL_BYTES_MIN))
 
     def status(target: ClusterConfig, member: int, tls: ssl.SSLContext) -> Any:
         with Source(target, member, tls, 20, members.stop) as source:
@@ -356,12 +356,13 @@ def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(memb
     wait_for(lambda: cluster_status(members.cluster)["members"][0].get("state") == "new")
 
 
-def test_a_member_rejoins_if_no_segment_holds_the_blocks_that_it_needs(
-    members: Members, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize(("role", "timeout_s"), [("follower", 0.5), ("candidate", 3600.0)])
+def test_a_member_rejoins_if_no_segment_holds_the_blocks_that_it_needs_and_at_once_if_there_is_no_leader(
+    members: Members, monkeypatch: pytest.MonkeyPatch, role: str, timeout_s: float
 ):
-    monkeypatch.setattr(copier, "TIMEOUT_S", 0.5)
+    monkeypatch.setattr(copier, "TIMEOUT_S", timeout_s)
     members.store(2, 20)
-    members.serve(2)
+    members.serve(2, role)
     reported = []
     catch_up(members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=reported.append)
     assert (reported[0], reported[-1]) == (0, 20)

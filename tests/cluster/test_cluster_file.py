@@ -17,8 +17,9 @@ from seriatim.cluster.config import certificate_name, load_cluster
 from seriatim.cluster.init import init_cluster
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalFull, Meta
+from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
 
-SMALL: dict[str, Any] = {"segment_bytes": 2 << 20, "wal_bytes": 1 << 20}
+SMALL: dict[str, Any] = {"segment_bytes": 2 << 20, "wal_bytes": MEMBER_WAL_BYTES_MIN}
 TEXT = f'id = "{"ab" * 16}"\nca = "ca.pem"\n' + "".join(
     f'[member.{n}]\npeer = "10.0.0.{n}:9401"\ningress = ["aeron:udp?endpoint=10.0.0.{n}:9301", "aeron:ipc"]\n'
     f'journal = "journal"\ncertificate = "{n}.pem"\nkey = "{n}.key"\n'
@@ -102,6 +103,7 @@ def test_init_writes_journals_and_private_keys_and_never_overwrites(tmp_path: Pa
         ({"hosts": ["a b"]}, "HOST:PORT"),
         ({"peer_ports": [65_535]}, "HOST:PORT"),
         ({"peer_ports": [9000], "ingress_ports": [9002]}, "used twice"),
+        ({"wal_bytes": 16 << 20}, "wal_bytes is 16777216, but must be"),
     ],
 )
 def test_init_with_a_mistake_creates_nothing(tmp_path: Path, options: dict[str, Any], message: str):

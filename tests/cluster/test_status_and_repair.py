@@ -6,9 +6,10 @@ from pathlib import Path
 from seriatim.cluster.catch_up import CopyService
 from seriatim.cluster.status import cluster_status
 from seriatim.journal import JournalReader, Meta
-from seriatim.journal.format.layout import scan, segment_path, snapshot_path
+from seriatim.journal.format.layout import WAL_NAME, scan, segment_path, snapshot_path
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.preallocation import discard
+from seriatim.journal.storage.wal import PAGE_BYTES
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.state import journal_state
@@ -26,9 +27,8 @@ from tests.cluster.cluster_help import (
     wait_logged,
 )
 
-WAL_BYTES = 512 << 10
 WAL_RECORDS = 200
-"""More records than the write-ahead log holds, at one page each."""
+"""Records of one page each, of which the older half is then erased."""
 
 
 def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(cluster: SupervisedCluster):
@@ -55,7 +55,7 @@ def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(cluster: 
 
 
 def test_repair_of_the_last_segment_reaches_the_write_ahead_log_although_one_source_lags(tmp_path: Path):
-    with new_cluster(tmp_path, wal_bytes=WAL_BYTES) as cluster:
+    with new_cluster(tmp_path) as cluster:
         lagging, damaged = followers(cluster)
         wait_executed(lagging, trade(cluster, 1))
         lagging.stop()
@@ -65,6 +65,9 @@ def test_repair_of_the_last_segment_reaches_the_write_ahead_log_although_one_sou
         damaged.kill()  # its metadata then does not show where its segments ended
         segments = [segment_path(damaged.journal, first) for first in scan(damaged.journal).segments]
         segments[-1].write_bytes(b"damaged")
+        with (damaged.journal / WAL_NAME).open("r+b") as wal:  # as the next lap of the ring would
+            wal.seek(PAGE_BYTES)
+            wal.write(bytes(WAL_RECORDS // 2 * PAGE_BYTES))
         with CopyService(cluster.config, lagging.id):  # a member that was away, and has not caught up yet
             wait_for(lambda: cluster_status(cluster.config)["members"][lagging.id - 1]["responds"], BOUND_S)
             damaged.start()

@@ -9,7 +9,7 @@ from seriatim.journal import Block
 from seriatim.journal.format.block import crc32c
 from seriatim.journal.format.layout import NEWEST_FORMAT, WAL_INDEX_NAME, WAL_NAME
 from seriatim.journal.format.packing import stored_value
-from seriatim.journal.member import create_member_journal
+from seriatim.journal.member import MEMBER_WAL_BYTES_MIN, create_member_journal
 from tests.journal.journal_chain import SEGMENT_BYTES
 
 PAGE_BYTES, HEADER_BYTES, SLOTS = 4096, 64, 1 << 14
@@ -18,9 +18,9 @@ PAGE_BYTES, HEADER_BYTES, SLOTS = 4096, 64, 1 << 14
 class MemberWal:
     """Creates the journal of member 2 of 3, and appends records to its log. It does not wrap around."""
 
-    def __init__(self, folder: Path, wal_bytes: int = 1 << 20) -> None:
+    def __init__(self, folder: Path) -> None:
         identity = {"cluster_id": bytes(range(16)), "member_id": 2, "members": (1, 2, 3)}
-        sizes = {"segment_bytes": SEGMENT_BYTES, "wal_bytes": wal_bytes}
+        sizes = {"segment_bytes": SEGMENT_BYTES, "wal_bytes": MEMBER_WAL_BYTES_MIN}
         create_member_journal(folder, schema_ir=b"ir", schema_version=0, **identity, **sizes)
         self.folder = folder
         self._salt = (folder / WAL_NAME).read_bytes()[24:32]
@@ -37,8 +37,8 @@ class MemberWal:
             self._slots[block.index] = struct.pack("<4I", *slot)
             body += stored
         self._sequence += 1
-        fields = self._salt, self._sequence, blocks[-1].term, 1, commit, blocks[0].index
-        header = struct.pack("<3I8s5Q", crc32c(0, body), len(body), len(blocks), *fields)
+        fields = self._salt, self._sequence, blocks[-1].term, 1, 0b111, commit, blocks[0].index
+        header = struct.pack("<3I8s2Q2I2Q", crc32c(0, body), len(body), len(blocks), *fields)
         record = struct.pack("<I", crc32c(0, header)) + header + body
         self.overwrite(WAL_NAME, offset, record)
         self._end += len(record) + -len(record) % PAGE_BYTES

@@ -125,7 +125,7 @@ def test_readers_cope_with_empty_blocks_and_epochs_within_a_segment(folder: Path
 
 
 def test_a_checkpoint_larger_than_a_segment_is_split(folder: Path):
-    wal, end = MemberWal(folder, wal_bytes=4 << 20), START
+    wal, end = MemberWal(folder), START
     with open_writer(folder, spares=0) as writer:
         for index in range(1, 31):
             block = Block.build(index, index, [os.urandom(100_000)], previous_hash=end.hash)
