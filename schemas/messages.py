@@ -2499,7 +2499,7 @@ class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=78):
         self._build(cluster, term, index, log_term, commit, commit_term, reject_hint, time, body_length, kind, reject)
 
 
-class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=82):
+class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=86):
     """A member's periodic report of its progress and its state hash."""
 
     __slots__ = ()
@@ -2514,9 +2514,11 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=82):
     seq = Field(UINT64, at=56, id=10005)  # of the last frame of the last block that it has executed
     state_hash = Field(UINT64, at=64, id=10071)  # after that frame
     settings_digest = Field(UINT64, at=72, id=10133)  # of the settings that must be equal on all members
-    role = Field(Enumeration(MemberRole, UINT8), at=80, id=10134)
+    # the members that it knows to have taken part: one bit each, in the order of their ids
+    participants = Field(UINT32, at=80, id=10132)
+    role = Field(Enumeration(MemberRole, UINT8), at=84, id=10134)
     # false while it is stopping or its disk is full or stalled
-    healthy = Field(Enumeration(Boolean, UINT8), at=81, id=10135)
+    healthy = Field(Enumeration(Boolean, UINT8), at=85, id=10135)
 
     def __init__(
         self,
@@ -2530,10 +2532,24 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=82):
         seq: int,
         state_hash: int,
         settings_digest: int,
+        participants: int,
         role: MemberRole,
         healthy: Boolean,
     ) -> None:
-        self._build(cluster, term, leader, index, commit, checkpointed, seq, state_hash, settings_digest, role, healthy)
+        self._build(
+            cluster,
+            term,
+            leader,
+            index,
+            commit,
+            checkpointed,
+            seq,
+            state_hash,
+            settings_digest,
+            participants,
+            role,
+            healthy,
+        )
 
 
 TEMPLATES: Mapping[int, type[Message]] = {

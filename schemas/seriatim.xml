@@ -751,6 +751,7 @@
         <field name="seq" id="10005" type="SequenceNumber" description="of the last frame of the last block that it has executed"/>
         <field name="stateHash" id="10071" type="uint64" description="after that frame"/>
         <field name="settingsDigest" id="10133" type="uint64" description="of the settings that must be equal on all members"/>
+        <field name="participants" id="10132" type="uint32" description="the members that it knows to have taken part: one bit each, in the order of their ids"/>
         <field name="role" id="10134" type="MemberRole"/>
         <field name="healthy" id="10135" type="Boolean" description="false while it is stopping or its disk is full or stalled"/>
     </sbe:message>

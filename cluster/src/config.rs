@@ -44,6 +44,11 @@ impl ClusterConfig {
         self.members.len() / 2 + 1
     }
 
+    /// Returns the bit of a member in [`journal::record::HardState::participants`].
+    pub fn bit(&self, id: MemberId) -> u32 {
+        1 << self.members.iter().filter(|member| **member < id).count()
+    }
+
     /// Returns the interval of Raft's ticks.
     pub fn tick_ns(&self) -> i64 {
         self.election_timeout_ns / ELECTION_TICKS as i64

@@ -1,6 +1,7 @@
 //! Raft, connected to the write-ahead log and the peers. It orders blocks, and does not look inside them.
 
 mod log;
+mod participants;
 mod persistence;
 mod ready;
 mod receive;
@@ -24,6 +25,9 @@ const UNCOMMITTED_BLOCKS_MAX: u64 = 2;
 const UNACKNOWLEDGED_BLOCKS_MAX: usize = 256;
 /// Ticks without a write after which the commit index is written on its own.
 const COMMIT_RECORD_TICKS: i64 = 2;
+/// Ticks by which a member with an unhealthy disk delays its campaign, so that any other can win first. It must
+/// campaign in the end: if it has the longest log of the remaining majority, no other can win.
+const UNHEALTHY_DELAY_TICKS: usize = 3 * ELECTION_TICKS;
 
 /// The durable state from which a member starts.
 pub struct StoredLog<'a> {
@@ -64,8 +68,15 @@ pub struct Consensus {
     /// Blocks that were received or proposed, until Raft has accepted or ignored their entries.
     offered: Vec<Box<[u8]>>,
     reports: Vec<PeerReport>,
+    /// See [`HardState::participants`].
+    participants: u32,
+    /// This member's bit in that set.
+    own_bit: u32,
+    started_ns: i64,
     now: Now,
     next_tick_ns: i64,
+    /// Ticks for which this member has put off its campaign.
+    delayed_ticks: usize,
     is_disk_healthy: bool,
     is_stopping: bool,
     /// Totals since the start.
@@ -100,8 +111,12 @@ impl Consensus {
             clock: LogClock::new(now),
             offered: Vec::new(),
             reports: config.peers().map(|id| PeerReport { id, status: None }).collect(),
+            participants: wal.state.participants,
+            own_bit: config.bit(config.id),
+            started_ns: now.steady_ns,
             now,
             next_tick_ns: now.steady_ns + config.tick_ns(),
+            delayed_ticks: 0,
             is_disk_healthy: true,
             is_stopping: false,
             counts: ConsensusCounts::default(),
@@ -224,6 +239,7 @@ impl Consensus {
         let mut work = usize::from(self.persistence.poll(self.raft.mut_store(), storage));
         self.release_durable(peers);
         work += self.receive(peers)?;
+        self.join_if_new();
         let is_stalled = |since_ns| now.steady_ns - since_ns > self.config.stall_timeout_ns;
         self.is_disk_healthy = !storage.is_full() && !self.persistence.waiting_since_ns().is_some_and(is_stalled);
         // The clock slews in every cycle. Doing so once per Raft tick would set it back in steps, and freeze the
@@ -246,11 +262,16 @@ impl Consensus {
         if self.raft.raft.lead_transferee.is_some_and(|successor| self.healthy_peers().all(|id| id != successor)) {
             self.raft.raft.abort_leader_transfer();
         }
-        // An ineligible member's election timer halts one tick before it would campaign. The leader's lease has expired
-        // by then, so it still grants votes.
+        // If a member may not campaign, its election timer halts one tick early. The leader's lease has expired by
+        // then, so it still grants votes.
         let would_campaign = self.raft.raft.election_elapsed + 1 >= self.raft.raft.randomized_election_timeout();
-        if is_leader || self.is_eligible() || !would_campaign {
+        let is_last_resort = self.delayed_ticks >= UNHEALTHY_DELAY_TICKS && !self.is_stopping;
+        let may_campaign = self.has_joined() && (self.is_eligible() || is_last_resort);
+        if is_leader || may_campaign || !would_campaign {
+            self.delayed_ticks = 0;
             self.raft.tick();
+        } else {
+            self.delayed_ticks += 1;
         }
     }
 
@@ -300,7 +321,12 @@ impl Consensus {
     }
 
     fn hard_state(&self) -> HardState {
-        HardState { term: self.term(), vote: self.raft.raft.vote, commit: self.commit() }
+        HardState {
+            term: self.term(),
+            vote: self.raft.raft.vote,
+            commit: self.commit(),
+            participants: self.participants,
+        }
     }
 }
 

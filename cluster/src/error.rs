@@ -15,13 +15,18 @@ pub enum MemberError {
         /// The last block that is not in the leader's memory.
         index: u64,
     },
-    /// This member's log lacks blocks that it has acknowledged: it was wiped or rolled back. It must be replaced,
+    /// This member's log lacks blocks that it has acknowledged: it was rolled back. It must be replaced,
     /// because it may have forgotten its vote too.
     LostBlocks {
         /// A block that it has acknowledged.
         acknowledged: u64,
         /// Its last block.
         last_index: u64,
+    },
+    /// This member's journal has never taken part, but a peer remembers that the member has. It must be replaced too.
+    Wiped {
+        /// That peer's id.
+        witness: MemberId,
     },
     /// The leader's block does not continue this member's log, although their terms match: the journals have different
     /// histories.

@@ -54,6 +54,8 @@ pub struct Status {
     pub state_hash: u64,
     /// See [`crate::config::ClusterConfig::settings_digest`].
     pub settings_digest: u64,
+    /// See [`journal::record::HardState::participants`].
+    pub participants: u32,
     /// False while it is stopping, or its disk is full or stalled.
     pub is_healthy: bool,
 }
@@ -108,7 +110,8 @@ pub fn encode_status(cluster: &ClusterId, status: &Status) -> [u8; STATUS_BYTES]
     message!(member_status_codec::MemberStatusEncoder, bytes, |fields| {
         fields.cluster(cluster).term(status.term).leader(status.leader).index(status.last_index);
         fields.commit(status.commit).checkpointed(status.checkpointed).seq(status.seq).state_hash(status.state_hash);
-        fields.settings_digest(status.settings_digest).role(status.role).healthy(boolean(status.is_healthy))
+        fields.settings_digest(status.settings_digest).participants(status.participants);
+        fields.role(status.role).healthy(boolean(status.is_healthy))
     });
     bytes
 }
@@ -168,6 +171,7 @@ fn decode_status<'a>(root: &[u8]) -> (ClusterId, Received<'a>) {
         seq: fields.seq(),
         state_hash: fields.state_hash(),
         settings_digest: fields.settings_digest(),
+        participants: fields.participants(),
         is_healthy: fields.healthy() == Boolean::True,
     };
     (fields.cluster(), Received::Status(status))

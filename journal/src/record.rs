@@ -17,10 +17,12 @@ const FILE_HEADER_BYTES: usize = 36;
 pub struct HardState {
     /// The newest term seen.
     pub term: u64,
-    /// The member voted for in that term; 0 for none.
+    /// The member voted for in that term; 0 for none. It is stored in 32 bits.
     pub vote: u64,
     /// Index of the last block known to be committed. It may lag.
     pub commit: u64,
+    /// The members known to have taken part in the cluster: one bit each, in the order of their ids.
+    pub participants: u32,
 }
 
 /// The header of a record.
@@ -49,10 +51,12 @@ impl RecordHeader {
 
     /// Encodes the header at the start of `record`.
     pub fn write(&self, salt: u64, record: &mut [u8]) {
-        let HardState { term, vote, commit } = self.state;
+        let HardState { term, vote, commit, participants } = self.state;
+        let vote = u32::try_from(vote).expect("a member's id has 16 bits");
+        let vote_and_participants = u64::from(vote) | u64::from(participants) << u32::BITS;
         let (short, long) = record[size_of::<u32>()..HEADER_BYTES].split_at_mut(3 * size_of::<u32>());
         short.copy_from_slice([self.body_crc, self.body_bytes, self.count].map(u32::to_le_bytes).as_flattened());
-        let fields = [salt, self.sequence, term, vote, commit, self.first_index];
+        let fields = [salt, self.sequence, term, vote_and_participants, commit, self.first_index];
         long.copy_from_slice(fields.map(u64::to_le_bytes).as_flattened());
         let crc = crc32c::crc32c(&record[size_of::<u32>()..HEADER_BYTES]);
         record[..size_of::<u32>()].copy_from_slice(&crc.to_le_bytes());
@@ -67,7 +71,12 @@ impl RecordHeader {
             body_bytes: u32_at(page, 8),
             count: u32_at(page, 12),
             sequence: u64_at(page, 24),
-            state: HardState { term: u64_at(page, 32), vote: u64_at(page, 40), commit: u64_at(page, 48) },
+            state: HardState {
+                term: u64_at(page, 32),
+                vote: u32_at(page, 40).into(),
+                participants: u32_at(page, 44),
+                commit: u64_at(page, 48),
+            },
             first_index: u64_at(page, 56),
         };
         (is_valid && header.first_index > 0).then_some(header)

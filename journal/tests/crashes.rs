@@ -34,7 +34,12 @@ impl Wal {
     fn encode(&mut self, replaced: u64, lengths: &[usize]) -> Option<(Record, Model)> {
         let (mut record, mut next) = (Record::default(), self.model.clone());
         let kept = (next.log.len() as u64).saturating_sub(replaced).max(self.checkpointed);
-        next.state = HardState { term: next.state.term + 1, vote: replaced, commit: self.checkpointed };
+        next.state = HardState {
+            term: next.state.term + 1,
+            vote: replaced,
+            commit: self.checkpointed,
+            participants: !(replaced as u32),
+        };
         next.log.truncate(kept as usize);
         next.log.extend(lengths.iter().map(|length| vec![next.state.term as u8 | 1; *length]));
         let after = |index: u64| next.log[index as usize..].iter().map(Vec::as_slice);

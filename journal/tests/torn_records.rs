@@ -19,7 +19,8 @@ fn write(file: &mut [u8], state: HardState, blocks: &[&[u8]], written: Range<usi
 
 #[test]
 fn a_torn_record_that_began_a_lap_cannot_replace_a_later_vote() {
-    let (before, voted) = (HardState { term: 1, vote: 0, commit: 0 }, HardState { term: 1, vote: 2, commit: 0 });
+    let before = HardState { term: 1, ..HardState::default() };
+    let voted = HardState { vote: 2, ..before };
     let (_, mut file) = Ring::create(FILE_BYTES, 7, before, 0);
     file.resize(FILE_BYTES, 0);
     while write(&mut file, before, &[], 0..PAGE_BYTES) < FILE_BYTES - 2 * PAGE_BYTES {}

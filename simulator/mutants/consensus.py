@@ -4,6 +4,7 @@ from seriatim.simulator.mutants import Edit, Mutant
 
 CONSENSUS, READY, RECEIVE = (f"cluster/src/consensus{name}.rs" for name in ("", "/ready", "/receive"))
 PERSISTENCE, LEADER = "cluster/src/consensus/persistence.rs", "cluster/src/member/leader.rs"
+PARTICIPANTS = "cluster/src/consensus/participants.rs"
 HELD = "sequencer/src/node/held_refusals.rs"
 
 
@@ -79,6 +80,13 @@ CONSENSUS_MUTANTS = (
         "self.consensus.commit()",
         "self.consensus.end().index",
     ),
+    _swap(
+        "let a deposed leader release its successor's commits",
+        LEADER,
+        "step_down(leader.released,",
+        "leader.released",
+        "self.consensus.end_at(self.consensus.commit()).unwrap().position()",
+    ),
     _replace(
         "keep replaced blocks on the disk",
         PERSISTENCE,
@@ -125,10 +133,19 @@ CONSENSUS_MUTANTS = (
         "differences.count() >= majority && !PLANTED",
     ),
     _replace(
-        "pass a heartbeat to a wiped follower's Raft",
+        "pass a heartbeat to a rolled-back follower's Raft",
         RECEIVE,
         "message.commit > last_index",
         "message.commit > last_index && !PLANTED",
+    ),
+    _swap("let a wiped member join without asking its peers", PARTICIPANTS, ".count() >= needed {", "needed", "0"),
+    _swap("let a wiped member respond while it asks", RECEIVE, "if self.has_joined() {", "self.has_joined()", "true"),
+    _swap(
+        "forget the other participants in a restart",
+        CONSENSUS,
+        "participants: wal.state.participants,",
+        "wal.state.participants",
+        "wal.state.participants & config.bit(config.id)",
     ),
     _replace(
         "accept another cluster's messages",

@@ -56,16 +56,18 @@ pub enum Fault {
     TornWrite,
     /// A member's disk, or every disk, completes nothing for a while.
     StalledDisk,
-    /// A follower restarts from an empty disk or an old copy; it must stop.
+    /// A follower restarts from an old copy of its disk; it must stop.
     Rollback,
     /// A member's wall clock is stepped.
     ClockSkew,
     /// A member's state starts to differ from the others'; it must stop.
     Diverge,
+    /// A member restarts from a new member's disk; it must stop without having taken part.
+    Wipe,
 }
 
 /// All kinds, in the order of their numbers.
-pub const FAULTS: [Fault; 29] = [
+pub const FAULTS: [Fault; 30] = [
     Fault::Crash,
     Fault::Restart,
     Fault::Cut,
@@ -95,6 +97,7 @@ pub const FAULTS: [Fault; 29] = [
     Fault::Rollback,
     Fault::ClockSkew,
     Fault::Diverge,
+    Fault::Wipe,
 ];
 
 impl Fault {
@@ -130,6 +133,7 @@ impl Fault {
             Self::Rollback => "rollback",
             Self::ClockSkew => "clock-skew",
             Self::Diverge => "diverge",
+            Self::Wipe => "wipe",
         }
     }
 }

@@ -181,10 +181,12 @@ pub enum Count {
     ClockSkews,
     /// Diverged members that stopped.
     DivergencesFound,
+    /// Wiped members that stopped.
+    WipesFound,
 }
 
 /// Names, in the order of [`Count`].
-pub const COUNT_NAMES: [&str; 88] = [
+pub const COUNT_NAMES: [&str; 89] = [
     "commands",
     "executed",
     "fills",
@@ -273,9 +275,10 @@ pub const COUNT_NAMES: [&str; 88] = [
     "rollbacks_found",
     "clock_skews",
     "divergences_found",
+    "wipes_found",
 ];
 
-const _: () = assert!(Count::DivergencesFound as usize + 1 == COUNT_NAMES.len());
+const _: () = assert!(Count::WipesFound as usize + 1 == COUNT_NAMES.len());
 
 /// Returns the names of the counters that a world with this number of nodes reports.
 pub fn count_names(nodes: usize) -> &'static [&'static str] {

@@ -1,5 +1,6 @@
 """Members as real processes: replication, failover, handing over, and journals that must not join."""
 
+import os
 import shutil
 from pathlib import Path
 
@@ -9,6 +10,7 @@ from seriatim._transport.drivers import start_driver
 from seriatim.cluster.member_run import MemberRun
 from seriatim.config import NodeConfig
 from seriatim.errors import NodeFailed
+from seriatim.journal import Meta
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from tests.bus.bus_help import order, wait_for
 from tests.cluster.cluster_help import (
@@ -124,6 +126,23 @@ def replace_journal(member: SupervisedMember, source: Path) -> None:
     shutil.copytree(source, member.journal)
 
 
+def test_a_wiped_member_is_refused_by_a_restarted_peer_and_harms_nothing(tmp_path: Path):
+    cluster = new_cluster(tmp_path)
+    first, wiped, third = cluster.members
+    shutil.copytree(wiped.journal, tmp_path / "new")
+    with cluster:
+        wait_executed(wiped, seq := trade(cluster, 1))
+        check_journals_agree(cluster, seq)
+        replace_journal(wiped, tmp_path / "new")
+        first.start()
+        wiped.spawn()
+        assert wiped.process is not None
+        assert wiped.process.wait(BOUND_S) == 1
+        assert "member 1 remembers that this member has taken part" in wiped.exit_reason()
+        third.start()
+        assert trade(cluster, 10_000) > seq
+
+
 def test_a_member_starts_only_on_its_own_intact_journal(tmp_path: Path):
     cluster, other = new_cluster(tmp_path / "ours"), new_cluster(tmp_path / "theirs")
     first, second, third = cluster.members
@@ -138,6 +157,11 @@ def test_a_member_starts_only_on_its_own_intact_journal(tmp_path: Path):
             replace_journal(first, source)
             with pytest.raises(NodeFailed, match=problem):
                 first.start()
+        with Meta(second.journal) as meta:
+            meta.set_wal_bytes(16 << 20)
+        os.truncate(second.journal / "wal", 16 << 20)
+        with pytest.raises(NodeFailed, match="has a write-ahead log of 16777216 bytes, but a member needs"):
+            second.start()
         shutil.rmtree(second.journal)
         with pytest.raises(NodeFailed, match="has no journal"):
             second.start()

@@ -294,6 +294,7 @@ SAMPLES: list[Message] = [
         seq=1_000_001,
         state_hash=77,
         settings_digest=78,
+        participants=5,
         role=bus.MemberRole.LEADER,
         healthy=bus.Boolean.TRUE,
     ),

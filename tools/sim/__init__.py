@@ -52,9 +52,10 @@ A cluster has these instead of clock-back and old-streams:
   power-cut     all members crash at once
   torn-write    a crash keeps only some sectors of a write
   stalled-disk  one disk, or every disk, completes nothing for a while
-  rollback      a follower restarts from an empty disk or an old copy
+  rollback      a follower restarts from an old copy of its disk
   clock-skew    a member's wall clock is wrong by up to 50 s
   diverge       a member's state differs from the others'
+  wipe          a member restarts from a new member's disk
 """
 
 

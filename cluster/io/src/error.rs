@@ -19,6 +19,10 @@ pub fn member_error(error: MemberError, replica: Option<&Replica>) -> Error {
                 format!("this member acknowledged block {acknowledged}, but its journal ends at {last_index}");
             Error::new(Code::MemberUnfit, format!("{problem}: it was wiped or restored from a copy. {KEEP_STOPPED}"))
         }
+        MemberError::Wiped { witness } => {
+            let problem = format!("member {witness} remembers that this member has taken part, but its journal is new");
+            Error::new(Code::MemberUnfit, format!("{problem}: it was wiped or restored from a copy. {KEEP_STOPPED}"))
+        }
         MemberError::ForeignHistory { index } => {
             let problem =
                 format!("the leader's block {index} does not continue this journal, which has another history");

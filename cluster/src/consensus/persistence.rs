@@ -20,7 +20,7 @@ pub struct Batch {
 
 /// The record being written.
 struct Write {
-    term: u64,
+    state: HardState,
     /// Number of the last batch that it makes durable; `None` if it only advances the commit index.
     batch: Option<u64>,
     /// True if it moves durable blocks; see [`Ring::rewrite`].
@@ -44,7 +44,8 @@ pub struct Persistence {
     needs_successor: bool,
     batches: VecDeque<Batch>,
     durable_batch: u64,
-    pub durable_term: u64,
+    /// The hard state of the newest durable record.
+    pub durable_state: HardState,
     /// Index of the last block that readers can see.
     published: u64,
     pub checkpointed: u64,
@@ -63,7 +64,7 @@ impl Persistence {
             needs_successor: true,
             batches: VecDeque::new(),
             durable_batch: 0,
-            durable_term: state.term,
+            durable_state: state,
             published: checkpointed,
             checkpointed,
         }
@@ -106,7 +107,7 @@ impl Persistence {
         for location in record.locations.iter().filter(|location| location.index <= self.written_index) {
             log.get_mut(location.index).expect("a block stays until it is checkpointed").location = Some(*location);
         }
-        self.durable_term = write.term;
+        self.durable_state = write.state;
         self.durable_batch = self.durable_batch.max(write.batch.unwrap_or(0));
         (self.record, self.writing) = (record, None);
         true
@@ -132,10 +133,10 @@ impl Persistence {
         }
     }
 
-    /// Returns true if blocks, the term or the vote are in no record yet.
+    /// Returns true if blocks, or a part of `state` other than the commit index, are in no record yet.
     fn has_changes(&self, state: HardState, log: &BlockLog) -> bool {
-        let has_new_term_or_vote = (state.term, state.vote) != (self.written_state.term, self.written_state.vote);
-        has_new_term_or_vote || self.written_index < log.end().index
+        HardState { commit: self.written_state.commit, ..state } != self.written_state
+            || self.written_index < log.end().index
     }
 
     fn start_write(
@@ -161,7 +162,7 @@ impl Persistence {
         let covered = self.batches.iter().take_while(|batch| batch.last_index <= self.written_index);
         let batch = has_changes.then(|| covered.last().map_or(self.durable_batch, |batch| batch.number));
         (self.written_state, self.written_ns, self.needs_successor) = (state, now_ns, has_changes || moves_blocks);
-        self.writing = Some(Write { term: state.term, batch, moves_blocks });
+        self.writing = Some(Write { state, batch, moves_blocks });
         storage.write(record);
     }
 

@@ -44,7 +44,7 @@ impl Consensus {
         // Raft holds all of a follower's messages until its disk has synced, so a stall of the followers' disks would
         // depose the leader. A heartbeat response claims nothing but the term, so it is sent at once if that is
         // durable.
-        let durable_term = self.persistence.durable_term;
+        let durable_term = self.persistence.durable_state.term;
         let is_safe = |message: &mut Message| {
             message.msg_type == MessageType::MsgHeartbeatResponse && message.term <= durable_term
         };

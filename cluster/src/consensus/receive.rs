@@ -27,11 +27,17 @@ impl Consensus {
         match (report, wire::decode(&self.config.cluster, bytes)) {
             (None, _) => self.reject(sender, Rejection::UnknownSender),
             (_, Err(rejection)) => self.reject(sender, rejection),
-            (Some(report), Ok(Received::Status(status))) => report.status = Some((status, self.now.steady_ns)),
+            (Some(report), Ok(Received::Status(status))) => {
+                report.status = Some((status, self.now.steady_ns));
+                return self.merge_participants(sender, status.participants);
+            }
             (_, Ok(Received::Raft { message, block, time_ns })) => {
                 let message = Message { from: sender, to: self.config.id, ..message };
                 time_ns.inspect(|time_ns| self.on_time(&message, *time_ns));
-                return self.step(message, block);
+                self.participants |= self.config.bit(sender);
+                if self.has_joined() {
+                    return self.step(message, block);
+                }
             }
         }
         Ok(())

@@ -21,6 +21,7 @@ impl<A: ResponseStreams> Member<A> {
             seq,
             state_hash,
             settings_digest: consensus.config().settings_digest,
+            participants: consensus.reported_participants(),
             is_healthy: consensus.is_eligible(),
         }
     }

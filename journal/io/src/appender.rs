@@ -68,7 +68,7 @@ impl Appender {
         state.ring.checkpointed(checkpointed);
         let has_slot = |end: &LogEnd| end.index <= checkpointed + PUBLISHED_BLOCKS_MAX;
         let Some(end) = state.end.after(stored).filter(has_slot) else { return Ok(false) };
-        let hard_state = HardState { term: end.term, vote: 0, commit: end.index };
+        let hard_state = HardState { term: end.term, commit: end.index, ..HardState::default() };
         if !state.ring.append(hard_state, end.index, [stored].into_iter(), &mut state.record) {
             return Ok(false);
         }

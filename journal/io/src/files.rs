@@ -32,7 +32,7 @@ impl WalFiles {
     /// Turns `wal.new`, which is filled with zeros, durably into an empty log that continues after `end`.
     pub(crate) fn create(folder: &Path, salt: u64, end: &LogEnd) -> io::Result<(Self, Ring)> {
         let file = File::options().write(true).open(folder.join(UNFINISHED_NAME))?;
-        let state = HardState { term: end.term, vote: 0, commit: end.index };
+        let state = HardState { term: end.term, commit: end.index, ..HardState::default() };
         let (ring, start) = Ring::create(file.metadata()?.len() as usize, salt, state, end.index);
         file.write_all_at(&start, 0)?;
         file.sync_all()?;

@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 82;
+pub const SBE_BLOCK_LENGTH: u16 = 86;
 pub const SBE_TEMPLATE_ID: u16 = 121;
 
 pub mod encoder {
@@ -258,10 +258,26 @@ pub mod encoder {
             self
         }
 
+        /// primitive field 'participants'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 80
+        /// - encodedLength: 4
+        /// - version: 0
+        #[inline]
+        pub fn participants(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 80;
+            self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
+
         /// REQUIRED enum
         #[inline]
         pub fn role(&mut self, value: member_role::MemberRole) -> &mut Self {
-            let offset = self.offset + 80;
+            let offset = self.offset + 84;
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
@@ -269,7 +285,7 @@ pub mod encoder {
         /// REQUIRED enum
         #[inline]
         pub fn healthy(&mut self, value: boolean::Boolean) -> &mut Self {
-            let offset = self.offset + 81;
+            let offset = self.offset + 85;
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
@@ -406,16 +422,22 @@ pub mod decoder {
             self.get_buf().get_u64_at(self.offset + 72)
         }
 
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn participants(&self) -> u32 {
+            self.get_buf().get_u32_at(self.offset + 80)
+        }
+
         /// REQUIRED enum
         #[inline]
         pub fn role(&self) -> member_role::MemberRole {
-            self.get_buf().get_u8_at(self.offset + 80).into()
+            self.get_buf().get_u8_at(self.offset + 84).into()
         }
 
         /// REQUIRED enum
         #[inline]
         pub fn healthy(&self) -> boolean::Boolean {
-            self.get_buf().get_u8_at(self.offset + 81).into()
+            self.get_buf().get_u8_at(self.offset + 85).into()
         }
     }
 } // end decoder

@@ -39,7 +39,7 @@ impl DurabilityChecker {
         Self { members: vec![DurableLog::default(); members] }
     }
 
-    /// Recovers a disk that has changed, and checks that its term and its vote have not gone back.
+    /// Recovers a disk that has changed, and checks that its term, vote and participants have not gone back.
     pub fn on_disk(&mut self, member: usize, image: &DiskImage, report: &mut RunReport) -> Result<(), String> {
         let id = member + 1;
         let wal = image.recover().map_err(|damage| format!("member {id}'s intact log is refused: {damage}"))?;
@@ -53,7 +53,8 @@ impl DurabilityChecker {
             report.count(if old.0 == new.0 { Count::RingRewrites } else { Count::Truncations });
         }
         let (before, after) = (old.state, new.state);
-        if after.term < before.term || after.term == before.term && before.vote != 0 && after.vote != before.vote {
+        let has_other_vote = after.term == before.term && before.vote != 0 && after.vote != before.vote;
+        if after.term < before.term || has_other_vote || before.participants & !after.participants != 0 {
             return Err(format!("member {id}'s disk has {after:?} after {before:?}"));
         }
         self.members[member] = new;

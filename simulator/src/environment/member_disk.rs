@@ -22,9 +22,9 @@ pub struct DiskImage {
 }
 
 impl DiskImage {
-    /// Returns the contents of a new member's disk.
-    pub fn empty(wal_bytes: usize, salt: u64) -> Self {
-        let (_, mut file) = Ring::create(wal_bytes, salt, HardState::default(), 0);
+    /// Returns the contents of a disk without blocks. A new member's has no `participants`.
+    pub fn empty(wal_bytes: usize, salt: u64, participants: u32) -> Self {
+        let (_, mut file) = Ring::create(wal_bytes, salt, HardState { participants, ..HardState::default() }, 0);
         file.resize(wal_bytes, 0);
         Self { file, checkpointed: 0 }
     }

@@ -7,8 +7,8 @@ use cluster::ports::{Lane, Peers};
 use std::collections::BTreeMap;
 
 const LATENCY_NS: (i64, i64) = (5_000, 150_000);
-/// Messages that a member reads per duty cycle.
-const MESSAGES_PER_POLL: usize = 16;
+/// Messages that a member reads per duty cycle, as in production.
+const MESSAGES_PER_POLL: usize = 96;
 
 /// One direction between two members. Each fault lasts until its time.
 #[derive(Clone, Copy, Default)]

@@ -6,7 +6,7 @@ mod lifecycle;
 
 use crate::actors::member::SimulatedMember;
 use crate::actors::outbound::Outbound;
-use crate::checkers::consensus::{ConsensusChecker, Heartbeat};
+use crate::checkers::consensus::{ConsensusChecker, Heartbeat, decode};
 use crate::context::{Context, START_NS};
 use crate::environment::member_disk::{DiskImage, MemberDisk};
 use crate::environment::peer_network::PeerNetwork;
@@ -71,6 +71,8 @@ enum Condition {
         heartbeat: Heartbeat,
         until_ns: i64,
     },
+    /// It runs from a new member's disk.
+    Wiped,
     /// It has stopped, and waits to be replaced.
     Out,
 }
@@ -100,8 +102,8 @@ impl Host {
         if let Process::Running(member) = &self.process { Some(&member.core) } else { None }
     }
 
-    fn is_rolled_back(&self) -> bool {
-        matches!(self.condition, Condition::RolledBack { .. })
+    fn has_own_disk(&self) -> bool {
+        !matches!(self.condition, Condition::RolledBack { .. } | Condition::Wiped)
     }
 }
 
@@ -121,7 +123,7 @@ impl Cluster {
     /// Creates members that are about to start on empty disks.
     pub fn new(members: usize, profile: Profile, sequencer: SequencerConfig, random: &mut Random) -> Self {
         let mut host = |_| {
-            let image = DiskImage::empty(profile.wal_bytes, random.next_u64());
+            let image = DiskImage::empty(profile.wal_bytes, random.next_u64(), 0);
             Host {
                 process: Process::Down { until_ns: START_NS },
                 condition: Condition::Intact,
@@ -187,7 +189,7 @@ impl Cluster {
     pub fn describe(&self) -> String {
         let describe = |(id, host): (u64, &Host)| match (&host.condition, &host.process) {
             (Condition::Out, _) => format!("member {id} is out"),
-            (Condition::Diverged(_) | Condition::RolledBack { .. }, _) => {
+            (Condition::Diverged(_) | Condition::RolledBack { .. } | Condition::Wiped, _) => {
                 format!("damaged member {id} has not stopped")
             }
             (_, Process::Down { .. }) => format!("member {id} is down"),
@@ -204,7 +206,8 @@ impl Cluster {
     /// Runs one step of a machine. Returns a fault to aim at it, if it has reached a critical moment.
     pub fn step(&mut self, index: usize, context: &mut Context) -> Option<Fault> {
         let transitions = |report: &RunReport| TRANSITIONS.map(|counter| report.get(counter));
-        let transitions_before = transitions(&context.report);
+        let (transitions_before, elections_before) =
+            (transitions(&context.report), context.report.get(Count::Elections));
         self.advance_disk(index, context);
         self.end_rollback_if_due(index, context);
         let host = &mut self.hosts[index];
@@ -217,6 +220,9 @@ impl Cluster {
             _ if context.now_ns < host.paused_until_ns => {}
             Process::Running(_) => self.run(index, context),
             _ => self.recover(index, context),
+        }
+        if context.report.get(Count::Elections) > elections_before && self.prolong_leaders_pause(context) {
+            return Some(Fault::Restart);
         }
         if transitions(&context.report) != transitions_before {
             return self.profile.aim(&AIMED, &mut context.random);
@@ -239,7 +245,7 @@ impl Cluster {
     }
 
     fn check_disk(&mut self, index: usize, context: &mut Context) {
-        if !self.hosts[index].is_rolled_back() {
+        if self.hosts[index].has_own_disk() {
             self.checker.on_disk(index, &self.hosts[index].disk.image, context);
         }
     }
@@ -247,7 +253,7 @@ impl Cluster {
     /// Runs a member's duty cycle, and sends its messages.
     fn run(&mut self, index: usize, context: &mut Context) {
         let host = &mut self.hosts[index];
-        let (now, is_rolled_back) = (host.now(context.now_ns), host.is_rolled_back());
+        let (now, has_own_disk) = (host.now(context.now_ns), host.has_own_disk());
         let Process::Running(member) = &mut host.process else { return };
         let mut port = self.network.port(index, context.now_ns);
         damage::confine(&host.condition, &member.core, &mut port, context);
@@ -255,8 +261,10 @@ impl Cluster {
         let result = member.step(now, &mut port, &mut host.disk, &mut self.checker, context);
         let last_stamp_ns = member.core.node().filter(|_| was_serving).map(|_| member.core.consensus.end().time_ns);
         for message in port.sent {
-            if !is_rolled_back {
+            if has_own_disk {
                 self.checker.on_sent(&message, last_stamp_ns, context);
+            } else if matches!(host.condition, Condition::Wiped) {
+                context.checker.require(decode(&message).is_none(), || "a wiped member takes part again".into());
             }
             self.network.transmit(message, context.now_ns, &mut context.random, &mut context.report);
         }

@@ -99,6 +99,7 @@ fn etcd_3068_a_leader_with_a_full_disk_hands_over() {
     let mut scenario = Scenario::new(3);
     let [leader] = scenario.roles();
     scenario.inject(Fault::FullDisk, leader, FOR_EVER);
+    scenario.until(2, |scenario| !scenario.consensus(leader).is_disk_healthy());
     scenario.expect_successor(leader, 1);
     scenario.expect_progress();
     scenario.finish();

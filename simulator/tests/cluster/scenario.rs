@@ -25,6 +25,14 @@ impl Scenario {
     }
 
     pub fn with(nodes: usize, seed: u64, adjust: impl FnOnce(&mut Profile)) -> Self {
+        let mut scenario = Self::unstarted(nodes, seed, adjust);
+        scenario.expect_progress();
+        scenario.run(1);
+        scenario
+    }
+
+    /// Creates a cluster whose members have never run.
+    pub fn unstarted(nodes: usize, seed: u64, adjust: impl FnOnce(&mut Profile)) -> Self {
         let config = WorldConfig { faults: Faults(0), ..WorldConfig::standard(nodes, seed) };
         let mut profile = Profile::new(seed, nodes, config.clients, config.faults);
         (profile.election_timeout_ns, profile.tick_interval_ns, profile.commands_one_in) = (8_000_000, 10_000_000, 16);
@@ -32,10 +40,7 @@ impl Scenario {
         profile.checkpoint_lag_ns = 1_000_000;
         adjust(&mut profile);
         let timeout_ns = profile.election_timeout_ns;
-        let mut scenario = Self { world: World::with_profile(config, profile), nodes, timeout_ns };
-        scenario.expect_progress();
-        scenario.run(1);
-        scenario
+        Self { world: World::with_profile(config, profile), nodes, timeout_ns }
     }
 
     pub fn cluster(&mut self) -> &mut Cluster {

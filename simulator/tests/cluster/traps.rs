@@ -1,6 +1,7 @@
 //! The situations that Raft alone does not handle well.
 
 use crate::scenario::{FAILOVER, FOR_EVER, Scenario};
+use messages::member_role::MemberRole;
 use simulator::faults::Fault;
 use simulator::report::Count;
 use simulator::run::run;
@@ -76,15 +77,67 @@ fn a_follower_stops_promptly_under_load() {
     scenario.until(3, |scenario| scenario.count(Count::Restarts) == 1);
 }
 
-/// Heartbeats are rare here, so appends reach the wiped member first.
+/// Heartbeats are rare here, so appends reach the rolled-back member first.
 #[test]
-fn a_wiped_follower_stops_and_is_not_refilled() {
+fn a_rolled_back_follower_stops_and_is_not_refilled() {
     let mut scenario = Scenario::with(3, 0, |profile| profile.election_timeout_ns = 60_000_000);
     let [_, follower] = scenario.roles();
     let commit = scenario.cluster().checker.heartbeats[follower].commit;
     scenario.until(1, |scenario| scenario.cluster().checker.heartbeats[follower].commit > commit);
     scenario.inject(Fault::Rollback, follower, 0);
     scenario.until(1, |scenario| scenario.cluster().is_out(follower));
+    scenario.finish();
+}
+
+/// With the wiped member's vote, the one that lags would be elected without the blocks that it has missed.
+#[test]
+fn a_wiped_member_is_refused_by_a_restarted_peer_that_has_never_led() {
+    let mut scenario = Scenario::new(3);
+    let [leader, wiped, lagging] = scenario.roles();
+    scenario.inject(Fault::Crash, lagging, 4 * FAILOVER);
+    scenario.expect_progress();
+    scenario.inject(Fault::Crash, leader, FOR_EVER);
+    scenario.inject(Fault::Wipe, wiped, 0);
+    scenario.until(5 * FAILOVER, |scenario| scenario.cluster().is_out(wiped));
+    scenario.finish();
+}
+
+#[test]
+fn a_cluster_starts_without_a_member_whose_first_start_comes_after_the_leader_has_died() {
+    let mut scenario = Scenario::unstarted(3, 0, |_| {});
+    scenario.inject(Fault::Pause, 2, 4 * FAILOVER);
+    scenario.expect_progress();
+    let [leader] = scenario.roles();
+    scenario.inject(Fault::Crash, leader, FOR_EVER);
+    scenario.expect_successor(leader, 5 * FAILOVER);
+    scenario.finish();
+}
+
+#[test]
+fn a_member_with_a_full_disk_and_the_longest_log_is_elected_and_hands_over() {
+    let mut scenario = Scenario::new(3);
+    let [leader, full, lagging] = scenario.roles();
+    scenario.inject(Fault::FullDisk, full, FOR_EVER);
+    scenario.block(leader, lagging, FOR_EVER);
+    scenario.run(1);
+    scenario.inject(Fault::Crash, leader, FOR_EVER);
+    assert!(scenario.consensus(full).end().index > scenario.consensus(lagging).end().index);
+    scenario.until(2 * FAILOVER, |scenario| scenario.cluster().leader() == Some(lagging));
+    scenario.finish();
+}
+
+/// Its second successor's block carries the commit of the first one's, so both arrive before it has stepped down.
+#[test]
+fn a_resumed_leader_does_not_take_its_successors_commit_for_its_own() {
+    let mut scenario = Scenario::new(3);
+    let [old] = scenario.roles();
+    scenario.inject(Fault::Partition, old, 1);
+    scenario.until(1, |scenario| scenario.consensus(old).end().index > scenario.committed());
+    scenario.inject(Fault::Pause, old, FAILOVER);
+    scenario.until(FAILOVER, |scenario| scenario.count(Count::Elections) == 2);
+    let elected = (0..3).find(|member| *member != old && scenario.consensus(*member).role() == MemberRole::Leader);
+    scenario.inject(Fault::Restart, elected.expect("an elected leader"), FAILOVER);
+    scenario.until(FAILOVER, |scenario| scenario.count(Count::StepDowns) == 1);
     scenario.finish();
 }
 

@@ -11,7 +11,7 @@ pub fn cluster() -> Vec<Vector> {
         }),
         vector!(member_status_codec::MemberStatus, MemberStatusEncoder, MemberStatusDecoder, {
             cluster: &CLUSTER, term: 9, leader: 2, index: 4711, commit: 4709, checkpointed: 4600, seq: 1_000_001,
-            state_hash: 77, settings_digest: 78, role: MemberRole::Leader, healthy: Boolean::True,
+            state_hash: 77, settings_digest: 78, participants: 5, role: MemberRole::Leader, healthy: Boolean::True,
         }),
     ]
 }

@@ -1,6 +1,6 @@
-//! Permanent damage to a minority: bit rot, a rolled-back disk, and a state that diverges.
+//! Permanent damage to a minority: bit rot, a rolled-back or wiped disk, and a state that diverges.
 
-use super::{Cluster, Condition, Process};
+use super::{Cluster, Condition, Host, Process};
 use crate::actors::outbound::Outbound;
 use crate::checkers::consensus::decode;
 use crate::context::Context;
@@ -8,7 +8,7 @@ use crate::environment::member_disk::{DiskImage, Interrupted};
 use crate::environment::peer_network::PeerPort;
 use crate::report::Count;
 use cluster::member::Member;
-use journal::record::{HEADER_BYTES, PAGE_BYTES};
+use journal::record::{HEADER_BYTES, HardState, PAGE_BYTES};
 use journal::recovery::Recovered;
 use sequencer::log::block::SealedBlock;
 use sequencer::log::frame::SequencedFrame;
@@ -41,7 +41,7 @@ impl Cluster {
             _ => random.below(image.file.len() as u64) as usize / PAGE_BYTES * PAGE_BYTES + random.below(256) as usize,
         };
         image.file[offset] ^= 1 << random.below(8);
-        let durable_state = |wal: &Recovered| (wal.state.term, wal.state.vote, wal.blocks.clone());
+        let durable_state = |wal: &Recovered| (HardState { commit: 0, ..wal.state }, wal.blocks.clone());
         match image.recover() {
             Err(_) => {
                 host.condition = Condition::Out;
@@ -65,14 +65,14 @@ impl Cluster {
         self.hosts[index].backup = Some(self.hosts[index].disk.image.clone());
     }
 
-    /// Restarts a follower from its backup, or from an empty disk, if that lacks blocks which it has acknowledged. It
-    /// also makes a new backup for the next rollback.
+    /// Restarts a follower from its backup, or from its disk as it was on joining, if that lacks blocks which it has
+    /// acknowledged. It also makes a new backup for the next rollback.
     pub(super) fn roll_back(&mut self, index: usize, context: &mut Context) {
         if !self.may_damage(index) {
             return;
         }
         let (heartbeat, host) = (self.checker.heartbeats[index], &mut self.hosts[index]);
-        let empty = DiskImage::empty(self.profile.wal_bytes, context.random.next_u64());
+        let empty = DiskImage::empty(self.profile.wal_bytes, context.random.next_u64(), 1 << index);
         let old = host.backup.take().unwrap_or(empty);
         self.back_up(index);
         if !old.recover().is_ok_and(|wal| old.checkpointed + (wal.blocks.len() as u64) < heartbeat.commit) {
@@ -99,6 +99,22 @@ impl Cluster {
             host.disk.crash(Interrupted::Lost);
             (host.disk.image, host.process) = (intact, Process::Down { until_ns: context.now_ns });
         }
+    }
+
+    /// Restarts a member from a new member's disk, if all intact members have stored that it has taken part. Peers that
+    /// have never heard of it cannot tell it from a new member.
+    pub(super) fn wipe(&mut self, index: usize, until_ns: i64, context: &mut Context) {
+        let remembers =
+            |host: &Host| host.disk.image.recover().is_ok_and(|wal| wal.state.participants & 1 << index != 0);
+        let mut intact = self.hosts.iter().filter(|host| matches!(host.condition, Condition::Intact));
+        if !self.may_damage(index) || !intact.all(remembers) {
+            return;
+        }
+        self.crash(index, until_ns, context);
+        self.network.discard(index, i64::MAX);
+        let host = &mut self.hosts[index];
+        host.disk.image = DiskImage::empty(self.profile.wal_bytes, context.random.next_u64(), 0);
+        host.condition = Condition::Wiped;
     }
 
     /// Restarts a member with a state hash that is wrong from some frame of its segments on. The frame is a node

@@ -33,6 +33,7 @@ impl Cluster {
             }
             Fault::BitRot => self.rot(index, end_ns, context),
             Fault::Rollback => self.roll_back(index, context),
+            Fault::Wipe => self.wipe(index, end_ns, context),
             Fault::Diverge => self.diverge(index, end_ns, context),
             Fault::ClockSkew => {
                 self.set_skew(index, random.between(-SKEW_NS_MAX, SKEW_NS_MAX));
@@ -87,6 +88,19 @@ impl Cluster {
             let until_ns = end_ns + self.profile.election_timeout_ns;
             self.impair_links(index, |link| link.blocked_until_ns = until_ns);
         }
+    }
+
+    /// Keeps a paused leader paused while its newly elected successor hands over, so that it finds the blocks of two
+    /// later terms when it resumes. Returns true if the caller is to stop that successor.
+    pub(super) fn prolong_leaders_pause(&mut self, context: &mut Context) -> bool {
+        let Some(host) = self.leader().map(|index| &mut self.hosts[index]) else { return false };
+        let is_chosen = context.now_ns < host.paused_until_ns
+            && self.profile.faults.has(Fault::Restart)
+            && !context.random.one_in(4);
+        if is_chosen {
+            host.paused_until_ns = host.paused_until_ns.max(context.now_ns + self.profile.election_timeout_ns);
+        }
+        is_chosen
     }
 
     fn impair_links(&mut self, index: usize, impair: impl Fn(&mut Link)) {

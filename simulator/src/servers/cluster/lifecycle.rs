@@ -148,6 +148,7 @@ impl Cluster {
             }
             (MemberError::Behind { .. }, Condition::RolledBack { .. }) => return self.end_rollback(index, context),
             (MemberError::LostBlocks { .. }, Condition::RolledBack { .. }) => Count::RollbacksFound,
+            (MemberError::Wiped { .. }, Condition::Wiped) => Count::WipesFound,
             (MemberError::Diverged { agreed_seq, seq }, Condition::Diverged(first))
                 if (agreed_seq + 1..=*seq).contains(first) =>
             {
