@@ -70,6 +70,7 @@ def test_repair_of_the_last_segment_reaches_the_write_ahead_log_although_one_sou
             wal.write(bytes(WAL_RECORDS // 2 * PAGE_BYTES))
         with CopyService(cluster.config, lagging.id):  # a member that was away, and has not caught up yet
             wait_for(lambda: cluster_status(cluster.config)["members"][lagging.id - 1]["responds"], BOUND_S)
+            wait_for(lambda: cluster.current_leader() is None, BOUND_S)  # or the orders go to one about to step down
             damaged.start()
             wait_logged(damaged, "a segment was set aside")
             seq = trade(cluster, 100_000)
