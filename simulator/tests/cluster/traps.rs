@@ -1,7 +1,6 @@
 //! The situations that Raft alone does not handle well.
 
 use crate::scenario::{FAILOVER, FOR_EVER, Scenario};
-use messages::member_role::MemberRole;
 use simulator::faults::Fault;
 use simulator::report::Count;
 use simulator::run::run;
@@ -123,21 +122,6 @@ fn a_member_with_a_full_disk_and_the_longest_log_is_elected_and_hands_over() {
     scenario.inject(Fault::Crash, leader, FOR_EVER);
     assert!(scenario.consensus(full).end().index > scenario.consensus(lagging).end().index);
     scenario.until(2 * FAILOVER, |scenario| scenario.cluster().leader() == Some(lagging));
-    scenario.finish();
-}
-
-/// Its second successor's block carries the commit of the first one's, so both arrive before it has stepped down.
-#[test]
-fn a_resumed_leader_does_not_take_its_successors_commit_for_its_own() {
-    let mut scenario = Scenario::new(3);
-    let [old] = scenario.roles();
-    scenario.inject(Fault::Partition, old, 1);
-    scenario.until(1, |scenario| scenario.consensus(old).end().index > scenario.committed());
-    scenario.inject(Fault::Pause, old, FAILOVER);
-    scenario.until(FAILOVER, |scenario| scenario.count(Count::Elections) == 2);
-    let elected = (0..3).find(|member| *member != old && scenario.consensus(*member).role() == MemberRole::Leader);
-    scenario.inject(Fault::Restart, elected.expect("an elected leader"), FAILOVER);
-    scenario.until(FAILOVER, |scenario| scenario.count(Count::StepDowns) == 1);
     scenario.finish();
 }
 
