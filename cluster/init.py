@@ -15,7 +15,7 @@ from seriatim.cluster.certificates import generate
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, check_size, load_cluster
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
-from seriatim.journal.member import MEMBER_WAL_BYTES, create_member_journal
+from seriatim.journal.member import MEMBER_WAL_BYTES, check_wal_bytes, create_member_journal
 from seriatim.journal.writer import SEGMENT_BYTES
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
@@ -58,6 +58,10 @@ def init_cluster(
     Raises ConfigError if a value is invalid or a file exists. Nothing is left behind after any error.
     """
     check_size(nodes)
+    try:
+        check_wal_bytes(wal_bytes)
+    except ValueError as error:
+        raise ConfigError(str(error)) from None
     folder = Path(folder).expanduser().absolute()
     ids = range(1, nodes + 1)
     names = [CLUSTER_FILE, CA_FILE, CA_KEY_FILE, OPERATOR_KEY_FILE, *(f"member-{member_id}" for member_id in ids)]

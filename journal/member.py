@@ -7,7 +7,6 @@ from pathlib import Path
 
 import lmdb
 
-from seriatim.errors import ConfigError
 from seriatim.journal.errors import HistoryTruncated, JournalDamaged, JournalError, NotAJournal
 from seriatim.journal.format.layout import check_name, scan, sync_parent
 from seriatim.journal.format.position import START
@@ -24,6 +23,15 @@ MEMBER_WAL_BYTES_MIN = 17 << 20
 later elections; otherwise the member can stall for good."""
 
 
+def check_wal_bytes(wal_bytes: int) -> None:
+    """Raise ValueError unless a member's write-ahead log can have this size."""
+    if not MEMBER_WAL_BYTES_MIN <= wal_bytes <= WAL_BYTES_MAX or wal_bytes % PAGE_BYTES:
+        raise ValueError(
+            f"wal_bytes is {wal_bytes}, but must be a multiple of {PAGE_BYTES} from {MEMBER_WAL_BYTES_MIN} to "
+            f"{WAL_BYTES_MAX}"
+        )
+
+
 def create_member_journal(
     folder: Path,
     *,
@@ -37,15 +45,11 @@ def create_member_journal(
 ) -> None:
     """Create a member's empty journal in a missing or empty directory. `wal_bytes` is the size of its write-ahead log.
 
-    Raises `ConfigError` for an invalid `wal_bytes`, `NotAJournal` if the directory is not empty, `JournalFull`,
+    Raises `NotAJournal` if the directory is not empty, `JournalFull`,
     `JournalReadOnly`, `JournalFailed`.
     """
     check_segment_bytes(segment_bytes)
-    if not MEMBER_WAL_BYTES_MIN <= wal_bytes <= WAL_BYTES_MAX or wal_bytes % PAGE_BYTES:
-        raise ConfigError(
-            f"wal_bytes is {wal_bytes}, but must be a multiple of {PAGE_BYTES} from {MEMBER_WAL_BYTES_MIN} to "
-            f"{WAL_BYTES_MAX}"
-        )
+    check_wal_bytes(wal_bytes)
     if len(cluster_id) != 16 or member_id not in members or min(members) < 1:
         raise ValueError("cluster_id must have 16 bytes, and member_id must be one of members, which are positive")
     check_name(folder)
