@@ -6,14 +6,13 @@ agent thread         native: Raft, and as the leader also the node's duty cycle
 disk thread          native: writes the write-ahead log
 """
 
-import atexit
 import os
 import threading
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Self, TypeVar
+from typing import Any, TypeVar
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
@@ -22,12 +21,14 @@ from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
 from seriatim.config import NodeConfig, check_settings
-from seriatim.errors import ConfigError, NodeFailed, SeriatimError, UsedAfterFork
+from seriatim.errors import ConfigError, NodeFailed
 from seriatim.journal import JournalDamaged, JournalFull
 from seriatim.journal.storage.lock import check_unlocked
+from seriatim.journal.system.disk_space import NO_SPACE
 from seriatim.sequencer.node.affinity import avoiding_core
 from seriatim.sequencer.node.conductor import FULL_RETRY_S, state_summary
 from seriatim.sequencer.node.ingress import check_channels
+from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from seriatim.sequencer.node.resources import check_driver, start_own_driver
 from seriatim.sequencer.replica import Replica, State
 
@@ -36,7 +37,7 @@ log = Log("seriatim.node")
 T = TypeVar("T")
 
 
-class ClusterMember:
+class ClusterMember(NodeLifecycle):
     """A member of a cluster, used like `Node`. A context manager: entering starts it; leaving stops it, and raises its
     failure if it had one.
 
@@ -63,8 +64,8 @@ class ClusterMember:
         self._state: State | None = None
         self._failure: BaseException | None = None
         self._supervisor: threading.Thread | None = None
-        self._stopping, self._ended = threading.Event(), threading.Event()
-        self._pid = os.getpid()
+        self._stopping = threading.Event()
+        super().__init__()
 
     def start(self) -> None:
         """Recover the journal and join the cluster as a follower; it does not wait for a leader. Raises if the journal
@@ -85,14 +86,8 @@ class ClusterMember:
             self._supervisor = threading.Thread(target=self._supervise, name="seriatim-supervisor", daemon=True)
             self._supervisor.start()
             self._stack = stack.pop_all()
-        atexit.register(self._stop_at_exit)
         log.info("node started", journal=str(self.config.journal), durability="quorum", member=self.member_id,
                  ingress=list(self.config.ingress), aeron_dir=self.config.aeron_dir)  # fmt: skip
-
-    def wait(self, timeout_s: float | None = None) -> bool:
-        """Block until the member ends by itself. Return False on timeout."""
-        self._check_not_forked()
-        return self._ended.wait(timeout_s)
 
     def stop(self) -> State:
         """Hand over if it leads, stop, and return the final state. Raises the member's failure, if it had one."""
@@ -102,7 +97,6 @@ class ClusterMember:
         self._stopping.set()
         self._supervisor.join()
         self._supervisor = None
-        atexit.unregister(self._stop_at_exit)
         self._stack.close()
         if self._failure is not None:
             failure, self._failure = self._failure, None
@@ -112,26 +106,8 @@ class ClusterMember:
         log.info("node stopped", **state_summary(self._state))
         return self._state
 
-    def __enter__(self) -> Self:
-        self.start()
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if self._pid != os.getpid():
-            return  # in a forked child: the member belongs to the parent and keeps running
-        try:
-            self.stop()
-        except SeriatimError:
-            if kind is None:
-                raise
-
-    def _check_not_forked(self) -> None:
-        if self._pid != os.getpid():
-            raise UsedAfterFork(f"this member runs in process {self._pid}; a forked child cannot use it")
-
-    def _stop_at_exit(self) -> None:
-        with suppress(Exception):  # a failure is already logged, and a forked child must not stop it
-            self.stop()
+    def _is_running(self) -> bool:
+        return self._supervisor is not None
 
     def _supervise(self) -> None:
         try:
@@ -157,17 +133,29 @@ class ClusterMember:
         while True:
             try:
                 return step()
-            except JournalFull as full:
-                self._full_log.warning("journal full, waiting for space to rejoin", error=str(full))
+            except (JournalFull, OSError) as error:
+                if isinstance(error, OSError) and error.errno not in NO_SPACE:
+                    raise
+                self._full_log.warning("journal full, waiting for space to rejoin", error=str(error))
+            self._service.set_status({"state": "disk full"})
             if self._stopping.wait(FULL_RETRY_S):
                 return None
 
     def _catch_up(self, through_index: int, status: dict[str, Any]) -> None:
         def report(index: int) -> None:
             progress = dict.fromkeys(("last_index", "commit", "checkpointed"), index)
-            self._service.set_status(status | progress | {"state": "catching up"})
+            self._service.set_status(status | progress | {"state": "catching up", "peers": []})
 
-        catch_up(self.cluster, self.member_id, self.config, through_index, self._stopping, on_progress=report)
+        with suppress(JournalDamaged):  # `_reopen` repairs it, such as the gap before a snapshot that filled the disk
+            catch_up(self.cluster, self.member_id, self.config, through_index, self._stopping, on_progress=report)
+
+    def _repair(self) -> None:
+        def report(index: int) -> None:
+            self._service.set_status({"state": "repairing", "needs_index": index})
+
+        self._service.set_status({"state": "repairing"})
+        repair(self.cluster, self.member_id, self.config, self._stopping, on_progress=report)
+        self._service.set_status({"state": "starting"})
 
     def _reopen(self, replica: Replica | None) -> MemberRun | None:
         """Start another run, continuing from `replica` if possible. Return None if the member is stopping."""
@@ -177,5 +165,5 @@ class ClusterMember:
             return MemberRun(self.config, self.cluster, self.member_id, replica=replica)
         except JournalDamaged as damage:
             log.warning("journal damaged, fetching segments from another member", error=str(damage))
-            repair(self.cluster, self.member_id, self.config, self._stopping)
+            self._repair()
         return None if self._stopping.is_set() else MemberRun(self.config, self.cluster, self.member_id)

@@ -11,6 +11,7 @@ from seriatim.cluster.catch_up.protocol import CopyFailed
 from seriatim.cluster.catch_up.source import Source
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig
+from seriatim.errors import ConfigError
 
 TIMEOUT_S = 2.0
 STALE_MS = 2_000
@@ -43,7 +44,12 @@ def cluster_status(cluster: ClusterConfig, timeout_s: float = TIMEOUT_S) -> Stat
 
     Authenticates with the first member's key that this user can read. Raises ConfigError if there is none.
     """
-    own = next((member for member in cluster.members if os.access(member.key, os.R_OK)), cluster.members[0])
+    own = next((member for member in cluster.members if os.access(member.key, os.R_OK)), None)
+    if own is None:
+        raise ConfigError(
+            f"a status query needs a member's key, such as {cluster.members[0].key}, and none can be read; run it on a "
+            "member's machine, as that member's user"
+        )
     tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
     members = query_members(cluster, [member.id for member in cluster.members], tls, timeout_s)
     reports = [member for member in members if "term" in member]

@@ -2,6 +2,7 @@
 
 import contextlib
 import threading
+from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -45,12 +46,20 @@ class Hole:
     """The hash of the hole's last block, from the next segment's first header; None at the end of the journal."""
 
 
-def repair(cluster: ClusterConfig, member_id: int, config: NodeConfig, stop: threading.Event) -> None:
+def repair(
+    cluster: ClusterConfig,
+    member_id: int,
+    config: NodeConfig,
+    stop: threading.Event,
+    *,
+    on_progress: Callable[[int], object] = lambda _: None,
+) -> None:
     """Verify all segments of this member's journal, whose writer must be closed, and fetch the damaged and missing ones
     again. Waits for a member that can supply them, or until `stop` is set. It can be repeated after a crash.
+    `on_progress` gets the index of the next block needed, also while it waits.
 
-    Raises `JournalDamaged` if the damage is in the write-ahead log or the metadata; the member must then be
-    replaced. Otherwise raises as `catch_up`.
+    Raises `JournalDamaged` if the damage is in the write-ahead log or the metadata; the member then cannot
+    rejoin. Otherwise raises as `catch_up`.
     """
     folder, sources = config.journal, Sources(cluster, member_id, stop)
     with contextlib.closing(WriterLock(folder)), preventing_truncation(folder), Meta(folder) as meta:
@@ -65,15 +74,16 @@ def repair(cluster: ClusterConfig, member_id: int, config: NodeConfig, stop: thr
         if problem or not (holes or is_interrupted):
             raise JournalDamaged(
                 f"{problem or f'the damage in {folder} is not in a segment'}. This cannot be repaired from another "
-                "member: leave this one stopped, and replace it"
+                "member: keep this one stopped"
             )
         with contextlib.suppress(Stopped):
             while holes:
                 log.warning("blocks are damaged or missing, and are copied again", first_index=holes[0].first_index)
-                filler = _Filler(meta, config, holes.pop(0), intact_end.index + 1)
-                sources.copy(filler.next_index, filler.copy_from)
+                filler = _Filler(meta, config, holes.pop(0), intact_end.index + 1, on_progress)
+                sources.copy(filler.report_next_index, filler.copy_from)
                 if filler.has_used_snapshot:
                     holes, intact_end = find_holes(folder, meta)
+            log.info("journal repaired")
 
 
 def find_holes(folder: Path, meta: Meta) -> tuple[list[Hole], Position]:
@@ -100,7 +110,7 @@ def _wal_problem(folder: Path, end: Position) -> str | None:
     try:
         recoverable_wal(folder, end)
     except WalDamaged as damage:
-        return damage.detail.partition(";")[0]
+        return damage.detail
     return None
 
 
@@ -111,7 +121,10 @@ def _position_after(report: SegmentReport) -> Position:
 class _Filler:
     """Fills one hole."""
 
-    def __init__(self, meta: Meta, config: NodeConfig, hole: Hole, intact_end_index: int) -> None:
+    def __init__(
+        self, meta: Meta, config: NodeConfig, hole: Hole, intact_end_index: int, on_progress: Callable[[int], object]
+    ) -> None:
+        self._on_progress = on_progress
         self._meta = meta
         self._key = config.key
         self._folder = config.journal
@@ -120,7 +133,8 @@ class _Filler:
         self.has_used_snapshot = False
         """True if no source had the hole's blocks, so that the journal now begins later, with a snapshot."""
 
-    def next_index(self) -> int:
+    def report_next_index(self) -> int:
+        self._on_progress(self._hole.first_index)
         return self._hole.first_index
 
     def copy_from(self, source: Source) -> bool:
@@ -132,6 +146,7 @@ class _Filler:
         else:
             while values := self._fetch(source):
                 self._store(values)
+                self.report_next_index()
             if hole.first_index < hole.end_index:
                 return False
             if hole.end_hash is None:

@@ -9,21 +9,19 @@
 No other Python code should run in this process: a busy thread would make those commits wait for the GIL.
 """
 
-import atexit
 import os
 import sys
 import threading
-import weakref
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
 from seriatim._common.log import Log
 from seriatim._native import ffi, lib
 from seriatim.config import NodeConfig, check_settings
-from seriatim.errors import NodeFailed, SeriatimError, UsedAfterFork, check
+from seriatim.errors import NodeFailed, SeriatimError, check
 from seriatim.journal import JournalFull, JournalMoved, JournalReader, JournalWriter
 from seriatim.journal.format.layout import NEWEST_FORMAT, TIGHT_FORMAT
 from seriatim.journal.member import check_not_member
@@ -32,6 +30,7 @@ from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
 from seriatim.sequencer.node.affinity import avoiding_core
 from seriatim.sequencer.node.ingress import check_channels
+from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from seriatim.sequencer.node.notices import log_notices
 from seriatim.sequencer.node.resources import NodeResources, check_driver, start_own_driver
 from seriatim.sequencer.node.retention import start_retention
@@ -48,10 +47,7 @@ SWITCH_INTERVAL_S = 1e-4
 BLOCK, ENDED, NOTICE = 1, 2, 3
 
 
-_nodes: "weakref.WeakSet[Node]" = weakref.WeakSet()
-
-
-class Node:
+class Node(NodeLifecycle):
     """A node of the bus. A context manager: entering starts it; leaving stops it, and raises its failure if it had one.
 
     `config` may be just the journal's directory, with defaults for everything else. A node that is still running stops
@@ -68,11 +64,9 @@ class Node:
         self._stack = ExitStack()
         self._native: Any = None
         self._failure: BaseException | None = None
-        self._ended = threading.Event()
         self._stopping = False
         self._threads: list[threading.Thread] = []
-        self._pid = os.getpid()
-        _nodes.add(self)
+        super().__init__()
 
     def start(self) -> None:
         """Recover the journal and start. Raises if the journal or a channel is in use, the journal is damaged, or there
@@ -129,7 +123,7 @@ class Node:
             ("journal", partial(self._run_or_abort, self._commit_blocks)),
             ("checkpoint", partial(self._run_or_abort, self._checkpoint_blocks)),
         ):
-            # Daemon threads, because the interpreter joins all others before `_stop_all` gets to stop them.
+            # Daemon threads, because the interpreter joins all others before its exit handlers get to stop them.
             thread = threading.Thread(target=run, name=f"seriatim-{name}", daemon=True)
             try:
                 thread.start()
@@ -157,11 +151,6 @@ class Node:
         self._stack.close()
         return state
 
-    def wait(self, timeout_s: float | None = None) -> bool:
-        """Block until the node ends by itself. Return False on timeout."""
-        self._check_not_forked()
-        return self._ended.wait(timeout_s)
-
     def stop(self) -> State:
         """Finish the commands already accepted, stop, and return the final state.
 
@@ -178,22 +167,12 @@ class Node:
             raise self._failure
         return state
 
-    def __enter__(self) -> Self:
-        self.start()
-        return self
+    def _is_running(self) -> bool:
+        return self._native is not None
 
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if self._pid != os.getpid():
-            return  # in a forked child: the node belongs to the parent and keeps running
-        try:
-            self.stop()
-        except SeriatimError:
-            if kind is None:
-                raise
-
-    def _check_not_forked(self) -> None:
-        if self._pid != os.getpid():
-            raise UsedAfterFork(f"this node runs in process {self._pid}; a forked child cannot use it")
+    def _disown(self) -> None:
+        if self._native is not None:
+            ffi.gc(self._native, None)
 
     def _build(self, replica: Replica) -> Any:
         retention = start_retention(self._stack, self.config, log)
@@ -279,24 +258,6 @@ class Node:
         if self._failure is None:
             self._failure = error
             log.error("node failed", error=str(error), kind=type(error).__name__)
-
-
-def _disown_after_fork() -> None:
-    # A forked child has the node's memory in an arbitrary state and none of its threads, so it must not free the node.
-    for node in list(_nodes):
-        if node._native is not None:
-            ffi.gc(node._native, None)
-
-
-os.register_at_fork(after_in_child=_disown_after_fork)
-
-
-@atexit.register
-def _stop_all() -> None:
-    for node in list(_nodes):
-        if node._native is not None and node._pid == os.getpid():
-            with suppress(Exception):  # the failure is already logged
-                node.stop()
 
 
 def log_logic_upgrade(previous_version: int, new_version: int) -> None:

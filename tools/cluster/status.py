@@ -60,9 +60,16 @@ def show_status(status: Status) -> None:
             print_line(f"{name} at {member['peer']} does not respond: {member['error']}")
         elif member["state"] == "stalled":
             print_line(f"{name} is paused or hung: its status is {member['age_ms'] / 1e3:.0f} s old.")
+        elif member["state"] == "repairing":
+            step = f"fetching block {member['needs_index']:,}" if "needs_index" in member else "verifying its segments"
+            print_line(f"{name} does not vote until its journal is repaired; it is {step}.")
+        elif member["state"] == "disk full":
+            print_line(f"{name} does not vote until its disk has space for the blocks that it lacks.")
         elif member["state"] == "running":
             if not member["healthy"]:
-                print_line(f"{name} cannot lead: it is stopping, or its disk is full or stalled.")
+                print_line(
+                    f"{name} cannot lead: it is stopping, its disk is full or stalled, or its journal was moved."
+                )
             if absent := [str(peer["id"]) for peer in member["peers"] if not peer["connected"]]:
                 print_line(f"{name} has no connection to {', '.join(absent)}.")
     leader = status["leader"]
