@@ -1,7 +1,9 @@
 """Creates a cluster's certificates, and loads a member's for TLS over TCP."""
 
+import codecs
 import ssl
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -36,12 +38,24 @@ def tls_context(certificate: Path, key: Path, ca: Path, *, is_server: bool) -> s
     context.verify_mode = ssl.CERT_REQUIRED
     if is_server:
         context.num_tickets = 0
-    try:
+    with _naming_errors(str(ca)):
         context.load_verify_locations(ca)
+    with _naming_errors(f"{certificate} with {key}"):
         context.load_cert_chain(certificate, key, password="")
+    return context
+
+
+def read_pem(path: Path) -> bytes:
+    """A PEM file without the byte-order mark that an editor may have added. Raises ConfigError."""
+    with _naming_errors(str(path)):
+        return path.read_bytes().removeprefix(codecs.BOM_UTF8)
+
+
+@contextmanager
+def _naming_errors(files: str) -> Iterator[None]:
+    try:
+        yield
     except OSError as error:
         raise ConfigError(
-            f"cannot use {ca}, {certificate} and {key}: {error.strerror or error}. Use the files that "
-            "`seriatim cluster init` wrote"
+            f"cannot use {files}: {error.strerror or error}. Use the files that `seriatim cluster init` wrote"
         ) from None
-    return context

@@ -9,11 +9,6 @@ from seriatim.journal.maintenance.inventory import missing_wal
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
 from seriatim.journal.storage.meta import Meta
 
-MUST_BE_REPLACED = (
-    "This member may have forgotten votes and blocks, so it must be replaced: keep it stopped, and do not restore its "
-    "files. The cluster continues while a majority runs"
-)
-
 
 def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> None:
     """Raise unless `journal` was created for this member. A member must remember its votes and the blocks that it has
@@ -25,9 +20,9 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
             unfit_reason, wal_bytes = meta.unfit_reason, meta.wal_bytes
     except NotAJournal:
         raise MemberUnfit(
-            f"member {member_id} has no journal in {journal}. For its first start, copy the directory that `seriatim "
-            "cluster init` created. If it has run before and lost its journal, keep it stopped: it has forgotten its "
-            "votes. The cluster continues while a majority runs"
+            f"member {member_id} has no journal in {journal}. For its first start, move the directory that `seriatim "
+            "cluster init` created there. If it has run before and lost its journal, keep it stopped: it has forgotten "
+            "its votes. The cluster continues while a majority runs"
         ) from None
     member_ids = tuple(member.id for member in cluster.members)
     if cluster_id != cluster.cluster_id:
@@ -40,8 +35,8 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
         problem = f"has the members {list(membership)}, but the cluster file has {list(member_ids)}; they cannot change"
     elif unfit_reason is not None:
         raise MemberUnfit(f"an earlier run found the journal in {journal} unfit: {unfit_reason}")
-    elif loss := missing_wal(journal, wal_bytes):
-        raise MemberUnfit(f"{loss.partition(';')[0]}. {MUST_BE_REPLACED}")  # without the advice for a single node
+    elif loss := missing_wal(journal, wal_bytes, is_member=True):
+        raise MemberUnfit(loss)
     elif wal_bytes < MEMBER_WAL_BYTES_MIN:
         problem = (
             f"has a write-ahead log of {wal_bytes} bytes, but a member needs {MEMBER_WAL_BYTES_MIN} or it can stall; "

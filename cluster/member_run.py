@@ -6,20 +6,19 @@ import threading
 from collections.abc import Callable
 from contextlib import ExitStack
 from functools import partial
-from pathlib import Path
 from typing import Any
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._native import ffi, lib
+from seriatim.cluster.certificates import read_pem
 from seriatim.cluster.config import ClusterConfig
-from seriatim.cluster.identity import MUST_BE_REPLACED
 from seriatim.cluster.reports import MemberReports
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit, check
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
 from seriatim.journal.storage.sync_marker import mark_in_sync
-from seriatim.journal.storage.wal import WalDamaged
+from seriatim.journal.storage.wal import CANNOT_REJOIN, WalDamaged
 from seriatim.schemas import AssignedKind
 from seriatim.sequencer.node.conductor import open_writer, recover_replica
 from seriatim.sequencer.node.notices import log_notices
@@ -160,8 +159,7 @@ def _open_writer(config: NodeConfig) -> JournalWriter:
     try:
         return open_writer(config)
     except WalDamaged as damage:
-        problem = damage.detail.partition(";")[0]  # without the advice for a single node
-        raise MemberUnfit(f"the write-ahead log {damage.path} is damaged: {problem}. {MUST_BE_REPLACED}") from damage
+        raise MemberUnfit(f"{damage.detail} (file {damage.path}). {CANNOT_REJOIN}") from damage
 
 
 def _continue_replay(replica: Replica, config: NodeConfig, last_index: int) -> bool:
@@ -198,13 +196,6 @@ def _settings_digest(config: NodeConfig) -> int:
     return int.from_bytes(hashlib.sha256(repr(settings).encode()).digest()[:8])
 
 
-def _read_pem(path: Path) -> bytes:
-    try:
-        return path.read_bytes()
-    except OSError as error:
-        raise ConfigError(f"cannot read {path}: {error.strerror}; `seriatim cluster init` created it") from error
-
-
 def _create(
     resources: NodeResources,
     config: NodeConfig,
@@ -217,7 +208,7 @@ def _create(
     """Create the native member, which takes over `replica`."""
     own, end = cluster.member(member_id), writer.position
     pem_files = {"ca": cluster.ca, "certificate": own.certificate, "key": own.key}
-    texts = {name: _read_pem(path) for name, path in pem_files.items()} | {"journal": os.fsencode(config.journal)}
+    texts = {name: read_pem(path) for name, path in pem_files.items()} | {"journal": os.fsencode(config.journal)}
     strings = {name: ffi.new("char[]", text) for name, text in texts.items()}
     peers = [(member.id, ffi.new("char[]", member.peer.encode())) for member in cluster.members]
     members = ffi.new("seriatim_peer_t[]", peers)

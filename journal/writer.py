@@ -313,9 +313,14 @@ class JournalWriter(Closeable):
         self._check_segment_path()
         for path, key in self._wal.keys.items() if self._wal is not None else ():
             if not is_in_place(path, key):
+                advice = (
+                    "move it back. A copy cannot replace it, and without it this member cannot rejoin after it stops"
+                    if self._is_member and path.name == WAL_NAME
+                    else "restore it, or stop the node, which writes them to a segment"
+                )
                 raise JournalMoved(
                     f"{path} was moved, deleted or replaced while being written, so readers miss the newest blocks: "
-                    "restore it, or stop the node, which writes them to a segment"
+                    f"{advice}"
                 )
 
     def _check_segment_path(self) -> None:

@@ -22,7 +22,7 @@ from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.recent import published_index, recent_block, recent_path, recoverable_blocks
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.tail import PAGE_BYTES, PAGES_MIN
-from seriatim.journal.storage.wal import WalDamaged
+from seriatim.journal.storage.wal import CANNOT_REJOIN, WalDamaged
 from seriatim.journal.system.write_back import cache_only_pages
 
 SCANS_MAX = 5
@@ -123,7 +123,7 @@ def _scan_once(folder: Path, meta: Meta) -> Inventory:
 def missing_files(folder: Path, meta: Meta) -> tuple[list[Gap], list[int], int]:
     """The gaps left by missing or short files, the readable segments, and the index of their last block."""
     newest, expects_tail, tail_bytes = meta.newest_segment, meta.expects_tail, meta.tail_bytes
-    wal_problem = missing_wal(folder, meta.wal_bytes)
+    wal_problem = missing_wal(folder, meta.wal_bytes, is_member=meta.is_member)
     contents = scan(folder)
     first_segment = meta.first_segment  # after the scan: a truncation raises it before it removes a segment
     gaps, readable, last_index = [], [], first_segment - 1
@@ -212,15 +212,15 @@ def missing_newest(folder: Path, segments: list[int], newest_segment: int) -> st
     )
 
 
-def missing_wal(folder: Path, expected_bytes: int) -> str | None:
+def missing_wal(folder: Path, expected_bytes: int, *, is_member: bool) -> str | None:
     """The problem if an expected write-ahead log is missing or too short, else None."""
-    advice = "restore it: blocks in it may have been acknowledged"
+    advice = f". {CANNOT_REJOIN}" if is_member else "; restore it: blocks in it may have been acknowledged"
     try:
         size_bytes = (folder / WAL_NAME).stat().st_size
     except FileNotFoundError:
-        return f"the file {WAL_NAME} is missing from {folder}; {advice}" if expected_bytes else None
+        return f"the file {WAL_NAME} is missing from {folder}{advice}" if expected_bytes else None
     if size_bytes < expected_bytes:
-        return f"the file {WAL_NAME} in {folder} is cut short, to {size_bytes} bytes; {advice}"
+        return f"the file {WAL_NAME} in {folder} is cut short, to {size_bytes} bytes{advice}"
     return None
 
 

@@ -8,7 +8,15 @@ from pathlib import Path
 import lmdb
 
 from seriatim.journal.errors import JournalDamaged, JournalError, TooManyReaders
-from seriatim.journal.format.layout import WAL_NAME, Contents, lock_path, scan, segment_path, sync_folder
+from seriatim.journal.format.layout import (
+    WAL_INDEX_NAME,
+    WAL_NAME,
+    Contents,
+    lock_path,
+    scan,
+    segment_path,
+    sync_folder,
+)
 from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.inventory import missing_end, missing_files, raise_first_gap
@@ -21,6 +29,7 @@ from seriatim.journal.storage.preallocation import discard, make_segment_file
 from seriatim.journal.storage.recent import recent_path, recoverable_blocks
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.segment_size import segments_bytes
+from seriatim.journal.storage.wal import WalDamaged
 from seriatim.journal.system.disk_space import make_lock_file, reserve
 from seriatim.journal.system.write_back import write_back
 
@@ -124,7 +133,13 @@ def _checkpoint_recent(folder: Path, segments: list[int], position: Position, me
     """Checkpoint the committed blocks that the last writer left after `position`. Return the new end of the log. Raises
     OSError and `lmdb.Error`.
     """
-    blocks, first_index = recoverable_blocks(folder, position), position.index + 1
+    try:
+        blocks, first_index = recoverable_blocks(folder, position), position.index + 1
+    except WalDamaged as damage:
+        if meta.is_member:  # its write-ahead log also holds its vote
+            raise
+        hint = f"if an older backup was restored here, delete {WAL_NAME} and {WAL_INDEX_NAME}, which loses their orders"
+        raise WalDamaged(f"{damage.detail}; {hint}", damage.path, damage.index) from None
     if not blocks:
         return position
     if newest := max((first for first in segments if first <= first_index), default=0):

@@ -55,12 +55,14 @@ class MetaReport:
     expects_tail: bool = False
     tail_bytes: int = 0
     wal_bytes: int = 0
+    is_member: bool = False
     problem: str | None = None
     unknown_format: str | None = None
 
     def missing_recent(self, folder: Path) -> str | None:
         """The problem if the file with the recent blocks is missing or too short, else None."""
-        return missing_wal(folder, self.wal_bytes) or missing_tail(folder, self.expects_tail, self.tail_bytes)
+        wal_problem = missing_wal(folder, self.wal_bytes, is_member=self.is_member)
+        return wal_problem or missing_tail(folder, self.expects_tail, self.tail_bytes)
 
 
 @dataclass(frozen=True, slots=True)

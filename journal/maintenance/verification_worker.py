@@ -36,6 +36,7 @@ def check_meta(folder: Path) -> dict[str, Any]:
                 "expects_tail": meta.expects_tail,
                 "tail_bytes": meta.tail_bytes,
                 "wal_bytes": meta.wal_bytes,
+                "is_member": meta.is_member,
             }
     except UnknownFormat as error:
         return {"unknown_format": str(error)}

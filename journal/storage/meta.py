@@ -50,6 +50,7 @@ from seriatim.journal.system.write_back import write_back
 MAP_BYTES = 4 << 20
 
 _U32, _U64, _VOTE = struct.Struct("<I"), struct.Struct("<Q"), struct.Struct("<QQ")
+_NOT_COPIED = (b"member", b"unfit", b"wal_bytes")
 
 
 @dataclass(frozen=True, slots=True)
@@ -316,7 +317,7 @@ def copy_meta(meta: Meta, target: Path, *, first_segment: int, newest_segment: i
     node with an id of its own, so that it can never vote in the original's place.
     """
     overrides = {b"first": first_segment, b"newest": newest_segment, b"commit": committed_index, b"tail": 0}
-    entries = {key: value for key, value in meta.entries().items() if key not in (b"member", b"wal_bytes")}
+    entries = {key: value for key, value in meta.entries().items() if key not in _NOT_COPIED}
     entries |= {key: _U64.pack(value) for key, value in overrides.items()}
     node_id = _random_node_id(os.urandom)
     if (target / META_NAME).exists():

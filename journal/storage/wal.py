@@ -29,6 +29,12 @@ INDEX_BYTES = 16 + 16 * (1 << 14)
 """A header and `PUBLISHED_BLOCKS_MAX` slots."""
 OVERWRITTEN = b"\0"
 """Stands for a published block whose bytes have changed. It is not a valid block."""
+CANNOT_REJOIN = (
+    "This member may have forgotten votes and blocks, so it cannot rejoin: keep it stopped, and do not restore its "
+    "files from a copy. The cluster continues while a majority runs"
+)
+"""The advice for a cluster member whose WAL is lost or damaged."""
+_NOT_DAMAGE = (errno.ENOTDIR, errno.EMFILE, errno.ENFILE, errno.ENOMEM)
 _LENGTH = struct.Struct("<I")
 
 
@@ -150,9 +156,7 @@ def recoverable_wal(folder: Path, end: Position) -> StoredBlocks:
     _check_read(folder, lib.seriatim_wal_recover(os.fsencode(folder), end.to_native(), stored, damage))
     blocks = StoredBlocks(_split(take_bytes(stored[0])))
     if problem := take_bytes(damage[0]).decode():
-        hint = f"if an older backup was restored here, delete {WAL_NAME} and {WAL_INDEX_NAME}, which loses their orders"
-        message = f"the write-ahead log is damaged: {problem}; {hint}"
-        error = WalDamaged(message, folder / WAL_NAME, end.index + len(blocks) + 1)
+        error = WalDamaged(f"the write-ahead log is damaged: {problem}", folder / WAL_NAME, end.index + len(blocks) + 1)
         error.intact = blocks
         raise error
     return blocks
@@ -188,7 +192,7 @@ def _check_read(folder: Path, result: int) -> None:
         _check(result)
     except PermissionError as error:
         raise not_readable(folder / WAL_NAME, folder) from error
-    except NotADirectoryError:
-        raise
     except OSError as error:
+        if error.errno in _NOT_DAMAGE:
+            raise
         raise WalDamaged(f"the write-ahead log cannot be read: {error.strerror}", folder / WAL_NAME) from error

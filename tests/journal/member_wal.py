@@ -16,12 +16,13 @@ PAGE_BYTES, HEADER_BYTES, SLOTS = 4096, 64, 1 << 14
 
 
 class MemberWal:
-    """Creates the journal of member 2 of 3, and appends records to its log. It does not wrap around."""
+    """Appends records to an empty log, without wrapping around. With `is_new` it creates member 2 of 3 first."""
 
-    def __init__(self, folder: Path) -> None:
-        identity = {"cluster_id": bytes(range(16)), "member_id": 2, "members": (1, 2, 3)}
-        sizes = {"segment_bytes": SEGMENT_BYTES, "wal_bytes": MEMBER_WAL_BYTES_MIN}
-        create_member_journal(folder, schema_ir=b"ir", schema_version=0, **identity, **sizes)
+    def __init__(self, folder: Path, *, is_new: bool = True) -> None:
+        if is_new:
+            identity = {"cluster_id": bytes(range(16)), "member_id": 2, "members": (1, 2, 3)}
+            sizes = {"segment_bytes": SEGMENT_BYTES, "wal_bytes": MEMBER_WAL_BYTES_MIN}
+            create_member_journal(folder, schema_ir=b"ir", schema_version=0, **identity, **sizes)
         self.folder = folder
         self._salt = (folder / WAL_NAME).read_bytes()[24:32]
         self._sequence, self._end = 1, 2 * PAGE_BYTES

@@ -1,6 +1,8 @@
 """A cluster member's journal: readers and segments get only committed blocks, and its write-ahead log is kept."""
 
 import os
+import resource
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -11,6 +13,7 @@ from seriatim.journal import (
     HistoryTruncated,
     JournalDamaged,
     JournalError,
+    JournalMoved,
     JournalReader,
     Meta,
     NotAJournal,
@@ -25,6 +28,7 @@ from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.member import read_stored
 from seriatim.journal.storage.bounds import first_after_epoch, journal_end, journal_start
 from seriatim.journal.storage.preallocation import discard
+from seriatim.journal.storage.wal import recoverable_wal
 from seriatim.journal.system.inotify import DirectoryWatch
 from seriatim.sequencer.node import Node
 from seriatim.tools.journal.inspect import journal_info
@@ -97,15 +101,29 @@ def test_a_superseded_block_does_not_pass_for_the_published_one_whose_record_is_
     wal.overwrite(WAL_NAME, offset + 100, b"rot")
     with JournalReader(folder, salvage=True) as reader:
         assert [block.index for block in reader] == [1]
-    with pytest.raises(JournalDamaged, match="block 2 is corrupt"):
+    with pytest.raises(JournalDamaged, match="block 2 is corrupt") as damage:
         open_writer(folder)
+    assert "delete wal" not in f"{damage.value} {verify(folder).problems}"  # it holds the vote
 
 
 def test_a_member_without_its_wal_is_refused(folder: Path, wal: MemberWal):
-    (wal.folder / WAL_NAME).unlink()
-    assert not verify(folder).whole
-    with pytest.raises(JournalDamaged, match="the file wal is missing"):
+    with open_writer(folder, spares=0) as writer:
+        (wal.folder / WAL_NAME).unlink()
+        with pytest.raises(JournalMoved, match="A copy cannot replace it"):
+            writer.check_place()
+    (problem,) = verify(folder).problems
+    assert "do not restore" in problem
+    with pytest.raises(JournalDamaged, match=r"the file wal is missing.*do not restore"):
         open_writer(folder)
+
+
+def test_a_lack_of_file_descriptors_is_not_damage_for_which_a_member_would_be_retired(wal: MemberWal):
+    limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+    with ExitStack() as stack:
+        stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (0, limits[1]))
+        with pytest.raises(OSError, match="Too many open files"):
+            recoverable_wal(wal.folder, START)
 
 
 @pytest.mark.parametrize("checkpointed", [0, 5, 12])
@@ -164,16 +182,17 @@ def test_stored_blocks_are_copied_to_another_member_after_a_check(folder: Path, 
 
 def test_a_backup_is_a_single_node_with_an_id_of_its_own(folder: Path, wal: MemberWal, tmp_path: Path):
     copy, identities = tmp_path / "copy", set()
-    with open_writer(folder, spares=0):
+    with open_writer(folder, spares=0) as writer:
+        writer.meta.mark_unfit("rolled back")
         wal.write(list(chain(4)))
         for published in (2, 3):
             wal.publish(1, published)
             assert backup(folder, copy).last_index == published
             with Meta(copy) as meta:
-                identities.add((meta.node_id, meta.membership, meta.is_member, meta.cluster_id))
+                identities.add((meta.node_id, meta.membership, meta.is_member, meta.unfit_reason, meta.cluster_id))
     ((node_id, *others),) = identities
     assert node_id not in (1, 2, 3)
-    assert others == [(node_id,), False, bytes(range(16))]
+    assert others == [(node_id,), False, None, bytes(range(16))]
     with pytest.raises(NotAJournal, match="journal of cluster member 2"):
         backup(copy, folder)
     with open_writer(copy, spares=0) as writer:
