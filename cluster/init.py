@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from seriatim.auth.keys import KEY_BYTES
+from seriatim.cluster.catch_up.peer_claims import claim_for
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, check_size, load_cluster
 from seriatim.errors import ConfigError
@@ -57,7 +58,6 @@ def init_cluster(
 
     Raises ConfigError if a value is invalid or a file exists. Nothing is left behind after any error.
     """
-    check_size(nodes)
     try:
         check_wal_bytes(wal_bytes)
     except ValueError as error:
@@ -67,6 +67,9 @@ def init_cluster(
     names = [CLUSTER_FILE, CA_FILE, CA_KEY_FILE, OPERATOR_KEY_FILE, *(f"member-{member_id}" for member_id in ids)]
     if existing := [folder / name for name in names if os.path.lexists(folder / name)]:
         raise ConfigError(f"{existing[0]} already exists, and is never overwritten; choose a new directory")
+    if mistakes := [host for host in hosts if not host or host.count(":") == 1]:
+        raise ConfigError(f"the hosts include {mistakes[0]!r}; give names or addresses, and the ports separately")
+    check_size(nodes)
     member_hosts = _per_member(hosts or [LOOPBACK], nodes, "hosts")
     free_ports = [] if hosts else _free_ports(3 * nodes, {*peer_ports, *ingress_ports, *recorder_ports})
     peers = _addresses(member_hosts, peer_ports or free_ports[:nodes] or [PEER_PORT], "peer ports")
@@ -177,6 +180,9 @@ def _create_journals(cluster: ClusterConfig, segment_bytes: int, wal_bytes: int)
             segment_bytes=segment_bytes,
             wal_bytes=wal_bytes,
         )
+        for peer in cluster.members:
+            if peer is not member:  # so that truncation also waits for a member that starts late
+                claim_for(member.journal, peer.id).close()
 
 
 def _write(path: Path, text: str, undo: contextlib.ExitStack, mode: int = 0o644) -> None:

@@ -9,7 +9,6 @@ import ssl
 import sys
 import threading
 import time
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -38,6 +37,7 @@ HANDSHAKES_MAX = 32
 HANDSHAKE_TIMEOUT_S = 5.0
 IDLE_TIMEOUT_S = 60.0
 ACCEPT_PAUSE_S = 0.1
+NICENESS = 10
 
 
 class CopyServer:
@@ -55,9 +55,6 @@ class CopyServer:
 
     def run(self, listener: socket.socket, parent: socket.socket) -> None:
         """Accept connections and follow the member's status, until the parent closes its socket."""
-        for peer in self._settings.peers:
-            with self._claim_errors():
-                self._claims.create(peer)
         listener.setblocking(False)
         poller = select.poll()
         poller.register(listener, select.POLLIN)
@@ -71,15 +68,11 @@ class CopyServer:
     def _set_status(self, latest: Fields) -> None:
         self._latest = latest
         for peer in latest["status"].get("peers", ()):
-            with self._claim_errors():
+            try:
                 self._claims.update(peer["id"], is_connected=peer["connected"], checkpointed=peer["checkpointed"])
-
-    @contextlib.contextmanager
-    def _claim_errors(self) -> Iterator[None]:
-        try:
-            yield
-        except OSError as error:
-            self._log.warning("cannot record what another member needs, so truncation may remove it", error=str(error))
+            except OSError as error:
+                warning = "cannot record what another member needs, so truncation may remove it"
+                self._log.warning(warning, error=str(error))
 
     def _accept(self, listener: socket.socket) -> None:
         try:
@@ -151,6 +144,7 @@ class CopyServer:
 
 def main(settings: ServerSettings) -> None:
     """Run the server, and send its log to the parent."""
+    os.nice(NICENESS)  # not before the imports, which on a busy machine would then take longer than a query waits
     parent = socket.socket(fileno=settings.parent_fd)
 
     def forward(name: str, level: str, event: str, details: dict[str, Any]) -> None:  # noqa: ARG001

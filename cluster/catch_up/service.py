@@ -5,7 +5,6 @@ interpreter, and a corrupt page cannot crash it.
 import contextlib
 import errno
 import json
-import os
 import socket
 import subprocess
 import sys
@@ -19,7 +18,6 @@ from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, certificate_name
 from seriatim.errors import ConfigError
 
-NICENESS = 10
 MESSAGE_BYTES_MAX = 1 << 16
 """Limit of a message between member and child."""
 BIND_TIMEOUT_S = 2.0
@@ -37,7 +35,6 @@ class ServerSettings:
     key: str
     names: list[str]
     """The certificate names of all members."""
-    peers: list[int]
     listener_fd: int
     parent_fd: int
 
@@ -75,7 +72,6 @@ class CopyService(Closeable):
                 certificate=str(member.certificate),
                 key=str(member.key),
                 names=[certificate_name(cluster.cluster_id, other.id) for other in cluster.members],
-                peers=[other.id for other in cluster.members if other.id != member.id],
                 listener_fd=fds[0],
                 parent_fd=fds[1],
             )
@@ -85,8 +81,6 @@ class CopyService(Closeable):
             self._child = subprocess.Popen(
                 command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, pass_fds=fds, process_group=0
             )
-        with contextlib.suppress(OSError):
-            os.setpriority(os.PRIO_PROCESS, self._child.pid, os.getpriority(os.PRIO_PROCESS, 0) + NICENESS)
 
     def set_status(self, status: dict[str, Any]) -> None:
         """Publish the member's status. The progress of its `peers` advances their retention claims. Never blocks; call

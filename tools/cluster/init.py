@@ -87,9 +87,8 @@ def init_command(
         result = {"cluster_file": str(file), "cluster_id": cluster.cluster_id.hex(), "key_file": str(key_file)}
         emit(result | {"members": members}, as_json)
         return
-    print(
-        f"Created cluster {cluster.cluster_id.hex()}. No member needs {CA_KEY_FILE}: store it safely. Start them with:"
-    )
+    print(f"Created cluster {cluster.cluster_id.hex()}. No member needs {CA_KEY_FILE}: store it safely.")
+    print("Start the members with:")
     for member in cluster.members:
         argv = ["seriatim", "node", "--cluster", str(file), "--member", str(member.id), "--key-file", str(key_file)]
         is_local = member.address[0].startswith(("127.", "::1", "localhost"))
