@@ -11,7 +11,7 @@ from seriatim.journal import JournalReader
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, wait_for
-from tests.command_line import run_process
+from tests.command_line import run_main, run_process
 
 WAL_BYTES = 20 << 20
 """A small size at which one record, an eighth of the log, still holds two blocks of the largest size."""
@@ -46,6 +46,11 @@ def wait_executed(member: SupervisedMember, seq: int) -> None:
 def wait_logged(member: SupervisedMember, text: str) -> str:
     """Wait for a log line that contains `text`, and return it."""
     return wait_for(lambda: next((line for line in list(member.log) if text in line), None), BOUND_S)
+
+
+def wait_shown(cluster: SupervisedCluster, text: str) -> None:
+    """Wait until the output of `cluster status` contains `text`."""
+    wait_for(lambda: text in " ".join(run_main("cluster", "status", cluster.file).stdout.split()), BOUND_S)
 
 
 def trade(cluster: SupervisedCluster, first_id: int, count: int = 2_000) -> int:

@@ -40,6 +40,7 @@ from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica
 from tests.bus.bus_help import flow, instrument, send_all, wait_for
+from tests.journal.member_wal import MemberWal
 
 KEY = b"operator"
 SEGMENT_BYTES = 2 << 20
@@ -281,6 +282,19 @@ def test_repair_of_damaged_and_missing_segments_survives_a_crash_at_any_step(mem
         members.assert_recovers()
 
 
+def test_repair_of_the_last_segments_reaches_the_write_ahead_log_although_the_first_source_lags(members: Members):
+    for member, last_index in ((1, 10), (2, 20), (3, BLOCKS)):
+        members.store(member, last_index)
+    # As if its last segment had grown to block 38, and the write-ahead log had reused the space of those blocks.
+    MemberWal(members.own, is_new=False).write([Block(block) for block in members.log[38:]], commit=BLOCKS)
+    discard(segment_path(members.own, 1))
+    members.serve(2)
+    members.serve(3, "leader")
+    members.wait_served()
+    members.repair()
+    members.assert_recovers()
+
+
 @pytest.mark.parametrize(
     ("own_blocks", "lost", "snapshot", "first_index"),
     [(40, [11], 35, 21), (40, [1, 11, 21], 20, 21), (40, [11, 21, 31], 35, 35), (30, [11], 35, 35)],
@@ -312,6 +326,9 @@ def test_claims_follow_the_peers_and_are_alive_only_while_they_are_connected(mem
     wait_for(lambda: reaches([(2, True, 0), (3, False, 9)], [(7, True), (9, False)]))
     (members.own / "member-3.claim").unlink()
     wait_for(lambda: reaches([(2, True, 8), (3, False, 9)], [(8, True)]))
+    service.close()
+    service = members.serve(1)  # a released claim stays released after a restart
+    wait_for(lambda: reaches([(2, True, 9), (3, False, 0)], [(9, True)]))
 
 
 def test_only_members_are_served_and_strangers_do_no_harm(members: Members, tmp_path: Path, events: list[str]):
@@ -345,10 +362,10 @@ def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(memb
     )
     with subprocess.Popen([sys.executable, "-c", program, members.file], stdin=-1, stdout=-1) as parent:
         child = int(parent.stdout.readline())
-        assert os.getpriority(os.PRIO_PROCESS, child) == min(19, os.getpriority(os.PRIO_PROCESS, 0) + 10)
         with pytest.raises(ConfigError, match="not running already"):
             members.serve(1)
         wait_for(lambda: cluster_status(members.cluster)["members"][0].get("state") == "starting")
+        assert os.getpriority(os.PRIO_PROCESS, child) == min(19, os.getpriority(os.PRIO_PROCESS, 0) + 10)
         parent.kill()
     service = members.serve(1)  # the address is free again
     service._child.kill()

@@ -100,6 +100,8 @@ def test_init_writes_journals_and_private_keys_and_never_overwrites(tmp_path: Pa
     [
         ({"nodes": 4}, "three or five"),
         ({"hosts": ["a", "b"]}, "2 hosts for 3 members"),
+        ({"hosts": ["a:9401"]}, "the ports separately"),
+        ({"nodes": 4, "hosts": ["a", "b", "c", ""]}, "the hosts include ''"),
         ({"hosts": ["a b"]}, "HOST:PORT"),
         ({"peer_ports": [65_535]}, "HOST:PORT"),
         ({"peer_ports": [9000], "ingress_ports": [9002]}, "used twice"),

@@ -1,7 +1,9 @@
 """Members as real processes: replication, failover, handing over, and journals that must not join."""
 
 import os
+import resource
 import shutil
+import signal
 from pathlib import Path
 
 import pytest
@@ -12,7 +14,8 @@ from seriatim.config import NodeConfig
 from seriatim.errors import NodeFailed
 from seriatim.journal import Meta
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from tests.bus.bus_help import order, wait_for
+from seriatim.tools.supervisor.process import start_together
+from tests.bus.bus_help import order, popen, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,
     check_journals_agree,
@@ -23,7 +26,9 @@ from tests.cluster.cluster_help import (
     trade,
     wait_executed,
     wait_logged,
+    wait_shown,
 )
+from tests.command_line import error_of
 
 
 def test_acknowledged_orders_survive_a_killed_leader_and_a_crash_of_all_members(cluster: SupervisedCluster):
@@ -92,13 +97,29 @@ def test_a_leader_whose_journal_is_moved_hands_over(cluster: SupervisedCluster):
     check_journals_agree(cluster, trade(cluster, 1))
 
 
-def test_a_member_copies_the_blocks_that_the_leader_no_longer_has_in_memory(cluster: SupervisedCluster):
+def signal_copy_services(members: list[SupervisedMember], number: int) -> None:
+    for member in members:
+        pid = popen(member).pid
+        (child,) = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        os.kill(int(child), number)
+
+
+def test_a_member_copies_what_the_others_no_longer_have_in_memory_once_its_disk_has_space(cluster: SupervisedCluster):
     absent = followers(cluster)[0]
+    others = [member for member in cluster.members if member is not absent]
     absent.stop()
     trade(cluster, 1, 50_000)
     cluster.stop()
-    cluster.start()
-    wait_logged(absent, "catching up from another member")
+    start_together(others)
+    signal_copy_services(others, signal.SIGSTOP)
+    try:
+        absent.start()
+        wait_logged(absent, "catching up from another member")
+        resource.prlimit(popen(absent).pid, resource.RLIMIT_FSIZE, (4_096, resource.RLIM_INFINITY))
+    finally:
+        signal_copy_services(others, signal.SIGCONT)
+    wait_shown(cluster, f"Member {absent.id} does not vote until its disk has space")
+    resource.prlimit(popen(absent).pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
     check_journals_agree(cluster, trade(cluster, 100_000))
 
 
@@ -119,6 +140,17 @@ def test_a_member_that_was_rolled_back_stops_and_harms_nothing(cluster: Supervis
     cluster.leader().kill()
     with pytest.raises(NodeFailed, match="an earlier run found the journal"):
         member.start()
+
+
+def test_pem_files_may_come_from_a_windows_editor_and_an_error_names_the_faulty_one(tmp_path: Path):
+    cluster = new_cluster(tmp_path)
+    files = cluster.config.member(1)
+    for path in (cluster.config.ca, files.certificate, files.key):
+        path.write_text(path.read_text(), encoding="utf-8-sig", newline="\r\n")
+    with cluster.members[0]:
+        pass
+    cluster.config.ca.unlink()
+    assert f"cannot use {cluster.config.ca}: No such file" in error_of("cluster", "status", cluster.file)
 
 
 def replace_journal(member: SupervisedMember, source: Path) -> None:
@@ -168,11 +200,11 @@ def test_a_member_starts_only_on_its_own_intact_journal(tmp_path: Path):
         assert not second.journal.exists()
         with (third.journal / "wal").open("r+b") as wal:
             wal.write(b"garbage")
-        with pytest.raises(NodeFailed, match=r"header is corrupt.*must be replaced"):
+        with pytest.raises(NodeFailed, match=r"header is corrupt.*cannot rejoin"):
             third.start()
         assert "delete" not in third.last_log_line()
         (third.journal / "wal").unlink()
-        with pytest.raises(NodeFailed, match=r"is missing.*must be replaced"):
+        with pytest.raises(NodeFailed, match=r"is missing.*cannot rejoin"):
             third.start()
     finally:
         cluster.close()

@@ -1,34 +1,29 @@
 """`seriatim cluster status`, the repair of a segment and catch-up from a snapshot, on real members."""
 
 import json
-from pathlib import Path
+import shutil
 
-from seriatim.cluster.catch_up import CopyService
 from seriatim.cluster.status import cluster_status
 from seriatim.journal import JournalReader, Meta
-from seriatim.journal.format.layout import WAL_NAME, scan, segment_path, snapshot_path
+from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.preallocation import discard
-from seriatim.journal.storage.wal import PAGE_BYTES
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster
-from tests.bus.bus_help import order, wait_for
+from tests.bus.bus_help import wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,
     check_journals_agree,
-    client_of,
     followers,
-    new_cluster,
     seriatim,
     trade,
     wait_executed,
     wait_logged,
+    wait_shown,
 )
-
-WAL_RECORDS = 200
-"""Records of one page each, of which the older half is then erased."""
+from tests.command_line import error_of
 
 
 def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(cluster: SupervisedCluster):
@@ -45,7 +40,7 @@ def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(cluster: 
     assert members[follower.id]["lag_commands"] < 2_000 < members[paused.id]["lag_commands"]
     claims = {claim.name: claim for claim in readers(leader.journal)}
     assert claims[f"member-{follower.id}"].claimed.index > claims[f"member-{paused.id}"].claimed.index
-    assert not claims[f"member-{paused.id}"].is_alive
+    wait_for(lambda: f"member-{paused.id}" not in {claim.name for claim in readers(leader.journal) if claim.is_alive})
 
     leader.kill()
     done = seriatim("cluster", "status", cluster.file)
@@ -53,30 +48,21 @@ def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(cluster: 
     for text in (f"Member {leader.id} at 127.0.0.1", "does not respond", "is paused or hung", "There is no leader"):
         assert text in done.stdout
 
+    client_file = shutil.copy(cluster.file, cluster.file.parent.parent)
+    assert "run it on a member's machine" in error_of("cluster", "status", client_file)
 
-def test_repair_of_the_last_segment_reaches_the_write_ahead_log_although_one_source_lags(tmp_path: Path):
-    with new_cluster(tmp_path) as cluster:
-        lagging, damaged = followers(cluster)
-        wait_executed(lagging, trade(cluster, 1))
-        lagging.stop()
-        with client_of(cluster, cluster.leader()) as client:
-            for number in range(WAL_RECORDS):
-                client.call(order(10_000 + number))
-        damaged.kill()  # its metadata then does not show where its segments ended
-        segments = [segment_path(damaged.journal, first) for first in scan(damaged.journal).segments]
-        segments[-1].write_bytes(b"damaged")
-        with (damaged.journal / WAL_NAME).open("r+b") as wal:  # as the next lap of the ring would
-            wal.seek(PAGE_BYTES)
-            wal.write(bytes(WAL_RECORDS // 2 * PAGE_BYTES))
-        with CopyService(cluster.config, lagging.id):  # a member that was away, and has not caught up yet
-            wait_for(lambda: cluster_status(cluster.config)["members"][lagging.id - 1]["responds"], BOUND_S)
-            wait_for(lambda: cluster.current_leader() is None, BOUND_S)  # or the orders go to one about to step down
-            damaged.start()
-            wait_logged(damaged, "a segment was set aside")
-            seq = trade(cluster, 100_000)
-        assert [path.read_bytes() for path in damaged.journal.glob("set-aside/*")] == [b"damaged"]
-        lagging.start()
-        check_journals_agree(cluster, seq)
+
+def test_a_damaged_segment_is_fetched_again_and_the_status_shows_the_repair(cluster: SupervisedCluster):
+    damaged = followers(cluster)[0]
+    wait_executed(damaged, trade(cluster, 1))
+    cluster.stop()
+    segment_path(damaged.journal, 1).write_bytes(b"damaged")
+    damaged.start()
+    wait_shown(cluster, f"Member {damaged.id} does not vote until its journal is repaired; it is fetching block 1.")
+    cluster.start()
+    wait_logged(damaged, "journal repaired")
+    assert [path.read_bytes() for path in damaged.journal.glob("set-aside/*")] == [b"damaged"]
+    check_journals_agree(cluster, trade(cluster, 100_000))
 
 
 def test_a_member_continues_from_a_snapshot_when_the_others_have_truncated_what_it_needs(cluster: SupervisedCluster):

@@ -1,0 +1,54 @@
+"""The manual's procedure for a poison command, on real members."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.tools.supervisor.process import start_together
+from tests.bus.bus_help import order, popen
+from tests.cluster.cluster_help import (
+    BOUND_S,
+    client_of,
+    followers,
+    new_cluster,
+    seriatim,
+    trade,
+    wait_executed,
+    wait_logged,
+)
+
+POISON_ID = 999_999
+
+
+def skip(cluster: SupervisedCluster, member: SupervisedMember) -> None:
+    """Wait until the member has exited, and run the command that its error names."""
+    popen(member).wait(BOUND_S)
+    advice = re.search(r"seriatim journal skip (\d+)", member.exit_reason())
+    assert advice, member.log_tail()
+    done = seriatim("journal", "skip", advice[1], member.journal, "--key-file", cluster.key_file)
+    assert done.returncode == 0, done.stderr
+
+
+def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_the_skip(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setenv("SERIATIM_PLANT_PANIC", str(POISON_ID))
+    with new_cluster(tmp_path, election_timeout_ms=2_000) as cluster:
+        follower, absent = followers(cluster)
+        absent.stop()
+        trade(cluster, 1)
+        leader = cluster.leader()
+        with client_of(cluster, leader) as client:
+            client.call(order(10_000))
+            client.submit(order(POISON_ID))
+            skip(cluster, leader)
+        leader.start()  # the follower may learn of the commit only now
+        skip(cluster, follower)
+        leader.stop()  # so that the command is only in segments
+        start_together([leader, follower])
+        seq = trade(cluster, 20_000)
+        absent.start()
+        wait_logged(absent, "blocks copied")
+        wait_executed(absent, seq)
