@@ -45,8 +45,7 @@ def create_member_journal(
 ) -> None:
     """Create a member's empty journal in a missing or empty directory. `wal_bytes` is the size of its write-ahead log.
 
-    Raises `NotAJournal` if the directory is not empty, `JournalFull`,
-    `JournalReadOnly`, `JournalFailed`.
+    Raises `NotAJournal` if the directory is not empty, `JournalFull`, `JournalReadOnly`, `JournalFailed`.
     """
     check_segment_bytes(segment_bytes)
     check_wal_bytes(wal_bytes)
