@@ -44,7 +44,7 @@ def check_sources(journal: Any, log: Any, channel: Any) -> None:
 
 def check_channels(channel: Any) -> list[str]:
     """One channel or several, as a list. Raises ConfigError."""
-    channels = list(channel) if isinstance(channel, list | tuple) and channel else [channel]
+    channels: list[Any] = list(channel) if isinstance(channel, list | tuple) and channel else [channel]
     for each in channels:
         check_channel("channel", each)
     return channels

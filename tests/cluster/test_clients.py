@@ -257,7 +257,8 @@ def test_consumers_beside_a_paused_member_do_not_take_its_journal_for_current(ve
         assert received == sorted(set(received))
         with Receiver(aeron_dir=config.aeron_dir) as newcomer, pytest.raises(NoAnswer):
             newcomer.wait_until_current(1.5)
-        member.resume()
+        member.kill()  # its driver may not have outlasted the pause
+        member.start()
         receiver.wait_until_current(BOUND_S)
 
 
