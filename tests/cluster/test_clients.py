@@ -16,6 +16,7 @@ import pytest
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._transport.connector import Connector
 from seriatim._transport.recorder_choice import RecorderChoice
+from seriatim._transport.session_claim import Claim
 from seriatim.client import Client, Link, administer
 from seriatim.client._instruments import instruments
 from seriatim.cluster.clients import client_config
@@ -28,7 +29,7 @@ from seriatim.marketdata import Receiver
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow
-from seriatim.schemas import Challenge, Side
+from seriatim.schemas import Side
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.process import READY_TIMEOUT_S
@@ -152,10 +153,16 @@ def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(v
 
 def test_a_leader_that_steps_down_challenges_its_clients_again(venue: ClusterVenue):
     """They take that for the end of their logon, and need not wait for silence."""
-    with closing(Connector(venue.config).connect()) as connection:
-        for member in followers(venue.cluster):
+    leader, paused = venue.cluster.leader(), followers(venue.cluster)
+    config, term = replace(venue.config, members=(), ingress=leader.ingress[0]), leader.counters()["term"]
+    with closing(Connector(config).connect()) as connection:
+        for member in paused:
             member.pause()
-        connection._await_message(Challenge, 0)
+        with pytest.raises(NoAnswer, match="stepped down"):
+            connection.log_on(Claim(instance=1))
+    for member in paused:
+        member.resume()
+    venue.cluster.leader(after_term=term)
 
 
 def test_a_member_whose_channel_aeron_refuses_is_skipped(venue: ClusterVenue):

@@ -274,6 +274,8 @@ class Connection:
                     found.append((message, event))
                 elif isinstance(message, Refused) and message.number == correlation_id:
                     raise self._refusal(message)
+                elif isinstance(message, Challenge) and not message.correlation_id:
+                    raise NoAnswer(f"the leader on {self.ingress} stepped down during the logon")
 
         def arrived() -> bool:
             nonlocal heard_at
