@@ -1,16 +1,21 @@
 """Helpers for tests of clusters of real processes."""
 
+import os
+import resource
+import signal
 import subprocess
 from pathlib import Path
 from typing import Any
 
 from seriatim.client import Client
+from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.init import init_cluster
+from seriatim.cluster.status import query_members
 from seriatim.config import ClientConfig
 from seriatim.journal import JournalReader
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, popen, wait_for
 from tests.command_line import run_main, run_process
 
 WAL_BYTES = 20 << 20
@@ -51,6 +56,25 @@ def wait_logged(member: SupervisedMember, text: str) -> str:
 def wait_shown(cluster: SupervisedCluster, text: str) -> None:
     """Wait until the output of `cluster status` contains `text`."""
     wait_for(lambda: text in " ".join(run_main("cluster", "status", cluster.file).stdout.split()), BOUND_S)
+
+
+def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMember) -> None:
+    """Start a member that is far behind. A file size limit stops its copy, and is lifted once the status shows that."""
+    pids = [popen(other).pid for other in cluster.members if other is not member]
+    copy_services = [int(Path(f"/proc/{pid}/task/{pid}/children").read_text()) for pid in pids]
+    own = cluster.config.member(member.id)
+    tls = tls_context(own.certificate, own.key, cluster.config.ca, is_server=False)
+    try:
+        for pid in copy_services:
+            os.kill(pid, signal.SIGSTOP)
+        member.start()
+        wait_for(lambda: query_members(cluster.config, [member.id], tls, BOUND_S)[0]["state"] == "catching up", BOUND_S)
+        limits = resource.prlimit(popen(member).pid, resource.RLIMIT_FSIZE, (4_096, resource.RLIM_INFINITY))
+    finally:
+        for pid in copy_services:
+            os.kill(pid, signal.SIGCONT)
+    wait_shown(cluster, f"Member {member.id} does not vote until its disk has space")
+    resource.prlimit(popen(member).pid, resource.RLIMIT_FSIZE, limits)
 
 
 def trade(cluster: SupervisedCluster, first_id: int, count: int = 2_000) -> int:

@@ -1,9 +1,7 @@
 """Members as real processes: replication, failover, handing over, and journals that must not join."""
 
 import os
-import resource
 import shutil
-import signal
 from pathlib import Path
 
 import pytest
@@ -15,9 +13,10 @@ from seriatim.errors import NodeFailed
 from seriatim.journal import Meta
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.process import start_together
-from tests.bus.bus_help import order, popen, wait_for
+from tests.bus.bus_help import order, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,
+    catch_up_with_a_full_disk,
     check_journals_agree,
     client_of,
     followers,
@@ -25,8 +24,6 @@ from tests.cluster.cluster_help import (
     seriatim,
     trade,
     wait_executed,
-    wait_logged,
-    wait_shown,
 )
 from tests.command_line import error_of
 
@@ -97,13 +94,6 @@ def test_a_leader_whose_journal_is_moved_hands_over(cluster: SupervisedCluster):
     check_journals_agree(cluster, trade(cluster, 1))
 
 
-def signal_copy_services(members: list[SupervisedMember], number: int) -> None:
-    for member in members:
-        pid = popen(member).pid
-        (child,) = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-        os.kill(int(child), number)
-
-
 def test_a_member_copies_what_the_others_no_longer_have_in_memory_once_its_disk_has_space(cluster: SupervisedCluster):
     absent = followers(cluster)[0]
     others = [member for member in cluster.members if member is not absent]
@@ -111,15 +101,7 @@ def test_a_member_copies_what_the_others_no_longer_have_in_memory_once_its_disk_
     trade(cluster, 1, 50_000)
     cluster.stop()
     start_together(others)
-    signal_copy_services(others, signal.SIGSTOP)
-    try:
-        absent.start()
-        wait_logged(absent, "catching up from another member")
-        resource.prlimit(popen(absent).pid, resource.RLIMIT_FSIZE, (4_096, resource.RLIM_INFINITY))
-    finally:
-        signal_copy_services(others, signal.SIGCONT)
-    wait_shown(cluster, f"Member {absent.id} does not vote until its disk has space")
-    resource.prlimit(popen(absent).pid, resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
+    catch_up_with_a_full_disk(cluster, absent)
     check_journals_agree(cluster, trade(cluster, 100_000))
 
 

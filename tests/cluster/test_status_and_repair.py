@@ -15,6 +15,7 @@ from seriatim.tools.supervisor.cluster import SupervisedCluster
 from tests.bus.bus_help import wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,
+    catch_up_with_a_full_disk,
     check_journals_agree,
     followers,
     seriatim,
@@ -84,7 +85,7 @@ def test_a_member_continues_from_a_snapshot_when_the_others_have_truncated_what_
             meta.set_first_segment(first_index)
         for first in truncated:
             discard(segment_path(member.journal, first))
-    absent.start()
+    catch_up_with_a_full_disk(cluster, absent)
     wait_logged(absent, "snapshot copied")
     seq = trade(cluster, 30_000)
     wait_executed(absent, seq)
