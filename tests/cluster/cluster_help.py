@@ -58,7 +58,7 @@ def wait_shown(cluster: SupervisedCluster, text: str) -> None:
     wait_for(lambda: text in " ".join(run_main("cluster", "status", cluster.file).stdout.split()), BOUND_S)
 
 
-def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMember) -> None:
+def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMember, limit_bytes: int = 4_096) -> None:
     """Start a member that is far behind. A file size limit stops its copy, and is lifted once the status shows that."""
     pids = [popen(other).pid for other in cluster.members if other is not member]
     copy_services = [int(Path(f"/proc/{pid}/task/{pid}/children").read_text()) for pid in pids]
@@ -69,7 +69,7 @@ def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMemb
             os.kill(pid, signal.SIGSTOP)
         member.start()
         wait_for(lambda: query_members(cluster.config, [member.id], tls, BOUND_S)[0]["state"] == "catching up", BOUND_S)
-        limits = resource.prlimit(popen(member).pid, resource.RLIMIT_FSIZE, (4_096, resource.RLIM_INFINITY))
+        limits = resource.prlimit(popen(member).pid, resource.RLIMIT_FSIZE, (limit_bytes, resource.RLIM_INFINITY))
     finally:
         for pid in copy_services:
             os.kill(pid, signal.SIGCONT)

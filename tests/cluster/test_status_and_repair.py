@@ -71,7 +71,7 @@ def test_a_member_continues_from_a_snapshot_when_the_others_have_truncated_what_
     others = [member for member in cluster.members if member is not absent]
     wait_executed(absent, trade(cluster, 1))
     absent.kill()
-    trade(cluster, 10_000)
+    trade(cluster, 100_000, 50_000)
     cluster.stop()
     for member in others:
         with JournalReader(member.journal) as reader, Replica() as replica:
@@ -85,7 +85,7 @@ def test_a_member_continues_from_a_snapshot_when_the_others_have_truncated_what_
             meta.set_first_segment(first_index)
         for first in truncated:
             discard(segment_path(member.journal, first))
-    catch_up_with_a_full_disk(cluster, absent)
+    catch_up_with_a_full_disk(cluster, absent, 512 << 10)  # enough for meta.lmdb, but not for the snapshot
     wait_logged(absent, "snapshot copied")
     seq = trade(cluster, 30_000)
     wait_executed(absent, seq)
