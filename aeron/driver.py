@@ -53,8 +53,9 @@ class MediaDriver:
     ``noop``, ``spin``, ``yield``, ``sleeping``, ``backoff``, ``backoff:spins,yields,min_ns,max_ns`` and
     ``sleeping:ns``. The default strategy parks for up to 2 ms, and takes under 2 % of a core when idle. Plain
     ``backoff`` parks for up to 1 ms. While a single-threaded driver has no socket, ``backoff`` neither spins nor
-    yields: it parks for 0.1 ms at first, and for up to 2 ms (8 ms if a node runs in the same process). `idle` applies
-    to all agents, and the other `*_idle` arguments to one each. `settings` are those of :class:`DriverSettings`.
+    yields: it parks for 0.1 ms at first, and for up to 2 ms (8 ms if a node runs in the same process). With sockets
+    it ends a park when a datagram arrives. `idle` applies to all agents, and the other `*_idle` arguments to one each.
+    `settings` are those of :class:`DriverSettings`.
 
     Raises :class:`DriverActiveError` if a driver runs in `dir`, :class:`ConfigurationError` for an invalid setting,
     :class:`StorageSpaceError` if there is no space for the driver's own files, and otherwise :class:`AeronError` with
@@ -115,8 +116,7 @@ class MediaDriver:
                 # Survive steps of the wall clock; see io/c/clock_steps.c.
                 check(lib.seriatim_driver_outlast_steps(driver[0]), f"media driver in {self._dir}")
                 if mode is ThreadingMode.SHARED and strategies["shared"] == ("backoff", None):
-                    park = ffi.addressof(lib, "seriatim_driver_nap")  # see io/c/driver_idle.c
-                    check(lib.seriatim_driver_nap_without_sockets(driver[0], park), f"media driver in {self._dir}")
+                    check(lib.seriatim_driver_install_parking(driver[0]), f"media driver in {self._dir}")
                 self._lock = DriverLock(self._dir)
                 check(lib.aeron_driver_start(driver[0], self._invoker), f"media driver in {self._dir}")
             except BaseException:

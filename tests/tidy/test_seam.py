@@ -37,7 +37,7 @@ def test_every_native_function_is_declared_once():
         name for path in written(".rs") if path.startswith("native/src/") for name in EXPORT.findall(text(path))
     ]
     defined_in_c = {
-        "seriatim_driver_nap_without_sockets",
+        "seriatim_driver_install_parking",
         "seriatim_driver_outlast_steps",
         "seriatim_client_outlast_steps",
     }

@@ -1,66 +1,83 @@
-/* Idle strategy for a driver without sockets.
- *
- * Aeron's idle strategies park briefly, because a packet may arrive meanwhile. Over shared memory no message passes
- * through the driver: it only creates streams and advances publication limits. So a driver without sockets neither
- * spins nor yields, which would take the core from the publishers, and it parks for longer once it has been idle for a
- * while.
+/* Replaces the idle strategy of a single-threaded driver with that of ../src/driver_parking.rs, and makes the driver
+ * wake the parked subscribers of the images that it has received data for.
  */
 
 #define _GNU_SOURCE /* as Aeron's own files do: its headers need `struct mmsghdr` */
 
 #include "aeron_alloc.h"
 #include "aeron_driver.h"
+#include "aeron_publication_image.h"
 #include "../../../native/include/seriatim/aeron.h"
-
-/* The first park after work: a node at full speed fills a stream's window of half a MiB in about 500 us. Each further
- * park is twice as long, up to three doublings. */
-#define PARK_NS_MIN 100000
-#define DOUBLINGS_MAX 3
-/* Idle duty cycles before the long parks begin: a fifth of a second, longer than any gap in active traffic. */
-#define IDLE_CYCLES_MIN 250
 
 typedef struct
 {
-    aeron_driver_conductor_t *conductor;
-    aeron_idle_strategy_func_t idle;
-    void *idle_state;
-    int idle_cycles;
-    seriatim_driver_nap_func_t park; /* the long park */
+    aeron_driver_t *driver;
     void *agent;
     aeron_agent_do_work_func_t do_work;
     aeron_agent_on_close_func_t on_close;
+    uint32_t idle_cycles;
 }
 parking_driver_t;
-
-static bool has_sockets(aeron_driver_conductor_t *conductor)
-{
-    return aeron_driver_conductor_num_send_channel_endpoints(conductor) > 0 ||
-        aeron_driver_conductor_num_receive_channel_endpoints(conductor) > 0;
-}
 
 static void driver_idle(void *state, int work_count)
 {
     parking_driver_t *parking = state;
-    if (work_count > 0 || has_sockets(parking->conductor))
+    aeron_driver_conductor_t *conductor = &parking->driver->conductor;
+    bool has_sockets = aeron_driver_conductor_num_send_channel_endpoints(conductor) > 0 ||
+        aeron_driver_conductor_num_receive_channel_endpoints(conductor) > 0;
+    /* Not the sender's sockets: they are connected, and an absent peer leaves an error pending on them. */
+    int epoll_fd = has_sockets ? parking->driver->receiver.poller.fd : -1;
+    parking->idle_cycles = work_count > 0 ? 0 : seriatim_driver_idle(epoll_fd, parking->idle_cycles);
+}
+
+static aeron_counter_value_descriptor_t *counter_value(aeron_driver_conductor_t *conductor, int32_t id)
+{
+    return (aeron_counter_value_descriptor_t *)conductor->counters_manager.values + id;
+}
+
+static void unpark_client(aeron_driver_conductor_t *conductor, aeron_client_t *client)
+{
+    aeron_counter_metadata_descriptor_t *metadata = (void *)conductor->counters_manager.metadata;
+    for (size_t i = 0; i < client->counter_links.length; i++)
     {
-        parking->idle_cycles = 0;
-        parking->idle(parking->idle_state, work_count);
+        int32_t id = client->counter_links.array[i].counter_id;
+        if (SERIATIM_FUTEX_WORD_TYPE_ID == metadata[id].type_id)
+        {
+            seriatim_unpark((int64_t *)&counter_value(conductor, id)->counter_value);
+            return;
+        }
     }
-    else if (++parking->idle_cycles > IDLE_CYCLES_MIN)
+}
+
+static void unpark_subscribers(aeron_driver_conductor_t *conductor, aeron_publication_image_t *image)
+{
+    aeron_subscribable_t *subscribers = &image->conductor_fields.subscribable;
+    for (size_t i = 0; i < subscribers->length; i++)
     {
-        parking->idle_cycles = parking->park() ? 0 : IDLE_CYCLES_MIN;
-    }
-    else
-    {
-        int parks = parking->idle_cycles - 1;
-        aeron_nano_sleep(PARK_NS_MIN << (parks < DOUBLINGS_MAX ? parks : DOUBLINGS_MAX));
+        aeron_counter_value_descriptor_t *position = counter_value(conductor, subscribers->array[i].counter_id);
+        bool has_unread = position->counter_value < *image->rcv_hwm_position.value_addr;
+        for (size_t j = 0; has_unread && j < conductor->clients.length; j++)
+        {
+            if (conductor->clients.array[j].client_id == position->owner_id)
+            {
+                unpark_client(conductor, &conductor->clients.array[j]);
+            }
+        }
     }
 }
 
 static int driver_do_work(void *state)
 {
     parking_driver_t *parking = state;
-    return parking->do_work(parking->agent);
+    aeron_driver_conductor_t *conductor = &parking->driver->conductor;
+    int64_t *received_bytes = parking->driver->receiver.total_bytes_received_counter;
+    int64_t received_before = *received_bytes;
+    int work_count = parking->do_work(parking->agent);
+    for (size_t i = 0; *received_bytes != received_before && i < conductor->publication_images.length; i++)
+    {
+        unpark_subscribers(conductor, conductor->publication_images.array[i].image);
+    }
+    return work_count;
 }
 
 static void driver_on_close(void *state)
@@ -70,7 +87,7 @@ static void driver_on_close(void *state)
     aeron_free(parking);
 }
 
-int seriatim_driver_nap_without_sockets(aeron_driver_t *driver, seriatim_driver_nap_func_t park)
+int seriatim_driver_install_parking(aeron_driver_t *driver)
 {
     parking_driver_t *parking;
     if (aeron_alloc((void **)&parking, sizeof(*parking)) < 0)
@@ -78,10 +95,7 @@ int seriatim_driver_nap_without_sockets(aeron_driver_t *driver, seriatim_driver_
         return SERIATIM_AERON;
     }
     aeron_agent_runner_t *runner = &driver->runners[AERON_AGENT_RUNNER_SHARED];
-    parking->conductor = &driver->conductor;
-    parking->park = park;
-    parking->idle = runner->idle_strategy;
-    parking->idle_state = runner->idle_strategy_state;
+    parking->driver = driver;
     parking->agent = runner->agent_state;
     parking->do_work = runner->do_work;
     parking->on_close = runner->on_close;

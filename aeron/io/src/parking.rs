@@ -87,12 +87,20 @@ impl Parker {
 #[derive(Clone, Copy)]
 pub struct Unparker(*const AtomicI64);
 
-// SAFETY: it points to an atomic that outlives it, as `Parker::unparker` and `subscriber_unparker` require.
+// SAFETY: it points to an atomic that outlives it, as each function that returns one requires.
 unsafe impl Send for Unparker {}
 // SAFETY: all access through the pointer is atomic.
 unsafe impl Sync for Unparker {}
 
 impl Unparker {
+    /// Creates the waking side of `word`.
+    ///
+    /// # Safety
+    /// `word` outlives the result.
+    pub unsafe fn new(word: *const AtomicI64) -> Self {
+        Self(word)
+    }
+
     /// Wakes the thread after a send. If it is running this is one cached load without a fence. Should the load be
     /// ordered before the send, the thread almost always finds the message in its extra poll, and otherwise when its
     /// park times out.

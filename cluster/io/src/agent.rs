@@ -6,6 +6,7 @@ use crate::disk::{self, Disk};
 use crate::error::{member_error, wal_error};
 use crate::peers::AeronPeers;
 use crate::reporter::Reporter;
+use aeron_io::driver_parking::DriverWaker;
 use aeron_io::idle::IdleStrategy;
 use cluster::error::MemberError;
 use cluster::member::Io;
@@ -43,6 +44,7 @@ pub struct Agent {
     reporter: Reporter,
     warnings: Warnings,
     idle: IdleStrategy,
+    driver: DriverWaker,
 }
 
 /// Reads both clocks.
@@ -67,7 +69,8 @@ fn pin_to(core: usize) -> Result<(), Error> {
 impl Agent {
     /// Creates an agent, ready to run.
     pub fn new(member: Member, ingress: Ingress, peers: AeronPeers, counters: Counters, idle: IdleStrategy) -> Self {
-        Self { member, ingress, peers, reporter: Reporter::new(counters), warnings: Warnings::default(), idle }
+        let (reporter, driver) = (Reporter::new(counters), DriverWaker::new());
+        Self { member, ingress, peers, reporter, warnings: Warnings::default(), idle, driver }
     }
 
     /// Runs the member in this thread, and its disk in another, until it has stopped, fallen behind or failed. Only
@@ -146,6 +149,7 @@ impl Agent {
                     return Ok(Ended::Stopped);
                 }
             }
+            self.driver.after(work);
             self.idle.after(work);
         }
     }

@@ -29,11 +29,12 @@ void seriatim_gate_forked(void);
 /* Call between Aeron's `_init` and `_start`. Makes it survive wall clock steps and machine suspends. */
 int seriatim_driver_outlast_steps(aeron_driver_t *driver);
 int seriatim_client_outlast_steps(aeron_t *client);
-/* Call at the same point, for a single-threaded driver that parks when idle. While it has no sockets it parks by
- * calling `nap`, which returns 1 if it was woken early. */
-typedef int32_t (*seriatim_driver_nap_func_t)(void);
-int32_t seriatim_driver_nap(void);
-int seriatim_driver_nap_without_sockets(aeron_driver_t *driver, seriatim_driver_nap_func_t nap);
+/* Call at the same point, for a single-threaded driver that parks when idle. It then calls the next two. */
+int seriatim_driver_install_parking(aeron_driver_t *driver);
+uint32_t seriatim_driver_idle(int epoll_fd, uint32_t idle_cycles);
+void seriatim_unpark(int64_t *word);
+/* Type of the counters on which threads park (aeron/io/src/parking.rs). */
+#define SERIATIM_FUTEX_WORD_TYPE_ID 5304
 
 /* --- Reports of Aeron's conductor --------------------------------------------------------------------------------- */
 

@@ -1,7 +1,22 @@
-//! The function that the idle strategy in `aeron/io/c/driver_idle.c` calls.
+//! The functions that `aeron/io/c/driver_idle.c` calls.
 
-/// Parks an idle driver of this process. Returns 1 if a node woke it early.
+use aeron_io::driver_parking::idle_driver;
+use aeron_io::parking::Unparker;
+use std::ffi::c_int;
+use std::sync::atomic::AtomicI64;
+
+/// Idles a driver, and returns its new number of idle cycles. `epoll_fd` is -1 if it has no sockets.
 #[unsafe(no_mangle)]
-pub extern "C" fn seriatim_driver_nap() -> i32 {
-    i32::from(aeron_io::driver_parking::park_driver())
+pub extern "C" fn seriatim_driver_idle(epoll_fd: c_int, idle_cycles: u32) -> u32 {
+    idle_driver((epoll_fd >= 0).then_some(epoll_fd), idle_cycles)
+}
+
+/// Wakes the thread that is parked on a futex word.
+///
+/// # Safety
+/// `word` is valid during the call.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seriatim_unpark(word: *const AtomicI64) {
+    // SAFETY: the word outlives the unparker, which is used only here.
+    unsafe { Unparker::new(word) }.unpark();
 }

@@ -6,6 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from seriatim._common.limits import CLIENT_BYTES, CLIENT_TERM_BYTES, DRIVER_BYTES, DRIVER_SETTINGS, DRIVER_TIMEOUT_MS
+from seriatim._native import lib
 from seriatim.aeron import (
     Aeron,
     AeronError,
@@ -22,7 +23,7 @@ from seriatim.errors import ConfigError, Disconnected
 
 CORES_FOR_A_SPINNING_DRIVER = 4
 STAT_BLOCK_BYTES = 512
-ASLEEP_COUNTER_TYPE_ID = 5304
+ASLEEP_COUNTER_TYPE_ID = lib.SERIATIM_FUTEX_WORD_TYPE_ID
 """Type of the Aeron counters in which threads say that they sleep: `aeron/io/src/parking.rs`."""
 LIVENESS_SETTINGS = ("client_liveness_timeout_ns", "image_liveness_timeout_ns")
 

@@ -180,7 +180,7 @@ class Client(PathLink, Calls):
     @guarded
     def wait(self, timeout_s: float) -> bool:
         """Sleeps until there is something for `poll`, and not longer than `timeout_s`; says whether there is. For
-        programs with a loop of their own: over IPC the node wakes this client, over a network it naps meanwhile.
+        programs with a loop of their own: over IPC the node wakes this client, over a network its media driver does.
 
         Reconnects and raises as `poll` does.
         """

@@ -9,7 +9,7 @@ use super::statistics::CommandStatistics;
 use crate::clock::Clock;
 use crate::error::Error;
 use aeron_io::driver_parking::DriverWaker;
-use aeron_io::idle::{BACKLOG_WORK, IdleStrategy};
+use aeron_io::idle::IdleStrategy;
 use sequencer::node::responses::FlushState;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -99,9 +99,7 @@ impl Agent {
     fn run_until_stopped(&mut self, handoff: &JournalHandoff) -> Result<(), Error> {
         while !handoff.is_stopping() {
             let work = self.duty_cycle(handoff)?;
-            if work >= BACKLOG_WORK {
-                self.driver.wake();
-            }
+            self.driver.after(work);
             let (index, block) = self.node.sequencer.upcoming_block();
             let has_packed = work == 0 && handoff.packs() && self.commits.open_block.step(index, block);
             if !has_packed {
