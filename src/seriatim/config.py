@@ -96,8 +96,8 @@ class NodeConfig:
         tick_interval_ns: Idle time after which the node appends a `Tick`.
         session_expiry_ns: Time without a logon after which a session expires, unless it has a name, a live order, a
             position or a kill switch; 0 for never.
-        park_max_ns: Longest time that an idle node parks while it has a network client, for which not every media driver
-            wakes it. Without such a client it parks for up to 10 ms.
+        park_max_ns: Longest time that an idle node parks while it has a network client, for which not every media
+            driver wakes it. Without such a client it parks for up to 10 ms.
         room_orders: Number of live orders (64 bytes each) to allocate at start. Beyond it memory grows by 2 MiB at a
             time, which delays one command by a quarter of a millisecond.
         backlog_bytes: Unread events that the node buffers per client. Any excess goes to a shared pool of 16 times this
