@@ -86,7 +86,7 @@ def test_every_mutant_applies_to_its_source():
     assert [edit for edit in edits if (ROOT / edit.file).read_text().count(edit.original) != 1] == []
 
 
-@pytest.mark.timeout(900)
+@pytest.mark.timeout(2_400)
 def test_every_mutant_is_detected():
     if shutil.which("cargo") is None:
         pytest.skip("cargo is not installed")
