@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TEST = re.compile(r"`((?:tests|sequencer|engine|marketdata|gateways)/[^`]+\.(?:py|rs)(?:::\w+)?)`")
+TEST = re.compile(r"`((?:tests|cluster|journal|sequencer|engine|marketdata|gateways)/[^`]+\.(?:py|rs)(?:::\w+)?)`")
 
 
 def exists(reference: str) -> bool:
