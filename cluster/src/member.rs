@@ -22,16 +22,6 @@ use sequencer::replica::{LogPosition, Replica};
 /// Bytes of frames after which a follower's duty cycle stops applying blocks, so that it keeps responding.
 const APPLY_BYTES_PER_CYCLE: usize = BLOCK_BODY_BYTES_MAX / 4;
 
-/// Hook that sees a member's decisions, in addition to those of its node. `()` observes nothing.
-pub trait MemberObserver: NodeObserver {
-    /// Called before a member starts to serve clients as the leader of `term`; `replica` has executed the whole log.
-    fn promoted(&mut self, _term: u64, _replica: &Replica) {}
-    /// Called after it has stopped serving them.
-    fn demoted(&mut self) {}
-}
-
-impl MemberObserver for () {}
-
 /// The streams and the disk that one duty cycle uses.
 pub struct Io<'a, I, P, S> {
     /// The clients' streams.
@@ -69,7 +59,7 @@ pub struct Member<A> {
     /// Steady time at which [`Member::stop`] was called.
     stop_ns: Option<i64>,
     /// True while `Consensus::poll` runs, and so still true after it has panicked.
-    is_in_consensus: bool,
+    is_polling_raft: bool,
 }
 
 impl<A: ResponseStreams> Member<A> {
@@ -92,7 +82,7 @@ impl<A: ResponseStreams> Member<A> {
             next_report_ns: now.steady_ns,
             next_transfer_ns: now.steady_ns,
             stop_ns: None,
-            is_in_consensus: false,
+            is_polling_raft: false,
         }
     }
 
@@ -101,11 +91,11 @@ impl<A: ResponseStreams> Member<A> {
         &mut self,
         now: Now,
         io: &mut Io<impl Ingress, impl Peers, impl Storage>,
-        observer: &mut impl MemberObserver,
+        observer: &mut impl NodeObserver,
     ) -> Result<usize, MemberError> {
-        self.is_in_consensus = true;
+        self.is_polling_raft = true;
         let mut work = self.consensus.poll(now, io.peers, io.storage)?;
-        self.is_in_consensus = false;
+        self.is_polling_raft = false;
         if matches!(&self.role, Role::Leader(leader) if !self.consensus.leads(leader.term)) {
             self.demote(observer)?;
         }
@@ -113,7 +103,7 @@ impl<A: ResponseStreams> Member<A> {
             Role::Leader(_) => self.lead(now, io, observer)?,
             _ => self.follow(now, io.ingress, observer)?,
         };
-        self.hand_over_if_unfit(now);
+        self.hand_over_if_ineligible(now);
         if now.steady_ns >= self.next_report_ns {
             self.exchange_reports(now, io.peers)?;
         }
@@ -125,7 +115,7 @@ impl<A: ResponseStreams> Member<A> {
         &mut self,
         now: Now,
         ingress: &mut impl Ingress,
-        observer: &mut impl MemberObserver,
+        observer: &mut impl NodeObserver,
     ) -> Result<usize, MemberError> {
         let Role::Follower(follower) = &mut self.role else { return Ok(0) };
         let Follower { replica, redirector } = &mut **follower;
@@ -146,7 +136,7 @@ impl<A: ResponseStreams> Member<A> {
         // The log ends with this leader's empty block, whose commit also commits all earlier ones. Until then logons
         // wait in their streams.
         if replica.log_position().index == self.consensus.end().index && self.stop_ns.is_none() {
-            self.promote(now, observer);
+            self.promote(now);
             work += 1;
         }
         Ok(work)
@@ -227,7 +217,7 @@ impl<A: ResponseStreams> Member<A> {
     }
 
     /// Returns true if a duty cycle that has panicked was in Raft, and so no command is to blame.
-    pub fn is_in_consensus(&self) -> bool {
-        self.is_in_consensus
+    pub fn is_polling_raft(&self) -> bool {
+        self.is_polling_raft
     }
 }

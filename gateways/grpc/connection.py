@@ -35,7 +35,7 @@ def template_of(message: bytes | memoryview) -> int:
     return int.from_bytes(message[2:4], "little")
 
 
-def follows_logon(response: bytes | memoryview) -> bool:
+def implies_logon(response: bytes | memoryview) -> bool:
     """Return True if a response has a frame that only authenticated peers get. A heartbeat may precede it."""
     offset = 0
     while offset < len(response):
@@ -121,7 +121,7 @@ class VenueConnection:
             return ()
         self._counts["messages out"] += len(self._batch)
         if not self.is_logged_on:
-            self.is_logged_on = any(map(follows_logon, self._batch))
+            self.is_logged_on = any(map(implies_logon, self._batch))
             if self.is_logged_on:
                 self._quota.acquire(self, self._user or "")
         return self._batch

@@ -22,7 +22,7 @@ pub const BLOCKS_IN_FLIGHT_MAX: u64 = 32;
 /// Maximum unpersisted bytes of one sender (a user, or one connection of the operator) while there are several
 /// connections. It applies with `fsync`, where the others' commands wait until these bytes are on disk. It is the size
 /// of two messages, so that one fills the next block while the other is committed.
-pub const CONNECTION_IN_FLIGHT_BYTES_MAX: usize = 2 * INGRESS_MESSAGE_BYTES_MAX;
+pub const SENDER_IN_FLIGHT_BYTES_MAX: usize = 2 * INGRESS_MESSAGE_BYTES_MAX;
 
 /// Maximum unacknowledged commands per session. It bounds the outcomes stored for duplicates.
 pub const SESSION_WINDOW: u64 = 65_536;

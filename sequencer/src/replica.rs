@@ -2,7 +2,7 @@
 //! follower run this same code, so their hashes agree.
 
 pub mod drop_copy;
-mod epoch_terms;
+mod epoch_settings;
 mod gateway;
 pub(crate) mod prefetcher;
 pub mod recipients;
@@ -11,7 +11,7 @@ pub mod snapshot;
 use crate::limits::BLOCK_HEADER_BYTES;
 use crate::log::block::{BlockError, HeaderHash, SealedBlock};
 use crate::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES, ORDER_TEMPLATES, SequencedFrame};
-pub use crate::replica::epoch_terms::EpochTerms;
+pub use crate::replica::epoch_settings::EpochSettings;
 use crate::replica::prefetcher::FramePrefetcher;
 use crate::replica::recipients::each_recipient;
 use crate::session::drop_copies::DropCopies;
@@ -115,7 +115,7 @@ pub struct Replica {
     pub(crate) position: Position,
     pub(crate) log: LogPosition,
     pub(crate) logic_version: u32,
-    pub(crate) terms: EpochTerms,
+    pub(crate) epoch_settings: EpochSettings,
     pub(crate) state_hash: u64,
     pub(crate) events: Vec<Event>,
     /// CRC of each command frame that an operator wants skipped, by seq.
@@ -197,13 +197,13 @@ impl Replica {
     }
 
     /// Returns the settings of the current epoch.
-    pub fn terms(&self) -> EpochTerms {
-        self.terms
+    pub fn epoch_settings(&self) -> EpochSettings {
+        self.epoch_settings
     }
 
     /// Returns the first session id that the next epoch may assign.
     pub fn first_session_after(&self) -> u32 {
-        self.terms.sessions_end().max(self.sessions.next_id())
+        self.epoch_settings.sessions_end().max(self.sessions.next_id())
     }
 
     /// Returns the state hash. For every frame so far it covers seq, time, epoch, logic version, the outcome hash, the
@@ -422,12 +422,12 @@ impl Replica {
             (open_epoch_codec::SBE_TEMPLATE_ID, 21..) => {
                 let fields = open_epoch_codec::OpenEpochDecoder::default().wrap(buffer, offset, 0, 0);
                 self.switch_logic_version(fields.logic_version())?;
-                self.terms = EpochTerms {
+                self.epoch_settings = EpochSettings {
                     durability: fields.durability(),
                     first_session: fields.first_session(),
                     session_expiry_ns: fields.session_expiry(),
                 };
-                for session in self.sessions.open_epoch(self.terms.first_session, frame.time_ns) {
+                for session in self.sessions.open_epoch(self.epoch_settings.first_session, frame.time_ns) {
                     self.engine.session_closed(session, SessionEnd::Disconnected, &mut self.events);
                 }
                 Ok(Applied::Nothing)
@@ -439,7 +439,11 @@ impl Replica {
             }
             (grant_sessions_codec::SBE_TEMPLATE_ID, 4..) if self.logic_version >= QUOTAS => {
                 let fields = grant_sessions_codec::GrantSessionsDecoder::default().wrap(buffer, offset, 0, 0);
-                if self.terms.grant_sessions(fields.end()) { Ok(Applied::Nothing) } else { Err(BlockError::Frame) }
+                if self.epoch_settings.grant_sessions(fields.end()) {
+                    Ok(Applied::Nothing)
+                } else {
+                    Err(BlockError::Frame)
+                }
             }
             (list_user_codec::SBE_TEMPLATE_ID, 17..) => {
                 let fields = list_user_codec::ListUserDecoder::default().wrap(buffer, offset, 0, 0);
@@ -504,7 +508,7 @@ impl Replica {
         end: SessionEnd,
         time_ns: i64,
     ) -> Result<Applied, BlockError> {
-        let expiry_ns = self.terms.session_expiry_ns;
+        let expiry_ns = self.epoch_settings.session_expiry_ns;
         let closed = match end {
             SessionEnd::Expired if expiry_ns > 0 && self.sessions.expire(session, epoch, time_ns - expiry_ns) => true,
             SessionEnd::Expired => return Err(BlockError::Frame),

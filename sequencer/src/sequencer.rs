@@ -12,7 +12,7 @@ mod timers;
 
 use crate::ingress::in_flight::InFlightBytes;
 use crate::ingress::intake::{Attached, Claim, ConnectionId, Intake, Verdict};
-use crate::limits::{CONNECTION_IN_FLIGHT_BYTES_MAX, SESSIONS, SESSIONS_GRANTED, SESSIONS_PER_RELAXED_EPOCH};
+use crate::limits::{SENDER_IN_FLIGHT_BYTES_MAX, SESSIONS, SESSIONS_GRANTED, SESSIONS_PER_RELAXED_EPOCH};
 use crate::log::block::Stamp;
 use crate::log::frame::{CommandFrame, SequencedFrame};
 use crate::replica::{Applied, LogPosition, Replica};
@@ -147,7 +147,7 @@ impl Sequencer {
             next_expiry_scan_ns: 0,
             expiry_cursor: (i64::MIN, 0),
             draining: false,
-            in_flight_bytes_max: CONNECTION_IN_FLIGHT_BYTES_MAX,
+            in_flight_bytes_max: SENDER_IN_FLIGHT_BYTES_MAX,
             replica,
         };
         let epoch = sequencer.epoch;

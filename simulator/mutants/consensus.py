@@ -112,12 +112,12 @@ CONSENSUS_MUTANTS = (
         "|| !is_final(refusal.reason) {",
         "|| !is_final(refusal.reason) || PLANTED {",
     ),
-    _swap(
+    _before(
         "restart the log's time from the wall clock",
         LEADER,
-        "observer.promoted(term, &replica);",
-        "observer.promoted(term, &replica)",
-        "self.consensus.clock = crate::clock::LogClock::new(now)",
+        "self.consensus.clock.lead(",
+        "true",
+        "self.consensus.clock = crate::clock::LogClock::new(now);",
     ),
     _swap(
         "stop when one peer's hash differs",

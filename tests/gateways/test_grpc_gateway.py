@@ -21,7 +21,7 @@ from seriatim.client import _path_link as path_link
 from seriatim.config import ClientConfig, Fallback
 from seriatim.engine import CancelOn, CancelOrder, ConfigureSession
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, NodeFailed
-from seriatim.gateways.grpc.connection import follows_logon
+from seriatim.gateways.grpc.connection import implies_logon
 from seriatim.schemas import Connect, Heartbeat, Logoff, RefusalReason, SessionOpened
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
@@ -114,8 +114,8 @@ def test_a_logon_is_recognized_behind_a_heartbeat_in_the_same_message():
         return b"".join(frame.encode() + bytes(-frame.encoded_length % 8) for frame in frames)
 
     heartbeat, opened = Heartbeat(time=1, seq=2), SessionOpened(session=1, session_epoch=1, next_number=1, window=8)
-    assert follows_logon(message(heartbeat, opened))
-    assert not follows_logon(message(heartbeat, heartbeat))
+    assert implies_logon(message(heartbeat, opened))
+    assert not implies_logon(message(heartbeat, heartbeat))
 
 
 @pytest.mark.parametrize(

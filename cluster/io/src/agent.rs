@@ -85,7 +85,7 @@ impl Agent {
             let ended = catch_unwind(AssertUnwindSafe(|| {
                 pinned.and_then(|()| self.run_cycles(&mut disk, control, || thread.is_finished()))
             }));
-            if ended.is_err() && !self.member.is_in_consensus() {
+            if ended.is_err() && !self.member.is_polling_raft() {
                 self.record_commit(&mut disk);
             }
             drop(disk);
@@ -106,7 +106,7 @@ impl Agent {
 
     /// Attributes a panic to the command that was being executed, unless it occurred in Raft.
     fn panic_error(&self, panic: &(dyn std::any::Any + Send)) -> Error {
-        match self.member.replica().filter(|_| !self.member.is_in_consensus()) {
+        match self.member.replica().filter(|_| !self.member.is_polling_raft()) {
             Some(replica) => Error::poison(replica.position().seq + 1, panic),
             None => {
                 let cause = panic_text(panic);

@@ -3,7 +3,6 @@
 use crate::control::{Control, LogEvent, PeerProgress};
 use crate::{Member, peers::AeronPeers};
 use cluster::config::MemberId;
-use cluster::member::MemberObserver;
 use engine::event::Event;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::node::NodeObserver;
@@ -142,5 +141,3 @@ impl NodeObserver for Reporter {
         self.commits.blocks += 1;
     }
 }
-
-impl MemberObserver for Reporter {}

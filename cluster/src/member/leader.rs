@@ -1,6 +1,6 @@
 //! The leader's side of a member: promotion, the node's duty cycle, handing over and demotion.
 
-use super::{Follower, Io, Member, MemberObserver, Role};
+use super::{Follower, Io, Member, Role};
 use crate::consensus::Consensus;
 use crate::error::MemberError;
 use crate::hashes::StateHashes;
@@ -34,11 +34,10 @@ pub(super) struct Leader<A> {
 
 impl<A: ResponseStreams> Member<A> {
     /// Turns a follower that has executed the whole log into the leader, which opens a new epoch.
-    pub(super) fn promote(&mut self, now: Now, observer: &mut impl MemberObserver) {
+    pub(super) fn promote(&mut self, now: Now) {
         let Role::Follower(follower) = std::mem::replace(&mut self.role, Role::Failed) else { return };
         let Follower { replica, redirector } = *follower;
         let (term, released, epoch) = (self.consensus.term(), replica.log_position(), &self.epoch_config);
-        observer.promoted(term, &replica);
         self.consensus.clock.lead(now.steady_ns, replica.position().time_ns, term);
         let logic_version = Some(replica.logic_version()).filter(|version| *version != 0);
         let logic_version = logic_version.unwrap_or(epoch.sequencer.logic_version);
@@ -55,21 +54,21 @@ impl<A: ResponseStreams> Member<A> {
         &mut self,
         now: Now,
         io: &mut Io<impl Ingress, impl Peers, impl Storage>,
-        observer: &mut impl MemberObserver,
+        observer: &mut impl NodeObserver,
     ) -> Result<usize, MemberError> {
-        let Self { role: Role::Leader(leader), consensus, codec, hashes, is_in_consensus, .. } = self else {
+        let Self { role: Role::Leader(leader), consensus, codec, hashes, is_polling_raft, .. } = self else {
             return Ok(0);
         };
         let committed = consensus.end_at(consensus.commit()).expect("the last committed block is in memory");
         leader.released = committed.position();
         let now_ns = consensus.clock.at(now.steady_ns);
         let (peers, storage, released) = (&mut *io.peers, &mut *io.storage, committed.index);
-        let mut journal = ReplicatedJournal { consensus, codec, peers, storage, released, is_in_consensus };
+        let mut journal = ReplicatedJournal { consensus, codec, peers, storage, released, is_polling_raft };
         Ok(leader.node.duty_cycle(now_ns, io.ingress, &mut journal, &mut HashingObserver { hashes, observer })?)
     }
 
     /// Transfers leadership if the disk is full or stalled, or once a stopping leader has finished its commands.
-    pub(super) fn hand_over_if_unfit(&mut self, now: Now) {
+    pub(super) fn hand_over_if_ineligible(&mut self, now: Now) {
         if self.consensus.is_eligible() || self.consensus.role() != MemberRole::Leader {
             return;
         }
@@ -82,13 +81,12 @@ impl<A: ResponseStreams> Member<A> {
 
     /// Turns a deposed leader into a follower. Its uncommitted blocks stay in the log until Raft commits or replaces
     /// them.
-    pub(super) fn demote(&mut self, observer: &mut impl MemberObserver) -> Result<(), MemberError> {
+    pub(super) fn demote(&mut self, observer: &mut impl NodeObserver) -> Result<(), MemberError> {
         let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Failed) else { return Ok(()) };
         let mut hashing = HashingObserver { hashes: &mut self.hashes, observer };
         let (replica, redirector) = leader.node.step_down(leader.released, &mut hashing)?;
         self.role = Role::Follower(Box::new(Follower { replica, redirector }));
         self.next_transfer_ns = i64::MIN;
-        observer.demoted();
         Ok(())
     }
 }
@@ -100,7 +98,7 @@ struct ReplicatedJournal<'a, P, S> {
     peers: &'a mut P,
     storage: &'a mut S,
     released: u64,
-    is_in_consensus: &'a mut bool,
+    is_polling_raft: &'a mut bool,
 }
 
 impl<P: Peers, S: Storage> Journal for ReplicatedJournal<'_, P, S> {
@@ -115,9 +113,9 @@ impl<P: Peers, S: Storage> Journal for ReplicatedJournal<'_, P, S> {
     }
 
     fn write(&mut self, _index: u64, block: &[u8]) {
-        *self.is_in_consensus = true;
+        *self.is_polling_raft = true;
         self.consensus.propose(self.codec.pack(block), self.peers, self.storage);
-        *self.is_in_consensus = false;
+        *self.is_polling_raft = false;
     }
 
     #[inline]

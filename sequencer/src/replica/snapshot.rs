@@ -3,7 +3,7 @@
 //! format.
 
 use crate::limits;
-use crate::replica::{EpochTerms, LogPosition, Position, Replica};
+use crate::replica::{EpochSettings, LogPosition, Position, Replica};
 use crate::session::gateway_numbers::GatewayNumbers;
 use crate::session::idempotency::{IdempotencyKeys, KeyedOutcome};
 use crate::session::names::{self, SessionName};
@@ -45,9 +45,9 @@ impl Replica {
             out.u32(self.position.epoch);
             out.u32(self.logic_version);
             // `terms` holds the settings of the current epoch, from its `OpenEpoch`.
-            out.u8(self.terms.durability as u8);
-            out.u32(self.terms.first_session);
-            out.i64(self.terms.session_expiry_ns);
+            out.u8(self.epoch_settings.durability as u8);
+            out.u32(self.epoch_settings.first_session);
+            out.i64(self.epoch_settings.session_expiry_ns);
             out.u64(self.state_hash);
         });
         writer.section(SESSIONS, |out| save_sessions(&self.sessions, self.logic_version, out));
@@ -117,7 +117,7 @@ fn load_position(reader: &mut Reader, cluster: &ClusterId) -> Result<Replica, Sn
         log: LogPosition { index, hash },
         position: Position { seq, time_ns, epoch },
         logic_version,
-        terms: EpochTerms { durability, first_session, session_expiry_ns },
+        epoch_settings: EpochSettings { durability, first_session, session_expiry_ns },
         state_hash: reader.u64()?,
         ..Replica::default()
     })

@@ -3,7 +3,7 @@
 use crate::harness::{TestSequencer, command, new_order};
 use messages::durability::Durability::{self, Fsync, Relaxed};
 use sequencer::ingress::in_flight::{InFlightBytes, InFlightTable};
-use sequencer::limits::CONNECTION_IN_FLIGHT_BYTES_MAX;
+use sequencer::limits::SENDER_IN_FLIGHT_BYTES_MAX;
 
 /// Sends orders until the in-flight limit stops them, and returns their bytes. If it never does, gives up at twice the
 /// limit.
@@ -11,7 +11,7 @@ fn flood(node: &mut TestSequencer, in_flight: &mut InFlightBytes) -> usize {
     let logon = node.log_on();
     let mut sent_bytes = 0;
     for number in 1.. {
-        if sent_bytes > 2 * CONNECTION_IN_FLIGHT_BYTES_MAX || !node.sequencer.is_below_in_flight_limit(in_flight) {
+        if sent_bytes > 2 * SENDER_IN_FLIGHT_BYTES_MAX || !node.sequencer.is_below_in_flight_limit(in_flight) {
             break;
         }
         let order = command(logon, number, &new_order(number));
@@ -32,7 +32,7 @@ fn node_with_committed_epoch(durability: Durability) -> TestSequencer {
 fn a_connection_is_stopped_at_its_in_flight_limit() {
     let (mut node, mut in_flight) = (node_with_committed_epoch(Fsync), InFlightBytes::default());
     let sent_bytes = flood(&mut node, &mut in_flight);
-    assert!((CONNECTION_IN_FLIGHT_BYTES_MAX..CONNECTION_IN_FLIGHT_BYTES_MAX + 256).contains(&sent_bytes));
+    assert!((SENDER_IN_FLIGHT_BYTES_MAX..SENDER_IN_FLIGHT_BYTES_MAX + 256).contains(&sent_bytes));
     assert!(!node.sequencer.is_below_in_flight_limit(&mut in_flight));
 }
 
@@ -73,5 +73,5 @@ fn only_committed_blocks_are_subtracted() {
 #[test]
 fn relaxed_durability_has_no_in_flight_limit() {
     let (mut node, mut in_flight) = (node_with_committed_epoch(Relaxed), InFlightBytes::default());
-    assert!(flood(&mut node, &mut in_flight) > 2 * CONNECTION_IN_FLIGHT_BYTES_MAX);
+    assert!(flood(&mut node, &mut in_flight) > 2 * SENDER_IN_FLIGHT_BYTES_MAX);
 }

@@ -28,7 +28,7 @@ pub type CommandId = (u32, u64);
 pub struct Checker {
     durability: Durability,
     follower: Replica,
-    last_header: HeaderHash,
+    last_header_hash: HeaderHash,
     /// Bodies that clients submitted under each id. There is one, unless `relaxed` lost the log's tail and clients
     /// started over, or a client discarded its pending commands.
     submitted: BTreeMap<CommandId, Vec<Vec<u8>>>,
@@ -66,7 +66,7 @@ impl Checker {
         Self {
             durability,
             follower: Replica::default(),
-            last_header: HeaderHash::default(),
+            last_header_hash: HeaderHash::default(),
             submitted: BTreeMap::new(),
             discarding_sessions: BTreeSet::new(),
             acked: BTreeMap::new(),
@@ -132,8 +132,8 @@ impl Checker {
     }
 
     /// Returns the header hash of the last committed block.
-    pub fn last_header(&self) -> HeaderHash {
-        self.last_header
+    pub fn last_header_hash(&self) -> HeaderHash {
+        self.last_header_hash
     }
 
     /// Returns true if a command is in the committed log.
@@ -219,9 +219,9 @@ impl Checker {
             Ok(block) => block,
             Err(error) => return self.report_violation(|| format!("a block cannot be read: {error:?}")),
         };
-        let chained = block.previous == self.last_header;
+        let chained = block.previous == self.last_header_hash;
         self.require(chained, || format!("block {} does not follow the one before it", block.index));
-        self.last_header = block.hash;
+        self.last_header_hash = block.hash;
         for frame in block.frames() {
             match frame {
                 Ok(frame) => self.apply_committed(&frame),

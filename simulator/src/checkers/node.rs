@@ -9,7 +9,6 @@ use crate::checkers::refusals::RefusalChecker;
 use crate::coverage;
 use crate::environment::network::ChannelId;
 use crate::report::{Count, RunReport};
-use cluster::member::MemberObserver;
 use engine::event::Event;
 use messages::durability::Durability;
 use messages::{copy_to_codec, event_codec, refused_codec};
@@ -111,8 +110,6 @@ pub struct CheckingObserver<'a> {
     /// True if there is only one connection.
     pub is_only_connection: bool,
 }
-
-impl MemberObserver for CheckingObserver<'_> {}
 
 impl NodeObserver for CheckingObserver<'_> {
     fn on_command(&mut self, connection: ConnectionId, command: &CheckedCommand) {

@@ -65,6 +65,6 @@ impl World {
 
     /// Returns the end of the committed log.
     pub fn log_position(&self) -> LogPosition {
-        LogPosition { index: self.servers.log().len() as u64, hash: self.context.checker.last_header() }
+        LogPosition { index: self.servers.log().len() as u64, hash: self.context.checker.last_header_hash() }
     }
 }

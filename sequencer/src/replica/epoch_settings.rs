@@ -5,7 +5,7 @@ use messages::durability::Durability;
 
 /// The settings in an `OpenEpoch`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct EpochTerms {
+pub struct EpochSettings {
     /// The durability mode, which decides when frames are released.
     pub durability: Durability,
     /// Lowest id for a new session. A `relaxed` epoch may assign the [`SESSIONS_PER_RELAXED_EPOCH`] ids from here on;
@@ -15,13 +15,13 @@ pub struct EpochTerms {
     pub session_expiry_ns: i64,
 }
 
-impl Default for EpochTerms {
+impl Default for EpochSettings {
     fn default() -> Self {
         Self { durability: Durability::Fsync, first_session: 1, session_expiry_ns: 0 }
     }
 }
 
-impl EpochTerms {
+impl EpochSettings {
     /// Allows the epoch to assign all ids below `end`. Returns false if that adds none.
     pub(crate) fn grant_sessions(&mut self, end: u32) -> bool {
         let first_session = end.saturating_sub(SESSIONS_PER_RELAXED_EPOCH);
