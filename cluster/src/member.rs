@@ -162,18 +162,6 @@ impl<A: ResponseStreams> Member<A> {
         is_overdue || !can_hand_over && is_executed && self.consensus.is_durable()
     }
 
-    /// Runs Raft alone after a command has failed, and returns true once the commit index is durable. Only then does
-    /// the journal show the command, so that it can be skipped.
-    pub fn record_commit(
-        &mut self,
-        now: Now,
-        peers: &mut impl Peers,
-        storage: &mut impl Storage,
-    ) -> Result<bool, MemberError> {
-        self.consensus.begin_stop();
-        self.consensus.poll(now, peers, storage).map(|_| self.consensus.is_durable())
-    }
-
     /// Returns the node, while this member serves clients as the leader.
     pub fn node(&self) -> Option<&Node<A>> {
         if let Role::Leader(leader) = &self.role { Some(&leader.node) } else { None }

@@ -24,7 +24,6 @@ const HOUSEKEEPING_INTERVAL_NS: i64 = 1_000_000;
 /// Time that a stopped member keeps running, so that its driver sends its last responses and its vote for its
 /// successor.
 const LINGER_NS: i64 = 50_000_000;
-const RECORD_COMMIT_TIMEOUT_NS: i64 = 5_000_000_000;
 
 /// The reason for which a member's agent has ended without an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,23 +84,11 @@ impl Agent {
             let ended = catch_unwind(AssertUnwindSafe(|| {
                 pinned.and_then(|()| self.run_cycles(&mut disk, control, || thread.is_finished()))
             }));
-            if ended.is_err() && !self.member.is_polling_raft() {
-                self.record_commit(&mut disk);
-            }
             drop(disk);
             let written = thread.join().map_err(|panic| Error::new(Code::Panic, panic_text(&*panic)))?;
             let ended = ended.map_err(|panic| self.panic_error(&*panic))??;
             written.map(|()| ended).map_err(wal_error)
         })
-    }
-
-    /// Makes the commit index durable after a poison command, unless the disk stalls.
-    fn record_commit(&mut self, disk: &mut Disk) {
-        let deadline_ns = steady_ns() + RECORD_COMMIT_TIMEOUT_NS;
-        while matches!(self.member.record_commit(now(), &mut self.peers, disk), Ok(false)) && steady_ns() < deadline_ns
-        {
-            self.idle.after(0);
-        }
     }
 
     /// Attributes a panic to the command that was being executed, unless it occurred in Raft.

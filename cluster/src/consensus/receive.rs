@@ -59,7 +59,7 @@ impl Consensus {
         }
     }
 
-    fn step(&mut self, message: Message, block: &[u8]) -> Result<(), MemberError> {
+    fn step(&mut self, mut message: Message, block: &[u8]) -> Result<(), MemberError> {
         let log = &self.raft.raft.raft_log;
         let (last_index, is_current) = (log.last_index(), message.term >= self.term());
         match message.msg_type {
@@ -67,12 +67,15 @@ impl Consensus {
             MessageType::MsgHeartbeat if is_current && message.commit > last_index => {
                 return Err(MemberError::LostBlocks { acknowledged: message.commit, last_index });
             }
+            MessageType::MsgSnapshot if !is_current => return Ok(()),
             // A snapshot has no data. It names the last block that has left the leader's memory; a member without that
-            // block is behind.
+            // block is behind. One that has it responds as to an empty append: under load the leader sends nothing but
+            // snapshots, because the block with which it would probe leaves its memory before the next heartbeat.
             MessageType::MsgSnapshot => {
-                let has_block = message.index <= log.committed || log.match_term(message.index, message.log_term);
-                let behind = MemberError::Behind { leader: message.from, index: message.index };
-                return if has_block || !is_current { Ok(()) } else { Err(behind) };
+                if message.index > log.committed && !log.match_term(message.index, message.log_term) {
+                    return Err(MemberError::Behind { leader: message.from, index: message.index });
+                }
+                message.msg_type = MessageType::MsgAppend;
             }
             MessageType::MsgAppendResponse if self.leads(message.term) && message.index > last_index => {
                 self.reject(message.from, Rejection::Malformed);

@@ -207,3 +207,22 @@ fn rot_in_the_newest_record_of_an_idle_member_loses_nothing() {
         assert_eq!(before.blocks.len(), 1);
     }
 }
+
+/// After a snapshot Raft probes with the oldest block in memory. Under load that block is gone by the next heartbeat,
+/// so the leader sends one snapshot after another, and learns of a follower's copied blocks only from its response.
+#[test]
+fn a_member_that_has_copied_segments_rejoins_while_the_load_continues() {
+    let mut scenario = Scenario::with(3, 0, |profile| (profile.retained_bytes, profile.commands_one_in) = (200_000, 1));
+    let [leader, follower] = scenario.roles();
+    scenario.inject(Fault::Partition, follower, FOR_EVER);
+    let next = scenario.consensus(follower).end().index + 20;
+    scenario.until(1_000, |scenario| scenario.committed() > next && scenario.consensus(leader).block(next).is_none());
+    scenario.world.clear_faults();
+    scenario.until(100, |scenario| {
+        let committed = scenario.committed();
+        let member = scenario.cluster().member(follower);
+        member.is_some_and(|member| member.consensus.leader() != 0 && member.consensus.commit() + 2 >= committed)
+    });
+    assert_eq!(scenario.count(Count::CatchUps), 1);
+    scenario.finish();
+}
