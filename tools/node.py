@@ -133,7 +133,7 @@ def command(
     \b
     Examples:
       seriatim node my-journal
-      seriatim node --cluster venue/cluster.toml --member 2 --key-file venue/operator.key
+      seriatim node --cluster cluster.toml --member 2 --key-file operator.key
       seriatim node my-journal --durability relaxed --low-latency
       seriatim node my-journal --outside-driver --aeron-dir /dev/shm/venue
       seriatim node my-journal --key-file venue.key --ingress aeron:ipc \\

@@ -170,8 +170,8 @@ MUTANTS = (
     _mutant(
         "forget the orders of logons that a restart ends",
         "replica.rs",
-        "for session in self.sessions.open_epoch(self.terms.first_session, frame.time_ns) {",
-        "for session in self.sessions.open_epoch(self.terms.first_session, frame.time_ns) {\n"
+        "for session in self.sessions.open_epoch(self.epoch_settings.first_session, frame.time_ns) {",
+        "for session in self.sessions.open_epoch(self.epoch_settings.first_session, frame.time_ns) {\n"
         "                    if PLANTED {\n"
         "                        continue;\n"
         "                    }",

@@ -28,6 +28,7 @@ def test_a_client_gets_a_snapshot_and_then_updates(web: HttpClient):
     with stream(web) as client, stream(web, who="bob") as other_client:
         snapshot = receive(client)
         assert (snapshot["orders"], snapshot["executions"]) == ([order], [])
+        assert receive(other_client)["orders"] == []  # a later snapshot would omit the order that fills at once
         web.order("sell", 2, "50.00", who="bob")
         update = receive(client)
         assert (update["orders"][0]["left"], update["executions"][0]["quantity"]) == ("3", "2")
@@ -35,8 +36,7 @@ def test_a_client_gets_a_snapshot_and_then_updates(web: HttpClient):
         web.request("DELETE", f"/orders/{order['id']}")
         assert receive(client)["orders"][0]["status"] == "cancelled"
         received = receive(other_client)["orders"]
-        while not received:
-            received = receive(other_client)["orders"]
+        assert received
         assert order["id"] not in {entry["id"] for entry in received}
 
 
