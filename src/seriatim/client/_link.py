@@ -28,10 +28,10 @@ from seriatim.aeron._gate import release_at_exit
 from seriatim.client._blocking import REST_MAX_S, Buffers, Client
 from seriatim.client._calls import NO_EVENTS
 from seriatim.client._catch_up import Missed
-from seriatim.client._session_link import LISTEN_INTERVAL_S, RECONNECT_PAUSE_S, checked
+from seriatim.client._session_link import LISTEN_INTERVAL_S, RECONNECT_PAUSE_S, ClosedAtExit, checked
 from seriatim.config import ClientConfig, check_settings
 from seriatim.engine import EventKind
-from seriatim.errors import ConcurrentUse, ConfigError, Disconnected, LogonRefused, NoAnswer, SeriatimError
+from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, SeriatimError
 from seriatim.schemas import MissedReason, RefusalReason
 
 READY_MAX = 4_096
@@ -82,7 +82,7 @@ class CatchingUp:
         self._nobody_until = time.monotonic() + NO_RECORDER_S
 
 
-class Link:
+class Link(ClosedAtExit):
     """A connection that sessions share. A context manager: entering connects, leaving ends it and all logons.
 
     For one thread at a time, its sessions included, and one process.
@@ -153,13 +153,6 @@ class Link:
                     session.close()
                 ffi.release(self._native)
                 self._native = None
-
-    def _release_at_exit(self) -> bool:
-        try:
-            self.close()
-        except ConcurrentUse:
-            return False
-        return True
 
     def session(self, session: int = 0, **named: Any) -> "LinkSession":
         """Logs a session on over this link; the arguments are those of `seriatim.Client`."""

@@ -48,7 +48,21 @@ class Trouble(enum.IntEnum):
     UNKNOWN = 5
 
 
-class SessionLink:
+class ClosedAtExit:
+    """Base class of the objects that `release_at_exit` closes, unless another thread is in one of their calls."""
+
+    def close(self) -> None:
+        raise NotImplementedError
+
+    def _release_at_exit(self) -> bool:
+        try:
+            self.close()
+        except ConcurrentUse:
+            return False
+        return True
+
+
+class SessionLink(ClosedAtExit):
     """Keeps a client's session on its node. `connect` before all else; every other call raises Disconnected without
     it."""
 
@@ -148,13 +162,6 @@ class SessionLink:
             if self._connection is not None:
                 self._connection.close()
                 self._connection = None
-
-    def _release_at_exit(self) -> bool:
-        try:
-            self.close()
-        except ConcurrentUse:
-            return False
-        return True
 
     @property
     def session(self) -> int:
