@@ -8,6 +8,7 @@ import secrets
 import shutil
 import socket
 from collections.abc import Sequence
+from itertools import islice
 from pathlib import Path
 
 from seriatim.auth.keys import KEY_BYTES
@@ -115,16 +116,29 @@ def _addresses(hosts: list[str], ports: Sequence[int], what: str) -> list[str]:
 
 
 def _free_ports(count: int, taken: set[int]) -> list[int]:
-    """Loopback ports that are free for both UDP and TCP."""
-    ports: list[int] = []
-    for port in random.SystemRandom().sample(FREE_PORTS, 50 * count):
-        with contextlib.suppress(OSError), socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
-            tcp.bind((LOOPBACK, port))
-            udp.bind((LOOPBACK, port))
-            ports += [] if port in taken else [port]
-        if len(ports) == count:
-            return ports
-    raise ConfigError(f"there are no free ports on {LOOPBACK}; name the hosts and ports")
+    """Reserve loopback ports that are free for both UDP and TCP."""
+    candidates = random.SystemRandom().sample(FREE_PORTS, min(50 * count, len(FREE_PORTS)))
+    ports = list(islice((port for port in candidates if port not in taken and _reserve(port)), count))
+    if len(ports) < count:
+        raise ConfigError(f"there are no free ports on {LOOPBACK}; name the hosts and ports")
+    return ports
+
+
+def _reserve(port: int) -> bool:
+    """Keep a free port from other new clusters for a minute, in which its member can start. False if it is in use.
+
+    A closed connection leaves the port in TIME_WAIT. Then this function cannot bind it, but a server with
+    SO_REUSEADDR can, provided that the closed socket had that option too.
+    """
+    with contextlib.suppress(OSError), socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
+        tcp.bind((LOOPBACK, port))
+        udp.bind((LOOPBACK, port))
+        tcp.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        tcp.listen()
+        with socket.create_connection((LOOPBACK, port)):
+            tcp.accept()[0].close()
+        return True
+    return False
 
 
 def _cluster_text(

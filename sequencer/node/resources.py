@@ -14,7 +14,13 @@ from seriatim._transport.drivers import (
     needs_hot_driver,
     start_driver,
 )
-from seriatim.aeron import Aeron, DriverActiveError
+from seriatim.aeron import (
+    Aeron,
+    ClientTimeoutError,
+    ConductorServiceTimeoutError,
+    DriverActiveError,
+    DriverTimeoutError,
+)
 from seriatim.config import DURABILITIES, NodeConfig
 from seriatim.errors import NodeFailed
 from seriatim.metrics.counters import NODE, NODE_PARTS
@@ -86,7 +92,8 @@ class NodeResources:
         )
 
     def _publish_free_bytes(self) -> None:
-        with suppress(OSError):  # the journal was moved, which the watchdog reports
+        # The watchdog reports a moved journal, and the agent an Aeron client that has timed out.
+        with suppress(OSError, DriverTimeoutError, ClientTimeoutError, ConductorServiceTimeoutError):
             disk = os.statvfs(self._config.journal)
             self._free_bytes.value = disk.f_bavail * disk.f_frsize
 

@@ -14,6 +14,7 @@ import pytest
 from aeron_help import run_program, wait_for
 
 from seriatim.aeron import Aeron, DriverActiveError, MediaDriver, is_driver_active
+from seriatim.tools.supervisor.helpers import freeze
 
 DRIVER_PROGRAM = (
     "import sys, time\nfrom seriatim.aeron import MediaDriver\nwith MediaDriver(sys.argv[1]): time.sleep(60)"
@@ -44,7 +45,7 @@ def test_a_killed_drivers_directory_can_be_reused_at_once(process: subprocess.Po
 def test_a_driver_whose_process_is_stopped_keeps_its_directory(
     process: subprocess.Popen[bytes], tmp_path: Path
 ) -> None:
-    process.send_signal(signal.SIGSTOP)
+    freeze(process)
     wait_for(lambda: not is_driver_active(tmp_path / "aeron", 100))
     with pytest.raises(DriverActiveError):
         MediaDriver(tmp_path / "aeron", driver_timeout_ms=100)
@@ -91,7 +92,7 @@ def test_driver_and_client_survive_a_paused_machine(tmp_path: Path, first: str) 
         assert client.stdout.readline() == "ready\n"
         processes = [driver, client] if first == "driver" else [client, driver]
         for process in processes:
-            process.send_signal(signal.SIGSTOP)
+            freeze(process)
         time.sleep(PAUSE_S)
         for process in processes:
             process.send_signal(signal.SIGCONT)

@@ -26,6 +26,7 @@ from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica, State
 from seriatim.tools.main import cli
+from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.process import SupervisedProcess
 
@@ -63,7 +64,7 @@ def popen(process: SupervisedProcess) -> subprocess.Popen[str]:
 @contextmanager
 def suspended(process: SupervisedProcess) -> Iterator[None]:
     """Suspend a process with SIGSTOP."""
-    popen(process).send_signal(signal.SIGSTOP)
+    freeze(popen(process))
     try:
         yield
     finally:

@@ -5,17 +5,30 @@ import signal
 import subprocess
 import sys
 import time
+from contextlib import ExitStack
 from pathlib import Path
 
 import click
 import pytest
 
-from seriatim.aeron import MediaDriver
+from seriatim.aeron import DriverTimeoutError, MediaDriver
 from seriatim.client import Client
 from seriatim.engine import EventKind
+from seriatim.sequencer.node.resources import NodeResources
 from seriatim.tools.main import COMMANDS as TOP_LEVEL_COMMANDS
 from seriatim.tools.main import cli
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, popen, send_all, small_node, wait_for
+from tests.bus.bus_help import (
+    SMALL_SEGMENTS,
+    counters,
+    external_driver,
+    flow,
+    instrument,
+    popen,
+    send_all,
+    small_config,
+    small_node,
+    wait_for,
+)
 from tests.bus.command_line import ESCAPE, assert_fails, run_subprocess
 from tests.command_line import SERIATIM, run_main
 from tests.idling import idling
@@ -330,6 +343,14 @@ def test_journal_verify_reports_an_intact_journal(written_journal: Path):
     report = json.loads(run_main("journal", "verify", written_journal, "--json").stdout)
     assert report["whole"] is True
     assert report["blocks"] > 0
+
+
+def test_the_watchdog_leaves_the_report_of_a_lost_driver_to_the_agent(tmp_path: Path):
+    with ExitStack() as stack:
+        with external_driver() as directory:
+            resources = NodeResources(stack, small_config(tmp_path, directory), bytes(16))
+        assert isinstance(wait_for(resources.aeron.take_errors, 30)[0], DriverTimeoutError)
+        resources._publish_free_bytes()
 
 
 def test_a_node_whose_driver_is_killed_exits_and_logs_the_cause(journal: Path, tmp_path: Path):

@@ -12,6 +12,7 @@ from seriatim._transport.session_claim import Claim
 from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
+from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, popen, small_node
 
@@ -39,7 +40,7 @@ def test_a_client_reconnects_after_kills_and_a_pause_and_gives_up_in_time(dispos
         disposable_node.kill()
         disposable_node.start()
         assert client.call(order(1))["kind"].tolist() == [EventKind.ACCEPTED]
-        os.kill(popen(disposable_node).pid, signal.SIGSTOP)
+        freeze(popen(disposable_node))
         with pytest.raises(OutcomeUnknown):
             client.call(order(2))
         os.kill(popen(disposable_node).pid, signal.SIGCONT)  # the node exits: its driver has timed out

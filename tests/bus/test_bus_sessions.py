@@ -1,7 +1,5 @@
 """Session ownership, outcome queries and session expiry, with real clients, nodes and crashes."""
 
-import os
-import signal
 import threading
 from collections.abc import Callable
 from pathlib import Path
@@ -26,6 +24,7 @@ from seriatim.schemas import (
     SessionEnd,
     decode,
 )
+from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 from tests.bus.bus_help import (
     SMALL_SEGMENTS,
@@ -94,7 +93,7 @@ def test_a_command_without_a_response_is_unknown_until_its_outcome_is_queried(ve
 def test_commands_stay_unknown_while_the_node_is_down(journal: Path, aeron_dir: str):
     with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=0.3, reconnect_s=0.5)) as client:
         client.call(instrument())
-        os.kill(popen(venue).pid, signal.SIGSTOP)
+        freeze(popen(venue))
         client.submit(order(1))
         venue.kill()
         with pytest.raises(OutcomeUnknown, match=r"2 to 2 .* no node took session"):

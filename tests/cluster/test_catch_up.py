@@ -2,7 +2,6 @@
 
 import os
 import shutil
-import signal
 import socket
 import ssl
 import subprocess
@@ -39,6 +38,7 @@ from seriatim.sequencer.recovery.overrides import seal
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica
+from seriatim.tools.supervisor.helpers import freeze
 from tests.bus.bus_help import flow, instrument, send_all, wait_for
 from tests.journal.member_wal import MemberWal
 
@@ -187,7 +187,7 @@ def test_another_source_is_used_if_the_follower_cannot_supply_the_blocks(
         blocks = Source.blocks
 
         def stall_then_request(source: Source, first_index: int) -> list[bytes]:
-            follower._child.send_signal(signal.SIGSTOP)
+            freeze(follower._child)
             os.waitid(os.P_PID, follower._child.pid, os.WSTOPPED | os.WNOWAIT)
             source._timeout_s = 0.2 if source.member_id == 2 else sources.STALL_S
             return blocks(source, first_index)

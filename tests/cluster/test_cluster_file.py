@@ -3,6 +3,7 @@
 import codecs
 import json
 import shutil
+import socket
 import ssl
 import stat
 import subprocess
@@ -127,3 +128,11 @@ def test_init_removes_only_its_own_files_when_the_disk_fills(tmp_path: Path, mon
     with pytest.raises(JournalFull):
         init_cluster(tmp_path, 5, **SMALL)
     assert list(tmp_path.iterdir()) == [tmp_path / "notes.txt"]
+
+
+def test_a_new_cluster_does_not_take_the_ports_of_one_that_has_not_started_yet(tmp_path: Path):
+    first = load_cluster(init_cluster(tmp_path / "first", 3, **SMALL))
+    ports = [int(member.peer.rpartition(":")[2]) for member in first.members]
+    assert [port for port in ports if init._reserve(port)] == []
+    for port in ports:
+        socket.create_server(("127.0.0.1", port)).close()

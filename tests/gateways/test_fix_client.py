@@ -17,6 +17,7 @@ from seriatim.errors import Disconnected, FixLogonRefused, NoAnswer
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.tools.main import cli
+from seriatim.tools.supervisor.helpers import freeze
 from tests.bus.bus_help import wait_for
 from tests.gateways.quickfix_help import acceptor, compile_loopback_library
 
@@ -141,7 +142,7 @@ def test_both_sides_send_heartbeats_and_the_client_detects_a_hung_venue(tmp_path
         client.send("1", {112: "hello"})
         assert trade(client, "OAK") == [("OAK", "0")]
         assert "hello" in [message.get(112) for message in observed if message[49] == "VENUE"]
-        process.send_signal(signal.SIGSTOP)
+        freeze(process)
         with pytest.raises(Disconnected, match="no response to a TestRequest"):
             client.receive(20.0)
         process.send_signal(signal.SIGCONT)

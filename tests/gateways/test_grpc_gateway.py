@@ -23,6 +23,7 @@ from seriatim.engine import CancelOn, CancelOrder, ConfigureSession
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, NodeFailed
 from seriatim.gateways.grpc.connection import implies_logon
 from seriatim.schemas import Connect, Heartbeat, Logoff, RefusalReason, SessionOpened
+from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, order, popen, wait_for
@@ -95,7 +96,7 @@ def test_a_client_keeps_its_udp_logon_until_a_slow_gateway_has_logged_it_on(
         assert client.path == "udp"
         client.call(ConfigureSession(CancelOn.DISCONNECT))
         client.call(order(1, price=1))
-        popen(gateway).send_signal(signal.SIGSTOP)
+        freeze(popen(gateway))
         threading.Timer(2.0, popen(gateway).send_signal, [signal.SIGCONT]).start()
         monkeypatch.setattr(path_link, "UDP_SILENCE_S", 0.0)
         wait_for(lambda: len(client.poll()) == 0 and client.path == "grpc")

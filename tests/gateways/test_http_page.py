@@ -12,6 +12,7 @@ import pytest
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.page import PAGE_DIR
 from seriatim.gateways.http.schema import Interval
+from seriatim.tools.supervisor.helpers import freeze
 from tests.bus.bus_help import wait_for
 from tests.gateways.browser import CHROMIUM, Browser
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
@@ -84,7 +85,7 @@ def test_the_page_trades_with_a_fix_client_and_survives_a_node_restart(tmp_path:
         browser.run("location.hash = '#/venue'")
         browser.until("document.querySelector('#venue .tables').innerText.includes('live orders')")
         for _ in range(2):
-            process.send_signal(signal.SIGSTOP)  # the supervisor would restart the node before the page notices
+            freeze(process)  # the supervisor would restart the node before the page notices
             os.kill(children(process.pid)["node"], signal.SIGKILL)
             browser.until("document.querySelector('#state').innerText.startsWith('The venue is unreachable')")
             process.send_signal(signal.SIGCONT)

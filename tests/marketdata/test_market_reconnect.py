@@ -13,6 +13,7 @@ from seriatim.errors import Disconnected, NoAnswer
 from seriatim.marketdata import Receiver
 from seriatim.schemas import Side
 from seriatim.tools.drill.book_checker import digest_of_engine
+from seriatim.tools.supervisor.helpers import freeze
 from tests.bus.bus_help import wait_for
 from tests.marketdata.market_help import INSTRUMENT, Listener, market
 
@@ -57,7 +58,7 @@ def test_a_suspended_receiver_resumes_after_its_driver_has_timed_it_out(tmp_path
             assert process.stdout.readline() == "current\n"
             venue.trade(1_000)
             before = client_count(aeron_dir)
-            process.send_signal(signal.SIGSTOP)
+            freeze(process)
             venue.trade(2_000, seed=2)
             wait_for(lambda: client_count(aeron_dir) < before)
             number = venue.next_number()

@@ -33,6 +33,7 @@ from seriatim.schemas import Boolean, EventsRequest, MissedReason, Roles, Side, 
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.settings import venue_settings
+from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, free_udp_port, instrument, order, send_all, wait_for
 from tests.recorder.recorder_help import RecorderProcess, record_once, recording, running
@@ -116,7 +117,7 @@ def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
 
         trade(5)
         wait_for(all_received)
-        maker.process.send_signal(signal.SIGSTOP)
+        freeze(maker.process)
         trade(10)
         time.sleep(LIVENESS_S + 1.0)
         trade(10)

@@ -19,6 +19,7 @@ from seriatim.config import IPC, ClientConfig
 from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.metrics.counters import node_counts
 from seriatim.tools.supervisor.driver import fresh_aeron_dir
+from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.process import SERIATIM, STOP_TIMEOUT_S, SupervisedProcess, start_together
 
 POLL_S = 0.02
@@ -51,7 +52,7 @@ class SupervisedMember(SupervisedProcess):
     def pause(self) -> None:
         """Freeze the process with SIGSTOP."""
         assert self.process is not None
-        self.process.send_signal(signal.SIGSTOP)
+        freeze(self.process)
 
     def resume(self) -> None:
         """Continue after `pause`."""

@@ -2,11 +2,12 @@
 
 import json
 import os
+import signal
 import socket
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, suppress
 from typing import Any
 
 
@@ -28,6 +29,14 @@ def trader_process(
     """Run a trader module, out of reach of Ctrl-C. It receives `settings` and `parent_pid` as a JSON object."""
     argument = json.dumps({**settings, "parent_pid": os.getpid()})
     return python_process("-m", module, argument, launcher=launcher, start_new_session=True)
+
+
+def freeze(process: subprocess.Popen[Any]) -> None:
+    """Send SIGSTOP to a child and wait until it has stopped, because on a busy machine its threads keep running."""
+    process.send_signal(signal.SIGSTOP)
+    if process.returncode is None:
+        with suppress(ChildProcessError):  # another thread has seen it exit
+            os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
 
 def free_port(host: str = "127.0.0.1", kind: socket.SocketKind = socket.SOCK_STREAM) -> int:

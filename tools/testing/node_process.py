@@ -1,6 +1,5 @@
 """A real node in a child process, for fault injection tests."""
 
-import os
 import resource
 import signal
 import subprocess
@@ -11,6 +10,7 @@ from typing import Any, Self
 from seriatim.client import Client
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.node import SupervisedNode
 
 LIVENESS_S = 2.0
@@ -77,10 +77,7 @@ class NodeProcess:
 
     def pause(self) -> None:
         """Freeze the node with SIGSTOP. If it is paused for more than 2 s, Aeron times it out and it exits."""
-        process = self._process()
-        process.send_signal(signal.SIGSTOP)
-        if process.returncode is None:  # its threads keep running until each has handled the signal
-            os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        freeze(self._process())
 
     def resume(self) -> None:
         """Unfreeze the node with SIGCONT."""

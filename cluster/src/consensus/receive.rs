@@ -91,12 +91,15 @@ impl Consensus {
             }
             MessageType::MsgTimeoutNow if !self.is_eligible() => return Ok(()),
             MessageType::MsgAppend if !block.is_empty() => {
-                // The block is dropped. If a stopping member kept accepting blocks, its disk would never be idle under
-                // load.
-                if self.is_stopping || self.has_backlog() {
+                // If a stopping member kept accepting blocks, its disk would never be idle under load.
+                if !self.is_stopping && !self.has_backlog() {
+                    self.offered.push(block.into());
+                } else if message.term > self.term() {
+                    // The term counts without the block: a deposed leader has just adopted its successor's time.
+                    message.entries.clear();
+                } else {
                     return Ok(());
                 }
-                self.offered.push(block.into());
             }
             _ => {}
         }

@@ -17,6 +17,7 @@ use engine::message;
 use engine::rows::{CommandRow, EventRow, encode_command};
 use messages::outcome_kind::OutcomeKind;
 use messages::refusal_reason::RefusalReason;
+use messages::session_end::SessionEnd;
 use messages::{
     ReadBuf, challenge_codec, event_codec, outcome_codec, query_outcome_codec, refused_codec, session_closed_codec,
 };
@@ -64,7 +65,7 @@ pub struct ClientSession {
     last_response_ns: Option<i64>,
     timeout_retries: u32,
     error: Option<SessionError>,
-    /// The log has ended this logon.
+    /// The session has logged off.
     ended: bool,
     last_event: LastEvent,
     missed: Option<Missed>,
@@ -130,7 +131,7 @@ impl ClientSession {
         self.acked_through
     }
 
-    /// Returns true if the log has ended this logon, so that further commands would be neither accepted nor
+    /// Returns true if the session has logged off, so that further commands would be neither accepted nor
     /// acknowledged.
     #[inline]
     pub fn is_ended(&self) -> bool {
@@ -335,7 +336,9 @@ impl ClientSession {
             outcome_codec::SBE_TEMPLATE_ID => outcome_row(body),
             session_closed_codec::SBE_TEMPLATE_ID => {
                 let (session, epoch, closed) = closed_row(body)?;
-                self.ended |= (session, epoch) == (self.id, self.epoch); // ignores the end of an earlier logon
+                if (session, epoch) == (self.id, self.epoch) {
+                    self.on_logon_ended(SessionEnd::from(closed.reason));
+                }
                 Some(closed)
             }
             _ => None,
@@ -356,6 +359,15 @@ impl ClientSession {
             }
         }
         Some(())
+    }
+
+    /// Only a logoff ends the session. A logon also ends when the node loses a connection that it was moving to, which
+    /// the client learns over the connection that it still has.
+    fn on_logon_ended(&mut self, end: SessionEnd) {
+        match end {
+            SessionEnd::Logoff => self.ended = true,
+            _ => self.error = self.error.or(Some(SessionError::LoggedOff)),
+        }
     }
 
     /// Resets the response timeout if the event belongs to a command of this session. Returns the command number if it

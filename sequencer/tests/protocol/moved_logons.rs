@@ -1,5 +1,6 @@
 //! A logged-on client that switches connections moves its logon, without an entry in the log.
 
+use crate::client::logon;
 use crate::egress_harness::{EgressHarness, decode_logon};
 use crate::harness::{SECOND_NS, TestSequencer, command, instrument, new_order, sell_order};
 use crate::timed_work::cancel_on;
@@ -8,6 +9,8 @@ use messages::durability::Durability::Fsync;
 use messages::refusal_reason::RefusalReason;
 use messages::roles::Roles;
 use messages::{accepted_codec, cancelled_codec, filled_codec};
+use sequencer::client::rows::RowCallback;
+use sequencer::client::{ClientSession, SessionError};
 use sequencer::ingress::intake::{Attached, Claim, Verdict};
 use sequencer::session::users::User;
 
@@ -79,6 +82,20 @@ fn a_different_claim_starts_a_new_logon_and_cancels_the_orders() {
         harness.run_for(1);
         assert!(templates(&mut harness, GRPC).contains(&cancelled_codec::SBE_TEMPLATE_ID));
     }
+}
+
+#[test]
+fn a_client_logs_on_again_if_the_connection_that_its_logon_was_moving_to_is_lost() {
+    let (mut harness, attached, resume) = harness();
+    let mut client = ClientSession::new(logon(attached, 4));
+    harness.send(UDP, &command(attached, 4, &new_order(2)));
+    harness.log_on(resume, GRPC);
+    harness.disconnect(GRPC);
+    harness.run_for(1);
+    for frame in harness.frames(UDP) {
+        client.read(&frame, 0, &mut RowCallback::new(|_| {}));
+    }
+    assert_eq!((client.is_ended(), client.take_error()), (false, Some(SessionError::LoggedOff)));
 }
 
 #[test]

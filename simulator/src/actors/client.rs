@@ -168,8 +168,12 @@ impl SimulatedClient {
 
     /// Returns true if it is logged on with no command pending, or is closed or locked out.
     pub fn is_settled(&self) -> bool {
+        self.closed || self.is_locked_out || matches!(self.state, ConnectionState::Open { .. }) && !self.has_pending()
+    }
+
+    fn has_pending(&self) -> bool {
         let (next, acked) = self.numbers();
-        self.closed || self.is_locked_out || matches!(self.state, ConnectionState::Open { .. }) && acked + 1 == next
+        acked + 1 < next
     }
 
     /// Returns true if its last logon was refused because its user is disabled.
@@ -464,7 +468,7 @@ impl SimulatedClient {
         };
         for _ in 0..burst {
             if self.is_logging_off {
-                self.is_logging_off = !self.is_settled();
+                self.is_logging_off = self.has_pending() || !self.is_settled();
                 break;
             }
             let body = workload.next(&mut self.random, context.now_ns);

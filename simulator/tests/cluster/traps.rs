@@ -1,6 +1,8 @@
 //! The situations that Raft alone does not handle well.
 
 use crate::scenario::{FAILOVER, FOR_EVER, Scenario};
+use simulator::checkers::consensus::decode;
+use simulator::environment::peer_network::PeerMessage;
 use simulator::faults::Fault;
 use simulator::report::Count;
 use simulator::run::run;
@@ -65,6 +67,28 @@ fn a_stopping_leader_does_not_choose_a_follower_that_has_just_died() {
         scenario.until(1, |scenario| scenario.count(Count::Elections) == 2);
         scenario.finish();
     }
+}
+
+/// Otherwise it would go on leading with the successor's time, which may lie before its own last timestamp.
+#[test]
+fn a_stopping_leader_is_deposed_by_a_block_that_it_does_not_accept() {
+    let mut scenario = Scenario::new(3);
+    let [old] = scenario.roles();
+    scenario.inject(Fault::Partition, old, FOR_EVER);
+    scenario.inject(Fault::Pause, old, FOR_EVER);
+    let successor = scenario.expect_successor(old, FAILOVER);
+    let (follower, mut append) = (3 - old - successor, None);
+    scenario.until(FAILOVER, |scenario| {
+        let has_block = |sent: &&PeerMessage| decode(sent).is_some_and(|(message, _)| !message.entries.is_empty());
+        append = scenario.cluster().network.last_for(follower).filter(has_block).cloned();
+        append.is_some()
+    });
+    let append = PeerMessage { to: old as u64 + 1, ..append.expect("a block in transit") };
+    scenario.cluster().network.deliver(append, 0);
+    scenario.inject(Fault::Pause, old, 0);
+    scenario.inject(Fault::Restart, old, FOR_EVER);
+    let term = scenario.consensus(successor).term();
+    scenario.until(1, |scenario| scenario.consensus(old).term() == term);
 }
 
 #[test]

@@ -76,7 +76,7 @@ impl Session {
         if link.core.is_logged_on(self.slot) { link.check_connected() } else { Err(disconnected()) }
     }
 
-    /// Fails once the log has ended this logon.
+    /// Fails once the session has logged off.
     pub fn check_open(&self) -> Result<(), Error> {
         let link = self.link.borrow();
         let core = link.core.core(self.slot);
