@@ -35,7 +35,7 @@ set(RUST_LIBRARY ${CMAKE_BINARY_DIR}/cargo/release/libseriatim_native.a)
 add_custom_target(rust_cores
     COMMAND ${CARGO} build --release --locked --package seriatim-native
             --manifest-path ${CMAKE_SOURCE_DIR}/Cargo.toml --target-dir ${CMAKE_BINARY_DIR}/cargo
-    BYPRODUCTS ${RUST_LIBRARY} USES_TERMINAL VERBATIM)
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} BYPRODUCTS ${RUST_LIBRARY} USES_TERMINAL VERBATIM)
 
 # --- The extension --------------------------------------------------------------------------------------------------
 set(AERON_CDEF ${CMAKE_SOURCE_DIR}/aeron/aeron_cdef.h)
@@ -45,7 +45,7 @@ add_custom_command(
     OUTPUT _native.c
     COMMAND ${Python_EXECUTABLE} ${CMAKE_SOURCE_DIR}/native/build_cffi.py ${CMAKE_BINARY_DIR}/_native.c ${AERON_CDEF} ${HEADERS}
     DEPENDS ${CMAKE_SOURCE_DIR}/native/build_cffi.py ${AERON_CDEF} ${HEADER_FILES} VERBATIM)
-Python_add_library(_native MODULE USE_SABI 3.11 WITH_SOABI ${CMAKE_BINARY_DIR}/_native.c)
+Python_add_library(_native MODULE USE_SABI 3.11 WITH_SOABI ${CMAKE_BINARY_DIR}/_native.c native/init.c)
 add_dependencies(_native rust_cores)
 target_include_directories(_native PRIVATE ${CMAKE_SOURCE_DIR}/native/include)
 target_link_libraries(_native PRIVATE ${RUST_LIBRARY} aeron_driver_static m)

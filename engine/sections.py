@@ -1,6 +1,6 @@
 """Index of a snapshot's sections, so that one can be read without parsing a million orders."""
 
-from seriatim._native import ffi, lib
+from seriatim._core.crc import crc32c
 from seriatim.engine.errors import SnapshotError
 from seriatim.engine.state.snapshot import FORMAT_VERSIONS
 from seriatim.engine.state.snapshot.packing import HEADER, SECTION, SectionReader, size_of
@@ -48,7 +48,7 @@ class Sections:
         if name not in self._spans:
             raise SnapshotError(f'the snapshot has no section "{name.decode()}"')
         start, end, crc = self._spans[name]
-        if lib.seriatim_crc32c(0, ffi.from_buffer("uint8_t[]", self._data[start:end]), end - start) != crc:
+        if crc32c(self._data[start:end]) != crc:
             at = start - size_of(SECTION) + 4
             raise SnapshotError(f'at byte {at} of the snapshot, section "{name.decode()}": the checksum does not match')
         return start, end

@@ -54,6 +54,8 @@ IDLE_TIMEOUT_S = 0.05
 BUSY_TIMEOUT_S = 0.001
 """Poll timeout while a recorder query or a logon is pending."""
 STATUS_INTERVAL_S = 1.0
+LOGON_STATUS_DELAY_S = 0.1
+"""Time after which `gateway status` shows a logon. A burst of logons shares one write."""
 HISTORIES_MAX = 8
 """Number of clients that catch up at once. Each holds a connection to the recorder meanwhile."""
 RECONNECT_WAIT_S = 2.0
@@ -317,6 +319,7 @@ class FixGateway:
         if is_accepted:
             log.info("client logged on", client=admitted.name, address=admitted.address, session=session)
         self._status.record(admitted.name, Entry(LOGGED_ON, now(), admitted.address, session))
+        self._next_status_at = min(self._next_status_at, time.monotonic() + LOGON_STATUS_DELAY_S)
 
     def _end_day(self) -> None:
         """Log out the clients whose trading day has ended."""

@@ -8,6 +8,7 @@ from functools import lru_cache
 from typing import Any
 
 from seriatim._common.deferred import np
+from seriatim._core import crc as _crc
 from seriatim._native import ffi, lib
 from seriatim.journal.errors import JournalDamaged
 
@@ -28,7 +29,7 @@ _BODY_BYTES = struct.Struct("<76xI8x")
 
 def crc32c(crc: int, data: Any) -> int:
     """CRC-32C of any contiguous buffer, continuing from `crc` (0 to start)."""
-    return lib.seriatim_crc32c(crc, ffi.from_buffer("uint8_t[]", data), len(data))
+    return _crc.crc32c(data, crc)
 
 
 def block_bytes(header: Any, start: int = 0) -> int:

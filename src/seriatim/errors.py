@@ -221,12 +221,15 @@ BY_CODE: dict[int, type[SeriatimError]] = {
 }
 
 
+def native_error(code: int, message: str, seq: int) -> SeriatimError:
+    """The error for a code of the native library."""
+    return PoisonMessage(message, seq) if code == lib.SERIATIM_POISON else BY_CODE.get(code, SeriatimError)(message)
+
+
 def check(code: int) -> int:
     """Return the result code of a native call, or raise the matching error if it is negative."""
     if code < 0:
-        if code == lib.SERIATIM_POISON:
-            raise PoisonMessage(error_message(), lib.seriatim_error_seq())
-        raise BY_CODE.get(code, SeriatimError)(error_message())
+        raise native_error(code, error_message(), lib.seriatim_error_seq())
     return code
 
 

@@ -6,13 +6,14 @@ from collections.abc import Iterator
 import pytest
 from repository import text, written
 
-BASE = {"_aliases", "_common", "_native"}
+BASE = {"_aliases", "_common", "_core", "_native"}
 """Every part may import these."""
 CLIENT = {"_transport", "aeron", "auth", "client", "config", "engine", "errors", "schemas"}
 SERVER = CLIENT | {"journal", "metrics", "sequencer"}
 MAY_IMPORT = {
     "_aliases": set(),
     "_common": {"errors"},
+    "_core": set(),
     "errors": set(),
     "schemas": set(),
     "aeron": set(),

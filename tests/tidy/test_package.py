@@ -13,8 +13,9 @@ NEEDED_AT_RUN_TIME = {
     "seriatim/tools/bench/peers/driver.cpp": "`seriatim bench engine --peers` compiles it",
     "seriatim/tools/bench/peers/ClusterEcho.java": "`seriatim bench path --peer` runs it",
 }
-"""The files other than Python and the web page, each with its reason."""
+"""The files other than Python, its stubs and the web page, each with its reason."""
 PAGE = "seriatim/gateways/http/page/"
+STUBS = "seriatim/_core/"
 
 
 def test_the_wheel_holds_only_files_needed_at_run_time():
@@ -26,7 +27,7 @@ def test_the_wheel_holds_only_files_needed_at_run_time():
         if path.startswith(f"{folder}/")
     }
     shipped = {path for path in installed if not any(fnmatch(path, pattern) for pattern in patterns)}
-    assert {path for path in shipped if not path.endswith(".py") and not path.startswith(PAGE)} == set(
+    assert {path for path in shipped if not path.endswith(".py") and not path.startswith((PAGE, STUBS))} == set(
         NEEDED_AT_RUN_TIME
     )
     assert not {path for path in shipped if "/tests/" in path or path.endswith(("codegen.py", "generate.py"))}

@@ -61,6 +61,3 @@ typedef struct seriatim_bytes seriatim_bytes_t;
 const uint8_t *seriatim_bytes_data(const seriatim_bytes_t *bytes);
 size_t seriatim_bytes_length(const seriatim_bytes_t *bytes);
 void seriatim_bytes_free(seriatim_bytes_t *bytes);
-
-/* CRC-32C of `length` bytes, continuing from `crc` (0 to start). */
-uint32_t seriatim_crc32c(uint32_t crc, const uint8_t *bytes, size_t length);

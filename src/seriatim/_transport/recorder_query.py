@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from seriatim._common.limits import NODE_SILENCE_S
-from seriatim._native import ffi, lib
+from seriatim._core.crc import crc32c
 from seriatim._transport.recorder_choice import RecorderChoice
 from seriatim._transport.recorder_connection import LOOK_FOR_S, MakeRequest, RecorderLine, RecorderLines
 from seriatim.aeron import AeronError
@@ -130,7 +130,7 @@ class Question:
         if isinstance(message, FollowEnded):
             is_complete = message.reason is FollowEnd.COMPLETE
             self._free() if is_complete else self.lose(f"it has said {message.reason.name.lower()}")
-        elif lib.seriatim_crc32c(0, ffi.from_buffer("uint8_t[]", behind), len(behind)) != message.crc:
+        elif crc32c(behind) != message.crc:
             self.lose("what it sent was damaged")
             return
         self._answers.append((message, behind))

@@ -1,0 +1,75 @@
+//! The memory of a Python object, such as `bytes` or a NumPy array, as a slice.
+//!
+//! PyO3's own buffer type asks for a format string, which NumPy builds anew for each structured array.
+
+use engine::rows::{CommandRow, EventRow};
+use pyo3::exceptions::PyValueError;
+use pyo3::ffi;
+use pyo3::prelude::*;
+use std::ops::{Deref, DerefMut};
+use std::ptr::NonNull;
+
+/// A type that can be read from, and written to, raw memory.
+///
+/// # Safety
+/// Every bit pattern is a valid value, and the type has no padding.
+pub unsafe trait Plain: Copy + Sync {}
+
+macro_rules! plain {
+    // SAFETY: integers, and `repr(C)` structs of integers without padding.
+    ($($type:ty),*) => { $(unsafe impl Plain for $type {})* };
+}
+plain!(u8, u32, u64, i64, CommandRow, EventRow);
+
+/// An argument with contiguous elements of type `T`. The object cannot be resized or freed while this lives. Extracting
+/// it raises `ValueError` if the memory's size or alignment does not suit `T`.
+pub struct Buffer<'py, T, const IS_WRITABLE: bool = false> {
+    view: ffi::Py_buffer,
+    elements: NonNull<[T]>,
+    _attached: Python<'py>,
+}
+
+/// A [`Buffer`] that native code writes to.
+pub type BufferMut<'py, T> = Buffer<'py, T, true>;
+
+impl<'py, T: Plain, const IS_WRITABLE: bool> FromPyObject<'_, 'py> for Buffer<'py, T, IS_WRITABLE> {
+    type Error = PyErr;
+
+    fn extract(object: Borrowed<'_, 'py, PyAny>) -> PyResult<Self> {
+        let (mut view, flags) = (ffi::Py_buffer::new(), if IS_WRITABLE { ffi::PyBUF_WRITABLE } else { 0 });
+        // SAFETY: the thread is attached. A simple request has no shape that could point into `view`, so it may move.
+        if unsafe { ffi::PyObject_GetBuffer(object.as_ptr(), &raw mut view, flags) } < 0 {
+            return Err(PyErr::fetch(object.py()));
+        }
+        let (length, size) = (view.len as usize, size_of::<T>());
+        let start = NonNull::new(view.buf.cast::<T>()).filter(|_| length > 0).unwrap_or(NonNull::dangling());
+        let buffer = Self { view, elements: NonNull::slice_from_raw_parts(start, length / size), _attached: object.py() };
+        if !length.is_multiple_of(size) || !start.is_aligned() {
+            return Err(PyValueError::new_err(format!("expected aligned elements of {size} bytes each")));
+        }
+        Ok(buffer)
+    }
+}
+
+impl<T: Plain, const IS_WRITABLE: bool> Deref for Buffer<'_, T, IS_WRITABLE> {
+    type Target = [T];
+
+    fn deref(&self) -> &[T] {
+        // SAFETY: the view keeps the memory alive, and its size and alignment were checked.
+        unsafe { self.elements.as_ref() }
+    }
+}
+
+impl<T: Plain> DerefMut for BufferMut<'_, T> {
+    fn deref_mut(&mut self) -> &mut [T] {
+        // SAFETY: as in `deref`, and the object has granted write access.
+        unsafe { self.elements.as_mut() }
+    }
+}
+
+impl<T, const IS_WRITABLE: bool> Drop for Buffer<'_, T, IS_WRITABLE> {
+    fn drop(&mut self) {
+        // SAFETY: the view was filled by `PyObject_GetBuffer`, and the thread is attached.
+        unsafe { ffi::PyBuffer_Release(&raw mut self.view) };
+    }
+}

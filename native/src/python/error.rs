@@ -1,0 +1,18 @@
+//! Turns native errors into the exceptions of `seriatim.errors`.
+
+use pyo3::prelude::*;
+use pyo3::types::PyTuple;
+use pyo3::{BoundObject, IntoPyObjectExt};
+
+/// Returns the exception that `seriatim.errors.NAME(*arguments)` creates.
+pub fn exception(name: &str, arguments: impl for<'py> IntoPyObject<'py, Target = PyTuple>) -> PyErr {
+    Python::attach(|py| {
+        let create = || py.import("seriatim.errors")?.call_method1(name, arguments.into_pyobject_or_pyerr(py)?.into_bound());
+        create().map_or_else(|error| error, PyErr::from_value)
+    })
+}
+
+/// Returns the exception for an error of the I/O crates.
+pub fn native_error(error: sequencer_io::error::Error) -> PyErr {
+    exception("native_error", (error.code as i32, error.message, error.seq))
+}

@@ -1,0 +1,15 @@
+//! The package `seriatim._core`: the project's own Rust for Python, with one submodule per part. Its stubs are in
+//! `src/seriatim/_core`.
+
+pub mod buffer;
+mod crc;
+pub mod error;
+
+use pyo3::prelude::*;
+
+/// `init.c` exports its initialisation function from the extension.
+#[pymodule]
+mod seriatim_core {
+    #[pymodule_export]
+    use super::crc::crc;
+}
