@@ -1,6 +1,6 @@
-"""What a client is given, checked: commands in every form, as the bytes that it sends, and how much it is to read."""
+"""Validates and encodes the arguments of a client's methods."""
 
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 
@@ -16,6 +16,9 @@ from seriatim.engine import (
     row_bytes,
 )
 from seriatim.schemas import Message
+
+AnyCommand: TypeAlias = Command | Message | bytes | bytearray | memoryview
+"""A command of `seriatim.engine`, a message of `seriatim.schemas`, or the SBE encoding of one."""
 
 BODY_BYTES_MAX = 128
 """More than the body of any command."""
@@ -36,14 +39,14 @@ def check_rows(commands: np.ndarray) -> None:
         raise ValueError(f"row {strange[0]} has kind {kinds[strange[0]]}, which is not a CommandKind")
 
 
-def row_or_body(message: Any) -> tuple[Any, bytes]:
+def row_or_body(message: AnyCommand) -> tuple[Any, bytes]:
     """A command in any of the forms that `Client.submit` takes: as a native row, or else NULL and its SBE bytes."""
     if isinstance(message, Command) and fits_row(message):
         return ffi.from_buffer("seriatim_command_row_t *", row_bytes(0, message)), b""
     return ffi.NULL, body_of(message)
 
 
-def body_of(message: Any) -> bytes:
+def body_of(message: AnyCommand) -> bytes:
     """The SBE bytes of such a command."""
     if not isinstance(message, Command):
         if not isinstance(message, Message | bytes | bytearray | memoryview):

@@ -2,10 +2,9 @@
 number that a gateway expects next from its own client."""
 
 import hashlib
-from typing import Any
 
 from seriatim._common.numbers import U64_MAX, whole_number
-from seriatim.client._commands import body_of
+from seriatim.client._commands import AnyCommand, body_of
 from seriatim.schemas import MessageHeader, Origin
 
 KEY_BYTES = 16
@@ -14,7 +13,7 @@ KEY_LIFE_S = 86_400.0
 KEY_LIFE_MAX_S = 2**63 / 1e9
 
 
-def with_origin(message: Any, key: str | bytes | None, key_life_s: float, next_in: int | None) -> Any:
+def with_origin(message: AnyCommand, key: str | bytes | None, key_life_s: float, next_in: int | None) -> AnyCommand:
     """The command with what is kept of it; as it is if that is nothing. Raises TypeError or ValueError for what cannot
     be kept."""
     if key is None and next_in is None:
