@@ -4,4 +4,5 @@
 pub mod driver_parking;
 pub mod idle;
 pub mod parking;
+pub mod route;
 pub mod sys;
