@@ -34,7 +34,8 @@ class Receiver(Closeable):
 
     `channel` is the publisher's channel, in a subscriber's form. `requests` is the publisher's request channel, by
     default IPC if `channel` is IPC. Without one, or if `asks` is false, a gap invalidates all books until the next
-    snapshots. `books` can be a subclass of `Books` that observes the packets.
+    snapshots. Responses arrive on `response_channel`, by default at the local address that routes to the publisher.
+    `books` can be a subclass of `Books` that observes the packets.
 
     Raises ConfigError, also if no media driver is running.
     """

@@ -49,7 +49,7 @@ class ReceiverChannels:
     requests: str | None = None
     """The publisher's request channel; None to send no requests."""
     response: str | None = None
-    """The channel for responses; None for a default on this host."""
+    """The channel for responses; None for the local address that routes to the publisher."""
 
     def __post_init__(self) -> None:
         check_fixed_port_channel("channel", self.channel)

@@ -19,7 +19,7 @@ from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, numbers_by_session, stamped, wait_for
 from tests.gateways.deployment import self_signed
-from tests.gateways.networks import DESK, VENUE, Machines, machines
+from tests.gateways.networks import VENUE, Machines, machines
 from tests.gateways.remote_trader import rows
 
 pytestmark = pytest.mark.timeout(240)
@@ -79,7 +79,6 @@ class TwoHostVenue:
         settings = {
             "aeron_dir": self._driver(self._machines.desk),
             "ingress": INGRESS,
-            "egress": f"aeron:udp?endpoint={DESK}:0",
             "recorder": RECORDER,
             "key_file": str(self._key),
         }

@@ -43,7 +43,8 @@ impl<'py, T: Plain, const IS_WRITABLE: bool> FromPyObject<'_, 'py> for Buffer<'p
         }
         let (length, size) = (view.len as usize, size_of::<T>());
         let start = NonNull::new(view.buf.cast::<T>()).filter(|_| length > 0).unwrap_or(NonNull::dangling());
-        let buffer = Self { view, elements: NonNull::slice_from_raw_parts(start, length / size), _attached: object.py() };
+        let buffer =
+            Self { view, elements: NonNull::slice_from_raw_parts(start, length / size), _attached: object.py() };
         if !length.is_multiple_of(size) || !start.is_aligned() {
             return Err(PyValueError::new_err(format!("expected aligned elements of {size} bytes each")));
         }

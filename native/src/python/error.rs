@@ -7,7 +7,8 @@ use pyo3::{BoundObject, IntoPyObjectExt};
 /// Returns the exception that `seriatim.errors.NAME(*arguments)` creates.
 pub fn exception(name: &str, arguments: impl for<'py> IntoPyObject<'py, Target = PyTuple>) -> PyErr {
     Python::attach(|py| {
-        let create = || py.import("seriatim.errors")?.call_method1(name, arguments.into_pyobject_or_pyerr(py)?.into_bound());
+        let create =
+            || py.import("seriatim.errors")?.call_method1(name, arguments.into_pyobject_or_pyerr(py)?.into_bound());
         create().map_or_else(|error| error, PyErr::from_value)
     })
 }

@@ -4,6 +4,7 @@
 pub mod buffer;
 mod crc;
 pub mod error;
+mod route;
 
 use pyo3::prelude::*;
 
@@ -12,4 +13,6 @@ use pyo3::prelude::*;
 mod seriatim_core {
     #[pymodule_export]
     use super::crc::crc;
+    #[pymodule_export]
+    use super::route::route;
 }

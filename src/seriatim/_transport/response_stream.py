@@ -3,9 +3,9 @@ is. What comes back first is a challenge."""
 
 import os
 
+from seriatim._core.route import response_channel
 from seriatim._transport.drivers import with_small_terms
 from seriatim.aeron import Aeron, Channel, Subscription
-from seriatim.config import IPC
 from seriatim.schemas import Connect
 
 STREAM_IDS = range(1_000, 2**31 - 1)
@@ -32,11 +32,11 @@ class Streams:
 
 
 def open_answers(aeron: Aeron, asked_on: str, answered_on: str | None) -> tuple[Subscription, int]:
-    """Subscribes to the answers of who is asked on the channel `asked_on`; gives the stream too, which is our own among
-    all clients of a driver: 31 random bits do not meet by chance. Without a channel for them they come over IPC if IPC
-    is asked on, else over UDP on the loopback, on a port that the system chooses."""
+    """Subscribe to the responses to requests on the channel `asked_on`, and return the subscription and its stream id.
+    The channel `answered_on` defaults to IPC for IPC, and otherwise to the local address that routes to the server.
+    """
     stream = new_stream_id()
-    channel = answered_on or (IPC if asked_on.startswith(IPC) else "aeron:udp?endpoint=127.0.0.1:0")
+    channel = answered_on or response_channel(asked_on)
     return aeron.add_subscription(channel, stream), stream
 
 

@@ -1,0 +1,117 @@
+"""Receivers, followers and clients on another host get their responses without naming a response channel."""
+
+from collections.abc import Iterator
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+from seriatim._core.route import response_channel
+from seriatim.auth.keys import write_key
+from seriatim.client import Client
+from seriatim.engine import Engine
+from seriatim.marketdata import Receiver
+from seriatim.recorder.follow import follow
+from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.tools.supervisor.services import PublisherProcess, RecorderProcess
+from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, instrument
+from tests.gateways.networks import DESK, VENUE, Machines, inside, machines, run
+from tests.marketdata.market_help import Listener, PublishingVenue
+from tests.recorder.recorder_help import take_until
+
+VENUE_V6, DESK_V6, DESK_SECOND = "fd00:99::1", "fd00:99::2", "10.98.0.2"
+HOSTS = VENUE, f"[{VENUE_V6}]"
+FEED = f"aeron:udp?endpoint={DESK}:9400"
+INGRESS_PORT, RECORDER_PORT, REQUEST_PORT = 9301, 9302, 9401
+
+
+def udp(host: str, port: int) -> str:
+    return f"aeron:udp?endpoint={host}:{port}"
+
+
+def on_all_hosts(flag: str, port: int) -> list[str]:
+    return [word for host in HOSTS for word in (flag, udp(host, port))]
+
+
+@dataclass
+class Remote:
+    """A venue on one machine, and the media driver and key of the desk on the other."""
+
+    market: PublishingVenue
+    aeron_dir: str
+    key_file: Path
+
+
+@pytest.fixture(scope="module")
+def network() -> Iterator[Machines]:
+    with machines() as network:
+        run(*network.venue, "ip", "address", "add", f"{VENUE_V6}/64", "dev", "eth0", "nodad")
+        run(*network.desk, "ip", "address", "add", f"{DESK_V6}/64", "dev", "eth0", "nodad")
+        run(*network.desk, "ip", "address", "add", f"{DESK_SECOND}/24", "dev", "eth0")
+        yield network
+
+
+@pytest.fixture(scope="module")
+def remote(network: Machines, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Remote]:
+    folder = tmp_path_factory.mktemp("remote")
+    write_key(folder / "key")
+    shared = "--key-file", str(folder / "key"), "--listen-beyond-loopback"
+    with ExitStack() as stack:
+        with inside(network.venue):
+            options = *shared, *SMALL_SEGMENTS, *on_all_hosts("--ingress", INGRESS_PORT)
+            node = stack.enter_context(SupervisedNode(folder / "journal", options=options))
+            options = *shared, *on_all_hosts("--serve", RECORDER_PORT)
+            stack.enter_context(
+                RecorderProcess(node.journal, folder / "log", aeron_dir=node.aeron_dir, options=options)
+            )
+            options = *shared, "--channel", FEED, *on_all_hosts("--requests", REQUEST_PORT)
+            publisher = stack.enter_context(PublisherProcess(node.journal, folder / "public", node.aeron_dir, *options))
+        with inside(network.desk):
+            aeron_dir = stack.enter_context(external_driver())
+        client = stack.enter_context(Client(node.client_config(key_file=folder / "key")))
+        client.call(instrument())
+        engine = Engine()
+        engine.execute_bytes(client.session, instrument().encode())
+        yield Remote(PublishingVenue(node, publisher, client, engine), aeron_dir, folder / "key")
+
+
+@pytest.mark.parametrize(
+    ("request_channel", "address"),
+    [
+        (udp(VENUE, 9), DESK),
+        (udp("10.98.0.1", 9), DESK_SECOND),
+        (udp(f"[{VENUE_V6}]", 9), f"[{DESK_V6}]"),
+        (udp("localhost", 9), "127.0.0.1"),
+        (f"{udp(VENUE, 9)}|interface={DESK_SECOND}", DESK_SECOND),
+        (f"{udp('224.20.30.41', 9)}|interface=10.98.0.0/24", DESK_SECOND),
+    ],
+)
+def test_the_response_address_is_the_one_that_requests_leave_from(
+    network: Machines, request_channel: str, address: str
+):
+    with inside(network.desk):
+        assert response_channel(request_channel) == udp(address, 0)
+
+
+@pytest.mark.parametrize("host", HOSTS)
+def test_a_remote_receiver_recovers_every_missed_message(network: Machines, remote: Remote, host: str):
+    settings = {"requests": udp(host, REQUEST_PORT), "aeron_dir": remote.aeron_dir}
+    with inside(network.desk):
+        with Receiver(FEED, **settings) as first:
+            remote.market.check(first)
+        remote.market.trade(200)
+        remote.market.next_number()
+        with Receiver(FEED, books=first.books, **settings) as second:
+            Listener(second).check_complete(remote.market)
+            assert second.asked
+
+
+@pytest.mark.parametrize("host", HOSTS)
+def test_a_remote_follower_sees_a_remote_clients_command(network: Machines, remote: Remote, host: str):
+    settings = {"aeron_dir": remote.aeron_dir, "key_file": remote.key_file}
+    with inside(network.desk):
+        with Client(remote.market.venue.client_config(ingress=udp(host, INGRESS_PORT), **settings)) as client:
+            seq, session = int(client.call(instrument())["seq"][-1]), client.session
+        with follow(seq, channel=udp(host, RECORDER_PORT), **settings) as follower:
+            assert take_until(follower, seq)["session"].tolist() == [session]
