@@ -1,9 +1,10 @@
 """The exceptions of the Aeron bindings, which carry Aeron's own messages."""
 
+from seriatim._common.base_error import SeriatimError
 from seriatim.aeron._library import ffi, lib
 
 
-class AeronError(Exception):
+class AeronError(SeriatimError):
     """Base class of all Aeron errors. ``code`` is Aeron's error code or errno, or None for errors of the bindings."""
 
     def __init__(self, message: str, code: int | None = None) -> None:

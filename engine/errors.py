@@ -1,8 +1,10 @@
 """Errors of the engine's Python API. An invalid command is not an error: it produces a `Rejected` event."""
 
+from seriatim._common.base_error import SeriatimError
 
-class EngineError(Exception):
-    """Base class of this package's errors."""
+
+class EngineError(SeriatimError):
+    """Base class of the engine's errors."""
 
 
 class FieldOutOfRangeError(EngineError, ValueError):

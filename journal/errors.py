@@ -4,8 +4,10 @@
 
 from pathlib import Path
 
+from seriatim._common.base_error import SeriatimError
 
-class JournalError(Exception):
+
+class JournalError(SeriatimError):
     """Base class of all journal errors."""
 
 

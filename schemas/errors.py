@@ -1,7 +1,9 @@
 """Errors of encoding and decoding."""
 
+from seriatim._common.base_error import SeriatimError
 
-class CodecError(ValueError):
+
+class CodecError(SeriatimError, ValueError):
     """Malformed bytes, or a value that a message cannot hold.
 
     `message` and `field` are the Python names (`NewOrder`, `cl_ord_id`), and `offset` is in bytes from the start of the

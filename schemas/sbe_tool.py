@@ -4,12 +4,14 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from seriatim._common.base_error import SeriatimError
+
 SBE_ALL = "uk.co.real-logic:sbe-all:1.38.1"
 _COPY = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy"
 _TIMEOUT_S = 300
 
 
-class SbeToolError(RuntimeError):
+class SbeToolError(SeriatimError, RuntimeError):
     """Java, Maven or sbe-tool is missing or failed. The message includes its output."""
 
 

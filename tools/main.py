@@ -6,6 +6,7 @@ from importlib import import_module
 
 import click
 
+from seriatim._common.base_error import SeriatimError
 from seriatim.tools.runtime.signals import INTERRUPTED, Terminated, exit_on_interrupt, raise_on_terminate
 
 COMMANDS = {
@@ -106,4 +107,4 @@ def print_error(error: Exception) -> None:
 
 def is_expected(error: Exception) -> bool:
     """True for Seriatim's own errors and OSError, which are reported without a traceback."""
-    return isinstance(error, OSError) or any(kind.__module__.startswith("seriatim.") for kind in type(error).__mro__)
+    return isinstance(error, OSError | SeriatimError)

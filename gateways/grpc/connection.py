@@ -10,6 +10,7 @@ from seriatim.aeron import Aeron, MessageBatch
 from seriatim.auth._follow_proof import PROTOCOL_VERSION as FOLLOW_VERSION
 from seriatim.auth._follow_proof import Request
 from seriatim.config import FOLLOW_STREAM, INGRESS_STREAM, ClientConfig
+from seriatim.errors import SeriatimError
 from seriatim.gateways.grpc.quota import ConnectionQuota
 from seriatim.metrics.counters import Counts
 from seriatim.schemas import Challenge, CodecError, Connect, FollowEnded, Heartbeat, Logon, Refused, decode
@@ -26,7 +27,7 @@ PRE_LOGON_TEMPLATES = {kind.TEMPLATE_ID for kind in (Challenge, Refused, Heartbe
 """The messages that a venue also sends to unauthenticated peers."""
 
 
-class BadMessage(ValueError):
+class BadMessage(SeriatimError, ValueError):
     """A client has sent a message that the venue would not accept."""
 
 

@@ -1,9 +1,10 @@
 """Per-user connection quota, so that no user can take all of a gateway's connections."""
 
+from seriatim.errors import SeriatimError
 from seriatim.sequencer.service.admission import has_slot_for
 
 
-class QuotaExceeded(Exception):
+class QuotaExceeded(SeriatimError):
     """The gateway's connection limit, or this user's part of it, is reached."""
 
 

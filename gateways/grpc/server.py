@@ -18,7 +18,7 @@ from seriatim._common.throttled_log import ThrottledLog
 from seriatim._transport.drivers import driver_runs
 from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, unpack
 from seriatim.aeron import Aeron, AeronError
-from seriatim.errors import ConfigError
+from seriatim.errors import ConfigError, SeriatimError
 from seriatim.gateways.grpc.connection import VenueConnection
 from seriatim.gateways.grpc.quota import ConnectionQuota, QuotaExceeded
 from seriatim.gateways.grpc.settings import GrpcConfig
@@ -95,7 +95,7 @@ def credentials(tls: Tls) -> Any:
     )
 
 
-class VenueUnavailable(Exception):
+class VenueUnavailable(SeriatimError):
     """The venue is not connected."""
 
 

@@ -1,10 +1,11 @@
 """Error responses: a stable code for programs and a message for people."""
 
 from seriatim.engine.reasons import reject_text
+from seriatim.errors import SeriatimError
 from seriatim.schemas import RejectReason
 
 
-class HttpError(Exception):
+class HttpError(SeriatimError):
     """An error response, with an HTTP `status`, a stable `code` and a `message`."""
 
     def __init__(self, status: int, code: str, message: str, *, retry_after_s: float = 0.0) -> None:

@@ -31,6 +31,13 @@ class StoredBlocks:
     def __getitem__(self, offset: int) -> Block:
         return Block(restored(self.values[offset]))
 
+    def __getstate__(self) -> list[bytes]:
+        """Copy the values, because a memoryview cannot be pickled and `WalDamaged` carries these blocks."""
+        return [bytes(value) for value in self.values]
+
+    def __setstate__(self, values: list[bytes]) -> None:
+        self.values = [memoryview(value) for value in values]
+
 
 def stored_value(block: Block, format_version: int, packed: Any = None) -> memoryview:
     """The value that a segment of this format stores for a block. `packed` is the block in the newest format, if the

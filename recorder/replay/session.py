@@ -9,7 +9,6 @@ from seriatim._common.log import Log
 from seriatim.aeron import AeronError, ExclusivePublication, OfferResult
 from seriatim.engine import EVENT
 from seriatim.errors import FollowRefused, LogRewound, PositionGone, SeriatimError
-from seriatim.journal import JournalError
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow.sources import JournalSource, LogSource, ServedSource
 from seriatim.recorder.replay.response import Response
@@ -29,7 +28,7 @@ it reads again.
 """
 CONNECT_TIMEOUT_S = 5.0
 PIECE_ROWS = 256 * 1024 // EVENT.itemsize
-READ_ERRORS = (SeriatimError, JournalError, OSError)
+READ_ERRORS = (SeriatimError, OSError)
 
 
 class ReplaySession:

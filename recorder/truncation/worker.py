@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from seriatim.errors import SeriatimError
-from seriatim.journal import JournalError, JournalLocked
+from seriatim.journal import JournalLocked
 from seriatim.recorder.truncation.truncate import truncate
 from seriatim.sequencer.node.retention import RetentionSettings
 
@@ -47,7 +47,7 @@ def truncate_once(settings: RetentionSettings, log: JsonLogger) -> None:
         result = truncate(Path(settings.journal), log, keep_bytes=settings.keep_bytes, key=key, archive=archive)
     except JournalLocked:
         return  # a backup or verification is running
-    except (SeriatimError, JournalError, OSError) as error:
+    except (SeriatimError, OSError) as error:
         log.warning("the journal cannot be truncated", error=str(error))
         return
     if result.removed:

@@ -10,6 +10,7 @@ from typing import Self
 
 import seriatim.aeron  # noqa: F401 - registers its exit handler first, so that clients and drivers outlive the nodes
 from seriatim.errors import SeriatimError, UsedAfterFork
+from seriatim.journal.errors import JournalError
 from seriatim.sequencer.replica import State
 
 _nodes: "weakref.WeakSet[NodeLifecycle]" = weakref.WeakSet()
@@ -49,8 +50,8 @@ class NodeLifecycle(ABC):
             return  # in a forked child: the node belongs to the parent and keeps running
         try:
             self.stop()
-        except SeriatimError:
-            if kind is None:
+        except SeriatimError as error:
+            if kind is None or isinstance(error, JournalError):  # the body's error must not hide unwritten commands
                 raise
 
     def _check_not_forked(self) -> None:

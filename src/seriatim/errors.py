@@ -1,15 +1,12 @@
 """Errors of the bus. Every message says what to do.
 
-The Aeron bindings, the codecs and the journal have their own hierarchies: `AeronError`, `CodecError`, `JournalError`.
+`SeriatimError` is also the base of the other parts' errors: `AeronError`, `CodecError`, `EngineError`, `JournalError`.
 """
 
 from seriatim._aliases import add_aliases
+from seriatim._common.base_error import SeriatimError as SeriatimError  # noqa: PLC0414 - re-exported
 from seriatim._common.native_results import error_message
 from seriatim._native import lib
-
-
-class SeriatimError(Exception):
-    """Base class of the errors of the bus."""
 
 
 class ConfigError(SeriatimError):

@@ -15,6 +15,7 @@ from rich.progress import Progress
 
 from seriatim._native import ffi, lib
 from seriatim.engine import EVENT, EventKind
+from seriatim.errors import SeriatimError
 from seriatim.tools.bench import engine_curves, engine_flow, peers
 from seriatim.tools.bench.engine_curves import new_engine
 from seriatim.tools.bench.machine import machine
@@ -33,7 +34,7 @@ CAPACITY = 65_536
 CLOCK_READINGS = 200_000
 
 
-class WrongOutcomeError(Exception):
+class WrongOutcomeError(SeriatimError):
     """The engine's totals differ from the published ones, so its speed is meaningless."""
 
 

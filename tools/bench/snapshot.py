@@ -8,6 +8,7 @@ import click
 import numpy as np
 
 from seriatim.engine import CommandKind, Engine, Side
+from seriatim.errors import SeriatimError
 from seriatim.journal.format.block import crc32c
 from seriatim.tools.bench.engine_curves import new_engine
 from seriatim.tools.options.param_types import Integer
@@ -23,7 +24,7 @@ SESSIONS = 1_000
 RUNS = 3
 
 
-class WrongBytesError(Exception):
+class WrongBytesError(SeriatimError):
     """A loaded engine differs from the one that was saved."""
 
 

@@ -25,7 +25,6 @@ import numpy as np
 
 from seriatim.client import Client
 from seriatim.errors import NoAnswer, NodeFailed, SeriatimError
-from seriatim.journal import JournalError
 from seriatim.journal.maintenance.backup import backup
 from seriatim.tools.drill.disk import Disk, DiskImage
 from seriatim.tools.drill.journal_checker import read_history
@@ -198,7 +197,7 @@ def flush_drill(
                 images = list(_cut_power(disk, records, failed_at or 0, rng, image_dir))
                 for future, image, cut in [(pool.submit(workers.recover, c.folder), i, c) for i, c in images]:
                     check_image(cuts, written, future, image, cut)
-            except (SeriatimError, JournalError) as error:
+            except SeriatimError as error:
                 cuts.unreadable += 1
                 cuts.examples.append(f"{type(error).__name__}: {error}")
             cuts.examples[example_count:] = [

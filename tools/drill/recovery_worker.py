@@ -15,7 +15,7 @@ from typing import Any
 
 from seriatim._common.log import Log
 from seriatim.errors import SeriatimError
-from seriatim.journal import JournalError, JournalReader, JournalWriter
+from seriatim.journal import JournalReader, JournalWriter
 from seriatim.journal.writer import SEGMENT_BYTES_MIN
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
@@ -46,7 +46,7 @@ def recover(folder: Path) -> dict[str, Any]:
             with restore_replica(reader, b"", log) as replica:
                 replay(remaining_blocks(reader), replica)
                 state_hash = replica.state.state_hash
-    except (JournalError, SeriatimError, OSError) as error:
+    except (SeriatimError, OSError) as error:
         return {"error": f"{type(error).__name__}: {error}"}
     return {"index": index, "seq": seq, "hash": header_hash, "state_hash": f"{state_hash:016x}"}
 

@@ -22,6 +22,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from seriatim.engine import CommandKind, Side, TimeInForce
+from seriatim.errors import SeriatimError
 from seriatim.tools.output.labels import human
 from seriatim.tools.output.tables import console, plain_table, print_line
 
@@ -49,7 +50,7 @@ PEERS = (
 )
 
 
-class PeerUnavailableError(Exception):
+class PeerUnavailableError(SeriatimError):
     """A peer cannot be measured on this machine. The message gives the reason."""
 
 
