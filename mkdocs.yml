@@ -44,6 +44,7 @@ nav:
       - concepts/glossary.md
   - Guides:
       - guides/python-client.md
+      - guides/typed-events.md
       - guides/fix.md
       - guides/http.md
       - guides/grpc-fallback.md

@@ -4,6 +4,7 @@
 """
 
 from seriatim.engine.bodies import command_body, template_of
+from seriatim.engine.client_events import ClientEvent, EventsMissed, Outcome, SessionClosed
 from seriatim.engine.commands import (
     ALL_INSTRUMENTS,
     COMMAND,
@@ -35,9 +36,16 @@ from seriatim.engine.commands import (
     row_bytes,
 )
 from seriatim.engine.engine import LEVEL, LOGIC_VERSION, ORDERS_MAX, Engine
-from seriatim.engine.errors import ArrayError, EngineError, EngineFault, FieldOutOfRangeError, SnapshotError
+from seriatim.engine.errors import (
+    ArrayError,
+    EngineError,
+    EngineFault,
+    FieldOutOfRangeError,
+    InstrumentLookupError,
+    SnapshotError,
+)
 from seriatim.engine.event_array import EventArray
-from seriatim.engine.event_rows import EVENT, EventValues, event_values, events_of
+from seriatim.engine.event_rows import EVENT, ColumnName, EventRow, EventValues, event_values, events_of
 from seriatim.engine.events import (
     Accepted,
     AcceptedExtended,
@@ -59,6 +67,7 @@ from seriatim.engine.events import (
     Triggered,
     Uncrossed,
 )
+from seriatim.engine.instrument_table import InstrumentTable
 from seriatim.engine.live_orders import LIVE_ORDER
 from seriatim.engine.queue import QUEUED, QueuePosition
 from seriatim.engine.terms import TERMS, instrument_of
@@ -68,11 +77,14 @@ from seriatim.schemas import (
     ExecInst,
     Liquidity,
     MassCancelResponse,
+    MissedReason,
     OptionalSide,
     OrdType,
+    OutcomeKind,
     RejectReason,
     RiskScope,
     SelfTradePrevention,
+    SessionEnd,
     Side,
     TimeInForce,
     TradingPhase,
@@ -101,6 +113,8 @@ __all__ = [
     "CancelReason",
     "Cancelled",
     "ClearSchedule",
+    "ClientEvent",
+    "ColumnName",
     "Command",
     "CommandKind",
     "ConfigureSession",
@@ -111,19 +125,26 @@ __all__ = [
     "Event",
     "EventArray",
     "EventKind",
+    "EventRow",
     "EventValues",
+    "EventsMissed",
     "ExecInst",
     "FieldOutOfRangeError",
     "Filled",
     "Instrument",
     "InstrumentDefined",
+    "InstrumentLookupError",
+    "InstrumentTable",
     "Liquidity",
     "MassCancel",
     "MassCancelResponse",
     "MassCancelled",
+    "MissedReason",
     "NewOrder",
     "OptionalSide",
     "OrdType",
+    "Outcome",
+    "OutcomeKind",
     "Party",
     "PhaseChanged",
     "QueuePosition",
@@ -137,6 +158,8 @@ __all__ = [
     "RiskScope",
     "SchedulePhase",
     "SelfTradePrevention",
+    "SessionClosed",
+    "SessionEnd",
     "SetHalt",
     "SetInstrumentRules",
     "SetKillSwitch",

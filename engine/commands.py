@@ -10,12 +10,24 @@ from dataclasses import KW_ONLY, dataclass, fields
 from decimal import Decimal
 from enum import IntEnum
 from operator import attrgetter
+from typing import SupportsIndex
 
 import numpy as np
 from numpy.typing import NDArray
 
+from seriatim.engine.decimals import amount_of, count_of
 from seriatim.engine.values import I64, U8, U32, U64, checked_int
-from seriatim.schemas import CancelOn, OptionalSide, OrdType, SelfTradePrevention, TimeInForce
+from seriatim.schemas import (
+    CancelOn,
+    OptionalSide,
+    OrdType,
+    RiskScope,
+    SelfTradePrevention,
+    Side,
+    TimeInForce,
+    TradingPhase,
+    UserAction,
+)
 
 NO_PRICE = -(2**63)
 """Price of a row whose order has no price."""
@@ -56,6 +68,7 @@ _ROW = struct.Struct("<4B3I2Q2q")
 _LIMITS = {"|u1": U8, "<u4": U32, "<u8": U64, "<i8": I64}
 _FIELD_LIMITS = {name: _LIMITS[COMMAND[name].str] for name in COMMAND.names or ()}
 _EMPTY = dict.fromkeys(_FIELD_LIMITS, 0)
+_NEVER = CancelOn(0)
 _NEW_ORDER, _NO_PREVENTION, _ANY_SIDE = (
     int(CommandKind.NEW_ORDER),
     int(SelfTradePrevention.NONE),
@@ -76,11 +89,11 @@ class NewOrder:
 
     cl_ord_id: int
     instrument: int
-    side: int
+    side: Side
     quantity: int
     price: int | None = None
-    ord_type: int = OrdType.LIMIT
-    time_in_force: int = TimeInForce.GOOD_TILL_CANCEL
+    ord_type: OrdType = OrdType.LIMIT
+    time_in_force: TimeInForce = TimeInForce.GOOD_TILL_CANCEL
     account: int = 0
     stop_price: int | None = None
     display_quantity: int | None = None
@@ -88,7 +101,7 @@ class NewOrder:
     expire_time_ns: int | None = None
     self_trade_group: int = 0
     post_only: bool = False
-    self_trade_prevention: int = SelfTradePrevention.NONE
+    self_trade_prevention: SelfTradePrevention = SelfTradePrevention.NONE
 
     @property
     def is_plain(self) -> bool:
@@ -117,7 +130,7 @@ class CancelOrder:
     _: KW_ONLY
     order_id: int = 0
     instrument: int | None = None
-    side: int = OptionalSide.BOTH
+    side: OptionalSide | Side = OptionalSide.BOTH
 
     @property
     def is_plain(self) -> bool:
@@ -153,16 +166,16 @@ class ReplaceOrder:
     _: KW_ONLY
     order_id: int = 0
     instrument: int | None = None
-    side: int = OptionalSide.BOTH
-    ord_type: int | None = None
-    time_in_force: int | None = None
+    side: OptionalSide | Side = OptionalSide.BOTH
+    ord_type: OrdType | None = None
+    time_in_force: TimeInForce | None = None
     account: int | None = None
     stop_price: int | None = None
     display_quantity: int | None = None
     expire_time_ns: int | None = None
     self_trade_group: int | None = None
     post_only: bool | None = None
-    self_trade_prevention: int | None = None
+    self_trade_prevention: SelfTradePrevention | None = None
 
     @property
     def is_plain(self) -> bool:
@@ -181,7 +194,7 @@ class MassCancel:
     """
 
     instrument: int | None = None
-    side: int = OptionalSide.BOTH
+    side: OptionalSide | Side = OptionalSide.BOTH
     account: int | None = None
 
 
@@ -191,7 +204,7 @@ class ConfigureSession:
     lost connection for that long, and are not cancelled if a client logs on to the session in time.
     """
 
-    cancel_on: int = CancelOn(0)
+    cancel_on: CancelOn = _NEVER
     grace_ns: int | None = None
 
 
@@ -231,6 +244,22 @@ class Instrument:
     tick_size: Decimal
     lot_size: Decimal
 
+    def to_ticks(self, price: Decimal | str | int) -> int:
+        """Convert a price to ticks. Raises `FieldOutOfRangeError` for a float, and instead of rounding."""
+        return count_of("price", price, "tick_size", self.tick_size)
+
+    def to_lots(self, quantity: Decimal | str | int) -> int:
+        """Convert a quantity to lots. Raises `FieldOutOfRangeError` for a float, and instead of rounding."""
+        return count_of("quantity", quantity, "lot_size", self.lot_size)
+
+    def to_price(self, ticks: SupportsIndex) -> Decimal:
+        """Convert ticks to the exact price. Raises `FieldOutOfRangeError` for `NO_PRICE` or a non-integer."""
+        return amount_of("ticks", ticks, "tick_size", self.tick_size)
+
+    def to_quantity(self, lots: SupportsIndex) -> Decimal:
+        """Convert lots to the exact quantity. Raises `FieldOutOfRangeError` for a non-integer."""
+        return amount_of("lots", lots, "lot_size", self.lot_size)
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SetInstrumentRules:
@@ -251,7 +280,7 @@ class SetInstrumentRules:
 class SetPhase:
     """Sets the trading phase of an instrument, or of all instruments if `instrument` is None."""
 
-    phase: int
+    phase: TradingPhase
     instrument: int | None = None
 
 
@@ -270,7 +299,7 @@ class SchedulePhase:
     """Schedules a phase change at `time_ns` of the log's time, repeated every `interval_ns` unless that is 0."""
 
     instrument: int
-    phase: int
+    phase: TradingPhase
     time_ns: int
     interval_ns: int = 0
 
@@ -295,7 +324,7 @@ class SetLimits:
     and `messages_max`.
     """
 
-    scope: int
+    scope: RiskScope
     id: int
     order_quantity_max: int | None = None
     order_value_max: int | None = None
@@ -303,14 +332,14 @@ class SetLimits:
     rate_interval_ns: int = 0
     messages_max: int | None = None
     open_orders_max: int | None = None
-    cancel_on: int = CancelOn(0)
+    cancel_on: CancelOn = _NEVER
 
 
 @dataclass(frozen=True, slots=True)
 class SetPosition:
     """Sets the position of a session or an account in an instrument: lots bought minus lots sold."""
 
-    scope: int
+    scope: RiskScope
     id: int
     instrument: int
     position: int
@@ -322,7 +351,7 @@ class SetKillSwitch:
     rejected until it is released.
     """
 
-    scope: int
+    scope: RiskScope
     id: int
     engaged: bool = True
 
@@ -335,7 +364,7 @@ class SetUserStatus:
     The `id` of the `Administered` response is the number of sessions that the user has opened.
     """
 
-    action: int
+    action: UserAction
     user: str = ""
     session: int = 0
 

@@ -16,6 +16,10 @@ class FieldOutOfRangeError(EngineError, ValueError):
         self.value = value
 
 
+class InstrumentLookupError(EngineError, LookupError):
+    """No instrument has this symbol or id, or several have."""
+
+
 class ArrayError(EngineError, ValueError):
     """An array has the wrong dtype, shape or flags. Nothing was executed."""
 

@@ -1,21 +1,98 @@
-"""A numpy array of events with readable printing and named columns."""
+"""A numpy array of events with readable printing, named columns, and conversion to event objects."""
 
-from typing import Any
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any, Generic, Never, Self, SupportsIndex, TypeVar, overload
 
 import numpy as np
+from numpy.typing import NDArray
 
-from seriatim.engine.event_columns import columns_of
-from seriatim.engine.event_rows import EVENT
+from seriatim.engine.client_events import ClientEvent
+from seriatim.engine.event_columns import columns_of, sources_of
+from seriatim.engine.event_rows import EVENT, ColumnName, EventRow, client_event_of, event_values
+from seriatim.engine.events import EventKind
 
 _item = np.ndarray.__getitem__
+_T = TypeVar("_T", bound=np.generic)
+
+
+class _Accessor(Generic[_T]):
+    """An attribute of `EventArray` that gathers one value from the columns in which some kinds of event store it."""
+
+    def __init__(self, dtype: type[_T], sources: dict[EventKind, str]) -> None:
+        self._dtype, self._sources = dtype, sources
+
+    @overload
+    def __get__(self, events: None, owner: type) -> Self: ...
+    @overload
+    def __get__(self, events: "EventArray", owner: type) -> NDArray[_T]: ...
+    def __get__(self, events: "EventArray | None", owner: type) -> "Self | NDArray[_T]":
+        if events is None:
+            return self
+        rows: np.ndarray = events.view(np.ndarray)
+        values = np.zeros(rows.shape, self._dtype)
+        for kind, column in self._sources.items():
+            np.copyto(values, rows[column], casting="unsafe", where=rows["kind"] == kind)
+        values.flags.writeable = False  # a write to this copy would be lost
+        return values
+
+    def __set__(self, events: "EventArray", value: Never) -> None:
+        raise AttributeError("a named accessor is read-only; assign to the column of EVENT that stores it")
 
 
 class EventArray(np.ndarray):
     """Array of `EVENT` rows. Its columns, and anything computed from them, are plain arrays.
 
+    Some columns have a different meaning in each kind of event. Accessors such as `trade_id` return one meaning, as a
+    read-only array with an element per row, which is 0 where the event has no such value.
+
     >>> np.zeros(2, EVENT).view(EventArray)["price"]
     array([0, 0])
     """
+
+    trade_id = _Accessor(np.uint64, sources_of("trade_id"))
+    """The id of a trade, in a fill or a bust."""
+    orig_cl_ord_id = _Accessor(np.uint64, {EventKind.REPLACED: "orig_cl_ord_id"})
+    """The previous client order id of a replaced order."""
+    reject_reason = _Accessor(np.uint8, {EventKind.REJECTED: "reason", EventKind.OUTCOME: "reason"})
+    """The `RejectReason` of a reject or an outcome."""
+    cancel_reason = _Accessor(np.uint8, {EventKind.CANCELLED: "reason", EventKind.REDUCED: "reason"})
+    """The `CancelReason` of a cancel or a reduction."""
+    affected = _Accessor(np.int64, sources_of("affected"))
+    """The number of orders that a mass cancel has cancelled."""
+    mass_cancel_response = _Accessor(np.uint8, sources_of("response"))
+    """The `MassCancelResponse` of a mass cancel."""
+    phase = _Accessor(np.uint8, sources_of("phase"))
+    """The `TradingPhase` of a phase change."""
+    administered_id = _Accessor(np.uint32, sources_of("id"))
+    """The instrument, session or account of an administrative command."""
+    event_count = _Accessor(np.int64, sources_of("events"))
+    """The number of events that were missed, or that the command of an outcome caused."""
+    missed_reason = _Accessor(np.uint8, sources_of("why"))
+    """The `MissedReason` of missed events."""
+    session_end = _Accessor(np.uint8, sources_of("end"))
+    """The `SessionEnd` of a closed session."""
+    stop_price = _Accessor(np.int64, sources_of("stop_price"))
+    """The stop price of an extended order."""
+    display_quantity = _Accessor(np.int64, sources_of("display_quantity"))
+    """The peak of an iceberg."""
+    minimum_quantity = _Accessor(np.int64, sources_of("minimum_quantity"))
+    """The minimum quantity of an extended order."""
+    expire_time_ns = _Accessor(np.int64, sources_of("expire_time"))
+    """The expiry of a GTD order."""
+    self_trade_group = _Accessor(np.uint32, sources_of("self_trade_group"))
+    """The self-trade group of an extended order."""
+    self_trade_prevention = _Accessor(np.uint8, sources_of("self_trade_prevention"))
+    """The `SelfTradePrevention` of an extended order."""
+    instructions = _Accessor(np.uint16, sources_of("instructions"))
+    """The `ExecInst` flags of an extended order."""
+
+    def typed(self) -> list[ClientEvent]:
+        """Return the events as objects, for `match`. Raises `ArrayError` for a row that this release does not know."""
+        return list(map(client_event_of, event_values(self)))
+
+    def of_kind(self, kind: EventKind, *more: EventKind) -> "EventArray":
+        """Return a copy of the events of these kinds, in order."""
+        return self[np.isin(self["kind"], (kind, *more))]
 
     @property
     def __array_priority__(self) -> float:
@@ -31,7 +108,19 @@ class EventArray(np.ndarray):
         """
         return columns_of(self.view(np.ndarray))
 
-    def __getitem__(self, key: Any) -> Any:
+    if TYPE_CHECKING:
+
+        def __iter__(self) -> Iterator[EventRow]: ...  # type: ignore[override]
+
+    @overload  # type: ignore[override]
+    def __getitem__(self, key: ColumnName) -> NDArray[np.integer]: ...
+    @overload
+    def __getitem__(self, key: list[str]) -> NDArray[np.void]: ...
+    @overload
+    def __getitem__(self, key: "slice | NDArray[np.bool_ | np.integer] | list[int] | list[bool]") -> "EventArray": ...
+    @overload
+    def __getitem__(self, key: SupportsIndex) -> EventRow: ...
+    def __getitem__(self, key: Any) -> Any:  # pyright: ignore[reportIncompatibleMethodOverride]
         selects_columns = isinstance(key, str) or (isinstance(key, list) and any(isinstance(name, str) for name in key))
         return _item(self.view(np.ndarray) if selects_columns else self, key)
 

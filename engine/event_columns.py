@@ -19,6 +19,7 @@ from seriatim.schemas import (
     OutcomeKind,
     RejectReason,
     SelfTradePrevention,
+    SessionEnd,
     Side,
     TimeInForce,
     TradingPhase,
@@ -35,6 +36,7 @@ REUSED_COLUMNS = {
     EventKind.MASS_CANCELLED: {"quantity": "affected", "reason": "response"},
     EventKind.PHASE_CHANGED: {"reason": "phase"},
     EventKind.OUTCOME: {"quantity": "events"},
+    EventKind.SESSION_CLOSED: {"reason": "end"},
     EventKind.EVENTS_MISSED: {"quantity": "events", "reason": "why"},
     EventKind.ACCEPTED_EXTENDED: {
         "contra_order_id": "stop_price",
@@ -58,6 +60,7 @@ ENUM_COLUMNS: dict[str, type[IntEnum | IntFlag]] = {
     "response": MassCancelResponse,
     "phase": TradingPhase,
     "why": MissedReason,
+    "end": SessionEnd,
     "instructions": ExecInst,
     "self_trade_prevention": SelfTradePrevention,
 }
@@ -87,6 +90,11 @@ def columns_of(rows: np.ndarray) -> dict[str, np.ndarray]:
         names = {number: message.__name__ for number, message in SCHEMA.templates.items()}
         columns["command"] = _to_names(columns["command"], names, columns["command"] > 0)
     return {name: columns[name] for name in (*BASE_COLUMNS, *columns) if name in BASE_COLUMNS or name in non_empty}
+
+
+def sources_of(alias: str) -> dict[EventKind, str]:
+    """Return the `EVENT` column that holds a value named in `REUSED_COLUMNS`, for each kind that has the value."""
+    return {kind: name for kind, names in REUSED_COLUMNS.items() for name in names if names[name] == alias}
 
 
 def _split_reused(rows: np.ndarray) -> dict[str, np.ndarray]:

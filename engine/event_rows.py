@@ -2,11 +2,12 @@
 
 from collections import namedtuple
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 import numpy as np
 from numpy.typing import NDArray
 
+from seriatim.engine.client_events import ClientEvent, EventsMissed, Outcome, SessionClosed
 from seriatim.engine.commands import NO_PRICE, Instrument
 from seriatim.engine.errors import ArrayError
 from seriatim.engine.event_text import event_text
@@ -31,9 +32,11 @@ from seriatim.engine.events import (
     Triggered,
     Uncrossed,
 )
+from seriatim.engine.stamp import stamped
 from seriatim.engine.values import check_rows, is_output_buffer
 from seriatim.schemas import (
     CancelReason,
+    DefineInstrument,
     ExecInst,
     Liquidity,
     MassCancelResponse,
@@ -42,14 +45,27 @@ from seriatim.schemas import (
     OutcomeKind,
     RejectReason,
     SelfTradePrevention,
+    SessionEnd,
     Side,
     TimeInForce,
     TradingPhase,
 )
 
+ColumnName: TypeAlias = Literal[
+    "seq", "time_ns", "number", "order_id", "cl_ord_id", "orig_cl_ord_id", "price", "quantity", "leaves",
+    "contra_order_id", "contra_cl_ord_id", "contra_leaves", "contra_session", "session", "index", "instrument",
+    "account", "template_id", "kind", "side", "ord_type", "time_in_force", "reason", "liquidity", "priority_kept",
+    "flags", "outcome",
+]  # fmt: skip
+"""The names of the columns of `EVENT`, for type checkers."""
+
 
 class EventRow(np.void):
     """A row of `EVENT`, indexed by column name: `row["price"]`."""
+
+    if TYPE_CHECKING:
+
+        def __getitem__(self, key: ColumnName, /) -> np.integer: ...  # type: ignore[override]
 
     def __str__(self) -> str:
         return _row_text(self)
@@ -100,10 +116,11 @@ A fill from an `Engine` has both parties: the taker in the plain fields and the 
 sends each party only its own side, with the `contra_` fields 0.
 
 Some kinds reuse fields. Fill and bust: the trade id in `orig_cl_ord_id`. Mass cancel: the `MassCancelResponse` in
-`reason`. Phase change: the `TradingPhase` in `reason`. Administered: the command's id in `account`. Extended order,
-with 0 for none: `stop_price` in `contra_order_id`, `display_quantity` in `contra_leaves`, `minimum_quantity` in
-`contra_cl_ord_id`, `expire_time_ns` in `orig_cl_ord_id`, `self_trade_group` in `contra_session`, instructions in
-`template_id`, `self_trade_prevention` in `reason`.
+`reason`. Session closed: the `SessionEnd` in `reason`. Phase change: the `TradingPhase` in `reason`. Administered: the
+command's id in `account`. Extended order, with 0 for none: `stop_price` in `contra_order_id`, `display_quantity` in
+`contra_leaves`, `minimum_quantity` in `contra_cl_ord_id`, `expire_time_ns` in `orig_cl_ord_id`, `self_trade_group` in
+`contra_session`, instructions in `template_id`, `self_trade_prevention` in `reason`. `EventArray` has a named accessor
+for each.
 """
 
 EventValues = namedtuple("EventValues", EVENT.names or (), rename=False)  # noqa: PYI024  the names are those of the dtype
@@ -186,11 +203,37 @@ def events_of(rows: NDArray[np.void], terms: Callable[[int], Instrument]) -> lis
     """Convert `EVENT` rows to event objects. `terms` looks up an instrument by id, as rows do not hold its terms."""
     events: list[Event] = []
     for row in event_values(rows):
-        if row.kind == EventKind.INSTRUMENT_DEFINED:
-            events.append(InstrumentDefined(terms(row.instrument), row.session))
-        else:
-            events.append(_DECODERS[row.kind](row))
+        is_definition = row.kind == EventKind.INSTRUMENT_DEFINED
+        event = InstrumentDefined(terms(row.instrument), row.session) if is_definition else _DECODERS[row.kind](row)
+        events.append(stamped(event, (row.seq, row.time_ns, row.number)))
     return events
+
+
+def outcome_of(r: EventValues) -> Outcome:
+    """Convert a row of kind `OUTCOME`."""
+    kind = OutcomeKind(r.outcome)
+    executed = kind is not OutcomeKind.NOT_EXECUTED
+    reason = RejectReason(r.reason) if kind is OutcomeKind.REJECTED else None
+    return Outcome(r.number, executed, r.seq, r.time_ns, r.order_id, r.cl_ord_id, r.quantity, reason, kind)
+
+
+_CLIENT_DECODERS: dict[int, Callable[[EventValues], Any]] = _DECODERS | {
+    EventKind.INSTRUMENT_DEFINED: lambda r: Administered(DefineInstrument.TEMPLATE_ID, r.instrument, r.session),
+    EventKind.SESSION_CLOSED: lambda r: SessionClosed(r.session, SessionEnd(r.reason)),
+    EventKind.EVENTS_MISSED: lambda r: EventsMissed(r.quantity, r.session, MissedReason(r.reason)),
+}
+
+
+def client_event_of(row: EventValues) -> ClientEvent:
+    """Convert a row that a client received. Raises `ArrayError` if its kind or an enum value is unknown."""
+    try:
+        if row.kind == EventKind.OUTCOME:
+            return outcome_of(row)
+        return stamped(_CLIENT_DECODERS[row.kind](row), (row.seq, row.time_ns, row.number))
+    except (KeyError, ValueError) as error:
+        raise ArrayError(
+            f"the row of kind {row.kind} at seq {row.seq} is not an event that this release knows; upgrade the client"
+        ) from error
 
 
 def _row_text(row: EventRow) -> str:

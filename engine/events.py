@@ -4,6 +4,7 @@ from dataclasses import dataclass
 from enum import IntEnum
 
 from seriatim.engine.commands import Instrument
+from seriatim.engine.stamp import Stamped
 from seriatim.schemas import (
     CancelReason,
     Liquidity,
@@ -45,7 +46,7 @@ class EventKind(IntEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Accepted:
+class Accepted(Stamped):
     """The order is live, or about to be filled. The n-th accepted order has id n."""
 
     order_id: int
@@ -61,7 +62,7 @@ class Accepted:
 
 
 @dataclass(frozen=True, slots=True)
-class Rejected:
+class Rejected(Stamped):
     """A command was rejected and changed nothing. `cl_ord_id` is that of the order it referred to, or 0."""
 
     cl_ord_id: int
@@ -81,7 +82,7 @@ class Party:
 
 
 @dataclass(frozen=True, slots=True)
-class Filled:
+class Filled(Stamped):
     """A trade at the resting order's price or the auction price. In an engine's own events `contra` is the maker, or
     the seller in an auction; in events delivered by the bus it is None.
     """
@@ -96,9 +97,29 @@ class Filled:
     trade_id: int
     """The n-th trade has id n, for both parties."""
 
+    @property
+    def order_id(self) -> int:
+        """The order id of `own`."""
+        return self.own.order_id
+
+    @property
+    def cl_ord_id(self) -> int:
+        """The client order id of `own`."""
+        return self.own.cl_ord_id
+
+    @property
+    def leaves(self) -> int:
+        """The remainder of `own`."""
+        return self.own.leaves
+
+    @property
+    def session(self) -> int:
+        """The session of `own`."""
+        return self.own.session
+
 
 @dataclass(frozen=True, slots=True)
-class Reduced:
+class Reduced(Stamped):
     """The order was reduced by `quantity` lots and kept its priority."""
 
     order_id: int
@@ -111,7 +132,7 @@ class Reduced:
 
 
 @dataclass(frozen=True, slots=True)
-class Cancelled:
+class Cancelled(Stamped):
     """The order was cancelled; `quantity` is the cancelled remainder."""
 
     order_id: int
@@ -123,7 +144,7 @@ class Cancelled:
 
 
 @dataclass(frozen=True, slots=True)
-class Replaced:
+class Replaced(Stamped):
     """The order was amended; `leaves` is its remainder before any trade at the new terms."""
 
     order_id: int
@@ -138,7 +159,7 @@ class Replaced:
 
 
 @dataclass(frozen=True, slots=True)
-class MassCancelled:
+class MassCancelled(Stamped):
     """Response to a mass cancel, after the cancels that it counts. If `response` is `ACCEPTED`, more follow."""
 
     affected: int
@@ -147,7 +168,7 @@ class MassCancelled:
 
 
 @dataclass(frozen=True, slots=True)
-class InstrumentDefined:
+class InstrumentDefined(Stamped):
     """An instrument was defined, or already existed with the same terms."""
 
     instrument: Instrument
@@ -155,7 +176,7 @@ class InstrumentDefined:
 
 
 @dataclass(frozen=True, slots=True)
-class AcceptedExtended:
+class AcceptedExtended(Stamped):
     """An order with extended attributes was accepted."""
 
     order_id: int
@@ -178,7 +199,7 @@ class AcceptedExtended:
 
 
 @dataclass(frozen=True, slots=True)
-class Triggered:
+class Triggered(Stamped):
     """A stop order was triggered by a trade and executes next."""
 
     order_id: int
@@ -188,7 +209,7 @@ class Triggered:
 
 
 @dataclass(frozen=True, slots=True)
-class Refreshed:
+class Refreshed(Stamped):
     """An iceberg displays its next slice, at the back of its queue."""
 
     order_id: int
@@ -200,7 +221,7 @@ class Refreshed:
 
 
 @dataclass(frozen=True, slots=True)
-class PhaseChanged:
+class PhaseChanged(Stamped):
     """An instrument's trading phase was set; `session` is 0 for a scheduled change."""
 
     instrument: int
@@ -209,7 +230,7 @@ class PhaseChanged:
 
 
 @dataclass(frozen=True, slots=True)
-class Uncrossed:
+class Uncrossed(Stamped):
     """An auction has ended at one price; its fills follow."""
 
     instrument: int
@@ -219,7 +240,7 @@ class Uncrossed:
 
 
 @dataclass(frozen=True, slots=True)
-class Administered:
+class Administered(Stamped):
     """Acknowledges a command that changes a setting; `id` is its instrument, session or account."""
 
     template_id: int
@@ -237,7 +258,7 @@ class BustedParty:
 
 
 @dataclass(frozen=True, slots=True)
-class TradeBusted:
+class TradeBusted(Stamped):
     """A trade was voided; the orders are unchanged. `own` is the taker, or the buyer in an auction, and `side` is its
     side. `contra` is None in events delivered by the bus.
     """

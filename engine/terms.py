@@ -31,7 +31,5 @@ def without_gaps(terms: np.ndarray) -> np.ndarray:
 
 def instrument_of(terms: np.void) -> Instrument:
     """Convert a `TERMS` row to an `Instrument`."""
-    tick, lot = (
-        Decimal(int(terms[f"{size}_mantissa"])).scaleb(int(terms[f"{size}_exponent"])) for size in ("tick", "lot")
-    )
+    tick, lot = (Decimal(f"{terms[size + '_mantissa']}E{terms[size + '_exponent']}") for size in ("tick", "lot"))
     return Instrument(int(terms["id"]), terms["symbol"].decode(), tick, lot)

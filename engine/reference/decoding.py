@@ -65,7 +65,7 @@ def rules(instrument_id: int, *values: int) -> SetInstrumentRules:
     return SetInstrumentRules(instrument=instrument_id, **dict(zip(names, values, strict=True)))
 
 
-def new_order(*fields: int) -> NewOrder:
+def new_order(*fields: Any) -> NewOrder:
     """Build a plain order from its message fields."""
     cl_ord_id, price, quantity, instrument_id, account, side, ord_type, time_in_force = fields
     return NewOrder(cl_ord_id, instrument_id, side, quantity, price, ord_type, time_in_force, account)
@@ -94,7 +94,7 @@ def new_order_extended(*fields: Any) -> NewOrder:
     )
 
 
-def cancel_extended(order_id: int, orig_cl_ord_id: int, instrument_id: int, side: int) -> CancelOrder:
+def cancel_extended(order_id: int, orig_cl_ord_id: int, instrument_id: int, side: Any) -> CancelOrder:
     """Build a cancel that identifies its order by either id."""
     return CancelOrder(orig_cl_ord_id, order_id=order_id, instrument=instrument_id, side=side)
 

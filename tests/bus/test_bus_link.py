@@ -8,7 +8,16 @@ import pytest
 
 from seriatim._transport.connection import LoggedOn
 from seriatim.client import Client, Link, LinkSession
-from seriatim.engine import COMMAND, CancelOn, CommandKind, ConfigureSession, DropCopy, EventKind
+from seriatim.engine import (
+    COMMAND,
+    CancelOn,
+    CommandKind,
+    ConfigureSession,
+    DropCopy,
+    EventKind,
+    SessionClosed,
+    SessionEnd,
+)
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, SessionEnded
 from seriatim.schemas import Logoff, OrdType, RefusalReason, Side, TimeInForce
 from seriatim.tools.supervisor.node import SupervisedNode
@@ -180,7 +189,7 @@ def test_closing_a_session_triggers_cancel_on_disconnect(link: Link):
 
 def test_a_logoff_ends_only_its_session_which_can_log_on_again(link: Link):
     logged_off, other_session = link.session(), link.session()
-    assert logged_off.call(Logoff())["kind"].tolist() == [EventKind.SESSION_CLOSED]
+    assert logged_off.call(Logoff()).typed() == [SessionClosed(logged_off.session, SessionEnd.LOGOFF)]
     with pytest.raises(SessionEnded):
         logged_off.call(order(1, price=4))
     assert other_session.call(order(1, price=4))["number"].tolist() == [1]

@@ -1,14 +1,15 @@
 """Any authenticated user can query the recorder for the venue's instruments."""
 
+from decimal import Decimal
 from pathlib import Path
 
 import pytest
 
 from seriatim.auth.users import User
-from seriatim.client import Client
+from seriatim.client import Client, fetch_instruments
 from seriatim.client._instruments import instruments
 from seriatim.config import IPC, ClientConfig
-from seriatim.engine import TERMS
+from seriatim.engine import TERMS, Instrument
 from seriatim.errors import FollowRefused, NoRecorder
 from seriatim.schemas import FollowEnd, Roles, TradingPhase
 from tests.bus.bus_help import instrument
@@ -30,6 +31,9 @@ def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path
         assert terms.dtype == TERMS
         assert terms["id"].tolist() == [3, 7, 12]
         assert terms[0].tolist() == (1, 1, 3, -2, 0, b"TREE3", TradingPhase.CONTINUOUS)
+        assert list(fetch_instruments(trader_config)) == [
+            Instrument(number, f"TREE{number}", Decimal("0.01"), Decimal(1)) for number in (3, 7, 12)
+        ]
         with pytest.raises(FollowRefused) as refused:
             instruments(ClientConfig(aeron_dir=aeron_dir, recorder=IPC, user="desk", key=b"another's"))
         assert refused.value.reason is FollowEnd.DENIED

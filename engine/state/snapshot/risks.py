@@ -82,7 +82,8 @@ def read(reader: SectionReader, state: EngineState) -> None:
         # `UNCONFIRMED_LOGON` is valid only with a grace period, so `_read_grace` checks it.
         cancel_on = risk.own_cancel_on & ~(int(CancelOn.UNCONFIRMED_LOGON) if state.logic_version >= 7 else 0)
         reader.check(
-            is_valid_session_config(ConfigureSession(cancel_on), state.logic_version), "unknown cancel-on flags"
+            is_valid_session_config(ConfigureSession(CancelOn(cancel_on)), state.logic_version),
+            "unknown cancel-on flags",
         )
         reader.check(risk.own_cancel_on == 0 or scope == RiskScope.SESSION, "cancel-on flags on an account")
         if stores_grace(state, key[0]):
@@ -100,7 +101,7 @@ def read(reader: SectionReader, state: EngineState) -> None:
 
 def _read_grace(reader: SectionReader, state: EngineState, risk: RiskEntry) -> None:
     grace_ns, until_ns = map(decode_optional, reader.take(GRACE))
-    valid = is_valid_session_config(ConfigureSession(risk.own_cancel_on, grace_ns), state.logic_version)
+    valid = is_valid_session_config(ConfigureSession(CancelOn(risk.own_cancel_on), grace_ns), state.logic_version)
     is_valid_deadline = until_ns is None or (grace_ns is not None and grace_ns <= until_ns <= state.now_ns + grace_ns)
     reader.check(valid and is_valid_deadline, "an invalid grace period")
     risk.own_grace_ns, risk.grace_until_ns = grace_ns, until_ns

@@ -2,6 +2,8 @@
 
 from seriatim.client._admin import administer
 from seriatim.client._blocking import Client
+from seriatim.client._commands import AnyCommand
+from seriatim.client._instrument_table import fetch_instruments
 from seriatim.client._link import Link, LinkSession
 
-__all__ = ["Client", "Link", "LinkSession", "administer"]
+__all__ = ["AnyCommand", "Client", "Link", "LinkSession", "administer", "fetch_instruments"]

@@ -8,11 +8,10 @@ The commands are those of `seriatim.engine`; docs/operations/administration.md s
 """
 
 import re
-from typing import Any, Protocol
+from typing import Protocol
 
-import numpy as np
-
-from seriatim.engine import Command, EventKind
+from seriatim.client._commands import AnyCommand
+from seriatim.engine import Command, EventArray, EventKind
 from seriatim.engine.bodies import message_of
 from seriatim.engine.reasons import reject_text
 from seriatim.errors import CommandRejected
@@ -22,12 +21,12 @@ from seriatim.schemas import OutcomeKind
 class Caller(Protocol):
     """`seriatim.Client`, or a simulated one."""
 
-    def call(self, message: Any) -> np.ndarray:
+    def call(self, message: AnyCommand, /) -> EventArray:
         """Sends a command and waits for its events."""
         ...
 
 
-def administer(client: Caller, command: Any) -> np.ndarray:
+def administer(client: Caller, command: AnyCommand) -> EventArray:
     """Calls `client.call(command)` and gives its events. Raises CommandRejected, with the reason in words, if the venue
     rejects it, and what `call` raises.
     """
@@ -40,7 +39,7 @@ def administer(client: Caller, command: Any) -> np.ndarray:
     return events
 
 
-def command_name(command: Any) -> str:
+def command_name(command: AnyCommand) -> str:
     """What the schema calls a command; one that comes as bytes is just that."""
     if isinstance(command, bytes | bytearray | memoryview):
         return "The command"

@@ -20,7 +20,7 @@ from seriatim._native import ffi, lib
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.client._calls import EVENTS_MAX, NO_EVENTS, Calls, LastEvent, SessionOrders, joined, numbered, whole
 from seriatim.client._catch_up import Missed
-from seriatim.client._commands import check_rows, row_or_body
+from seriatim.client._commands import AnyCommand, check_rows, row_or_body
 from seriatim.client._origin import KEY_LIFE_S, with_origin
 from seriatim.client._path_link import PathLink
 from seriatim.client._session_link import Trouble
@@ -138,7 +138,7 @@ class Client(PathLink, Calls):
     @guarded
     def submit(
         self,
-        message: Any,
+        message: AnyCommand,
         *,
         key: str | bytes | None = None,
         key_life_s: float = KEY_LIFE_S,

@@ -11,7 +11,7 @@ import numpy as np
 
 from seriatim._common.exclusive import CallGuard, guarded
 from seriatim._common.limits import EVENTS_KEPT_MAX
-from seriatim.client._commands import command_number, poll_limit
+from seriatim.client._commands import AnyCommand, command_number, poll_limit
 from seriatim.client._origin import KEY_LIFE_S, with_origin
 from seriatim.client._outcome import Outcome, read_outcome
 from seriatim.engine import EVENT, EventArray, EventKind
@@ -101,7 +101,7 @@ class Calls(ABC):
     @abstractmethod
     def submit(
         self,
-        message: Any,
+        message: AnyCommand,
         *,
         key: str | bytes | None = None,
         key_life_s: float = KEY_LIFE_S,
@@ -163,7 +163,7 @@ class Calls(ABC):
         return events.view(EventArray)
 
     def events(
-        self, until: Callable[[np.ndarray], bool] | None = None, timeout_s: float | None = None
+        self, until: Callable[[EventArray], bool] | None = None, timeout_s: float | None = None
     ) -> Iterator[EventArray]:
         """Batches of events as they come, until `until(batch)` is true or nothing has come for `timeout_s`."""
         quiet_s = self._patience_s if timeout_s is None else timeout_s
@@ -184,7 +184,7 @@ class Calls(ABC):
     @guarded
     def call(
         self,
-        message: Any,
+        message: AnyCommand,
         *,
         key: str | bytes | None = None,
         key_life_s: float = KEY_LIFE_S,

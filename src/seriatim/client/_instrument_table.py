@@ -1,0 +1,13 @@
+"""Fetches a venue's instruments as objects."""
+
+from seriatim.client._instruments import instruments
+from seriatim.config import ClientConfig
+from seriatim.engine import InstrumentTable, instrument_of
+
+
+def fetch_instruments(config: ClientConfig) -> InstrumentTable:
+    """Return the instruments that are defined by now. This queries a recorder, and blocks until it responds.
+
+    Raises NoRecorder, NoAnswer or FollowRefused.
+    """
+    return InstrumentTable(map(instrument_of, instruments(config)))
