@@ -7,10 +7,8 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from seriatim._native import ffi, lib
-from seriatim.errors import ConfigError, check
-
-IDENTITY_BYTES_MAX = 4_096
+from seriatim._core import certificates
+from seriatim.errors import ConfigError
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,11 +21,7 @@ class Identity:
 
 def generate(cluster_id: bytes, member_ids: Sequence[int]) -> tuple[Identity, list[Identity]]:
     """Create a certificate authority, and for each member an identity that holds its `certificate_name`."""
-    out = ffi.new("uint8_t[]", (1 + len(member_ids)) * IDENTITY_BYTES_MAX)
-    cluster = ffi.new("uint8_t[16]", cluster_id)
-    length = check(lib.seriatim_cluster_certificates(cluster, list(member_ids), len(member_ids), out, len(out)))
-    texts = ffi.buffer(out, length)[:].decode().split("\0")
-    authority, *members = map(Identity, texts[::2], texts[1::2])
+    authority, *members = (Identity(*pem) for pem in certificates.generate(cluster_id, member_ids))
     return authority, members
 
 

@@ -1,6 +1,6 @@
 """The native matching engine without a bus, for research, tests and tools."""
 
-from collections.abc import Callable, Sized
+from collections.abc import Sized
 from decimal import Decimal
 from typing import TYPE_CHECKING
 
@@ -8,11 +8,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from seriatim._common.limits import ORDERS_MAX
-from seriatim._common.native_results import error_message, take_bytes
-from seriatim._native import ffi, lib
+from seriatim._core import engine as native
 from seriatim.engine.bodies import command_body
 from seriatim.engine.commands import COMMAND, Command, Instrument, command_row, fits_row
-from seriatim.engine.errors import ArrayError, EngineFault, FieldOutOfRangeError, SnapshotError
+from seriatim.engine.errors import ArrayError, FieldOutOfRangeError
 from seriatim.engine.event_array import EventArray
 from seriatim.engine.event_rows import EVENT, check_event_buffer, events_of
 from seriatim.engine.events import Event
@@ -20,6 +19,7 @@ from seriatim.engine.live_orders import LIVE_ORDER
 from seriatim.engine.locks import new_lock
 from seriatim.engine.queue import QUEUED, QueuePosition
 from seriatim.engine.sizes import size_parts
+from seriatim.engine.terms import TERMS, instrument_of
 from seriatim.engine.values import (
     I64,
     U8,
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 LEVELS_MAX = 1 << 24
 """Maximum `depth` of `levels`. A side never has more levels than there are live orders."""
 
-LOGIC_VERSION = int(lib.seriatim_logic_version())
+LOGIC_VERSION = native.LOGIC_VERSION
 """The newest logic version that the engine supports; docs/reference/engine-limits.md lists the changes of each."""
 
 LEVEL = np.dtype([("price", "<i8"), ("quantity", "<i8"), ("orders", "<u4")], align=True)
@@ -69,13 +69,11 @@ class Engine:
     def __init__(self, *, orders_max: int = ORDERS_MAX, room: int = 0, logic_version: int = LOGIC_VERSION) -> None:
         orders_max = checked_int("orders_max", orders_max, (0, ORDERS_MAX))
         room = checked_int("room", room, (0, orders_max))
-        handle = ffi.new("seriatim_engine_t **")
-        self._checked(lib.seriatim_engine_new(orders_max, handle))
-        self._engine = ffi.gc(handle[0], lib.seriatim_engine_free)
-        if room and not self._checked(lib.seriatim_engine_make_room(self._engine, room)):
+        self._engine = native.Engine(orders_max)
+        if room and not self._engine.preallocate(room):
             raise MemoryError(f"not enough memory for {room:,} orders of at least 64 bytes each; reduce `room`")
-        # The native side locks each call itself. This lock also keeps an execution and the fetch of its events
-        # together, and keeps a fork from happening in between.
+        # The native side locks each call itself. This lock also keeps the calls of one method together, and keeps a
+        # fork from happening during them.
         self._lock = new_lock()
         self.follow_logic(logic_version)
 
@@ -86,11 +84,7 @@ class Engine:
         Raises `SnapshotError` if the bytes are not a valid snapshot, and TypeError if the argument is not bytes-like.
         """
         engine = cls.__new__(cls)
-        handle = ffi.new("seriatim_engine_t **")
-        with ffi.from_buffer(byte_view("a snapshot", snapshot)) as data:
-            if lib.seriatim_engine_load(data, len(data), handle) < 0:
-                raise SnapshotError(error_message())
-        engine._engine = ffi.gc(handle[0], lib.seriatim_engine_free)
+        engine._engine = native.Engine.load(byte_view("a snapshot", snapshot))
         engine._lock = new_lock()
         return engine
 
@@ -98,10 +92,8 @@ class Engine:
         """Serialise the whole state. Equal states give equal bytes; docs/internals/snapshot-format.md specifies the
         format.
         """
-        handle = ffi.new("seriatim_bytes_t **")
         with self._lock:
-            self._checked(lib.seriatim_engine_snapshot(self._engine, handle))
-        return take_bytes(handle[0])
+            return self._engine.snapshot()
 
     def settings(self) -> "Settings":
         """Return the current settings: instruments with phases, rules and schedules, limits, kill switches and
@@ -119,7 +111,7 @@ class Engine:
         """
         version = checked_int("logic_version", version, (1, LOGIC_VERSION))
         with self._lock:
-            if not self._checked(lib.seriatim_engine_set_logic_version(self._engine, version)):
+            if not self._engine.set_logic_version(version):
                 raise FieldOutOfRangeError(
                     "logic_version", version, "a version that supports the existing users and tenants"
                 )
@@ -130,7 +122,7 @@ class Engine:
         """
         session, name = checked_int("session", session, U32), user_name(user)
         with self._lock:
-            self._checked(lib.seriatim_engine_session_opened(self._engine, session, name))
+            self._engine.session_opened(session, name)
 
     def set_tenant(self, session: int, tenant: str, *, inherits: bool = False) -> bool:
         """Assign a session and its live orders to a tenant: a separate owner within the session's user.
@@ -140,7 +132,7 @@ class Engine:
         """
         session, name = checked_int("session", session, U32), tenant_name(tenant)
         with self._lock:
-            return bool(self._checked(lib.seriatim_engine_set_tenant(self._engine, session, name, inherits)))
+            return self._engine.set_tenant(session, name, inherits)
 
     def set_listed(self, user: str, *, listed: bool) -> bool:
         """Record that a user was added to or removed from the user list; a removed user counts as disabled. Return
@@ -148,7 +140,7 @@ class Engine:
         """
         name = user_name(user)
         with self._lock:
-            return bool(self._checked(lib.seriatim_engine_set_listed(self._engine, name, listed)))
+            return self._engine.set_listed(name, listed)
 
     def assign(self, user: str, kind: AssignedKind, first: int, last: int) -> bool:
         """Reserve the accounts or self-trade groups `first` to `last` for a user, until the next `follow_logic`. Return
@@ -157,7 +149,7 @@ class Engine:
         kind_code, name = checked_int("kind", kind, U8), user_name(user)
         first, last = checked_int("first", first, U32), checked_int("last", last, U32)
         with self._lock:
-            return bool(self._checked(lib.seriatim_engine_assign(self._engine, kind_code, first, last, name)))
+            return self._engine.assign(kind_code, first, last, name)
 
     def define_instrument(
         self, instrument: int, symbol: str, *, tick_size: Decimal, lot_size: Decimal, session: int = 0
@@ -170,13 +162,9 @@ class Engine:
     def instrument(self, instrument: int) -> Instrument | None:
         """Return the terms of an instrument, or None if it is not defined."""
         instrument = checked_int("instrument", instrument, U32)
-        terms = ffi.new("seriatim_instrument_t *")
         with self._lock:
-            if not self._checked(lib.seriatim_engine_instrument(self._engine, instrument, terms)):
-                return None
-        symbol = bytes(terms.symbol).rstrip(b"\0").decode("ascii")
-        tick = Decimal(terms.tick_mantissa).scaleb(terms.tick_exponent)
-        return Instrument(instrument, symbol, tick, Decimal(terms.lot_mantissa).scaleb(terms.lot_exponent))
+            terms = self._engine.instrument(instrument)
+        return instrument_of(np.frombuffer(terms, TERMS)[0]) if terms else None
 
     def apply(self, session: int, command: Command, time_ns: int | None = None) -> list[Event]:
         """Execute one command at `time_ns` (by default the current time of the engine) and return its events in order.
@@ -186,7 +174,7 @@ class Engine:
             session = checked_int("session", session, U32)
             with self._lock:
                 self.set_time(time_ns)
-                return self._pending_events(self._define(session, command))
+                return self._row_events(self._define(session, command))
         if fits_row(command):
             return self._to_events(self.apply_array(command_row(session, command), time_ns=time_ns))
         return self.execute_bytes(session, command_body(command), time_ns)
@@ -224,37 +212,36 @@ class Engine:
         """Execute an SBE-encoded command, with header, as the bus would. Bytes that are not a command produce one
         `Rejected` event.
         """
-        session, data = checked_int("session", session, U32), ffi.from_buffer(byte_view("a body", body))
+        session, data = checked_int("session", session, U32), byte_view("a body", body)
         with self._lock:
             self.set_time(time_ns)
-            return self._pending_events(lib.seriatim_engine_execute(self._engine, session, data, len(data)))
+            return self._row_events(self._engine.execute(session, data))
 
     def set_time(self, time_ns: int | None) -> None:
         """Advance the engine's time. None and earlier times are ignored."""
         if time_ns is not None:
             time_ns = checked_int("time_ns", time_ns, I64)
             with self._lock:
-                self._checked(lib.seriatim_engine_set_time(self._engine, time_ns))
+                self._engine.set_time(time_ns)
 
     def tick(self, time_ns: int | None = None) -> list[Event]:
         """Run one bounded slice of due and unfinished work. The bus calls this for each `Tick`."""
         with self._lock:
             self.set_time(time_ns)
-            return self._pending_events(lib.seriatim_engine_tick(self._engine))
+            return self._row_events(self._engine.tick())
 
     @property
     def next_due(self) -> int | None:
         """The earliest time at which a tick has work: −2^63 while a task is unfinished, None if nothing is pending."""
-        due_ns = ffi.new("int64_t *")
         with self._lock:
-            return due_ns[0] if self._checked(lib.seriatim_engine_next_due(self._engine, due_ns)) else None
+            return self._engine.next_due()
 
     def session_closed(self, session: int, end: int, time_ns: int | None = None) -> list[Event]:
         """Process the end of a session's logon; `end` is a `SessionEnd`."""
         session, end = checked_int("session", session, U32), checked_int("end", end, U8)
         with self._lock:
             self.set_time(time_ns)
-            return self._pending_events(lib.seriatim_engine_session_closed(self._engine, session, end))
+            return self._row_events(self._engine.session_closed(session, end))
 
     def levels(self, instrument: int, side: int, depth: int = 10) -> NDArray[np.void]:
         """Return the best `depth` price levels of one side as a `LEVEL` array, best first. The array is empty for an
@@ -262,56 +249,40 @@ class Engine:
         """
         instrument, side = checked_int("instrument", instrument, U32), checked_int("side", side, U8)
         depth = checked_int("depth", depth, (0, LEVELS_MAX))
-        levels = np.zeros(depth, LEVEL)
-        buffer = ffi.from_buffer("seriatim_level_t[]", levels)
         with self._lock:
-            return levels[: self._checked(lib.seriatim_engine_levels(self._engine, instrument, side, buffer, depth))]
+            return np.frombuffer(self._engine.levels(instrument, side, depth), LEVEL)
 
     def queue(self, instrument: int, side: int, price: int) -> NDArray[np.void]:
         """Return a copy of the orders at `price` (in ticks) as a `QUEUED` array, in priority order."""
         instrument, side = checked_int("instrument", instrument, U32), checked_int("side", side, U8)
         price = checked_int("price", price, I64)
-        return self._rows(lib.seriatim_engine_queue, QUEUED, "seriatim_queued_t[]", instrument, side, price)
+        with self._lock:
+            return np.frombuffer(self._engine.queue(instrument, side, price), QUEUED)
 
     def queue_position(self, session: int, cl_ord_id: int) -> QueuePosition | None:
         """Return an order's position in the queue at its price, or None if it is not live. Takes time proportional to
         the number of orders ahead.
         """
         session, cl_ord_id = checked_int("session", session, U32), checked_int("cl_ord_id", cl_ord_id, U64)
-        row = ffi.new("seriatim_queue_position_t *")
         with self._lock:
-            if not self._checked(lib.seriatim_engine_queue_position(self._engine, session, cl_ord_id, row)):
-                return None
-        order_fields = row.instrument, Side(row.side), row.price, row.leaves
-        return QueuePosition(*order_fields, row.orders_ahead, row.quantity_ahead)
+            fields = self._engine.queue_position(session, cl_ord_id)
+        return None if fields is None else QueuePosition(fields[0], Side(fields[1]), *fields[2:])
 
     def orders(self, session: int) -> NDArray[np.void]:
         """Return a copy of a session's live orders as a `LIVE_ORDER` array, oldest first. `average_price` is 0, because
         fill prices are only in the events.
         """
         session = checked_int("session", session, U32)
-        return self._rows(lib.seriatim_engine_orders, LIVE_ORDER, "seriatim_live_order_t[]", session)
-
-    def _rows(self, query: Callable[..., int], dtype: np.dtype, c_type: str, *arguments: int) -> NDArray[np.void]:
-        """Run a native query that fills an array and returns its row count, again with a larger array if needed."""
-        rows = np.zeros(64, dtype)
-        while True:
-            with self._lock:
-                count = self._checked(query(self._engine, *arguments, ffi.from_buffer(c_type, rows), len(rows)))
-            if count <= len(rows):
-                return rows[:count]
-            rows = np.zeros(count, dtype)
+        with self._lock:
+            return np.frombuffer(self._engine.orders(session), LIVE_ORDER)
 
     def indicative(self, instrument: int) -> tuple[int, int, int] | None:
         """Return the indicative auction result: price in ticks, volume in lots, and the surplus of buy over sell lots
         at that price. Return None if the book is not crossed or the instrument is unknown.
         """
         instrument = checked_int("instrument", instrument, U32)
-        row = ffi.new("seriatim_uncross_t *")
         with self._lock:
-            if not self._checked(lib.seriatim_engine_indicative(self._engine, instrument, row)):
-                return None
-        return row.price, row.volume, row.surplus
+            return self._engine.indicative(instrument)
 
     def measure(self, commands: NDArray[np.void], each_ns: NDArray[np.uint32] | None = None) -> tuple[int, int]:
         """Benchmark: execute `COMMAND` rows, discard the events, and return the nanoseconds and the event count.
@@ -324,12 +295,8 @@ class Engine:
             check_rows("each_ns", each_ns, "uint32", np.dtype(np.uint32))
             if len(each_ns) != len(commands) or not is_output_buffer(each_ns):
                 raise ArrayError("each_ns must be contiguous, writable and as long as commands")
-        rows = ffi.from_buffer("seriatim_command_row_t[]", np.ascontiguousarray(commands))
-        times = ffi.NULL if each_ns is None else ffi.from_buffer("uint32_t[]", each_ns)
-        events = ffi.new("uint64_t *")
         with self._lock:
-            elapsed_ns = lib.seriatim_engine_measure(self._engine, rows, len(commands), times, events)
-            return self._checked(elapsed_ns), events[0]
+            return self._engine.measure(np.ascontiguousarray(commands), each_ns)
 
     def measure_arrays(self, commands: NDArray[np.void], array_length: int, out: NDArray[np.void]) -> int:
         """Benchmark: execute `COMMAND` rows in batches of `array_length` without returning to Python, and return the
@@ -341,41 +308,31 @@ class Engine:
         check_rows("commands", commands, "seriatim.engine.COMMAND", COMMAND)
         check_event_buffer(out)
         array_length = checked_int("array_length", array_length, (1, U64[1]))
-        rows = ffi.from_buffer("seriatim_command_row_t[]", np.ascontiguousarray(commands))
-        buffer = ffi.from_buffer("seriatim_event_row_t[]", out)
         with self._lock:
-            return self._checked(
-                lib.seriatim_engine_measure_arrays(self._engine, rows, len(commands), array_length, buffer, len(out))
-            )
+            return self._engine.measure_arrays(np.ascontiguousarray(commands), array_length, out)
 
     @property
     def outcome_hash(self) -> int:
         """The hash of all events so far, defined in `engine/src/protocol/hash.rs`."""
-        return self._state().outcome_hash
+        with self._lock:
+            return self._engine.outcome_hash()
 
     @property
     def live_orders(self) -> int:
         """Number of live orders."""
-        return self._state().live_orders
+        with self._lock:
+            return self._engine.live_orders()
 
     @property
     def last_order_id(self) -> int:
         """Id of the last accepted order, which is also the number of accepted orders."""
-        return self._state().last_order_id
-
-    def _state(self):
-        state = ffi.new("seriatim_engine_state_t *")
         with self._lock:
-            self._checked(lib.seriatim_engine_position(self._engine, state))
-        return state
+            return self._engine.last_order_id()
 
-    def _define(self, session: int, terms: Instrument) -> int:
-        symbol = symbol_bytes(terms.symbol)
+    def _define(self, session: int, terms: Instrument) -> bytearray:
+        symbol = symbol_bytes(terms.symbol).ljust(16, b"\0")
         tick, lot = size_parts("tick_size", terms.tick_size), size_parts("lot_size", terms.lot_size)
-        id_ = checked_int("id", terms.id, U32)
-        row = ffi.new("seriatim_instrument_t *", (tick[0], lot[0], id_, tick[1], lot[1]))
-        ffi.memmove(row.symbol, symbol, len(symbol))
-        return lib.seriatim_engine_define(self._engine, session, row)
+        return self._engine.define(session, checked_int("id", terms.id, U32), symbol, tick, lot)
 
     def _execute_rows(
         self, commands: NDArray[np.void], out: NDArray[np.void], times_ns: NDArray[np.int64] | None
@@ -383,38 +340,16 @@ class Engine:
         chunks: list[NDArray[np.void]] = []
         start = 0
         while True:
-            executed, events = self._execute_into(
-                commands[start:], out, start, None if times_ns is None else times_ns[start:]
-            )
-            chunks.append(events)
+            remaining_ns = None if times_ns is None else times_ns[start:]
+            executed, written = self._engine.apply(commands[start:], remaining_ns, start, out)
+            chunks.append(out[:written])
             start += executed
-            if start == len(commands) and len(events) < len(out):
+            if start == len(commands) and written < len(out):
                 return chunks[0] if len(chunks) == 1 else np.concatenate(chunks)
             out = np.empty(max(len(out), 1024), EVENT)
 
-    def _execute_into(
-        self,
-        commands: NDArray[np.void],
-        out: NDArray[np.void],
-        first_row: int,
-        times_ns: NDArray[np.int64] | None = None,
-    ) -> tuple[int, NDArray[np.void]]:
-        executed = ffi.new("size_t *")
-        rows, buffer = (
-            ffi.from_buffer("seriatim_command_row_t[]", commands),
-            ffi.from_buffer("seriatim_event_row_t[]", out),
-        )
-        args = len(commands), first_row, executed, buffer, len(out)
-        if times_ns is None:
-            written = lib.seriatim_engine_apply(self._engine, rows, *args)
-        else:
-            times = ffi.from_buffer("int64_t[]", times_ns)
-            written = lib.seriatim_engine_apply_timed(self._engine, rows, times, *args)
-        return executed[0], out[: self._checked(written)]
-
-    def _pending_events(self, count: int) -> list[Event]:
-        events = np.empty(self._checked(count) + 1, EVENT)
-        return self._to_events(self._execute_into(np.empty(0, COMMAND), events, 0)[1])
+    def _row_events(self, rows: bytearray) -> list[Event]:
+        return self._to_events(np.frombuffer(rows, EVENT))
 
     def _to_events(self, rows: NDArray[np.void]) -> list[Event]:
         return events_of(rows, self._terms)
@@ -423,8 +358,3 @@ class Engine:
         terms = self.instrument(instrument)
         assert terms is not None, "instruments are never removed"
         return terms
-
-    def _checked(self, result: int) -> int:
-        if result >= 0:
-            return result
-        raise EngineFault(error_message())

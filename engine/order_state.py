@@ -5,10 +5,8 @@ from typing import NamedTuple
 
 import numpy as np
 
-from seriatim._common.native_results import error_message
-from seriatim._native import ffi, lib
+from seriatim._core.engine import apply_to_order_states
 from seriatim.engine.commands import NO_PRICE
-from seriatim.engine.errors import EngineError
 from seriatim.engine.events import EventKind
 
 ORDER_STATE = np.dtype(
@@ -22,7 +20,7 @@ ORDER_STATE = np.dtype(
     ],
     align=True,
 )
-"""The layout of `seriatim_order_state_t`."""
+"""The layout of `OrderStateRow` in `native/src/python/engine/order_state.rs`."""
 
 _ACCEPTS = EventKind.ACCEPTED, EventKind.ACCEPTED_EXTENDED
 _TRADES = EventKind.FILLED, EventKind.TRADE_BUSTED
@@ -71,10 +69,7 @@ def states_after(events: np.ndarray, earlier: Iterable[OrderState]) -> dict[int,
 
 def apply_events(rows: np.ndarray, events: np.ndarray) -> None:
     """Apply `EVENT` rows to `ORDER_STATE` rows, which are sorted by order id. Other orders are skipped."""
-    states = ffi.from_buffer("seriatim_order_state_t[]", rows, require_writable=True)
-    source = ffi.from_buffer("seriatim_event_row_t[]", np.ascontiguousarray(events))
-    if lib.seriatim_order_states_apply(states, len(rows), source, len(events)) < 0:
-        raise EngineError(f"the stored state of an order is out of range: {error_message()}")
+    apply_to_order_states(rows, np.ascontiguousarray(events))
 
 
 def _row_of(state: OrderState) -> tuple[int, ...]:

@@ -33,8 +33,8 @@ _CHOICES: dict[str, type[IntEnum]] = {
 
 
 def checked_int(name: str, value: Any, limits: tuple[int, int]) -> int:
-    """Return the value as an int. Raises `FieldOutOfRangeError` unless it is an integer within the limits: numpy and
-    cffi would silently coerce some other values, such as 10.0.
+    """Return the value as an int. Raises `FieldOutOfRangeError` unless it is an integer within the limits: numpy
+    would silently coerce some other values, such as 10.0.
     """
     try:
         number = operator.index(value)

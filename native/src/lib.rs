@@ -4,7 +4,6 @@
 //! blocks rely.
 
 mod aeron;
-mod certificates;
 mod client;
 mod cluster;
 mod engine;

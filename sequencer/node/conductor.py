@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 from seriatim._common.log import Log
+from seriatim._core.engine import LOGIC_VERSION
 from seriatim._native import ffi, lib
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import NodeFailed, SeriatimError, check
@@ -95,7 +96,7 @@ class Node(NodeLifecycle):
             if self._writer.meta.format_version >= TIGHT_FORMAT:
                 lib.seriatim_node_pack_blocks(self._native)
             self._start_threads()
-            log_logic_upgrade(previous_version, self.config.logic_version or int(lib.seriatim_logic_version()))
+            log_logic_upgrade(previous_version, self.config.logic_version or LOGIC_VERSION)
             if self._writer.is_new:
                 log.info("new journal: the venue begins empty", journal=str(self.config.journal))
             log.info("node started", journal=str(self.config.journal), durability=self.config.durability,

@@ -184,3 +184,13 @@ def test_the_outcome_is_the_same_in_every_process():
     )
     hashes = {subprocess.run([sys.executable, "-c", program], capture_output=True, check=True).stdout for _ in range(2)}
     assert len(hashes) == 1
+
+
+def test_misaligned_arrays_give_the_same_events():
+    commands = np.concatenate([command_row(ME, limit(1, SELL, 10, 100)), command_row(OTHER, limit(1, BUY, 10, 100))])
+    expected = new_engine().apply_array(commands)
+    misaligned_commands = np.frombuffer(b"\0" + commands.tobytes(), COMMAND, offset=1)
+    out = np.frombuffer(bytearray(1 + 8 * EVENT.itemsize), EVENT, offset=1)
+    events = new_engine().apply_array(misaligned_commands, out)
+    assert len(expected) == 3
+    assert out[: len(events)].tobytes() == expected.tobytes()

@@ -7,7 +7,6 @@ from statistics import median
 import numpy as np
 import pytest
 
-from seriatim._native import lib
 from seriatim.engine import COMMAND, CommandKind, Engine, OrdType, RiskScope, SetKillSwitch, Side, TimeInForce
 
 ORDERS = 1 << 17
@@ -27,7 +26,7 @@ def median_tick_s(sessions: int) -> float:
     times = []
     for _ in range(200):
         started_at = time.perf_counter()
-        lib.seriatim_engine_tick(engine._engine)
+        engine._engine.tick()
         times.append(time.perf_counter() - started_at)
     return median(times)
 

@@ -76,3 +76,26 @@ def test_a_child_forked_while_threads_use_an_engine_gets_a_consistent_copy():
         [sys.executable, "-c", FORKING_PROGRAM], capture_output=True, text=True, timeout=60, check=False
     )
     assert result.returncode == 0, result.stderr
+
+
+EXITING_PROGRAM = """
+import threading
+from seriatim.engine import Engine
+
+def use(engine):
+    while True:
+        engine.snapshot()
+        started.set()
+
+started = threading.Event()
+for _ in range(4):
+    threading.Thread(target=use, args=(Engine(),), daemon=True).start()
+started.wait(30)
+"""
+
+
+def test_a_program_exits_cleanly_while_daemon_threads_are_in_native_calls():
+    result = subprocess.run(
+        [sys.executable, "-c", EXITING_PROGRAM], capture_output=True, text=True, timeout=60, check=False
+    )
+    assert (result.returncode, result.stderr) == (0, "")

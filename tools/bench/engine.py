@@ -13,7 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 from rich.progress import Progress
 
-from seriatim._native import ffi, lib
+from seriatim._core.engine import measure_clock
 from seriatim.engine import EVENT, EventKind
 from seriatim.errors import SeriatimError
 from seriatim.tools.bench import engine_curves, engine_flow, peers
@@ -117,7 +117,7 @@ def operation_latencies(commands: NDArray[np.void]) -> dict[str, dict[str, int]]
     for pass_ns in passes:
         new_engine(room=CAPACITY).measure(commands, pass_ns)
     clock_ns = np.ones(CLOCK_READINGS, np.uint32)
-    lib.seriatim_measure_clock(ffi.from_buffer("uint32_t[]", clock_ns), len(clock_ns))
+    measure_clock(clock_ns)
     samples = {"operation_ns": passes[0], "operation_least_ns": passes.min(axis=0), "clock_ns": clock_ns}
     return {name: percentiles_ns(values) for name, values in samples.items()}
 

@@ -24,8 +24,6 @@ seriatim_replica_t *seriatim_replica_new(void);
 void seriatim_replica_free(seriatim_replica_t *replica);
 /* Marks the command with this seq to be rejected; `crc` is the CRC-32C of its frame without the stamp. */
 void seriatim_replica_skip(seriatim_replica_t *replica, uint64_t seq, uint32_t crc);
-/* Returns the newest logic version that the engine knows. */
-uint32_t seriatim_logic_version(void);
 /* Executes the next block of the log, or several consecutive ones; returns their number of frames. */
 int seriatim_replica_apply(seriatim_replica_t *replica, const uint8_t *bytes, size_t length);
 /* Returns true if any session belongs to a user other than the operator. */

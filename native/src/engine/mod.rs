@@ -1,10 +1,4 @@
-//! C ABI of the matching engine without a bus.
+//! The engine's rows that several parts share.
 
-mod auction;
 pub mod handle;
-mod measure;
-mod order_state;
 pub mod orders;
-mod ownership;
-mod queue;
-mod time;

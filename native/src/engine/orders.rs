@@ -1,6 +1,6 @@
 //! C ABI of a session's live orders, in an engine or a replica.
 
-use super::handle::{EngineHandle, elements_mut};
+use super::handle::elements_mut;
 use engine::rows::NO_PRICE;
 use engine::{Engine, LiveOrder};
 use sequencer::replica::Replica;
@@ -62,19 +62,6 @@ fn write(engine: &Engine, session: u32, rows: &mut [LiveOrderRow]) -> usize {
 pub fn write_orders(replica: &Replica, session: u32, rows: &mut [LiveOrderRow]) -> (usize, u64) {
     let told = replica.sessions().get(session).map_or(0, |session| session.event_count);
     (write(replica.engine(), session, rows), told)
-}
-
-/// # Safety
-/// `engine` is live; `orders` has space for `capacity`.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seriatim_engine_orders(
-    engine: *const EngineHandle,
-    session: u32,
-    orders: *mut LiveOrderRow,
-    capacity: usize,
-) -> i64 {
-    let (handle, room) = unsafe { (&*engine, elements_mut(orders, capacity)) };
-    handle.guarded(|state| write(&state.engine, session, room) as i64)
 }
 
 /// # Safety

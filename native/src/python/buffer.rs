@@ -6,6 +6,7 @@ use engine::rows::{CommandRow, EventRow};
 use pyo3::exceptions::PyValueError;
 use pyo3::ffi;
 use pyo3::prelude::*;
+use pyo3::types::PyByteArray;
 use std::ops::{Deref, DerefMut};
 use std::ptr::NonNull;
 
@@ -22,10 +23,12 @@ macro_rules! plain {
 plain!(u8, u32, u64, i64, CommandRow, EventRow);
 
 /// An argument with contiguous elements of type `T`. The object cannot be resized or freed while this lives. Extracting
-/// it raises `ValueError` if the memory's size or alignment does not suit `T`.
+/// it raises `ValueError` if the memory's size does not suit `T`.
 pub struct Buffer<'py, T, const IS_WRITABLE: bool = false> {
     view: ffi::Py_buffer,
     elements: NonNull<[T]>,
+    /// Stands in for misaligned memory, such as rows in an LMDB value. If writable, it is copied back at the end.
+    aligned_copy: Vec<T>,
     _attached: Python<'py>,
 }
 
@@ -43,10 +46,15 @@ impl<'py, T: Plain, const IS_WRITABLE: bool> FromPyObject<'_, 'py> for Buffer<'p
         }
         let (length, size) = (view.len as usize, size_of::<T>());
         let start = NonNull::new(view.buf.cast::<T>()).filter(|_| length > 0).unwrap_or(NonNull::dangling());
-        let buffer =
-            Self { view, elements: NonNull::slice_from_raw_parts(start, length / size), _attached: object.py() };
-        if !length.is_multiple_of(size) || !start.is_aligned() {
-            return Err(PyValueError::new_err(format!("expected aligned elements of {size} bytes each")));
+        let elements = NonNull::slice_from_raw_parts(start, length / size);
+        let mut buffer = Self { view, elements, aligned_copy: Vec::new(), _attached: object.py() };
+        if !length.is_multiple_of(size) {
+            return Err(PyValueError::new_err(format!("expected elements of {size} bytes each")));
+        }
+        if !start.is_aligned() {
+            // SAFETY: the view holds that many elements, and any bytes are a valid `T`.
+            buffer.aligned_copy.extend((0..elements.len()).map(|index| unsafe { start.add(index).read_unaligned() }));
+            buffer.elements = NonNull::from(buffer.aligned_copy.as_mut_slice());
         }
         Ok(buffer)
     }
@@ -70,7 +78,18 @@ impl<T: Plain> DerefMut for BufferMut<'_, T> {
 
 impl<T, const IS_WRITABLE: bool> Drop for Buffer<'_, T, IS_WRITABLE> {
     fn drop(&mut self) {
-        // SAFETY: the view was filled by `PyObject_GetBuffer`, and the thread is attached.
-        unsafe { ffi::PyBuffer_Release(&raw mut self.view) };
+        // SAFETY: the view was filled by `PyObject_GetBuffer`, a copy has its size, and the thread is attached.
+        unsafe {
+            if IS_WRITABLE && !self.aligned_copy.is_empty() {
+                self.view.buf.copy_from_nonoverlapping(self.aligned_copy.as_ptr().cast(), self.view.len as usize);
+            }
+            ffi::PyBuffer_Release(&raw mut self.view);
+        }
     }
+}
+
+/// Copies rows into a `bytearray`, for `numpy.frombuffer`.
+pub fn row_bytes<'py, T: Plain>(py: Python<'py>, rows: &[T]) -> Bound<'py, PyByteArray> {
+    // SAFETY: `T` has no padding, so all these bytes are initialised.
+    PyByteArray::new(py, unsafe { std::slice::from_raw_parts(rows.as_ptr().cast(), size_of_val(rows)) })
 }

@@ -2,7 +2,10 @@
 //! `src/seriatim/_core`.
 
 pub mod buffer;
+pub mod call;
+mod certificates;
 mod crc;
+mod engine;
 pub mod error;
 mod route;
 
@@ -12,7 +15,11 @@ use pyo3::prelude::*;
 #[pymodule]
 mod seriatim_core {
     #[pymodule_export]
+    use super::certificates::certificates;
+    #[pymodule_export]
     use super::crc::crc;
+    #[pymodule_export]
+    use super::engine::engine;
     #[pymodule_export]
     use super::route::route;
 }

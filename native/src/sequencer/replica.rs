@@ -68,12 +68,6 @@ pub unsafe extern "C" fn seriatim_replica_skip(replica: *mut Replica, seq: u64, 
     unsafe { (*replica).skip(seq, crc) };
 }
 
-/// Returns the newest logic version that the engine knows.
-#[unsafe(no_mangle)]
-pub extern "C" fn seriatim_logic_version() -> u32 {
-    engine::LOGIC_VERSION
-}
-
 /// # Safety
 /// `replica` comes from `seriatim_replica_new` and is not used afterwards.
 #[unsafe(no_mangle)]

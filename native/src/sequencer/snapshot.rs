@@ -1,9 +1,8 @@
 //! C ABI of snapshots: saving to buffers that the caller frees, and loading.
 
 use super::fault_injection;
-use crate::engine::handle::{EngineHandle, elements};
+use crate::engine::handle::elements;
 use crate::error::guard;
-use engine::Engine;
 use engine::snapshot::SnapshotError;
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
@@ -40,34 +39,6 @@ pub unsafe extern "C" fn seriatim_bytes_free(bytes: *mut Bytes) {
     if !bytes.is_null() {
         drop(unsafe { Box::from_raw(bytes) });
     }
-}
-
-/// # Safety
-/// `engine` is live; `bytes` is writable.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seriatim_engine_snapshot(engine: *const EngineHandle, bytes: *mut *mut Bytes) -> i64 {
-    let (handle, room) = unsafe { (&*engine, &mut *bytes) };
-    handle.guarded(|state| {
-        *room = Bytes::handed_out(state.engine.snapshot());
-        0
-    })
-}
-
-/// # Safety
-/// `bytes` points to `length` readable bytes; `engine` is writable.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seriatim_engine_load(
-    bytes: *const u8,
-    length: usize,
-    engine: *mut *mut EngineHandle,
-) -> c_int {
-    let (bytes, room) = unsafe { (elements(bytes, length), &mut *engine) };
-    guard(|| {
-        let mut engine = Engine::load(bytes)?;
-        engine.set_hash_secret(secret());
-        *room = Box::into_raw(Box::new(EngineHandle::of(engine)));
-        Ok(0)
-    })
 }
 
 /// # Safety
@@ -114,25 +85,13 @@ pub fn loaded_replica(bytes: &[u8], cluster: &ClusterId) -> Result<Replica, Snap
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::handle::seriatim_engine_new;
     use crate::sequencer::replica::seriatim_replica_new;
-    use std::ptr;
 
     #[test]
-    fn every_engine_that_takes_a_clients_ids_has_one() {
-        let (bytes, cluster) = (Engine::new().snapshot(), [7; 16]);
-        let order = Replica::default().save(&cluster);
-        let (mut new, mut engine, mut replica) = (ptr::null_mut(), ptr::null_mut(), ptr::null_mut());
-        // SAFETY: the lengths are those of the buffers, and the boxes are each freed once.
-        let (new, loaded, new_replica, loaded_replica) = unsafe {
-            assert_eq!(seriatim_engine_new(1, &mut new), 0);
-            assert_eq!(seriatim_engine_load(bytes.as_ptr(), bytes.len(), &mut engine), 0);
-            assert_eq!(seriatim_replica_load(order.as_ptr(), order.len(), &cluster, &mut replica), 0);
-            (Box::from_raw(new), Box::from_raw(engine), Box::from_raw(seriatim_replica_new()), Box::from_raw(replica))
-        };
-        for handle in [new, loaded] {
-            assert_eq!(handle.guarded(|state| i64::from(state.engine.has_hash_secret())), 1);
-        }
-        assert!(new_replica.engine().has_hash_secret() && loaded_replica.engine().has_hash_secret());
+    fn a_replica_has_a_hash_secret() {
+        let loaded = loaded_replica(&Replica::default().save(&[7; 16]), &[7; 16]).unwrap();
+        // SAFETY: the box is freed once.
+        let new = unsafe { Box::from_raw(seriatim_replica_new()) };
+        assert!(new.engine().has_hash_secret() && loaded.engine().has_hash_secret());
     }
 }

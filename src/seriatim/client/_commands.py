@@ -5,7 +5,8 @@ from typing import Any, TypeAlias
 import numpy as np
 
 from seriatim._common.numbers import U64_MAX, whole_number
-from seriatim._native import ffi, lib
+from seriatim._core.engine import encode_command
+from seriatim._native import ffi
 from seriatim.engine import (
     COMMAND,
     Command,
@@ -19,9 +20,6 @@ from seriatim.schemas import Message
 
 AnyCommand: TypeAlias = Command | Message | bytes | bytearray | memoryview
 """A command of `seriatim.engine`, a message of `seriatim.schemas`, or the SBE encoding of one."""
-
-BODY_BYTES_MAX = 128
-"""More than the body of any command."""
 
 POLL_LIMIT_MAX = 1 << 20
 """More than comes between two polls, and not yet 150 MB: `poll` has room for as many as it is told."""
@@ -59,8 +57,7 @@ def body_of(message: AnyCommand) -> bytes:
 
 def body_of_row(row: Any) -> bytes:
     """The SBE bytes of one COMMAND row."""
-    body = ffi.new("uint8_t[]", BODY_BYTES_MAX)
-    return ffi.buffer(body, lib.seriatim_command_encode(ffi.from_buffer("seriatim_command_row_t[]", row), body))[:]
+    return encode_command(row)
 
 
 def command_number(number: int) -> int:

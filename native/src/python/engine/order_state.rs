@@ -1,17 +1,14 @@
-//! The C interface of the order-state model, for readers of the event log that keep their orders elsewhere between
-//! batches.
+//! The order-state model, for readers of the event log that keep their orders elsewhere between batches.
 
-use super::handle::elements_mut;
-use crate::error::guard;
+use crate::python::buffer::Plain;
 use engine::Recipient;
 use engine::command::Optional;
 use engine::event::CancelReason;
 use engine::order_state::{Order, State};
 use engine::rows::EventRow;
 use messages::{accepted_codec, accepted_extended_codec};
-use std::ffi::c_int;
 
-/// `seriatim_order_state_t` of the header.
+/// An `ORDER_STATE` row.
 #[derive(Clone, Copy)]
 #[repr(C)]
 pub struct OrderStateRow {
@@ -28,6 +25,9 @@ pub struct OrderStateRow {
     cancel_reason: u8,
     reserved: [u8; 7],
 }
+
+// SAFETY: a `repr(C)` struct of integers without padding.
+unsafe impl Plain for OrderStateRow {}
 
 impl OrderStateRow {
     fn of(order: &Order) -> Self {
@@ -84,28 +84,11 @@ fn apply(rows: &mut [OrderStateRow], event: &EventRow) {
 }
 
 /// Applies events to the orders that have a row. A trade or bust that names both sides is applied to both.
-///
-/// # Safety
-/// `rows` points to `row_count` writable rows and `events` to `event_count` readable ones; the two do not overlap.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seriatim_order_states_apply(
-    rows: *mut OrderStateRow,
-    row_count: usize,
-    events: *const EventRow,
-    event_count: usize,
-) -> c_int {
-    if event_count == 0 {
-        return 0;
-    }
-    // SAFETY: both arrays have the stated lengths, and `events` is not null because it is not empty.
-    let (rows, events) = unsafe { (elements_mut(rows, row_count), std::slice::from_raw_parts(events, event_count)) };
-    guard(|| {
-        for event in events {
-            apply(rows, event);
-            if event.is_two_sided() {
-                apply(rows, &event.for_recipient(Recipient::Maker));
-            }
+pub fn apply_events(rows: &mut [OrderStateRow], events: &[EventRow]) {
+    for event in events {
+        apply(rows, event);
+        if event.is_two_sided() {
+            apply(rows, &event.for_recipient(Recipient::Maker));
         }
-        Ok(0)
-    })
+    }
 }

@@ -1,0 +1,57 @@
+//! `seriatim._core.engine`: the matching engine without a bus.
+
+pub mod class;
+mod executor;
+mod order_state;
+
+use pyo3::prelude::*;
+
+#[pymodule(submodule)]
+pub mod engine {
+    use super::executor::duration_ns;
+    use super::order_state::{OrderStateRow, apply_events};
+    use crate::python::buffer::{Buffer, BufferMut};
+    use crate::python::call::catching;
+    use engine::limits::COMMAND_BODY_BYTES_MAX;
+    use engine::rows::{CommandRow, EventRow};
+    use pyo3::exceptions::PyValueError;
+    use pyo3::prelude::*;
+    use pyo3::types::PyBytes;
+
+    #[pymodule_export]
+    use super::class::EngineHandle;
+
+    #[pymodule_export]
+    const LOGIC_VERSION: u32 = engine::LOGIC_VERSION;
+
+    pyo3::import_exception!(seriatim.engine.errors, EngineError);
+
+    #[pyfunction]
+    fn encode_command<'py>(py: Python<'py>, row: Buffer<'_, CommandRow>) -> PyResult<Bound<'py, PyBytes>> {
+        let row = row.first().ok_or_else(|| PyValueError::new_err("expected a COMMAND row"))?;
+        let mut body = [0; COMMAND_BODY_BYTES_MAX];
+        let length = engine::rows::encode_command(row, &mut body);
+        Ok(PyBytes::new(py, &body[..length]))
+    }
+
+    #[pyfunction]
+    fn apply_to_order_states(
+        py: Python<'_>,
+        mut states: BufferMut<'_, OrderStateRow>,
+        events: Buffer<'_, EventRow>,
+    ) -> PyResult<()> {
+        let (states, events) = (&mut *states, &*events);
+        let apply = || {
+            apply_events(states, events);
+            Ok(())
+        };
+        py.detach(|| catching(apply)).map_err(|panic| {
+            EngineError::new_err(format!("the stored state of an order is out of range: {}", panic.message))
+        })
+    }
+
+    #[pyfunction]
+    fn measure_clock(mut each_ns: BufferMut<'_, u32>) {
+        each_ns.fill_with(|| duration_ns(|| ()));
+    }
+}
