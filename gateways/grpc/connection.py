@@ -3,7 +3,6 @@
 from collections.abc import Iterable
 from typing import get_args
 
-from seriatim._transport.connection import FRAME_ALIGNMENT
 from seriatim._transport.recorder_connection import recorder_channel
 from seriatim._transport.response_stream import Streams
 from seriatim.aeron import Aeron, MessageBatch
@@ -11,6 +10,7 @@ from seriatim.auth._follow_proof import PROTOCOL_VERSION as FOLLOW_VERSION
 from seriatim.auth._follow_proof import Request
 from seriatim.config import FOLLOW_STREAM, INGRESS_STREAM, ClientConfig
 from seriatim.errors import SeriatimError
+from seriatim.gateways.grpc.outstanding import OutstandingLogons, frame_offsets, template_of
 from seriatim.gateways.grpc.quota import ConnectionQuota
 from seriatim.metrics.counters import Counts
 from seriatim.schemas import Challenge, CodecError, Connect, FollowEnded, Heartbeat, Logon, Refused, decode
@@ -31,28 +31,22 @@ class BadMessage(SeriatimError, ValueError):
     """A client has sent a message that the venue would not accept."""
 
 
-def template_of(message: bytes | memoryview) -> int:
-    """Return the template id in a message's header."""
-    return int.from_bytes(message[2:4], "little")
-
-
 def implies_logon(response: bytes | memoryview) -> bool:
     """Return True if a response has a frame that only authenticated peers get. A heartbeat may precede it."""
-    offset = 0
-    while offset < len(response):
-        if template_of(response[offset:]) not in PRE_LOGON_TEMPLATES:
-            return True
-        offset += decode(bytes(response), offset).encoded_length
-        offset += -offset % FRAME_ALIGNMENT
-    return False
+    return any(template_of(response, offset) not in PRE_LOGON_TEMPLATES for offset in frame_offsets(bytes(response)))
 
 
-def user_of(message: bytes) -> str:
-    """Return the user that a message names. Raises BadMessage if it cannot be decoded."""
+def is_heartbeat(response: memoryview) -> bool:
+    """Return True if a response holds only a node's heartbeat."""
+    return template_of(response) == Heartbeat.TEMPLATE_ID and len(response) == decode(response).encoded_length
+
+
+def read_authentication(message: bytes) -> tuple[str, int]:
+    """Return the user and the correlation id of an `Authentication`. Raises BadMessage if it cannot be decoded."""
     try:
         authentication = decode(message)
         assert isinstance(authentication, Authentication)
-        return authentication.user or ""
+        return authentication.user or "", authentication.correlation_id
     except CodecError as error:
         raise BadMessage(f"the message cannot be decoded: {error}") from None
 
@@ -88,6 +82,14 @@ class VenueConnection:
         self._batch = MessageBatch(RESPONSE_BUFFER_BYTES, 1_024)
         self.is_logged_on = False
         """True once the venue has authenticated the client."""
+        self.logons = OutstandingLogons()
+        self._awaits_challenge = True
+        self._awaits_recorder = False
+
+    @property
+    def is_owed_responses(self) -> bool:
+        """True until the venue has sent its challenge, ended every logon, and completed a request to a recorder."""
+        return self._awaits_challenge or self._awaits_recorder or bool(self.logons)
 
     @property
     def is_connected(self) -> bool:
@@ -100,7 +102,12 @@ class VenueConnection:
             raise BadMessage(f"a message of {len(message)} bytes is too long; the limit is {INGRESS_BYTES_MAX}")
         template = template_of(message)
         if template in AUTHENTICATION_TEMPLATES:
-            self._set_user(user_of(message))
+            user, correlation_id = read_authentication(message)
+            self._set_user(user)
+            if self.is_to_recorder:
+                self._awaits_recorder = True
+            elif template == Logon.TEMPLATE_ID:
+                self.logons.on_request(correlation_id)
         elif template == Connect.TEMPLATE_ID:
             # Responses come to the gateway, whichever channel the client names.
             connect = read_connect(message)
@@ -121,6 +128,12 @@ class VenueConnection:
         if not self._streams.subscription.poll_batch(self._batch):
             return ()
         self._counts["messages out"] += len(self._batch)
+        self._awaits_challenge = False
+        for response in self._batch:
+            if not self.is_to_recorder:
+                self.logons.on_response(response)
+            elif template_of(response) == FollowEnded.TEMPLATE_ID:
+                self._awaits_recorder = False
         if not self.is_logged_on:
             self.is_logged_on = any(map(implies_logon, self._batch))
             if self.is_logged_on:

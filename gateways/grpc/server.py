@@ -19,7 +19,7 @@ from seriatim._transport.drivers import driver_runs
 from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, unpack
 from seriatim.aeron import Aeron, AeronError
 from seriatim.errors import ConfigError, SeriatimError
-from seriatim.gateways.grpc.connection import VenueConnection
+from seriatim.gateways.grpc.connection import VenueConnection, is_heartbeat
 from seriatim.gateways.grpc.quota import ConnectionQuota, QuotaExceeded
 from seriatim.gateways.grpc.settings import GrpcConfig
 from seriatim.gateways.settings import Tls, address_of, read_pem
@@ -38,15 +38,21 @@ IDLE_S = 0.1
 KEEPALIVE_MS = 5_000
 """A client is pinged after this much silence, and has as long to respond."""
 SHUTDOWN_TIMEOUT_S = 1.0
+DRAIN_TIMEOUT_S = 10.0
+"""A half-closed call fails if the venue owes it responses and sends only heartbeats for this long."""
 
-OPTIONS = (
-    ("grpc.max_receive_message_length", CARRIED_BYTES_MAX),
-    ("grpc.so_reuseport", 0),  # a second gateway on the same port would take half of the clients
-    ("grpc.keepalive_time_ms", KEEPALIVE_MS),
-    ("grpc.keepalive_timeout_ms", KEEPALIVE_MS),
-    ("grpc.http2.max_pings_without_data", 0),
-    ("grpc.max_connection_idle_ms", 60_000),  # closes connections without a call
-)
+
+def server_options() -> list[tuple[str, int]]:
+    """Return the options of the gRPC server."""
+    return [
+        ("grpc.max_receive_message_length", CARRIED_BYTES_MAX),
+        ("grpc.so_reuseport", 0),  # a second gateway on the same port would take half of the clients
+        ("grpc.keepalive_time_ms", KEEPALIVE_MS),
+        ("grpc.keepalive_timeout_ms", KEEPALIVE_MS),
+        ("grpc.http2.ping_timeout_ms", KEEPALIVE_MS),  # newer releases of gRPC use this instead; a minute by default
+        ("grpc.http2.max_pings_without_data", 0),
+        ("grpc.max_connection_idle_ms", 60_000),  # closes connections without a call
+    ]
 
 
 def serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str], None] = lambda _: None) -> None:
@@ -55,7 +61,7 @@ def serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str
 
 
 async def _serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str], None]) -> None:
-    server = grpc.aio.server(options=OPTIONS)
+    server = grpc.aio.server(options=server_options())
     address = listen(server, config)
     with Counts("grpc", address, config.venue.aeron_dir) as counts:
         relay = RelayService(config, counts)
@@ -97,6 +103,10 @@ def credentials(tls: Tls) -> Any:
 
 class VenueUnavailable(SeriatimError):
     """The venue is not connected."""
+
+
+class DrainTimeout(SeriatimError):
+    """The last responses to a half-closed call did not arrive."""
 
 
 class RelayService:
@@ -145,6 +155,8 @@ class RelayService:
             await context.abort(grpc.StatusCode.INVALID_ARGUMENT, str(error))
         except TimeoutError:
             await context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "no logon within the timeout")
+        except DrainTimeout:
+            await context.abort(grpc.StatusCode.DEADLINE_EXCEEDED, "responses may be missing; log on again and resend")
         finally:
             self._counts["connections"] -= 1
 
@@ -176,16 +188,19 @@ async def wait_connected(connection: VenueConnection) -> None:
 
 
 async def exchange(connection: VenueConnection, requests: Any, context: Any, messages: list[bytes]) -> None:
-    """Relay in both directions until the client ends its stream. `messages` are those already received."""
-    activity = asyncio.Event()
+    """Relay in both directions until the client has ended its stream and has its responses. `messages` are those
+    already received.
+    """
+    activity, half_closed = asyncio.Event(), asyncio.Event()
     try:
         async with asyncio.TaskGroup() as group:
-            responder = group.create_task(forward_responses(connection, context, activity))
+            group.create_task(forward_responses(connection, context, activity, half_closed))
             await forward_requests(connection, messages)
             async for data in requests:
                 activity.set()
                 await forward_requests(connection, unpack(data))
-            responder.cancel()
+            half_closed.set()
+            activity.set()
     except ExceptionGroup as group:
         raise group.exceptions[0] from None
 
@@ -199,14 +214,28 @@ async def forward_requests(connection: VenueConnection, messages: list[bytes]) -
             await asyncio.sleep(PARK_S)
 
 
-async def forward_responses(connection: VenueConnection, context: Any, activity: asyncio.Event) -> None:
-    """Send the venue's responses to the client."""
-    active_at = time.monotonic()
+async def forward_responses(
+    connection: VenueConnection, context: Any, activity: asyncio.Event, half_closed: asyncio.Event
+) -> None:
+    """Send the venue's responses to the client. Once the call is half-closed, end its logons, and return after the last
+    response.
+    """
+    active_at = progress_at = time.monotonic()
     logon_deadline = active_at + LOGON_TIMEOUT_S
     while True:
+        if not half_closed.is_set():
+            progress_at = time.monotonic()
+        elif connection.is_owed_responses:
+            await forward_requests(connection, connection.logons.disconnect_all())
+        else:
+            return
         if responses := connection.responses():
             await context.write(pack(responses))
             active_at = time.monotonic()
+            if half_closed.is_set() and not all(map(is_heartbeat, responses)):
+                progress_at = active_at
+        elif time.monotonic() - progress_at > DRAIN_TIMEOUT_S and half_closed.is_set():
+            raise DrainTimeout
         elif not connection.is_connected:
             raise VenueUnavailable("the connection to the venue was lost")
         elif not connection.is_logged_on and time.monotonic() > logon_deadline:

@@ -122,6 +122,7 @@ class Passage:
         self._aeron, self._image = aeron, image
         self._answers: ExclusivePublication | None = None
         self._is_over = threading.Event()
+        self._has_client_closed = False
         self._call = gateway.stream_stream(METHOD)(self._sent())
         self._thread = threading.Thread(target=self._run, name="seriatim-relay-answers", daemon=True)
         self._thread.start()
@@ -146,6 +147,7 @@ class Passage:
                     yield pack(batch)
                     nap_s = NAP_MIN_S
                 elif self._image.is_closed or self._image.is_end_of_stream:
+                    self._has_client_closed = True
                     return
                 else:
                     time.sleep(nap_s)
@@ -179,7 +181,7 @@ class Passage:
         until = time.monotonic() + HEARD_WITHIN_S
         while self._answers is not None:
             result = self._answers.offer(message)
-            if result >= 0:
+            if result >= 0 or self._has_client_closed:  # the gateway's last responses then have no reader
                 return
             if result is OfferResult.NOT_CONNECTED and time.monotonic() > until:
                 raise ValueError("the client is gone")

@@ -1,0 +1,80 @@
+"""Tracks whether the venue still owes a client responses, so that a half-closed call ends only after the last one."""
+
+import re
+import struct
+from collections.abc import Iterator
+
+from seriatim.schemas import Challenge, Disconnect, Event, RefusalReason, Refused, SessionClosed, SessionOpened, decode
+
+FRAME_ALIGNMENT = 8
+LOGON_FRAMES = Challenge, Refused, SessionOpened, SessionClosed
+LOGON_TEMPLATES = {kind.TEMPLATE_ID for kind in LOGON_FRAMES}
+LOGON_HEADER = re.compile(
+    b"|".join(re.escape(struct.pack("<HH", kind.TEMPLATE_ID, kind.SCHEMA.id)) for kind in LOGON_FRAMES)
+)
+"""Matches in every response that begins or ends a logon, and rarely in another, so that few need decoding."""
+
+
+def template_of(message: bytes | memoryview, offset: int = 0) -> int:
+    """Return the template id in the header of the message at `offset`."""
+    return int.from_bytes(message[offset + 2 : offset + 4], "little")
+
+
+def frame_offsets(response: bytes) -> Iterator[int]:
+    """Yield the offset of each frame of a node's response, and of each event's body."""
+    offset = 0
+    while offset < len(response):
+        yield offset
+        frame = decode(response, offset)
+        offset += frame.encoded_length
+        if isinstance(frame, Event):
+            yield offset
+            offset += frame.body_length
+        offset += -offset % FRAME_ALIGNMENT
+
+
+class OutstandingLogons:
+    """The logons of one connection to a node: requested, open or being disconnected. False if there are none.
+
+    Commands need no tracking: the node sends a logon's `SessionClosed` after the responses to all of them.
+    """
+
+    def __init__(self) -> None:
+        self._requested: set[int] = set()  # correlation ids
+        self._open: dict[int, int] = {}  # session epochs, by session
+        self._disconnecting: dict[int, int] = {}
+
+    def __bool__(self) -> bool:
+        return bool(self._requested or self._open or self._disconnecting)
+
+    def on_request(self, correlation_id: int) -> None:
+        """Note a `Logon` that was sent."""
+        self._requested.add(correlation_id)
+
+    def on_response(self, response: memoryview) -> None:
+        """Note the logons that a response begins or ends."""
+        if LOGON_HEADER.search(response):
+            data = bytes(response)
+            for offset in frame_offsets(data):
+                if template_of(data, offset) in LOGON_TEMPLATES:
+                    self._on_frame(decode(data, offset))
+
+    def _on_frame(self, frame: object) -> None:
+        match frame:
+            case SessionOpened():
+                self._requested.discard(frame.correlation_id)
+                self._open[frame.session] = frame.session_epoch
+            case SessionClosed() | Refused(number=0, reason=RefusalReason.STALE_EPOCH | RefusalReason.NOT_LOGGED_ON):
+                self._open.pop(frame.session, None)
+                self._disconnecting.pop(frame.session, None)
+            case Refused():
+                self._requested.discard(frame.number)
+            case Challenge():  # from a new node, or a leader that has stepped down
+                self._open.clear()
+                self._disconnecting.clear()
+
+    def disconnect_all(self) -> list[bytes]:
+        """Return a `Disconnect` for each open logon, which the caller must send."""
+        logons, self._open = self._open, {}
+        self._disconnecting |= logons
+        return [Disconnect(session=session, session_epoch=epoch).encode() for session, epoch in logons.items()]

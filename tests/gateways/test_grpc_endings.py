@@ -1,0 +1,127 @@
+"""How a call to the gRPC gateway ends: after its last response if it is half-closed, and soon if its client hangs."""
+
+import queue
+import subprocess
+import sys
+import threading
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import grpc
+import pytest
+
+from seriatim.auth._follow_proof import PROTOCOL_VERSION as FOLLOW_VERSION
+from seriatim.auth._follow_proof import proof_of
+from seriatim.config import ClientConfig
+from seriatim.engine import EventKind
+from seriatim.gateways.grpc import server
+from seriatim.gateways.grpc.settings import GrpcConfig
+from seriatim.recorder.follow import follow
+from seriatim.schemas import (
+    Accepted,
+    FollowEnded,
+    Instruments,
+    InstrumentsRequest,
+    Logoff,
+    Refused,
+    SessionClosed,
+    SessionOpened,
+    decode,
+)
+from seriatim.tools.supervisor.helpers import free_port, freeze
+from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.tools.supervisor.services import RecorderProcess
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, suspended, wait_for
+from tests.gateways.raw_call import RawCall, commands, raw_call
+
+
+@pytest.fixture(scope="module")
+def venue() -> Iterator[SupervisedNode]:
+    with SupervisedNode(options=SMALL_SEGMENTS) as venue:
+        venue.administer(instrument())
+        with RecorderProcess(venue.journal, venue.journal.with_name("log"), aeron_dir=venue.aeron_dir):
+            yield venue
+
+
+@contextmanager
+def serving(venue: SupervisedNode) -> Iterator[str]:
+    """Run a gateway in this process, where its timeouts can be shortened, and yield its address."""
+    config = GrpcConfig(venue=ClientConfig(aeron_dir=venue.aeron_dir), listen=f"127.0.0.1:{free_port()}")
+    stopped, started = threading.Event(), queue.Queue[str]()
+    thread = threading.Thread(target=server.serve, args=(config, stopped.is_set, started.put))
+    thread.start()
+    try:
+        yield started.get(timeout=30)
+    finally:
+        stopped.set()
+        thread.join()
+
+
+@pytest.fixture(scope="module")
+def address(venue: SupervisedNode) -> Iterator[str]:
+    with serving(venue) as address:
+        yield address
+
+
+def remaining_frames(client: RawCall) -> Counter[type]:
+    """Half-close the call, and count the frames up to its end, which must be OK."""
+    client.half_close()
+    return Counter(map(type, client.frames))
+
+
+@pytest.mark.parametrize("last", [[], [Logoff()]], ids=["logged on", "logging off"])
+def test_a_half_closed_call_gets_the_response_to_every_command(address: str, last: list[Logoff]):
+    with raw_call(address) as client:
+        client.send(*commands(client.log_on(), *(order(number, price=1) for number in range(1, 201)), *last))
+        frames = remaining_frames(client)
+        assert (frames[Accepted], frames[SessionClosed]) == (200, 1)
+
+
+@pytest.mark.parametrize(("key", "response"), [(b"", SessionOpened), (b"wrong", Refused)])
+def test_a_half_closed_call_gets_the_response_to_its_logon(address: str, key: bytes, response: type):
+    with raw_call(address) as client:
+        client.send(client.logon(key=key))
+        assert remaining_frames(client)[response] == 1
+
+
+def test_a_half_closed_call_gets_the_response_of_a_recorder(address: str):
+    with raw_call(address, FOLLOW_VERSION) as client:
+        proof = proof_of(b"", client.nonce, InstrumentsRequest(correlation_id=7, proof=bytes(32), user=""))
+        client.send(InstrumentsRequest(correlation_id=7, proof=proof, user="").encode())
+        client.half_close()
+        assert [type(decode(message)) for message in client.messages][-2:] == [Instruments, FollowEnded]
+
+
+def test_a_half_closed_call_does_not_wait_for_logons_that_have_ended(address: str):
+    with raw_call(address) as client, raw_call(address) as successor:
+        client.send(*commands(client.log_on(), Logoff()))
+        client.receive(SessionClosed)
+        successor.log_on(client.log_on().session)
+        client.receive(Refused)
+        assert remaining_frames(client)[SessionClosed] == 0
+
+
+def test_a_half_closed_call_fails_if_its_last_response_does_not_come(
+    venue: SupervisedNode, address: str, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(server, "DRAIN_TIMEOUT_S", 0.1)
+    with raw_call(address) as client:
+        client.log_on()
+        with suspended(venue), pytest.raises(grpc.RpcError, match="responses may be missing"):
+            remaining_frames(client)
+
+
+def test_the_orders_of_a_client_that_hangs_are_cancelled(venue: SupervisedNode, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(server, "KEEPALIVE_MS", 1_500)
+    with serving(venue) as address:
+        command = sys.executable, "-m", "tests.gateways.raw_call", address
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as client:
+            try:
+                assert client.stdout is not None
+                assert client.stdout.readline() == "accepted\n"
+                freeze(client)
+                with follow(content="events", journal=venue.journal) as follower:
+                    wait_for(lambda: (events := follower.poll()) and EventKind.CANCELLED in events.rows["kind"], 30.0)
+            finally:
+                client.kill()
