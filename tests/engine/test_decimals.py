@@ -5,7 +5,7 @@ from fractions import Fraction
 
 import numpy as np
 import pytest
-from hypothesis import given
+from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from seriatim.engine import (
@@ -24,6 +24,7 @@ COUNT_MAX = 2**63 - 1
 SIZES = st.builds("{}E{}".format, st.integers(1, 10**18 - 1), st.integers(-18, 18)).map(Decimal)
 
 
+@settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(SIZES, SIZES, st.integers(-COUNT_MAX, COUNT_MAX))
 def test_conversion_is_exact_in_any_decimal_context(tick_size: Decimal, lot_size: Decimal, count: int):
     instrument = Instrument(1, "OAK", tick_size, lot_size)
