@@ -8,6 +8,7 @@ from typing import Any
 import numpy as np
 
 from seriatim._common.log import Log
+from seriatim._native import ffi
 from seriatim.errors import FeedChanged, SeriatimError
 from seriatim.marketdata import Books, Receiver
 from seriatim.marketdata.rows import UPDATE
@@ -28,7 +29,7 @@ class SharedBooks(Books):
     def __init__(self, share: Callable[[Any], None], changed: Callable[[], None]) -> None:
         super().__init__()
         self._changed, self.received_at = changed, 0.0
-        share(self.native())
+        share(ffi.cast("seriatim_receiver_t *", self.native().address))
 
     def take(self, data: np.ndarray, offsets: np.ndarray, lengths: np.ndarray, source: int = 0) -> None:
         """Apply packets and signal the change."""

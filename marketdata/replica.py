@@ -2,20 +2,19 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Any, Self
+from typing import Self
 
 import numpy as np
 
-from seriatim._common.native_results import take_bytes
-from seriatim._native import ffi, lib
-from seriatim.errors import check
+from seriatim._core import marketdata as core
+from seriatim._native import ffi
 from seriatim.marketdata.settings import feed_of
 from seriatim.sequencer.replica import Replica, Skip
 
 
 @dataclass(frozen=True, slots=True)
 class Packets:
-    """Packets in one buffer. The arrays are views, valid until the next call on their producer; `copy` keeps them."""
+    """Packets in one buffer."""
 
     data: np.ndarray
     """The bytes of all packets (uint8). Each starts at a multiple of 8."""
@@ -53,86 +52,61 @@ class MarketReplica(Replica):
 
     def __init__(self, feed: int, skips: Iterable[Skip] = ()) -> None:
         super().__init__(skips)
-        self._adopt_market(lib.seriatim_market_new(feed))
+        self._market = core.Market(feed)
 
-    def _adopt_market(self, market: Any) -> None:
-        self._market = ffi.gc(market, lib.seriatim_market_free)
-        self._output = ffi.new("seriatim_packets_t *")
-        lib.seriatim_market_heartbeat(self._market, self._output)
-        self.next_number = self._output.next_number
+    @property
+    def next_number(self) -> int:
         """The number of the next public message."""
+        return self._market.next_number
+
+    @property
+    def _address(self) -> int:
+        return int(ffi.cast("uintptr_t", self._native))
 
     @classmethod
     def load(cls, snapshot: bytes | memoryview, cluster_id: bytes, skips: Iterable[Skip] = ()) -> Self:
         """Restore the state that `save` returned. Message numbers continue from there. Raises SnapshotRefused."""
-        market, replica = ffi.new("seriatim_market_t **"), ffi.new("seriatim_replica_t **")
-        with ffi.from_buffer(snapshot) as data, ffi.from_buffer(cluster_id) as cluster:
-            check(lib.seriatim_market_load(data, len(data), cluster, feed_of(cluster_id), market, replica))
-        loaded = cls.__new__(cls)
-        loaded._adopt(replica[0], skips)
-        loaded._adopt_market(market[0])
+        market, replica = core.Market.load(snapshot, cluster_id, feed_of(cluster_id))
+        loaded = cls.adopt(ffi.cast("seriatim_replica_t *", replica), skips)
+        loaded._market = market
         return loaded
 
     def save(self, cluster_id: bytes) -> bytes:
         """Serialize the state after the last block."""
-        handle = ffi.new("seriatim_bytes_t **")
-        with ffi.from_buffer(cluster_id) as cluster:
-            check(lib.seriatim_market_save(self._market, self._native, cluster, handle))
-        return take_bytes(handle[0])
+        return self._market.save(self._address, cluster_id)
 
     def tell(self, block: bytes | memoryview) -> Packets:
         """Execute the next block of the log, or several consecutive ones, and return their public packets. Raises the
         same errors as `apply`.
         """
-        with ffi.from_buffer(block) as data:
-            check(lib.seriatim_market_apply(self._market, self._native, data, len(data), self._output))
-        self.next_number = self._output.next_number
-        return self._packets()
+        first_number = self.next_number
+        return _packets(*self._market.apply(self._address, block), first_number, self.next_number)
 
     def heartbeat(self) -> Packets:
         """Return a packet without messages, which announces the next number."""
-        lib.seriatim_market_heartbeat(self._market, self._output)
-        return self._packets()
+        return _packets(*self._market.heartbeat(), self.next_number, self.next_number)
 
     @property
     def listed(self) -> int:
         """The number of listed instruments."""
-        return lib.seriatim_market_listed(self._market)
+        return self._market.listed
 
     def snapshot(self, place: int) -> Packets:
         """Return a snapshot of the instrument at index `place` of the list; no packets if that is beyond its end."""
-        if not check(lib.seriatim_market_snapshot(self._market, place, self._output)):
-            empty = np.zeros(0, np.int64)
-            return Packets(np.zeros(0, np.uint8), empty, empty, self.next_number, self.next_number)
-        return self._packets()
+        return _packets(*self._market.snapshot(place), self.next_number, self.next_number)
 
     def place_of(self, instrument: int) -> int | None:
         """Return an instrument's index in the list, or None if it is not listed."""
-        index = lib.seriatim_market_place(self._market, instrument)
-        return index if index >= 0 else None
-
-    def _packets(self) -> Packets:
-        output = self._output
-        return Packets(
-            _array(output.bytes, output.length, np.uint8),
-            _array(output.offsets, output.count, np.int64),
-            _array(output.lengths, output.count, np.int64),
-            output.first_number,
-            output.next_number,
-        )
+        return self._market.index_of(instrument)
 
 
 def find_packets(data: np.ndarray, from_number: int, to_number: int) -> Packets:
     """Find, among consecutive packets, those with messages from `from_number` up to but excluding `to_number`."""
-    capacity = len(data) // 32 + 1  # a packet has at least 32 bytes
-    offsets, lengths = np.zeros(capacity, np.int64), np.zeros(capacity, np.int64)
-    count = lib.seriatim_market_find(
-        ffi.from_buffer("uint8_t[]", data), len(data), from_number, to_number,
-        ffi.from_buffer("int64_t[]", offsets), ffi.from_buffer("int64_t[]", lengths), capacity,
-    )  # fmt: skip
-    return Packets(data, offsets[:count], lengths[:count], from_number, to_number)
+    return _packets(data, core.find_packets(data, from_number, to_number), from_number, to_number)
 
 
-def _array(pointer: Any, count: int, dtype: Any) -> np.ndarray:
-    size = np.dtype(dtype).itemsize
-    return np.frombuffer(ffi.buffer(pointer, count * size), dtype) if count else np.zeros(0, dtype)
+def _packets(
+    data: bytearray | np.ndarray, bounds: tuple[bytearray, bytearray], first_number: int, next_number: int
+) -> Packets:
+    offsets, lengths = np.frombuffer(bounds[0], np.int64), np.frombuffer(bounds[1], np.int64)
+    return Packets(np.frombuffer(data, np.uint8), offsets, lengths, first_number, next_number)

@@ -11,7 +11,6 @@ mod error;
 mod gateways;
 mod huge_pages;
 mod journal;
-mod marketdata;
 mod python;
 mod sequencer;
 mod simulator;

@@ -171,3 +171,43 @@ def test_a_late_joiner_learns_the_seq_and_time_from_snapshots(journal: Path):
         from_start.standing.time_ns,
     )
     assert late_joiner.standing.seq > 0
+
+
+@pytest.mark.parametrize(
+    ("offsets", "lengths", "error"),
+    [
+        ([0, 1 << 40], [32, 32], ValueError),
+        ([0, 1], [32, 32], ValueError),
+        ([0, -8], [32, 8], ValueError),
+        ([0, 8], [32, -1], ValueError),
+        ([0, 2**63 - 1], [32, 2**63 - 1], ValueError),
+        ([0, 0], [32], ValueError),
+        ([0.0], [32.0], TypeError),
+    ],
+)
+def test_no_packet_is_applied_unless_all_lie_within_the_data(offsets: list, lengths: list, error: type[Exception]):
+    books, heartbeat = Books(), MarketReplica(7).heartbeat()
+    with pytest.raises(error):
+        books.take(heartbeat.data, np.array(offsets), np.array(lengths))
+    assert books.heard == (0, 0)
+    books.take(heartbeat.data, np.zeros(2, np.int32), np.full(4, 32)[::2])
+    assert books.heard == (2, 0)
+
+
+@pytest.mark.parametrize(("side", "depth"), [(0, 1), (3, 1), (Side.BUY, -1)])
+def test_an_invalid_side_or_depth_is_refused(side: Side, depth: int):
+    with pytest.raises(ValueError, match=r"side|depth"):
+        Books().levels(1, side, depth)
+
+
+def test_packets_outlive_their_replica_which_refuses_calls_once_closed(journal: Path):
+    with MarketReplica(7) as market, JournalReader(journal) as reader:
+        published = [market.tell(block.data) for block in reader]
+    assert b"".join(
+        packets.data[start : start + length].tobytes()
+        for packets in published
+        for start, length in zip(packets.offsets, packets.lengths, strict=True)
+    ) == b"".join(packets_of(journal))
+    for call in (market.tell, market.save):
+        with pytest.raises(ValueError, match="closed"):
+            call(bytes(16))

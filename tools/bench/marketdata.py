@@ -13,7 +13,6 @@ from typing import Any
 import click
 import numpy as np
 
-from seriatim._native import ffi, lib
 from seriatim.client import Client, administer
 from seriatim.engine import EventKind
 from seriatim.journal import JournalReader
@@ -101,12 +100,8 @@ def build_packets(blocks: list[bytes]) -> tuple[float, tuple[np.ndarray, np.ndar
 
 def receive(packets: tuple[np.ndarray, np.ndarray, np.ndarray]) -> int:
     """Nanoseconds for a receiver to apply the packets."""
-    data, offsets, lengths = packets
     books = Books()
-    data_pointer, offsets_pointer = ffi.from_buffer("uint8_t[]", data), ffi.from_buffer("int64_t[]", offsets)
-    elapsed_ns = lib.seriatim_receiver_measure(
-        books._native, data_pointer, offsets_pointer, ffi.from_buffer("int64_t[]", lengths), len(offsets)
-    )
+    elapsed_ns = books.native().measure(packets)
     assert books.standing.is_current
     return elapsed_ns
 

@@ -26,7 +26,7 @@ pub struct FeedReceiver {
     pub received: u64,
 }
 
-/// The target of a `seriatim_receiver_t *`. It is held in an `Arc`, so that the receiving thread can share it with
+/// A receiver behind its lock. It is held in an `Arc`, so that the receiving thread can share it with
 /// readers.
 pub type ReceiverHandle = Mutex<FeedReceiver>;
 

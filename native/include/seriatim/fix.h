@@ -3,7 +3,7 @@
 #pragma once
 
 #include "client.h"
-#include "marketdata.h"
+#include "replica.h"
 #include "sockets.h"
 
 typedef struct seriatim_fix seriatim_fix_t;

@@ -2,7 +2,7 @@
  * books, and any other may query them. */
 #pragma once
 
-#include "marketdata.h"
+#include "replica.h"
 #include "sockets.h"
 
 typedef struct seriatim_web seriatim_web_t;

@@ -9,3 +9,6 @@ typedef struct {
     const char *key;
     const char *authorities; /* each client needs a certificate that one of them has signed; NULL for none */
 } seriatim_tls_t;
+
+/* The books that a gateway serves: `address` of seriatim._core.marketdata.Books. */
+typedef struct seriatim_receiver_t seriatim_receiver_t;

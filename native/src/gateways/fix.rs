@@ -4,7 +4,7 @@
 use super::sockets::{TlsFiles, listeners};
 use crate::engine::handle::{InstrumentRow, elements};
 use crate::error::guard;
-use crate::marketdata::receiver::share;
+use crate::python::marketdata::share;
 use engine::rows::EventRow;
 use fix::client::RecordedEvents;
 use fix::session::dictionary::Dictionary;

@@ -3,7 +3,7 @@
 use super::sockets::{TlsFiles, listeners};
 use crate::engine::handle::elements;
 use crate::error::guard;
-use crate::marketdata::receiver::share;
+use crate::python::marketdata::share;
 use crate::sequencer::snapshot::Bytes;
 use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS};
 use gateways_io::books::ReceiverHandle;

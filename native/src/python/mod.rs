@@ -7,6 +7,7 @@ mod certificates;
 mod crc;
 mod engine;
 pub mod error;
+pub mod marketdata;
 mod route;
 
 use pyo3::prelude::*;
@@ -20,6 +21,8 @@ mod seriatim_core {
     use super::crc::crc;
     #[pymodule_export]
     use super::engine::engine;
+    #[pymodule_export]
+    use super::marketdata::marketdata;
     #[pymodule_export]
     use super::route::route;
 }

@@ -1,5 +1,0 @@
-//! C ABI of market data.
-
-mod indication;
-mod publisher;
-pub mod receiver;

@@ -1,0 +1,145 @@
+//! The publisher's side: a replica's events in, packets out.
+
+use crate::python::buffer::{Buffer, row_bytes};
+use crate::python::call::detached;
+use crate::sequencer::replica::apply_block;
+use crate::sequencer::snapshot::loaded_replica;
+use marketdata::packet::{HEADER_BYTES, Packet, PacketBounds, PacketBuffer};
+use marketdata::snapshot::SNAPSHOT_HEADER_BYTES;
+use marketdata::{Builder, InconsistentEvent, Indication, Packetizer, snapshot};
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+use pyo3::types::PyByteArray;
+use sequencer::log::block::split;
+use sequencer::replica::Replica;
+use sequencer::replica::snapshot::ClusterId;
+use sequencer_io::error::{Code, Error};
+
+/// The memory of two `int64` arrays: the offsets and the lengths of packets.
+type Bounds<'py> = (Bound<'py, PyByteArray>, Bound<'py, PyByteArray>);
+/// Data, and the bounds of the packets in it.
+type Packets<'py> = (Bound<'py, PyByteArray>, Bounds<'py>);
+
+/// The public books of a log, and the numbering of their messages.
+#[pyclass(module = "seriatim._core.marketdata")]
+pub struct Market {
+    builder: Builder,
+    packets: Packetizer,
+    pieces: PacketBuffer,
+}
+
+impl Market {
+    fn of(builder: Builder, packets: Packetizer) -> Self {
+        Self { builder, packets, pieces: PacketBuffer::new(SNAPSHOT_HEADER_BYTES) }
+    }
+
+    fn apply_block(&mut self, replica: &mut Replica, block: &[u8]) -> Result<(), Error> {
+        let (builder, packets) = (&mut self.builder, &mut self.packets);
+        let mut inconsistent: Option<InconsistentEvent> = None;
+        apply_block(replica, block, |frame, replica| {
+            if inconsistent.is_none() {
+                match builder.on_frame(frame.seq, frame.time_ns, replica.events()) {
+                    Ok(messages) => messages.iter().for_each(|(position, message)| packets.push(position, message)),
+                    Err(event) => inconsistent = Some(event),
+                }
+            }
+        })?;
+        if let Some(InconsistentEvent { seq, index, error }) = inconsistent {
+            let message = format!("event {index} of seq {seq} does not fit the public book ({error:?}): report it");
+            return Err(Error { seq, ..Error::new(Code::BadBlock, message) });
+        }
+        for (position, message) in builder.on_block_end(|instrument| indication(replica, instrument)) {
+            packets.push(position, message);
+        }
+        packets.end_packet(); // packets end with a block, so a snapshot lies between two of them
+        Ok(())
+    }
+}
+
+#[pymethods]
+impl Market {
+    #[new]
+    fn new(feed: u64) -> Self {
+        Self::of(Builder::default(), Packetizer::new(feed))
+    }
+
+    #[staticmethod]
+    fn load(py: Python<'_>, snapshot: Buffer<'_, u8>, cluster_id: ClusterId, feed: u64) -> PyResult<(Self, usize)> {
+        let snapshot = &*snapshot;
+        detached(py, || {
+            let (builder, packets, replica) = marketdata::load(snapshot, feed)?;
+            let replica = Box::into_raw(Box::new(loaded_replica(replica, &cluster_id)?));
+            Ok((Self::of(builder, packets), replica.expose_provenance()))
+        })
+    }
+
+    fn save(&self, py: Python<'_>, replica: usize, cluster_id: ClusterId) -> PyResult<Vec<u8>> {
+        let replica = replica_at(replica)?;
+        detached(py, || Ok(marketdata::save(&self.builder, &self.packets, &replica.save(&cluster_id))))
+    }
+
+    fn apply<'py>(&mut self, py: Python<'py>, replica: usize, blocks: Buffer<'_, u8>) -> PyResult<Packets<'py>> {
+        let (replica, blocks) = (replica_at(replica)?, &*blocks);
+        self.packets.clear();
+        detached(py, || split(blocks).try_for_each(|block| self.apply_block(replica, block)))?;
+        let buffer = self.packets.close();
+        Ok(packets(py, buffer.bytes(), buffer.bounds()))
+    }
+
+    fn heartbeat<'py>(&self, py: Python<'py>) -> Packets<'py> {
+        let mut packet = [0; HEADER_BYTES];
+        self.packets.heartbeat(&mut packet);
+        packets(py, &packet, &[PacketBounds { offset: 0, length: HEADER_BYTES, count: 0 }])
+    }
+
+    fn snapshot<'py>(&mut self, py: Python<'py>, index: usize) -> Packets<'py> {
+        let (book, position) = (self.builder.book(), self.builder.position());
+        let Some(listing) = book.listings().get(index) else { return packets(py, &[], &[]) };
+        py.detach(|| snapshot(book, &self.packets, &position, listing.instrument, &mut self.pieces));
+        packets(py, self.pieces.bytes(), self.pieces.bounds())
+    }
+
+    #[getter]
+    fn next_number(&self) -> u64 {
+        self.packets.next_number()
+    }
+
+    #[getter]
+    fn listed(&self) -> usize {
+        self.builder.book().listings().len()
+    }
+
+    fn index_of(&self, instrument: u32) -> Option<usize> {
+        self.builder.book().listings().iter().position(|listing| listing.instrument == instrument)
+    }
+}
+
+#[pyfunction]
+pub fn find_packets<'py>(py: Python<'py>, data: Buffer<'_, u8>, from_number: u64, to_number: u64) -> Bounds<'py> {
+    let is_wanted = |packet: &Packet| packet.next_number() > from_number && packet.first_number < to_number;
+    let found: Vec<_> = Packet::split(&data).filter(|found| is_wanted(&found.1)).map(|found| found.0).collect();
+    bounds(py, &found)
+}
+
+/// The indicative uncross, from the engine, which alone knows the hidden quantities and the orders that are due.
+fn indication(replica: &Replica, instrument: u32) -> Option<Indication> {
+    let found = replica.engine().indicative(instrument)?;
+    Some(Indication { price: found.price, volume: found.volume, surplus: found.surplus })
+}
+
+fn replica_at<'a>(address: usize) -> PyResult<&'a mut Replica> {
+    // SAFETY: `MarketReplica` passes the address of the replica that it owns, or 0 once that is closed.
+    unsafe { std::ptr::with_exposed_provenance_mut::<Replica>(address).as_mut() }
+        .ok_or_else(|| PyValueError::new_err("this replica is closed"))
+}
+
+fn packets<'py>(py: Python<'py>, data: &[u8], packets: &[PacketBounds]) -> Packets<'py> {
+    (PyByteArray::new(py, data), bounds(py, packets))
+}
+
+fn bounds<'py>(py: Python<'py>, packets: &[PacketBounds]) -> Bounds<'py> {
+    let column = |field: fn(&PacketBounds) -> usize| {
+        row_bytes(py, &packets.iter().map(|packet| field(packet) as i64).collect::<Vec<_>>())
+    };
+    (column(|packet| packet.offset), column(|packet| packet.length))
+}

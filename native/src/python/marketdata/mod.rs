@@ -1,0 +1,15 @@
+//! `seriatim._core.marketdata`
+
+mod books;
+mod market;
+
+pub use books::share;
+use pyo3::prelude::*;
+
+#[pymodule(submodule)]
+pub mod marketdata {
+    #[pymodule_export]
+    use super::books::Books;
+    #[pymodule_export]
+    use super::market::{Market, find_packets};
+}

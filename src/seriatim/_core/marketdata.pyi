@@ -1,0 +1,88 @@
+from typing import Self, TypeAlias, TypedDict, final, type_check_only
+
+import numpy as np
+from typing_extensions import Buffer
+
+__all__ = ["Books", "Market", "find_packets"]
+
+_Bounds: TypeAlias = tuple[bytearray, bytearray]
+"""The memory of two int64 arrays: the offsets and the lengths of packets."""
+
+@type_check_only
+class _State(TypedDict):
+    next_number: int
+    seq: int
+    time_ns: int
+    gap: tuple[int, int] | None
+    is_current: bool
+    is_exact: bool
+    is_consistent: bool
+    listed: int
+    orders: int
+    counts: list[tuple[str, int]]
+
+@type_check_only
+class _Day(TypedDict):
+    open: int | None
+    high: int | None
+    low: int | None
+    last: int | None
+    volume: int
+    trades: int
+    phase: int
+    indication: tuple[int, int, int] | None
+
+@final
+class Books:
+    """The native part of `seriatim.marketdata.Books`, which documents the methods that they share."""
+
+    def __new__(cls) -> Self: ...
+    @property
+    def address(self) -> int:
+        """The `seriatim_receiver_t *` of these books."""
+    def take(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray], source: int) -> None:
+        """Apply `packets`: data, int64 offsets and int64 lengths. Raises ValueError unless all lie within the data."""
+    def measure(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray]) -> int:
+        """Like `take`, but discard the updates and return the nanoseconds taken."""
+    def updates(self) -> bytearray: ...
+    def gaps(self, count_max: int) -> list[tuple[int, int]]: ...
+    def skip_gap(self) -> None: ...
+    def enable_stepping(self) -> None: ...
+    def step(self) -> bool: ...
+    def state(self) -> _State: ...
+    @property
+    def is_all_current(self) -> bool: ...
+    def is_current(self, instrument: int) -> bool: ...
+    @property
+    def received(self) -> tuple[int, int]:
+        """The numbers of packets from this feed and from others."""
+    @property
+    def ended_request(self) -> tuple[int, int]:
+        """The correlation id and the reason of the last request that has ended; zeros if none has."""
+    def instruments(self) -> list[int]: ...
+    def levels(self, instrument: int, side: int, depth: int) -> bytearray: ...
+    def orders(self, instrument: int, side: int) -> bytearray: ...
+    def statistics(self, instrument: int) -> _Day | None: ...
+    def terms(self, instrument: int) -> tuple[str, tuple[int, int], tuple[int, int]] | None:
+        """The symbol, and the mantissa and exponent of the tick size and of the lot size."""
+
+@final
+class Market:
+    """The native part of `seriatim.marketdata.MarketReplica`. A `replica` is the address of a `seriatim_replica_t`."""
+
+    def __new__(cls, feed: int) -> Self: ...
+    @staticmethod
+    def load(snapshot: Buffer, cluster_id: bytes, feed: int) -> tuple[Market, int]:
+        """Return the market, and its replica, which the caller owns."""
+    def save(self, replica: int, cluster_id: bytes) -> bytes: ...
+    def apply(self, replica: int, blocks: Buffer) -> tuple[bytearray, _Bounds]: ...
+    def heartbeat(self) -> tuple[bytearray, _Bounds]: ...
+    def snapshot(self, index: int) -> tuple[bytearray, _Bounds]: ...
+    @property
+    def next_number(self) -> int: ...
+    @property
+    def listed(self) -> int: ...
+    def index_of(self, instrument: int) -> int | None: ...
+
+def find_packets(data: np.ndarray, from_number: int, to_number: int) -> _Bounds:
+    """Locate, among consecutive packets, those with messages from `from_number` up to but excluding `to_number`."""
