@@ -1,21 +1,19 @@
 """One run of a native member, from the recovery of its journal until it stops or falls behind."""
 
 import hashlib
-import os
 import threading
 from collections.abc import Callable
 from contextlib import ExitStack
-from functools import partial
 from typing import Any
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
-from seriatim._native import ffi, lib
+from seriatim._core.member import Member
 from seriatim.cluster.certificates import read_pem
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.reports import MemberReports
 from seriatim.config import NodeConfig
-from seriatim.errors import ConfigError, MemberUnfit, check
+from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
 from seriatim.journal.storage.sync_marker import mark_in_sync
 from seriatim.journal.storage.wal import CANNOT_REJOIN, WalDamaged
@@ -51,7 +49,6 @@ class MemberRun(Closeable):
         replica: Replica | None = None,
         on_replay: Callable[[int, int], None] | None = None,
     ) -> None:
-        self._native: Any = ffi.NULL
         self._is_full = self._is_moved = False
         self.status: dict[str, Any] = {}
         """The last status that was reported."""
@@ -72,15 +69,14 @@ class MemberRun(Closeable):
         """Run until `stopping` is set, and return 0; or until the member has fallen behind, and return the index
         through which it must copy blocks. Raises the member's failure.
         """
-        through_index = ffi.new("uint64_t *")
-        agent = _AgentThread(partial(lib.seriatim_member_run, self._native, through_index))
+        agent = _AgentThread(self._native.run)
         try:
             while agent.is_alive():
                 if stopping.wait(CHECKPOINT_INTERVAL_S):
-                    lib.seriatim_member_stop(self._native)
+                    self._native.stop()
                     agent.join(CHECKPOINT_INTERVAL_S)
                 self._checkpoint()
-                log_notices(partial(lib.seriatim_member_notice, self._native))
+                log_notices(self._native.take_notices())
                 self.status = self._reports.publish(self._native)
                 set_status(self.status)
                 if self._reports.is_in_sync:
@@ -88,7 +84,7 @@ class MemberRun(Closeable):
                 self._watchdog.do_work()
         except BaseException:
             self._set_full(True)  # checkpoints have ended, so a leader must hand over without draining
-            lib.seriatim_member_stop(self._native)
+            self._native.stop()
             agent.join()
             if agent.error is None:
                 raise
@@ -99,23 +95,20 @@ class MemberRun(Closeable):
         if agent.error is not None:
             raise agent.error
         self._checkpoint()
-        return through_index[0]
+        return agent.result
 
     def state(self) -> State:
         """The state after the run."""
-        native = ffi.new("seriatim_state_t *")
-        lib.seriatim_member_state(self._native, native)
-        return read_state(native)
+        return read_state(self._native.state())
 
     def release_replica(self) -> Replica | None:
         """Free the native member. Return its replica if it was a follower."""
-        native, self._native = self._native, ffi.NULL
-        replica = lib.seriatim_member_free(native) if native else ffi.NULL
+        replica = self._native.close()
         return Replica.adopt(replica) if replica else None
 
     def _checkpoint(self) -> None:
         try:
-            lib.seriatim_member_checkpointed(self._native, self._writer.checkpoint())
+            self._native.checkpointed(self._writer.checkpoint())
         except JournalFull as full:
             if not self._is_full:
                 log.error("journal full, intake stopped", error=f"{full}, and the member resumes by itself")
@@ -127,11 +120,11 @@ class MemberRun(Closeable):
 
     def _set_full(self, is_full: bool) -> None:
         self._is_full = is_full
-        lib.seriatim_member_set_blocked(self._native, self._is_full or self._is_moved)
+        self._native.set_blocked(self._is_full or self._is_moved)
 
     def _set_moved(self, is_moved: bool) -> None:
         self._is_moved = is_moved
-        lib.seriatim_member_set_blocked(self._native, self._is_full or self._is_moved)
+        self._native.set_blocked(self._is_full or self._is_moved)
 
     def close(self) -> None:
         """Free the native member, its Aeron client and its journal writer."""
@@ -139,17 +132,18 @@ class MemberRun(Closeable):
 
 
 class _AgentThread(threading.Thread):
-    """A started thread that makes one native call, and keeps its error."""
+    """A started thread that makes one native call, and keeps its result or error."""
 
     def __init__(self, call: Callable[[], int]) -> None:
         super().__init__(name="seriatim-agent", daemon=True)
         self._call = call
+        self.result = 0
         self.error: Exception | None = None
         self.start()
 
     def run(self) -> None:
         try:
-            check(self._call())
+            self.result = self._call()
         except Exception as error:
             self.error = error
 
@@ -204,26 +198,22 @@ def _create(
     *,
     writer: JournalWriter,
     replica: Replica,
-) -> Any:
+) -> Member:
     """Create the native member, which takes over `replica`."""
-    own, end = cluster.member(member_id), writer.position
-    pem_files = {"ca": cluster.ca, "certificate": own.certificate, "key": own.key}
-    texts = {name: read_pem(path) for name, path in pem_files.items()} | {"journal": os.fsencode(config.journal)}
-    strings = {name: ffi.new("char[]", text) for name, text in texts.items()}
-    peers = [(member.id, ffi.new("char[]", member.peer.encode())) for member in cluster.members]
-    members = ffi.new("seriatim_peer_t[]", peers)
-    fields = strings | {
-        "cluster": list(cluster.cluster_id),
+    own = cluster.member(member_id)
+    fields = {
+        "cluster": cluster.cluster_id,
         "id": member_id,
-        "members": members,
-        "member_count": len(members),
-        "checkpointed": (end.index, end.next_seq, end.term, end.time_ns, end.hash),
+        "members": [(member.id, member.peer) for member in cluster.members],
+        "journal": config.journal,
+        "ca_pem": read_pem(cluster.ca),
+        "certificate_pem": read_pem(own.certificate),
+        "key_pem": read_pem(own.key),
+        "checkpointed": writer.position,
         "election_timeout_ns": cluster.election_timeout_ns,
         "stall_timeout_ns": cluster.stall_timeout_ns,
         "retained_bytes": RETAINED_BYTES,
-        "core": -1 if config.core is None else config.core,
+        "core": config.core,
         "settings_digest": _settings_digest(config),
     }
-    native_config, member = ffi.new("seriatim_member_config_t *", fields), ffi.new("seriatim_member_t **")
-    check(lib.seriatim_member_new(resources.native_config, native_config, replica.release(), member))
-    return member[0]
+    return Member(resources.native_config, fields, replica.release())

@@ -3,7 +3,7 @@
 from typing import Any
 
 from seriatim._common.log import Log
-from seriatim._native import ffi, lib
+from seriatim._core.member import Member
 from seriatim.aeron import Aeron
 from seriatim.cluster.config import ClusterConfig
 from seriatim.metrics.counters import NODE, NODE_PARTS
@@ -43,54 +43,45 @@ class MemberReports:
         self.is_in_sync = False
         """True if, at the last `publish`, the member led or had reached a commit index that its leader reported."""
 
-    def publish(self, native: Any) -> dict[str, Any]:
+    def publish(self, native: Member) -> dict[str, Any]:
         """Log the member's events, update the counters, and return its status."""
         _log_events(native)
-        progress = ffi.new("seriatim_member_progress_t *")
-        lib.seriatim_member_progress(native, progress)
-        own, peers = progress.own, list(progress.peers[0 : progress.peer_count])
-        self.is_in_sync = self._has_reached_leader(own, peers) or progress.serving
+        progress = native.progress()
+        own, peers = progress["own"], progress["peers"]
+        self.is_in_sync = self._has_reached_leader(own, peers) or progress["serving"]
         own_values = (
-            *(self._member_id, self._member_count, own.term, own.leader, progress.serving),
-            *(own.last_index, own.commit, own.checkpointed, progress.wal_used_percent, own.healthy),
-            *(progress.rejected, progress.unsent, progress.transfers),
+            *(self._member_id, self._member_count, own["term"], own["leader"], progress["serving"]),
+            *(own["last_index"], own["commit"], own["checkpointed"], progress["wal_used_percent"], own["healthy"]),
+            *(progress["rejected"], progress["unsent"], progress["transfers"]),
         )
-        peer_values = [value for peer in peers for value in (peer.connected, peer.commit)]
+        peer_values = [value for peer in peers for value in (peer["connected"], peer["commit"])]
         # There are no peers before the agent's first report.
         for counter, value in zip(self._own_counters + self._peer_counters, (*own_values, *peer_values), strict=False):
             counter.value = int(value)
         status_fields = ("term", "leader", "last_index", "commit", "checkpointed", "seq", "healthy")
-        return {name: getattr(own, name) for name in status_fields} | {
+        return {name: own[name] for name in status_fields} | {
             "id": self._member_id,
-            "role": MemberRole(own.role).name.lower() if peers else "follower",
-            "state_hash": f"{own.state_hash:016x}",
+            "role": MemberRole(own["role"]).name.lower() if peers else "follower",
+            "state_hash": format(own["state_hash"], "016x"),
             "state": "running",
-            "peers": [
-                {"id": peer.id, "connected": peer.connected, "checkpointed": peer.checkpointed} for peer in peers
-            ],
+            "peers": [{name: peer[name] for name in ("id", "connected", "checkpointed")} for peer in peers],
         }
 
-    def _has_reached_leader(self, own: Any, peers: list[Any]) -> bool:
+    def _has_reached_leader(self, own: dict[str, Any], peers: list[dict[str, Any]]) -> bool:
         """Compares with an earlier report, because under load a follower is always a little behind the latest."""
-        leader = next((peer for peer in peers if peer.connected and peer.id == peer.leader == own.leader), None)
+        leader = next(
+            (peer for peer in peers if peer["connected"] and peer["id"] == peer["leader"] == own["leader"]), None
+        )
         if leader is None:
             self._leader_commit = None
             return False
-        has_reached = own.commit >= (leader.commit if self._leader_commit is None else self._leader_commit)
+        has_reached = own["commit"] >= (leader["commit"] if self._leader_commit is None else self._leader_commit)
         if has_reached or self._leader_commit is None:
-            self._leader_commit = leader.commit
+            self._leader_commit = leader["commit"]
         return has_reached
 
 
-def _log_events(native: Any) -> None:
-    event = ffi.new("seriatim_member_event_t *")
-    while lib.seriatim_member_event(native, event):
-        text, detail = (_decode(field) for field in (event.text, event.detail))
-        emit = log.warning if event.warning else log.info
-        emit(text, term=event.term, leader=event.leader, **({"detail": detail} if detail else {}))
-
-
-def _decode(field: Any) -> str:
-    text = ffi.string(field)
-    assert isinstance(text, bytes)
-    return text.decode(errors="replace")
+def _log_events(native: Member) -> None:
+    for is_warning, text, detail, term, leader in native.take_events():
+        emit = log.warning if is_warning else log.info
+        emit(text, term=term, leader=leader, **({"detail": detail} if detail else {}))

@@ -7,7 +7,6 @@ from typing import Self
 import numpy as np
 
 from seriatim._core import marketdata as core
-from seriatim._native import ffi
 from seriatim.marketdata.settings import feed_of
 from seriatim.sequencer.replica import Replica, Skip
 
@@ -59,28 +58,24 @@ class MarketReplica(Replica):
         """The number of the next public message."""
         return self._market.next_number
 
-    @property
-    def _address(self) -> int:
-        return int(ffi.cast("uintptr_t", self._native))
-
     @classmethod
     def load(cls, snapshot: bytes | memoryview, cluster_id: bytes, skips: Iterable[Skip] = ()) -> Self:
         """Restore the state that `save` returned. Message numbers continue from there. Raises SnapshotRefused."""
         market, replica = core.Market.load(snapshot, cluster_id, feed_of(cluster_id))
-        loaded = cls.adopt(ffi.cast("seriatim_replica_t *", replica), skips)
+        loaded = cls.adopt(replica, skips)
         loaded._market = market
         return loaded
 
     def save(self, cluster_id: bytes) -> bytes:
         """Serialize the state after the last block."""
-        return self._market.save(self._address, cluster_id)
+        return self._market.save(self._native, cluster_id)
 
     def tell(self, block: bytes | memoryview) -> Packets:
         """Execute the next block of the log, or several consecutive ones, and return their public packets. Raises the
         same errors as `apply`.
         """
         first_number = self.next_number
-        return _packets(*self._market.apply(self._address, block), first_number, self.next_number)
+        return _packets(*self._market.apply(self._native, block), first_number, self.next_number)
 
     def heartbeat(self) -> Packets:
         """Return a packet without messages, which announces the next number."""

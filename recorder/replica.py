@@ -2,20 +2,18 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Any
 
 import numpy as np
 
-from seriatim._native import ffi, lib
+from seriatim._core.recording import Recording
 from seriatim.engine import EVENT
-from seriatim.errors import check
 from seriatim.recorder.event_log import TERMS, Events
-from seriatim.sequencer.replica import Replica, Skip
+from seriatim.sequencer.replica import NativeReplica, Replica, Skip
 
 
 @dataclass(frozen=True, slots=True)
 class Recorded:
-    """The result of executing blocks. The arrays are views, valid until the next call of `record`."""
+    """The result of executing blocks."""
 
     commands: int
     """Number of commands in the blocks."""
@@ -33,35 +31,18 @@ class Recorded:
 class RecordingReplica(Replica):
     """A replica that returns the events of many blocks in one call."""
 
-    def _adopt(self, native: Any, skips: Iterable[Skip]) -> None:
+    def _adopt(self, native: NativeReplica, skips: Iterable[Skip]) -> None:
         super()._adopt(native, skips)
-        self._recording = ffi.gc(lib.seriatim_recording_new(), lib.seriatim_recording_free)
-        self._recorded = ffi.new("seriatim_recorded_t *")
-        self._hash = ffi.new("uint64_t *")
+        self._recording = Recording()
 
     def record(self, block: bytes | memoryview) -> Recorded:
         """Execute the next block, or several concatenated. Raises as `apply`."""
-        out = self._recorded
-        with ffi.from_buffer(block) as data:
-            check(lib.seriatim_recording_apply(self._recording, self._native, data, len(data), out))
-        return Recorded(
-            out.commands,
-            Events(_rows(out.events, out.event_count, EVENT), _rows(out.terms, out.term_count, TERMS)),
-            # Natively, and in `EventLogWriter.append`, the last three are named `told`, `answered` and `kept`.
-            [(entry.session, entry.number) for entry in _entries(out.sessions, out.session_count)],
-            [(entry.session, entry.number) for entry in _entries(out.told, out.told_count)],
-            [(entry.seq, entry.session, entry.number) for entry in _entries(out.answered, out.answered_count)],
-            bytes(ffi.buffer(out.kept, out.kept_bytes)),
+        commands, rows, terms, sessions, first_events, eventless, gateway_commands = self._recording.record(
+            self._native, block
         )
+        events = Events(np.frombuffer(rows, EVENT), np.frombuffer(terms, TERMS))
+        return Recorded(commands, events, sessions, first_events, eventless, gateway_commands)
 
     def hash_at(self, seq: int) -> int | None:
         """The state hash right after `seq`, if it was recorded within the last million seqs."""
-        return self._hash[0] if lib.seriatim_recording_hash(self._recording, seq, self._hash) else None
-
-
-def _entries(pointer: Any, count: int) -> list[Any]:
-    return ffi.unpack(pointer, count) if count else []
-
-
-def _rows(pointer: Any, count: int, dtype: np.dtype) -> np.ndarray:
-    return np.frombuffer(ffi.buffer(pointer, count * dtype.itemsize), dtype) if count else np.zeros(0, dtype)
+        return self._recording.hash_at(seq)

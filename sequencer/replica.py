@@ -6,9 +6,7 @@ from typing import Any, Self
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.deferred import np
-from seriatim._common.native_results import take_bytes
-from seriatim._native import ffi, lib
-from seriatim.errors import check
+from seriatim._core.replica import Replica as NativeReplica
 
 CLUSTER_ID_BYTES = 16
 USER_NAME_BYTES = 16
@@ -48,13 +46,14 @@ class State:
 
 
 def read_state(native: Any) -> State:
-    """Convert a `seriatim_state_t`."""
+    """Convert a native state."""
     fields = {name: getattr(native, name) for name in State.__dataclass_fields__ if name != "header_hash"}
-    return State(**fields, header_hash=bytes(ffi.buffer(native.header_hash)))
+    return State(**fields, header_hash=bytes(native.header_hash))
 
 
-def _native_name(user: str) -> Any:
-    return ffi.from_buffer("uint8_t[]", user.encode("ascii").ljust(USER_NAME_BYTES, b"\0"))
+def native_name(user: str) -> bytes:
+    """A user's name as the log holds it."""
+    return user.encode("ascii").ljust(USER_NAME_BYTES, b"\0")
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,30 +70,26 @@ class Replica(Closeable):
     """
 
     def __init__(self, skips: Iterable[Skip] = ()) -> None:
-        self._adopt(lib.seriatim_replica_new(), skips)
+        self._adopt(NativeReplica(), skips)
 
-    def _adopt(self, native: Any, skips: Iterable[Skip]) -> None:
-        self._native = ffi.gc(native, lib.seriatim_replica_free)
+    def _adopt(self, native: NativeReplica, skips: Iterable[Skip]) -> None:
+        self._native = native
         self.add_skips(skips)
 
     def add_skips(self, skips: Iterable[Skip]) -> None:
         """Reject these commands instead of executing them."""
         for skip in skips:
-            lib.seriatim_replica_skip(self._native, skip.seq, skip.crc)
+            self._native.skip(skip.seq, skip.crc)
 
     @classmethod
     def load(cls, snapshot: bytes | memoryview, cluster_id: bytes, skips: Iterable[Skip] = ()) -> Self:
         """Restore a replica from the bytes that `save` returned. Raises SnapshotRefused if they are not a snapshot of
         this cluster's log.
         """
-        handle = ffi.new("seriatim_replica_t **")
-        with ffi.from_buffer(snapshot) as data, ffi.from_buffer(cluster_id) as cluster:
-            assert len(cluster) == CLUSTER_ID_BYTES, "pass the cluster id from the journal's meta"
-            check(lib.seriatim_replica_load(data, len(data), cluster, handle))
-        return cls.adopt(handle[0], skips)
+        return cls.adopt(NativeReplica.load(snapshot, cluster_id), skips)
 
     @classmethod
-    def adopt(cls, native: Any, skips: Iterable[Skip] = ()) -> Self:
+    def adopt(cls, native: NativeReplica, skips: Iterable[Skip] = ()) -> Self:
         """Take ownership of a native replica."""
         replica = cls.__new__(cls)
         replica._adopt(native, skips)
@@ -104,11 +99,7 @@ class Replica(Closeable):
         """Serialise the state after the last block applied. The bytes are the same whether the state was reached by
         replay or by `load`. See `docs/internals/snapshot-format.md`.
         """
-        handle = ffi.new("seriatim_bytes_t **")
-        with ffi.from_buffer(cluster_id) as cluster:
-            assert len(cluster) == CLUSTER_ID_BYTES, "pass the cluster id from the journal's meta"
-            check(lib.seriatim_replica_save(self._native, cluster, handle))
-        return take_bytes(handle[0])
+        return self._native.save(cluster_id)
 
     def apply(self, block: bytes | memoryview) -> int:
         """Execute the next block of the log, or several concatenated, and return the number of commands.
@@ -117,45 +108,37 @@ class Replica(Closeable):
         OverrideRefused if an override does not match its command, and UnknownLogic for an unknown logic version. The
         replica is unusable after any of these.
         """
-        with ffi.from_buffer(block) as data:
-            return check(lib.seriatim_replica_apply(self._native, data, len(data)))
+        return self._native.apply(block)
 
     @property
     def has_users(self) -> bool:
         """True if any session belongs to a user other than the operator."""
-        return lib.seriatim_replica_has_users(self._native)
+        return self._native.has_users()
 
     def may_log_on(self, user: str, session: int, *, is_gateway: bool = False) -> bool | None:
         """True if the user may log on to the session; None if it does not exist. The operator's name is empty, and a
         gateway logs on for the session's user.
         """
-        result = lib.seriatim_replica_may_log_on(self._native, session, _native_name(user), is_gateway)
-        return None if result < 0 else bool(result)
+        return self._native.may_log_on(native_name(user), session, is_gateway)
 
     def is_disabled(self, user: str) -> bool:
         """True if the user is disabled, or was removed from the list of users."""
-        return lib.seriatim_replica_is_disabled(self._native, _native_name(user))
+        return self._native.is_disabled(native_name(user))
 
     def named_sessions(self, user: str) -> "np.ndarray":
         """A user's named sessions as a NAMED_SESSION array, by ascending id."""
         from seriatim.client._named_sessions import NAMED_SESSION  # noqa: PLC0415 - as in `levels`
 
-        name = _native_name(user)
-        rows = np.zeros(lib.seriatim_replica_named_sessions(self._native, name, ffi.NULL, 0), NAMED_SESSION)
-        pointer = ffi.from_buffer("seriatim_named_session_t[]", rows)
-        lib.seriatim_replica_named_sessions(self._native, name, pointer, len(rows))
-        return rows
+        return np.frombuffer(self._native.named_sessions(native_name(user)), NAMED_SESSION)
 
     @property
     def state(self) -> State:
         """The current position and state hashes."""
-        native = ffi.new("seriatim_state_t *")
-        lib.seriatim_replica_state(self._native, native)
-        return read_state(native)
+        return read_state(self._native.state())
 
     def last_event(self, session: int) -> int:
         """The number of a session's last event; 0 if it has none."""
-        return lib.seriatim_replica_last_event(self._native, session)
+        return self._native.last_event(session)
 
     def orders(self, session: int) -> "tuple[np.ndarray, int]":
         """A session's live orders as a LIVE_ORDER array, oldest first and without average prices, and the number of its
@@ -163,40 +146,25 @@ class Replica(Closeable):
         """
         from seriatim.engine import LIVE_ORDER  # noqa: PLC0415 - as in `levels`
 
-        orders, last_event = np.zeros(256, LIVE_ORDER), ffi.new("uint64_t *")
-        while True:
-            pointer = ffi.from_buffer("seriatim_live_order_t[]", orders)
-            count = lib.seriatim_replica_orders(self._native, session, pointer, len(orders), last_event)
-            if count <= len(orders):
-                return orders[:count], last_event[0]
-            orders = np.zeros(count, LIVE_ORDER)
+        rows, last_event = self._native.orders(session)
+        return np.frombuffer(rows, LIVE_ORDER), last_event
 
     def instruments(self) -> "np.ndarray":
         """The definitions and phases of all instruments, as a TERMS array by ascending id."""
         from seriatim.engine import TERMS  # noqa: PLC0415 - as in `levels`
-        from seriatim.engine.terms import without_gaps  # noqa: PLC0415
 
-        count = lib.seriatim_replica_instruments(self._native, ffi.NULL, 0)
-        terms = np.zeros(count, TERMS)
-        lib.seriatim_replica_instruments(self._native, ffi.from_buffer("seriatim_instrument_t[]", terms), count)
-        return without_gaps(terms)
+        return np.frombuffer(self._native.instruments(), TERMS)
 
     def levels(self, instrument: int, side: int, depth: int = 10) -> "np.ndarray":
         """Up to `depth` levels of a book as a LEVEL array, best first; `side` is 1 for bids, 2 for asks."""
         from seriatim.engine import LEVEL  # noqa: PLC0415 - deferred, so that a node does not import the engine
 
-        levels = np.zeros(depth, LEVEL)
-        pointer = ffi.from_buffer("seriatim_level_t[]", levels)
-        return levels[: lib.seriatim_replica_levels(self._native, instrument, side, pointer, depth)]
+        return np.frombuffer(self._native.levels(instrument, side, depth), LEVEL)
 
-    def release(self) -> Any:
-        """Transfer ownership of the native replica to a node that continues the log."""
-        native, self._native = self._native, ffi.NULL
-        ffi.gc(native, None)  # from here on its new owner frees it
-        return native
+    def release(self) -> NativeReplica:
+        """The native replica, for a node that takes it over and continues the log."""
+        return self._native
 
     def close(self) -> None:
         """Free the native replica."""
-        if self._native:
-            ffi.release(self._native)
-            self._native = ffi.NULL
+        self._native.close()

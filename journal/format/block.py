@@ -9,7 +9,7 @@ from typing import Any
 
 from seriatim._common.deferred import np
 from seriatim._core import crc as _crc
-from seriatim._native import ffi, lib
+from seriatim._core.blocks import frame_starts
 from seriatim.journal.errors import JournalDamaged
 
 SCHEMA_ID = 5301
@@ -128,9 +128,8 @@ class Block:
         """Native version of `_frame_starts`; falls back to it to describe a malformed block."""
         if self.entry_type == ENTRY_BLOCK and 0 < self.count <= self.body_bytes // FRAME_BYTES:
             starts = np.empty(self.count, np.int64)
-            with ffi.from_buffer("uint8_t[]", self.body) as body:
-                if lib.seriatim_frames_starts(body, self.body_bytes, ffi.from_buffer("int64_t[]", starts), self.count):
-                    return starts
+            if frame_starts(self.body, starts):
+                return starts
         return np.array(self._frame_starts(), np.int64)
 
     def _frame_starts(self) -> list[int]:

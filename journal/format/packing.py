@@ -7,7 +7,7 @@ cover the unpacked block, and readers only ever see that.
 from collections.abc import Sequence
 from typing import Any
 
-from seriatim._native import ffi, lib
+from seriatim._core.blocks import pack, unpack
 from seriatim.journal.format.block import ENTRY_BLOCK, HEADER_BYTES, Block, block_bytes
 from seriatim.journal.format.layout import PACKED_FORMAT, TIGHT_FORMAT
 
@@ -15,8 +15,6 @@ PLAIN_BYTES_MAX = 4096
 """Blocks up to this size are stored unpacked, because packing would not shorten the write."""
 GROWTH_MAX = 64
 """Upper bound of the ratio of unpacked to packed size."""
-
-_allocate = ffi.new_allocator(should_clear_after_alloc=False)
 
 
 class StoredBlocks:
@@ -47,8 +45,9 @@ def stored_value(block: Block, format_version: int, packed: Any = None) -> memor
         return block.data
     if packed is not None and format_version >= TIGHT_FORMAT:
         return memoryview(packed)
-    value, length = _convert(lib.seriatim_frames_pack, block.data, len(block) - 1, format_version)
-    return value[: HEADER_BYTES + length] if length else block.data
+    value = bytearray(len(block) - 1)
+    length = pack(block.data, value, format_version)
+    return memoryview(value)[:length] if length else block.data
 
 
 def restored(value: Any) -> Any:
@@ -66,24 +65,6 @@ def unpacked(data: Any) -> tuple[Any, int]:
     size_bytes = block_bytes(data)
     if size_bytes > GROWTH_MAX * len(data):
         return b"", 0
-    block, length = _convert(lib.seriatim_frames_unpack, data, size_bytes)
-    return (block.toreadonly(), HEADER_BYTES + length) if length else (b"", 0)
-
-
-def _convert(convert: Any, data: Any, size_bytes: int, *extra_args: int) -> tuple[memoryview, int]:
-    """Pack or unpack a block into a new buffer of `size_bytes`. Return the buffer and the length of the packed
-    frames.
-    """
-    output: Any = _allocate("uint8_t[]", size_bytes)
-    source: Any
-    with ffi.from_buffer("uint8_t[]", data) as source:
-        ffi.memmove(output, source, HEADER_BYTES)
-        length = convert(
-            source + HEADER_BYTES,
-            len(data) - HEADER_BYTES,
-            output + HEADER_BYTES,
-            size_bytes - HEADER_BYTES,
-            *extra_args,
-        )
-    buffer: Any = ffi.buffer(output)
-    return memoryview(buffer), length
+    block = bytearray(size_bytes)
+    consumed_bytes = unpack(data, block)
+    return (memoryview(block).toreadonly(), consumed_bytes) if consumed_bytes else (b"", 0)

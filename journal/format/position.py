@@ -4,7 +4,6 @@ import hashlib
 from dataclasses import dataclass
 from typing import Any
 
-from seriatim._native import ffi
 from seriatim.journal.errors import OutOfOrder
 from seriatim.journal.format.block import HEADER, HEADER_BYTES, NO_HASH, Block
 
@@ -27,14 +26,6 @@ class Position:
     def before(cls, block: Block) -> "Position":
         """The position before a block, according to its header."""
         return cls(block.index - 1, block.previous_hash, block.first_seq, block.term)
-
-    @classmethod
-    def from_native(cls, end: Any) -> "Position":
-        return cls(end.index, bytes(ffi.buffer(end.hash)), end.next_seq, end.term, end.time_ns)
-
-    def to_native(self) -> Any:
-        """This position as a new `seriatim_log_end_t`."""
-        return ffi.new("seriatim_log_end_t *", (self.index, self.next_seq, self.term, self.time_ns, self.hash))
 
     @classmethod
     def after_stored(cls, value: Any) -> "Position":

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Self
 
-from seriatim._native import ffi, lib
+from seriatim._core.blocks import valid_prefix
 from seriatim.journal.format.block import Block, block_bytes
 from seriatim.journal.format.position import Position
 
@@ -26,11 +26,10 @@ class Run:
     @classmethod
     def check(cls, data: bytes, after: Position) -> Self | None:
         """The longest prefix of `data` that consists of valid blocks following `after`; None if it is empty."""
-        native = after.to_native()
-        valid_bytes = lib.seriatim_blocks_pass(ffi.from_buffer(data), len(data), native)
+        valid_bytes, end = valid_prefix(data, after)
         if not valid_bytes:
             return None
-        return cls(memoryview(data)[:valid_bytes], after.index + 1, after.next_seq, Position.from_native(native))
+        return cls(memoryview(data)[:valid_bytes], after.index + 1, after.next_seq, Position(*end))
 
     def __iter__(self) -> Iterator[Block]:
         start = 0

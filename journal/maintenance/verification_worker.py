@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from seriatim._native import ffi, lib
+from seriatim._core.blocks import frames_follow
 from seriatim.journal.errors import JournalDamaged, JournalError, OutOfOrder, UnknownFormat
 from seriatim.journal.format.block import Block
 from seriatim.journal.format.layout import META_NAME
@@ -102,9 +102,8 @@ def each_good_block(folder: Path, first_index: int, end_index: int) -> Iterator[
 def check_frames(block: Block) -> None:
     """Raise `JournalDamaged` unless the frames' seqs are consecutive and their times never decrease."""
     # Native fast path: crash recovery checks tens of millions of frames. The Python below describes the fault.
-    with ffi.from_buffer("uint8_t[]", block.body) as body:
-        if lib.seriatim_frames_follow(body, block.body_bytes, block.first_seq, block.count, block.time_ns):
-            return
+    if frames_follow(block.body, block.first_seq, block.count, block.time_ns):
+        return
     table = block.frame_table()
     if len(table.seq) == 0:
         return

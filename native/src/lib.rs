@@ -1,16 +1,15 @@
-//! The C ABI between Python and the Rust crates: every function declared in `include/seriatim`, grouped by part.
+//! Python's bindings to the Rust crates. `python` is the package `seriatim._core`; the other modules hold the C
+//! functions declared in `include/seriatim`, and what both share.
 //!
-//! The headers document what each function does. Its `# Safety` section states the contract on which its `unsafe`
+//! The headers document what each C function does. Its `# Safety` section states the contract on which its `unsafe`
 //! blocks rely.
 
 mod aeron;
 mod client;
-mod cluster;
 mod engine;
 mod error;
 mod gateways;
 mod huge_pages;
-mod journal;
 mod python;
 mod sequencer;
 mod simulator;

@@ -6,7 +6,7 @@ from typing import Any
 
 import numpy as np
 
-from seriatim._native import ffi, lib
+from seriatim._core import recording
 from seriatim.journal.errors import EventLogDamaged
 from seriatim.journal.format.block import crc32c
 
@@ -32,10 +32,4 @@ def answered_commands(commands: bytes, rows: np.ndarray, bytes_max: int | None =
     """
     if not commands or not len(rows):
         return len(rows), b""
-    output, written = bytearray(min(len(commands), bytes_max or len(commands))), ffi.new("size_t *")
-    responses = ffi.from_buffer("seriatim_event_row_t[]", np.ascontiguousarray(rows))
-    source, destination = ffi.from_buffer("uint8_t[]", commands), ffi.from_buffer("uint8_t[]", output)
-    row_count = lib.seriatim_answered_commands(
-        source, len(commands), responses, len(rows), destination, len(output), written
-    )
-    return row_count, bytes(output[: written[0]])
+    return recording.answered_commands(commands, np.ascontiguousarray(rows), bytes_max or len(commands))

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from seriatim._native import ffi, lib
+from seriatim._core import recording
 from seriatim.engine import EVENT, EventArray
 from seriatim.recorder.event_log.session_commands import answered_commands
 
@@ -52,13 +52,5 @@ def session_events(rows: np.ndarray, eventless: Sequence[tuple[int, int, int]], 
     """The EVENT rows of complete commands as delivered to one session. `eventless` lists seq, session and number of the
     commands that no row refers to, by seq.
     """
-    commands = ffi.new("seriatim_answered_t[]", max(len(eventless), 1))
-    for index, (seq, sender, number) in enumerate(eventless):
-        commands[index] = {"seq": seq, "session": sender, "number": number}
-    delivered = np.zeros(2 * len(rows) + 1, EVENT)  # a self-trade is delivered twice
-    source = ffi.from_buffer("seriatim_event_row_t[]", np.ascontiguousarray(rows) if len(rows) else delivered)
-    destination = ffi.from_buffer("seriatim_event_row_t[]", delivered)
-    row_count = lib.seriatim_session_events(
-        source, len(rows), commands, len(eventless), session, destination, len(delivered)
-    )
-    return delivered[:row_count].copy().view(EventArray)
+    delivered = recording.session_events(np.ascontiguousarray(rows), eventless, session)
+    return np.frombuffer(delivered, EVENT).view(EventArray)

@@ -5,7 +5,7 @@ from typing import Any
 
 import numpy as np
 
-from seriatim._native import ffi, lib
+from seriatim._core.blocks import locate_commands
 from seriatim.journal import JournalDamaged
 from seriatim.schemas import CodecError, decode
 
@@ -73,9 +73,8 @@ class Commands:
         Raises `JournalDamaged` if they hold anything else.
         """
         rows = np.zeros(max(next_seq - first_seq, 0), COMMAND_ROW)
-        destination = ffi.cast("seriatim_command_place_t *", ffi.from_buffer(rows))
-        count = lib.seriatim_blocks_commands(ffi.from_buffer(data), len(data), destination, len(rows))
-        if count != len(rows) or (count and (rows["seq"][0], rows["seq"][-1]) != (first_seq, next_seq - 1)):
+        is_complete = locate_commands(data, rows)
+        if not is_complete or (len(rows) and (rows["seq"][0], rows["seq"][-1]) != (first_seq, next_seq - 1)):
             raise JournalDamaged(f"the blocks do not hold seq {first_seq} to {next_seq - 1}, as their headers state")
         return cls(rows, data)
 

@@ -20,9 +20,9 @@ from typing import Any
 
 from seriatim._common.log import Log
 from seriatim._core.engine import LOGIC_VERSION
-from seriatim._native import ffi, lib
+from seriatim._core.node import Node as NativeNode
 from seriatim.config import NodeConfig, check_settings
-from seriatim.errors import NodeFailed, SeriatimError, check
+from seriatim.errors import NodeFailed, SeriatimError
 from seriatim.journal import JournalFull, JournalMoved, JournalReader, JournalWriter
 from seriatim.journal.format.layout import NEWEST_FORMAT, TIGHT_FORMAT
 from seriatim.journal.member import check_not_member
@@ -45,7 +45,6 @@ log = Log("seriatim.node")
 POLL_MS = 500
 FULL_RETRY_S = 0.5
 SWITCH_INTERVAL_S = 1e-4
-BLOCK, ENDED, NOTICE = 1, 2, 3
 
 
 class Node(NodeLifecycle):
@@ -94,7 +93,7 @@ class Node(NodeLifecycle):
             self._native = self._build(replica)
             self._upgrade_format()
             if self._writer.meta.format_version >= TIGHT_FORMAT:
-                lib.seriatim_node_pack_blocks(self._native)
+                self._native.pack_blocks()
             self._start_threads()
             log_logic_upgrade(previous_version, self.config.logic_version or LOGIC_VERSION)
             if self._writer.is_new:
@@ -129,7 +128,7 @@ class Node(NodeLifecycle):
             try:
                 thread.start()
             except BaseException:
-                lib.seriatim_node_abort(self._native)  # without the journal thread the agent would wait for commits
+                self._native.abort()  # without the journal thread the agent would wait for commits
                 raise
             self._threads.append(thread)
         if self.config.core is not None and (agent := self._threads[0].native_id) is not None:
@@ -141,13 +140,11 @@ class Node(NodeLifecycle):
         state = None
         if self._native is not None:
             self._stopping = True
-            lib.seriatim_node_stop(self._native)
+            self._native.stop()
             for thread in self._threads:
                 thread.join()
-            native = ffi.new("seriatim_state_t *")
-            lib.seriatim_node_state(self._native, native)
-            state = read_state(native)
-            ffi.release(self._native)
+            state = read_state(self._native.state())
+            self._native.close()
             self._native = None
         self._stack.close()
         return state
@@ -171,23 +168,17 @@ class Node(NodeLifecycle):
     def _is_running(self) -> bool:
         return self._native is not None
 
-    def _disown(self) -> None:
-        if self._native is not None:
-            ffi.gc(self._native, None)
-
-    def _build(self, replica: Replica) -> Any:
+    def _build(self, replica: Replica) -> NativeNode:
         retention = start_retention(self._stack, self.config, log)
         start_own_driver(self._stack, self.config)
         self._resources = NodeResources(self._stack, self.config, self._writer.meta.cluster_id)
         self._watchdog = self._resources.watchdog(self._writer, self._set_intake_stopped, retention)
-        node = ffi.new("seriatim_node_t **")
         term = max(self._writer.position.term, 1)  # a cluster's backup has later terms
-        check(lib.seriatim_node_new(self._resources.native_config, term, replica.release(), node))
-        return ffi.gc(node[0], lib.seriatim_node_free)
+        return NativeNode(self._resources.native_config, term, replica.release())
 
     def _run_agent(self) -> None:
         try:
-            check(lib.seriatim_node_run(self._native))
+            self._native.run()
         except SeriatimError as error:
             self._fail(error)
         finally:
@@ -202,27 +193,24 @@ class Node(NodeLifecycle):
             try:
                 self._fail(error)
             finally:  # even if logging fails because the log's reader is gone
-                lib.seriatim_node_abort(self._native)
+                self._native.abort()
 
     def _commit_blocks(self) -> None:
-        native, append = self._native, self._writer.append
-        next_block, buffer = lib.seriatim_node_next_block, ffi.buffer
-        persisted = partial(lib.seriatim_node_persisted, native)
-        block = ffi.new("seriatim_block_t *")
-        while (outcome := next_block(native, POLL_MS, self._native_appender(), block)) != ENDED:
-            if outcome == BLOCK:
+        native, writer = self._native, self._writer
+        while True:
+            has_ended, block = native.next_block(POLL_MS, None if writer.appender is None else writer.appender.native)
+            if has_ended:
+                break
+            if block is None:
+                log_notices(native.take_notices())
+            else:
+                index, data, packed = block
                 try:
-                    packed = buffer(block.packed, block.packed_length)
-                    append(block.index, buffer(block.bytes, block.length), persisted, packed=packed)
+                    writer.append(index, data, native.persisted, packed=packed)
                 except JournalFull as full:
-                    self._wait_for_space(block, full, persisted)
-            elif outcome == NOTICE:
-                log_notices(partial(lib.seriatim_node_notice, native))
+                    self._wait_for_space(index, data, full)
             self._watchdog.do_work()
         self._watchdog.check_now()  # so that `stop` can report a moved journal
-
-    def _native_appender(self) -> Any:
-        return ffi.NULL if self._writer.appender is None else self._writer.appender.native
 
     def _checkpoint_blocks(self) -> None:
         while not self._ended.is_set():
@@ -233,7 +221,7 @@ class Node(NodeLifecycle):
                 with suppress(JournalFull, JournalMoved):
                     self._writer.checkpoint()
 
-    def _wait_for_space(self, block: Any, full_error: JournalFull, persisted: Callable[[int], object]) -> None:
+    def _wait_for_space(self, index: int, block: memoryview, full_error: JournalFull) -> None:
         """Reject new commands and retry until the disk has space. Stamped commands wait, so nothing is lost.
 
         A stopping node raises instead of waiting. With `fsync` durability no client has seen a response to those
@@ -243,7 +231,7 @@ class Node(NodeLifecycle):
         log.error("journal full, intake stopped", error=f"{full_error}, and the node resumes by itself")
         while not self._ended.wait(FULL_RETRY_S):
             try:
-                self._writer.append(block.index, ffi.buffer(block.bytes, block.length), persisted)
+                self._writer.append(index, block, self._native.persisted)
             except JournalFull as error:
                 if self._stopping:
                     raise stopped_while_full(error) from error
@@ -253,7 +241,7 @@ class Node(NodeLifecycle):
             return
 
     def _set_intake_stopped(self, stopped: bool) -> None:
-        lib.seriatim_node_stop_intake(self._native, stopped)
+        self._native.set_intake_stopped(stopped)
 
     def _fail(self, error: BaseException) -> None:
         if self._failure is None:

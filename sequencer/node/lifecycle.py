@@ -58,17 +58,6 @@ class NodeLifecycle(ABC):
         if self._pid != os.getpid():
             raise UsedAfterFork(f"this node runs in process {self._pid}; a forked child cannot use it")
 
-    def _disown(self) -> None:  # noqa: B027
-        """Called in a forked child, which has the node's memory in an arbitrary state and must not free it."""
-
-
-def _disown_all() -> None:
-    for node in list(_nodes):
-        node._disown()
-
-
-os.register_at_fork(after_in_child=_disown_all)
-
 
 @atexit.register
 def _stop_all() -> None:

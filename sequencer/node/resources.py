@@ -6,7 +6,8 @@ from contextlib import ExitStack, suppress
 from typing import Any
 
 from seriatim._common.log import Log
-from seriatim._native import ffi, lib
+from seriatim._core.node import counter_labels
+from seriatim._native import ffi
 from seriatim._transport.drivers import (
     add_asleep_counter,
     check_running,
@@ -21,13 +22,14 @@ from seriatim.aeron import (
     DriverActiveError,
     DriverTimeoutError,
 )
+from seriatim.auth.users import ALL_ROLES
 from seriatim.config import DURABILITIES, NodeConfig
-from seriatim.errors import NodeFailed
 from seriatim.metrics.counters import NODE, NODE_PARTS
+from seriatim.schemas import AssignedKind
 from seriatim.sequencer.node.ingress import open_ingress
-from seriatim.sequencer.node.native_users import native_assigned, native_users
 from seriatim.sequencer.node.retention import Retention
 from seriatim.sequencer.node.watchdog import Watchdog, WatchedJournal
+from seriatim.sequencer.replica import native_name
 from seriatim.sequencer.service.channel_lock import INGRESS, check_no_running_node, lock_channels
 
 log = Log("seriatim.node")
@@ -76,7 +78,7 @@ class NodeResources:
         self._free_bytes = aeron.add_counter(COUNTER_TYPE_ID, "disk free bytes", journal_id)
         self._asleep = add_asleep_counter(aeron)
         self.native_config = self._native_config()
-        """The `seriatim_node_config_t`."""
+        """The configuration of the native node."""
 
     def watchdog(
         self, journal: WatchedJournal, set_intake_stopped: Callable[[bool], None], retention: Retention | None
@@ -97,23 +99,22 @@ class NodeResources:
             disk = os.statvfs(self._config.journal)
             self._free_bytes.value = disk.f_bavail * disk.f_frsize
 
-    def _native_config(self) -> Any:
+    def _native_config(self) -> dict[str, Any]:
         config = self._config
-        subscriptions = ffi.new("aeron_subscription_t *[]", [ingress.pointer for ingress in self._subscriptions])
-        counters = ffi.new("int64_t *[]", [ffi.cast("int64_t *", counter.address) for counter in self._counters])
-        (users, keys), assigned = native_users(config), native_assigned(config)
-        self._arrays = (subscriptions, counters, users, keys, assigned)  # the struct points to them
-        fields = {
-            "client": self.aeron.pointer,
-            "subscriptions": subscriptions,
-            "subscription_count": len(subscriptions),
-            "counters": counters,
-            "asleep": ffi.cast("int64_t *", self._asleep.address),
-            "users": users,
-            "user_count": len(keys),
-            "assigned": assigned,
-            "assigned_count": len(assigned),
-            "nonce_seed": list(os.urandom(32)),
+        users = [("", config.key, ALL_ROLES), *((user.name, user.key, user.roles) for user in config.users)]
+        return {
+            "client": _address(self.aeron.pointer),
+            "subscriptions": [_address(ingress.pointer) for ingress in self._subscriptions],
+            "counters": [counter.address for counter in self._counters],
+            "asleep": self._asleep.address,
+            "users": [(native_name(name), bytes(key), int(roles)) for name, key, roles in users],
+            "assigned": [
+                (native_name(user.name), kind, first, last)
+                for user in config.users
+                for kind in AssignedKind
+                for first, last in user.owned(kind)
+            ],
+            "nonce_seed": os.urandom(32),
             "tick_interval_ns": config.tick_interval_ns,
             "session_expiry_ns": config.session_expiry_ns,
             "park_max_ns": config.park_max_ns,
@@ -122,19 +123,10 @@ class NodeResources:
             "logic_version": config.logic_version or 0,
             "durability": DURABILITIES[config.durability],
             "hot": config.low_latency,
-            "answers_beyond_loopback": config.listen_beyond_loopback,
+            "responds_beyond_loopback": config.listen_beyond_loopback,
             "listed_users_only": config.listed_users_only,
         }
-        return ffi.new("seriatim_node_config_t *", fields)
 
 
-def counter_labels() -> list[str]:
-    """The labels of a node's counters."""
-    labels = []
-    while label := lib.seriatim_node_counter_label(len(labels)):
-        text = ffi.string(label)
-        assert isinstance(text, bytes)
-        labels.append(text.decode())
-    if not labels:
-        raise NodeFailed("the native library defines no counters; it was built from another version")
-    return labels
+def _address(pointer: Any) -> int:
+    return int(ffi.cast("uintptr_t", pointer))

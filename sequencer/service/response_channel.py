@@ -1,6 +1,6 @@
 """Validates the response channel that a possibly unauthenticated peer asks a service to open."""
 
-from seriatim._native import lib
+from seriatim._core.node import is_allowed_response_channel
 from seriatim.aeron import Channel, ConfigurationError
 
 
@@ -11,8 +11,8 @@ def response_channel_for(uri: str, term_bytes: int, *, beyond_loopback: bool) ->
     Raises ConfigurationError.
     """
     channel, text = Channel.parse(uri), uri.encode()
-    if not lib.seriatim_is_for_answers(text, True):
+    if not is_allowed_response_channel(text, beyond_loopback=True):
         raise ConfigurationError(f"a response channel must be aeron:ipc, or aeron:udp with an endpoint, not {uri!r}")
-    if not lib.seriatim_is_for_answers(text, beyond_loopback):
+    if not is_allowed_response_channel(text, bool(beyond_loopback)):
         raise ConfigurationError(f"responses may not leave this machine, so {uri!r} is refused")
     return channel.replace(term_length_bytes=term_bytes)

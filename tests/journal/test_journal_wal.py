@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 
+from seriatim.errors import SeriatimError
 from seriatim.journal import Block, JournalDamaged, JournalFailed, JournalFull, JournalReader, verify
 from seriatim.journal.format.layout import WAL_INDEX_NAME, WAL_NAME, scan
 from seriatim.journal.maintenance.backup import backup
@@ -260,3 +261,12 @@ def test_a_reader_at_the_end_of_a_closed_journal_does_not_reopen_it_on_each_poll
             assert [block.index for block in reader] == [4, 5]
             fill(writer, 1)
         assert [block.index for block in reader] == [6]
+
+
+def test_the_appender_of_a_closed_writer_raises(folder: Path):
+    with wal_writer(folder) as writer:
+        fill(writer, 1)
+        appender = writer.appender
+    assert appender is not None
+    with pytest.raises(SeriatimError, match="is closed"):
+        appender.request_checkpoint()

@@ -8,6 +8,7 @@ import pytest
 
 from seriatim.client import Client
 from seriatim.engine import EventKind
+from seriatim.errors import SeriatimError
 from seriatim.journal import JournalReader
 from seriatim.marketdata import Books, MarketReplica, UpdateKind
 from seriatim.schemas import TEMPLATES, Side
@@ -209,5 +210,5 @@ def test_packets_outlive_their_replica_which_refuses_calls_once_closed(journal: 
         for start, length in zip(packets.offsets, packets.lengths, strict=True)
     ) == b"".join(packets_of(journal))
     for call in (market.tell, market.save):
-        with pytest.raises(ValueError, match="closed"):
+        with pytest.raises(SeriatimError, match="closed"):
             call(bytes(16))

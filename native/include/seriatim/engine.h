@@ -35,12 +35,6 @@ typedef struct {
     uint8_t phase; /* the current trading phase, where reported; else 0 */
 } seriatim_instrument_t;
 
-/* A price level: price in ticks, quantity in lots, number of orders. */
-typedef struct {
-    int64_t price, quantity;
-    uint32_t orders;
-} seriatim_level_t;
-
 /* A live order of a session. */
 typedef struct {
     uint64_t order_id, cl_ord_id;

@@ -1,4 +1,4 @@
-//! Rows of instruments and levels, and the arrays of a C caller.
+//! The row of an instrument, and the arrays of a C caller.
 
 use engine::command::{Decimal, Instrument, TradingPhase};
 use std::slice;
@@ -51,29 +51,10 @@ impl From<&InstrumentRow> for Instrument {
     }
 }
 
-/// A price level: `seriatim_level_t`.
-#[repr(C)]
-pub struct LevelRow {
-    /// In ticks.
-    pub price: i64,
-    /// In lots.
-    pub quantity: i64,
-    /// Number of orders.
-    pub orders: u32,
-}
-
 /// Returns the caller's array as a slice. The pointer of an empty array may be null.
 ///
 /// # Safety
 /// `first` points to `count` readable elements, or `count` is 0.
 pub(crate) unsafe fn elements<'a, T>(first: *const T, count: usize) -> &'a [T] {
     if count == 0 { &[] } else { unsafe { slice::from_raw_parts(first, count) } }
-}
-
-/// Like [`elements`], but mutable.
-///
-/// # Safety
-/// `first` points to `count` writable elements without other users, or `count` is 0.
-pub(crate) unsafe fn elements_mut<'a, T>(first: *mut T, count: usize) -> &'a mut [T] {
-    if count == 0 { &mut [] } else { unsafe { slice::from_raw_parts_mut(first, count) } }
 }

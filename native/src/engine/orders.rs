@@ -1,6 +1,5 @@
-//! C ABI of a session's live orders, in an engine or a replica.
+//! Rows of a session's live orders, in an engine or a replica.
 
-use super::handle::elements_mut;
 use engine::rows::NO_PRICE;
 use engine::{Engine, LiveOrder};
 use sequencer::replica::Replica;
@@ -62,20 +61,4 @@ fn write(engine: &Engine, session: u32, rows: &mut [LiveOrderRow]) -> usize {
 pub fn write_orders(replica: &Replica, session: u32, rows: &mut [LiveOrderRow]) -> (usize, u64) {
     let told = replica.sessions().get(session).map_or(0, |session| session.event_count);
     (write(replica.engine(), session, rows), told)
-}
-
-/// # Safety
-/// `replica` is live; `orders` has space for `capacity`; `last_event` is writable.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn seriatim_replica_orders(
-    replica: *const Replica,
-    session: u32,
-    orders: *mut LiveOrderRow,
-    capacity: usize,
-    last_event: *mut u64,
-) -> usize {
-    let (replica, orders) = unsafe { (&*replica, elements_mut(orders, capacity)) };
-    let (count, told) = write_orders(replica, session, orders);
-    unsafe { *last_event = told };
-    count
 }

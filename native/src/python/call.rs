@@ -1,9 +1,10 @@
-//! Native calls that release the GIL.
+//! Native calls that release the GIL, and the objects that they share.
 
 use super::error::native_error;
 use pyo3::prelude::*;
 use sequencer_io::error::{Code, Error, panic_text};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Runs `body`, and turns its panic into an error.
 pub fn catching<T>(body: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
@@ -13,4 +14,31 @@ pub fn catching<T>(body: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> 
 /// Runs `body` without the GIL. Its error or panic is raised as an exception of `seriatim.errors`.
 pub fn detached<T: Send>(py: Python<'_>, body: impl FnOnce() -> Result<T, Error> + Send) -> PyResult<T> {
     py.detach(|| catching(body)).map_err(native_error)
+}
+
+/// Locks a mutex even if a call has panicked with it. That call has reported the panic.
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// An object that several threads call and any may close. A call in progress keeps it alive.
+///
+/// Its methods need the GIL, so that a fork never finds the mutex locked.
+pub struct Shared<T>(Mutex<Option<Arc<T>>>);
+
+impl<T> Shared<T> {
+    pub fn new(value: T) -> Self {
+        Self(Mutex::new(Some(Arc::new(value))))
+    }
+
+    /// Returns the object, or raises if it is closed.
+    pub fn get(&self, _: Python<'_>) -> PyResult<Arc<T>> {
+        let value = lock(&self.0).clone();
+        value.ok_or_else(|| native_error(Error::new(Code::Closed, "this object is closed; open a new one")))
+    }
+
+    /// Refuses further calls. Returns the object, unless it was closed already or a call is in progress.
+    pub fn close(&self, _: Python<'_>) -> Option<T> {
+        lock(&self.0).take().and_then(Arc::into_inner)
+    }
 }

@@ -1,13 +1,20 @@
 //! The package `seriatim._core`: the project's own Rust for Python, with one submodule per part. Its stubs are in
 //! `src/seriatim/_core`.
 
+mod blocks;
 pub mod buffer;
 pub mod call;
 mod certificates;
 mod crc;
 mod engine;
 pub mod error;
+mod journal;
 pub mod marketdata;
+mod member;
+mod node;
+mod node_config;
+mod recording;
+mod replica;
 mod route;
 
 use pyo3::prelude::*;
@@ -16,13 +23,25 @@ use pyo3::prelude::*;
 #[pymodule]
 mod seriatim_core {
     #[pymodule_export]
+    use super::blocks::blocks;
+    #[pymodule_export]
     use super::certificates::certificates;
     #[pymodule_export]
     use super::crc::crc;
     #[pymodule_export]
     use super::engine::engine;
     #[pymodule_export]
+    use super::journal::journal;
+    #[pymodule_export]
     use super::marketdata::marketdata;
+    #[pymodule_export]
+    use super::member::member;
+    #[pymodule_export]
+    use super::node::node;
+    #[pymodule_export]
+    use super::recording::recording;
+    #[pymodule_export]
+    use super::replica::replica;
     #[pymodule_export]
     use super::route::route;
 }

@@ -7,8 +7,7 @@ use crate::replica::LogPosition;
 use engine::message;
 use messages::{block_header_codec, entry_type::EntryType};
 
-/// The position of a log after a block: `seriatim_log_end_t`.
-#[repr(C)]
+/// The position of a log after a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogEnd {
     /// Index of the last block.

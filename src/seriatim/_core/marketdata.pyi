@@ -3,6 +3,8 @@ from typing import Self, TypeAlias, TypedDict, final, type_check_only
 import numpy as np
 from typing_extensions import Buffer
 
+from seriatim._core.replica import Replica
+
 __all__ = ["Books", "Market", "find_packets"]
 
 _Bounds: TypeAlias = tuple[bytearray, bytearray]
@@ -68,14 +70,13 @@ class Books:
 
 @final
 class Market:
-    """The native part of `seriatim.marketdata.MarketReplica`. A `replica` is the address of a `seriatim_replica_t`."""
+    """The native part of `seriatim.marketdata.MarketReplica`."""
 
     def __new__(cls, feed: int) -> Self: ...
     @staticmethod
-    def load(snapshot: Buffer, cluster_id: bytes, feed: int) -> tuple[Market, int]:
-        """Return the market, and its replica, which the caller owns."""
-    def save(self, replica: int, cluster_id: bytes) -> bytes: ...
-    def apply(self, replica: int, blocks: Buffer) -> tuple[bytearray, _Bounds]: ...
+    def load(snapshot: Buffer, cluster_id: bytes, feed: int) -> tuple[Market, Replica]: ...
+    def save(self, replica: Replica, cluster_id: bytes) -> bytes: ...
+    def apply(self, replica: Replica, blocks: Buffer) -> tuple[bytearray, _Bounds]: ...
     def heartbeat(self) -> tuple[bytearray, _Bounds]: ...
     def snapshot(self, index: int) -> tuple[bytearray, _Bounds]: ...
     @property

@@ -4,7 +4,6 @@ The node, recorder and publisher use Aeron counters. Gateways and sinks, which m
 write a status file.
 """
 
-import itertools
 import json
 import re
 import time
@@ -16,7 +15,7 @@ from hashlib import blake2s
 from math import inf
 from typing import NamedTuple, Self
 
-from seriatim._native import ffi, lib
+from seriatim._core.node import counter_labels
 from seriatim.aeron import AeronError, CncFile
 from seriatim.config import driver_folder
 from seriatim.metrics._memory_file import MemoryFile, read_statuses
@@ -117,8 +116,7 @@ def _bucket_bounds_ns() -> list[int]:
     """Upper bounds of the latency buckets, read from the labels of the native histogram. One more bucket is
     unbounded.
     """
-    labels = itertools.takewhile(bool, map(lib.seriatim_node_counter_label, itertools.count()))
-    bounds = (re.search(rb"le=(\d+)", ffi.string(label)) for label in labels)
+    bounds = (re.search(r"le=(\d+)", label) for label in counter_labels())
     return sorted({int(bound[1]) for bound in bounds if bound})
 
 

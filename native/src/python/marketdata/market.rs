@@ -2,12 +2,11 @@
 
 use crate::python::buffer::{Buffer, row_bytes};
 use crate::python::call::detached;
-use crate::sequencer::replica::apply_block;
-use crate::sequencer::snapshot::loaded_replica;
+use crate::python::replica::ReplicaHandle;
+use crate::sequencer::replica::{apply_block, loaded_replica};
 use marketdata::packet::{HEADER_BYTES, Packet, PacketBounds, PacketBuffer};
 use marketdata::snapshot::SNAPSHOT_HEADER_BYTES;
 use marketdata::{Builder, InconsistentEvent, Indication, Packetizer, snapshot};
-use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
 use sequencer::log::block::split;
@@ -64,24 +63,33 @@ impl Market {
     }
 
     #[staticmethod]
-    fn load(py: Python<'_>, snapshot: Buffer<'_, u8>, cluster_id: ClusterId, feed: u64) -> PyResult<(Self, usize)> {
+    fn load(
+        py: Python<'_>,
+        snapshot: Buffer<'_, u8>,
+        cluster_id: ClusterId,
+        feed: u64,
+    ) -> PyResult<(Self, ReplicaHandle)> {
         let snapshot = &*snapshot;
         detached(py, || {
             let (builder, packets, replica) = marketdata::load(snapshot, feed)?;
-            let replica = Box::into_raw(Box::new(loaded_replica(replica, &cluster_id)?));
-            Ok((Self::of(builder, packets), replica.expose_provenance()))
+            let replica = ReplicaHandle::of(loaded_replica(replica, &cluster_id)?);
+            Ok((Self::of(builder, packets), replica))
         })
     }
 
-    fn save(&self, py: Python<'_>, replica: usize, cluster_id: ClusterId) -> PyResult<Vec<u8>> {
-        let replica = replica_at(replica)?;
-        detached(py, || Ok(marketdata::save(&self.builder, &self.packets, &replica.save(&cluster_id))))
+    fn save(&self, py: Python<'_>, replica: &ReplicaHandle, cluster_id: ClusterId) -> PyResult<Vec<u8>> {
+        replica.call(py, |replica| Ok(marketdata::save(&self.builder, &self.packets, &replica.save(&cluster_id))))
     }
 
-    fn apply<'py>(&mut self, py: Python<'py>, replica: usize, blocks: Buffer<'_, u8>) -> PyResult<Packets<'py>> {
-        let (replica, blocks) = (replica_at(replica)?, &*blocks);
+    fn apply<'py>(
+        &mut self,
+        py: Python<'py>,
+        replica: &ReplicaHandle,
+        blocks: Buffer<'_, u8>,
+    ) -> PyResult<Packets<'py>> {
+        let blocks = &*blocks;
         self.packets.clear();
-        detached(py, || split(blocks).try_for_each(|block| self.apply_block(replica, block)))?;
+        replica.call(py, |replica| split(blocks).try_for_each(|block| self.apply_block(replica, block)))?;
         let buffer = self.packets.close();
         Ok(packets(py, buffer.bytes(), buffer.bounds()))
     }
@@ -125,12 +133,6 @@ pub fn find_packets<'py>(py: Python<'py>, data: Buffer<'_, u8>, from_number: u64
 fn indication(replica: &Replica, instrument: u32) -> Option<Indication> {
     let found = replica.engine().indicative(instrument)?;
     Some(Indication { price: found.price, volume: found.volume, surplus: found.surplus })
-}
-
-fn replica_at<'a>(address: usize) -> PyResult<&'a mut Replica> {
-    // SAFETY: `MarketReplica` passes the address of the replica that it owns, or 0 once that is closed.
-    unsafe { std::ptr::with_exposed_provenance_mut::<Replica>(address).as_mut() }
-        .ok_or_else(|| PyValueError::new_err("this replica is closed"))
 }
 
 fn packets<'py>(py: Python<'py>, data: &[u8], packets: &[PacketBounds]) -> Packets<'py> {

@@ -12,18 +12,17 @@ use std::sync::{Mutex, PoisonError};
 const DENIED_PER_MINUTE: u32 = 10;
 const MINUTE_NS: i64 = 60_000_000_000;
 
-/// A warning to log: `seriatim_notice_t`.
+/// A warning to log.
 #[derive(Clone, Copy)]
-#[repr(C)]
 pub struct Notice {
-    /// 1: logons were denied. 2: sessions are running out.
-    kind: u8,
+    /// True if logons were denied, false if sessions are running out.
+    pub is_denial: bool,
     /// The user name that the logon claimed.
-    user: UserName,
+    pub user: UserName,
     /// The logon's source identity, as Aeron reports it.
-    source: [u8; 64],
+    pub source: [u8; 64],
     /// Logons denied since the last notice, or sessions left.
-    count: u64,
+    pub count: u64,
 }
 
 /// Decides which warnings about a node's clients are due.
@@ -47,7 +46,7 @@ impl Warnings {
         let left = SESSIONS.max - node.sequencer.replica().sessions().count();
         (left <= self.sessions_left.unwrap_or(SESSIONS.max) / 2).then(|| {
             self.sessions_left = Some(left);
-            Notice { kind: 2, user: [0; 16], source: [0; 64], count: u64::from(left) }
+            Notice { is_denial: false, user: [0; 16], source: [0; 64], count: u64::from(left) }
         })
     }
 }
@@ -72,7 +71,7 @@ impl DenialLimiter {
             return None;
         }
         self.logged += 1;
-        Some(Notice { kind: 1, user, source, count: std::mem::take(&mut self.unlogged) })
+        Some(Notice { is_denial: true, user, source, count: std::mem::take(&mut self.unlogged) })
     }
 }
 

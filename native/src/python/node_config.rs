@@ -1,73 +1,67 @@
-//! The configuration of a node or a cluster member in the C ABI, and the parts that both build from it.
+//! The configuration of a node or a cluster member, and the parts that both build from it.
 
-use crate::engine::handle::elements;
+use super::engine::class::flag;
 use aeron_io::idle::IdleStrategy;
 use aeron_io::parking::{Parker, Unparker};
-use aeron_io::sys::{aeron_subscription_t, aeron_t};
 use engine::Engine;
 use engine::logic::{LOGIC_VERSION, LOGIC_VERSION_MIN};
 use messages::assigned_kind::AssignedKind;
 use messages::durability::Durability;
 use messages::roles::Roles;
+use pyo3::prelude::*;
 use sequencer::limits::ASSIGNED_MAX;
 use sequencer::replica::Replica;
 use sequencer::sequencer::SequencerConfig;
 use sequencer::session::users::{self, Assigned, UserName};
 use sequencer_io::error::{Code, Error};
 use sequencer_io::node::connections::Connections;
-use sequencer_io::node::counters::{Counters, labels};
+use sequencer_io::node::counters::Counters;
 use sequencer_io::node::ingress::Ingress;
 use sequencer_io::node::users::{Credentials, Users};
-use std::sync::atomic::AtomicI64;
 use std::time::Duration;
 
-/// A user that may log on: `seriatim_user_t`.
-#[repr(C)]
-pub struct User {
-    key: *const u8,
-    key_length: usize,
-    name: UserName,
-    roles: u8,
-}
-
-/// A range assigned to a user: `seriatim_assigned_t`.
-#[repr(C)]
-pub struct AssignedRow {
-    first: u32,
-    last: u32,
-    user: UserName,
-    kind: u8,
-}
-
-/// A node's configuration: `seriatim_node_config_t`.
-#[repr(C)]
+/// A node's configuration, from a dict. Python owns the Aeron objects and counters at these addresses, and keeps them
+/// open until the node is closed.
+#[derive(FromPyObject)]
+#[pyo3(from_item_all)]
 pub struct NodeConfig {
-    /// The node's Aeron client.
-    pub client: *mut aeron_t,
-    subscriptions: *const *mut aeron_subscription_t,
-    subscription_count: usize,
-    counters: *const *const AtomicI64,
-    asleep: *const AtomicI64,
-    users: *const User,
-    user_count: usize,
-    assigned: *const AssignedRow,
-    assigned_count: usize,
+    /// The address of the node's `aeron_t`.
+    pub client: usize,
+    /// The address of each `aeron_subscription_t` of the ingress.
+    subscriptions: Vec<usize>,
+    /// The address of a counter's value for each label.
+    counters: Vec<usize>,
+    /// The address of the agent's futex word: the value of an Aeron counter of type 5304.
+    asleep: usize,
+    /// Name, key and roles of each user that may log on. The operator's name is empty.
+    users: Vec<(UserName, Vec<u8>, u8)>,
+    assigned: Vec<AssignedRange>,
+    /// Secret and random.
     nonce_seed: [u8; 32],
     tick_interval_ns: i64,
+    /// 0 for never.
     session_expiry_ns: i64,
     park_max_ns: u64,
-    backlog_bytes: u64,
+    /// Per client.
+    backlog_bytes: usize,
+    /// Orders to preallocate memory for.
     room_orders: u32,
-    /// The requested logic version; 0 for the default.
-    pub logic_version: u32,
+    /// The logic version of the epoch that the node opens; 0 for the newest.
+    logic_version: u32,
     /// The schema's `Durability`.
     pub durability: u8,
     /// True to spin when idle.
+    #[pyo3(from_py_with = flag)]
     pub hot: bool,
+    #[pyo3(from_py_with = flag)]
     responds_beyond_loopback: bool,
     /// True if gateways cannot log on for unlisted names.
+    #[pyo3(from_py_with = flag)]
     pub listed_users_only: bool,
 }
+
+/// User, `AssignedKind`, first and last of the accounts or self-trade groups that belong to one user alone.
+type AssignedRange = (UserName, u8, u32, u32);
 
 /// The checked settings and the Aeron resources of a node.
 pub struct Parts {
@@ -84,54 +78,49 @@ pub struct Parts {
 
 impl NodeConfig {
     /// Checks the settings against `replica`, in which it reserves memory, and builds the parts.
-    ///
-    /// # Safety
-    /// All that `self` points to is valid; the Aeron client, its subscriptions and counters outlive the parts.
-    pub unsafe fn parts(&self, replica: &mut Replica) -> Result<Parts, Error> {
-        let Self { client, nonce_seed, responds_beyond_loopback, tick_interval_ns, session_expiry_ns, .. } = *self;
+    pub fn parts(&self, replica: &mut Replica) -> Result<Parts, Error> {
+        let Self { nonce_seed, responds_beyond_loopback, tick_interval_ns, session_expiry_ns, .. } = *self;
         let (durability, logic_version) =
             (Durability::from(self.durability), check_logic(self.logic_version, replica.logic_version())?);
         replica.reserve_orders(self.room_orders).map_err(|_| no_room(self.room_orders))?;
-        let assigned = check_assigned(unsafe { elements(self.assigned, self.assigned_count) }, logic_version)?;
-        let users = unsafe { known_users(elements(self.users, self.user_count)) };
-        let (parker, park_max) = (Parker::new(self.asleep), Duration::from_nanos(self.park_max_ns));
+        let assigned = check_assigned(&self.assigned, logic_version)?;
+        let users = self.known_users();
+        let (parker, park_max) = (Parker::new(self.asleep as _), Duration::from_nanos(self.park_max_ns));
         Ok(Parts {
             sequencer: SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version },
             assigned,
             users: users.0.iter().map(|known| known.user.name).collect(),
             connections: Connections::new(
-                client,
+                self.client as _,
                 users,
                 nonce_seed,
                 responds_beyond_loopback,
-                self.backlog_bytes as usize,
+                self.backlog_bytes,
             ),
-            ingress: Ingress::new(unsafe { elements(self.subscriptions, self.subscription_count) }.to_vec()),
-            counters: Counters::new(unsafe { elements(self.counters, labels().len()) }.to_vec()),
+            ingress: Ingress::new(self.subscriptions.iter().map(|&address| address as _).collect()),
+            counters: Counters::new(self.counters.iter().map(|&address| address as _).collect()),
             unparker: parker.unparker(),
             idle: IdleStrategy::new(self.hot, park_max, parker),
             park_max,
         })
     }
-}
 
-/// # Safety
-/// Each user's `key` points to `key_length` readable bytes.
-unsafe fn known_users(users: &[User]) -> Users {
-    let known = |user: &User| Credentials {
-        user: users::User { name: user.name, roles: Roles::new(user.roles) },
-        key: unsafe { std::slice::from_raw_parts(user.key, user.key_length) }.to_vec(),
-    };
-    Users(users.iter().map(known).collect())
+    fn known_users(&self) -> Users {
+        let users = self.users.iter().cloned();
+        Users(
+            users
+                .map(|(name, key, roles)| Credentials { user: users::User { name, roles: Roles::new(roles) }, key })
+                .collect(),
+        )
+    }
 }
 
 /// Converts the configured assignments for the log, if every replica will accept them.
-fn check_assigned(rows: &[AssignedRow], logic_version: u32) -> Result<Vec<Assigned>, Error> {
+fn check_assigned(rows: &[AssignedRange], logic_version: u32) -> Result<Vec<Assigned>, Error> {
     let mut trial = Engine::new();
     trial.set_logic_version(logic_version);
-    let fits = |row: &AssignedRow| {
-        let assigned =
-            Assigned { user: row.user, kind: AssignedKind::from(row.kind), first: row.first, last: row.last };
+    let fits = |&(user, kind, first, last): &AssignedRange| {
+        let assigned = Assigned { user, kind: AssignedKind::from(kind), first, last };
         trial.assign(assigned.kind, assigned.first, assigned.last, assigned.user).then_some(assigned)
     };
     let assigned = if rows.len() > ASSIGNED_MAX { None } else { rows.iter().map(fits).collect() };

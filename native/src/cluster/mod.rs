@@ -1,4 +1,0 @@
-//! C ABI of a cluster member.
-
-mod member;
-mod reports;

@@ -1,0 +1,156 @@
+//! `seriatim._core.blocks`: validating the chain of blocks, locating their commands, and packing their frames.
+
+use super::buffer::Plain;
+use pyo3::prelude::*;
+use sequencer::limits::BLOCK_HEADER_BYTES;
+use sequencer::log::block::{HeaderHash, SealedBlock, split};
+use sequencer::log::end::LogEnd;
+use sequencer::log::frame::{SequencedFrame, aligned, sequenced_length};
+
+/// The fields of `seriatim.journal.Position`, in its order.
+pub type PositionFields = (u64, HeaderHash, u64, u64, i64);
+
+pub fn position_fields(end: LogEnd) -> PositionFields {
+    (end.index, end.hash, end.next_seq, end.term, end.time_ns)
+}
+
+/// Extracts a `seriatim.journal.Position`.
+pub fn log_end(position: &Bound<'_, PyAny>) -> PyResult<LogEnd> {
+    #[derive(FromPyObject)]
+    struct Position {
+        index: u64,
+        hash: HeaderHash,
+        next_seq: u64,
+        term: u64,
+        time_ns: i64,
+    }
+    let Position { index, hash, next_seq, term, time_ns } = position.extract()?;
+    Ok(LogEnd { index, next_seq, term, time_ns, hash })
+}
+
+/// A `COMMAND_ROW` of a follower: a command, and the location of its SBE body in the blocks' bytes.
+#[derive(Clone, Copy)]
+#[repr(C)]
+struct LocationRow {
+    seq: u64,
+    time_ns: i64,
+    number: u64,
+    session: u32,
+    epoch: u32,
+    offset: u32,
+    length: u32,
+    template: u16,
+    reserved: [u8; 6],
+}
+
+// SAFETY: a `repr(C)` struct of integers without padding.
+unsafe impl Plain for LocationRow {}
+
+/// Returns `None` unless the blocks are valid and hold exactly one command for each row.
+fn locate(blocks: &[u8], rows: &mut [LocationRow]) -> Option<()> {
+    let mut rows = rows.iter_mut();
+    for block in split(blocks) {
+        for frame in SealedBlock::read(block).ok()?.frames() {
+            let frame = frame.ok()?;
+            let command = frame.command;
+            *rows.next()? = LocationRow {
+                seq: frame.seq,
+                time_ns: frame.time_ns,
+                number: command.number,
+                session: command.session,
+                epoch: frame.epoch,
+                offset: (command.body.as_ptr() as usize - blocks.as_ptr() as usize) as u32,
+                length: command.body.len() as u32,
+                template: command.template(),
+                reserved: [0; 6],
+            };
+        }
+    }
+    rows.next().is_none().then_some(())
+}
+
+/// Copies a block's header to `output`, and converts its frames after it.
+fn convert(block: &[u8], output: &mut [u8], frames: fn(&[u8], &mut [u8]) -> Option<usize>) -> Option<usize> {
+    let (header, input) = block.split_at_checked(BLOCK_HEADER_BYTES)?;
+    let (output_header, output) = output.split_at_mut_checked(BLOCK_HEADER_BYTES)?;
+    output_header.copy_from_slice(header);
+    frames(input, output).filter(|&length| length > 0).map(|length| BLOCK_HEADER_BYTES + length)
+}
+
+fn find_starts(frames: &[u8], starts: &mut [i64]) -> bool {
+    let end = starts.iter_mut().try_fold(0, |start: usize, range| {
+        *range = start as i64;
+        Some(start + aligned(sequenced_length(frames.get(start..)?).ok()?))
+    });
+    end == Some(frames.len())
+}
+
+fn are_consecutive(frames: &[u8], first_seq: u64, count: u32, last_ns: i64) -> bool {
+    let end = (0..count).try_fold((frames, i64::MIN), |(rest, before_ns), place| {
+        let frame = SequencedFrame::read(rest).ok()?;
+        let follows = frame.seq == first_seq.checked_add(place.into())? && frame.time_ns >= before_ns;
+        follows.then_some((rest.get(aligned(frame.length)..)?, frame.time_ns))
+    });
+    end == Some((&[], last_ns))
+}
+
+#[pymodule(submodule)]
+pub mod blocks {
+    use super::*;
+    use crate::python::buffer::{Buffer, BufferMut};
+    use crate::python::call::{catching, detached};
+    use sequencer::log::packing;
+
+    #[pyfunction]
+    fn valid_prefix(
+        py: Python<'_>,
+        data: Buffer<'_, u8>,
+        #[pyo3(from_py_with = log_end)] mut after: LogEnd,
+    ) -> PyResult<(usize, PositionFields)> {
+        let data = &*data;
+        let length = detached(py, || Ok(split(data).take_while(|block| after.advance(block)).map(<[u8]>::len).sum()))?;
+        Ok((length, position_fields(after)))
+    }
+
+    #[pyfunction]
+    fn locate_commands(py: Python<'_>, data: Buffer<'_, u8>, mut rows: BufferMut<'_, LocationRow>) -> bool {
+        let (data, rows) = (&*data, &mut *rows);
+        matches!(py.detach(|| catching(|| Ok(locate(data, rows)))), Ok(Some(())))
+    }
+
+    #[pyfunction]
+    fn pack(
+        py: Python<'_>,
+        block: Buffer<'_, u8>,
+        mut output: BufferMut<'_, u8>,
+        format_version: u32,
+    ) -> PyResult<Option<usize>> {
+        let (block, output) = (&*block, &mut *output);
+        let pack = if format_version == 2 { packing::format2::pack } else { packing::pack };
+        detached(py, || Ok(convert(block, output, pack)))
+    }
+
+    #[pyfunction]
+    fn unpack(py: Python<'_>, data: Buffer<'_, u8>, mut block: BufferMut<'_, u8>) -> PyResult<Option<usize>> {
+        let (data, block) = (&*data, &mut *block);
+        detached(py, || Ok(convert(data, block, packing::unpack)))
+    }
+
+    #[pyfunction]
+    fn frame_starts(py: Python<'_>, frames: Buffer<'_, u8>, mut starts: BufferMut<'_, i64>) -> PyResult<bool> {
+        let (frames, starts) = (&*frames, &mut *starts);
+        detached(py, || Ok(find_starts(frames, starts)))
+    }
+
+    #[pyfunction]
+    fn frames_follow(
+        py: Python<'_>,
+        frames: Buffer<'_, u8>,
+        first_seq: u64,
+        count: u32,
+        last_ns: i64,
+    ) -> PyResult<bool> {
+        let frames = &*frames;
+        detached(py, || Ok(are_consecutive(frames, first_seq, count, last_ns)))
+    }
+}

@@ -1,0 +1,215 @@
+//! `seriatim._core.member`. One thread runs a cluster member, another checkpoints and reads its reports, and any thread
+//! may stop it.
+
+use super::blocks::log_end;
+use super::call::{Shared, detached, lock};
+use super::node::{AgentCell, NoticeFields, notices};
+use super::node_config::{NodeConfig, Parts};
+use super::replica::ReplicaHandle;
+use crate::sequencer::replica::State;
+use cluster::config::{ClusterConfig, ClusterId, EpochConfig, MemberId};
+use cluster::consensus::StoredLog;
+use cluster::wire::Status;
+use cluster_io::agent::{Agent, Ended, now};
+use cluster_io::control::Control;
+use cluster_io::error::{damage_error, wal_error};
+use cluster_io::peers::{AeronPeers, PeersConfig};
+use journal::recovery::recover;
+use journal_io::WalFiles;
+use pyo3::prelude::*;
+use sequencer::log::end::LogEnd;
+use sequencer::replica::Replica;
+use sequencer_io::error::Error;
+use std::mem::ManuallyDrop;
+use std::path::PathBuf;
+use std::sync::PoisonError;
+use std::sync::atomic::Ordering;
+
+/// A member's configuration, from a dict, in addition to that of its node.
+#[derive(FromPyObject)]
+#[pyo3(from_item_all)]
+struct MemberConfig {
+    cluster: ClusterId,
+    id: MemberId,
+    /// Id and `host:port` of each member, this one included, in the same order everywhere.
+    members: Vec<(MemberId, String)>,
+    journal: PathBuf,
+    ca_pem: Vec<u8>,
+    certificate_pem: Vec<u8>,
+    key_pem: Vec<u8>,
+    /// The end of the segments.
+    #[pyo3(from_py_with = log_end)]
+    checkpointed: LogEnd,
+    election_timeout_ns: i64,
+    stall_timeout_ns: i64,
+    /// Memory for recent blocks.
+    retained_bytes: usize,
+    /// A digest of the settings that must be equal on all members.
+    settings_digest: u64,
+    /// The core for the thread that runs it.
+    core: Option<usize>,
+}
+
+/// The progress of a member, or of a peer as it last reported. It becomes a dict.
+#[derive(IntoPyObject)]
+struct MemberStatus {
+    id: u64,
+    term: u64,
+    leader: u64,
+    last_index: u64,
+    commit: u64,
+    checkpointed: u64,
+    seq: u64,
+    state_hash: u64,
+    role: u8,
+    healthy: bool,
+    connected: bool,
+}
+
+impl MemberStatus {
+    fn of(id: u64, status: Status, connected: bool) -> Self {
+        let Status { term, leader, last_index, commit, checkpointed, seq, state_hash, .. } = status;
+        let (role, healthy) = (status.role.into(), status.is_healthy);
+        Self { id, term, leader, last_index, commit, checkpointed, seq, state_hash, role, healthy, connected }
+    }
+}
+
+/// The progress of a member and its peers. It becomes a dict.
+#[derive(IntoPyObject)]
+struct Progress {
+    own: MemberStatus,
+    peers: Vec<MemberStatus>,
+    wal_used_percent: u64,
+    rejected: u64,
+    unsent: u64,
+    transfers: u64,
+    serving: bool,
+}
+
+/// Whether it is a warning, text, detail, term and leader of a line for the member's log.
+type EventFields = (bool, &'static str, String, u64, MemberId);
+
+// SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use.
+unsafe impl Send for AgentCell<Agent> {}
+// SAFETY: as above, and the mutex admits one thread.
+unsafe impl Sync for AgentCell<Agent> {}
+
+struct Member {
+    control: Control,
+    files: WalFiles,
+    core: Option<usize>,
+    agent: AgentCell<Agent>,
+}
+
+impl Member {
+    fn into_replica(self) -> Option<Replica> {
+        self.agent.0.into_inner().unwrap_or_else(PoisonError::into_inner).member.into_replica()
+    }
+}
+
+/// Only `close` frees the member, as it does a node.
+#[pyclass(frozen, name = "Member", module = "seriatim._core.member")]
+pub struct MemberHandle(ManuallyDrop<Shared<Member>>);
+
+impl MemberHandle {
+    fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&Member) -> Result<T, Error> + Send) -> PyResult<T> {
+        let member = self.0.get(py)?;
+        detached(py, || call(&member))
+    }
+}
+
+#[pymethods]
+impl MemberHandle {
+    #[new]
+    fn new(py: Python<'_>, node_config: NodeConfig, config: MemberConfig, replica: &ReplicaHandle) -> PyResult<Self> {
+        let replica = replica.take(py)?;
+        detached(py, || Ok(Self(ManuallyDrop::new(Shared::new(build(&node_config, config, *replica)?)))))
+    }
+
+    fn run(&self, py: Python<'_>) -> PyResult<u64> {
+        self.call(py, |member| match lock(&member.agent.0).run(&member.files, &member.control, member.core)? {
+            Ended::Stopped => Ok(0),
+            Ended::Behind(index) => Ok(index),
+        })
+    }
+
+    fn stop(&self, py: Python<'_>) -> PyResult<()> {
+        self.0.get(py).map(|member| member.control.stop())
+    }
+
+    fn checkpointed(&self, py: Python<'_>, index: u64) -> PyResult<()> {
+        self.0.get(py).map(|member| member.control.disk.checkpointed.store(index, Ordering::Release))
+    }
+
+    fn set_blocked(&self, py: Python<'_>, is_blocked: bool) -> PyResult<()> {
+        self.0.get(py).map(|member| member.control.disk.is_checkpoint_blocked.store(is_blocked, Ordering::Relaxed))
+    }
+
+    fn progress(&self, py: Python<'_>) -> PyResult<Progress> {
+        self.call(py, |member| {
+            let progress = member.control.progress();
+            let peers = progress.peers.iter().map(|peer| MemberStatus::of(peer.id, peer.status, peer.is_connected));
+            Ok(Progress {
+                own: MemberStatus::of(0, progress.status, true),
+                peers: peers.collect(),
+                wal_used_percent: progress.wal_used_percent,
+                rejected: progress.counts.rejected,
+                unsent: progress.counts.unsent,
+                transfers: progress.counts.transfers,
+                serving: progress.is_serving,
+            })
+        })
+    }
+
+    fn take_events(&self, py: Python<'_>) -> PyResult<Vec<EventFields>> {
+        self.call(py, |member| {
+            let events = std::iter::from_fn(|| member.control.take_event());
+            Ok(events.map(|event| (event.is_warning, event.text, event.detail, event.term, event.leader)).collect())
+        })
+    }
+
+    fn take_notices(&self, py: Python<'_>) -> PyResult<Vec<NoticeFields>> {
+        self.0.get(py).map(|member| notices(|| member.control.notices.take()))
+    }
+
+    fn state(&self, py: Python<'_>) -> PyResult<State> {
+        self.call(py, |member| {
+            let member = &lock(&member.agent.0).member;
+            Ok(member.replica().map(|replica| State::of(replica, member.executed())).unwrap_or_default())
+        })
+    }
+
+    fn close(&self, py: Python<'_>) -> PyResult<Option<ReplicaHandle>> {
+        let member = self.0.close(py);
+        detached(py, || Ok(member.and_then(Member::into_replica).map(ReplicaHandle::of)))
+    }
+}
+
+fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -> Result<Member, Error> {
+    let MemberConfig { cluster, id, checkpointed, ca_pem, certificate_pem, key_pem, core, .. } = config;
+    let MemberConfig { election_timeout_ns, stall_timeout_ns, retained_bytes, settings_digest, .. } = config;
+    let files = WalFiles::open(&config.journal).map_err(wal_error)?;
+    let file = files.read_all().map_err(wal_error)?;
+    let stored =
+        StoredLog { checkpointed, file: &file, wal: recover(&file, checkpointed.index).map_err(damage_error)? };
+
+    let members = config.members.iter().map(|&(id, _)| id).collect();
+    let peers_config = PeersConfig { cluster, id, endpoints: config.members, ca_pem, certificate_pem, key_pem };
+    // SAFETY: Python keeps the Aeron client open until the member is closed.
+    let peers = unsafe { AeronPeers::new(node_config.client as _, peers_config)? };
+
+    let Parts { sequencer, assigned, users, connections, ingress, counters, idle, unparker, .. } =
+        node_config.parts(&mut replica)?;
+    let cluster_config =
+        ClusterConfig { cluster, id, members, election_timeout_ns, stall_timeout_ns, retained_bytes, settings_digest };
+    let epoch_config = EpochConfig { sequencer, assigned, users, listed_users_only: node_config.listed_users_only };
+    let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
+    let agent = AgentCell::new(Agent::new(member, ingress, peers, counters, idle));
+    Ok(Member { control: Control::new(unparker, checkpointed.index), files, core, agent })
+}
+
+#[pymodule(submodule)]
+pub mod member {
+    #[pymodule_export]
+    use super::MemberHandle;
+}

@@ -1,0 +1,177 @@
+//! `seriatim._core.node`. One thread runs a node, the journal thread takes blocks from it, and any thread may stop it.
+
+use super::call::{Shared, detached, lock};
+use super::journal::AppenderHandle;
+use super::node_config::{NodeConfig, Parts};
+use super::replica::ReplicaHandle;
+use crate::sequencer::replica::State;
+use messages::durability::Durability;
+use pyo3::ffi;
+use pyo3::prelude::*;
+use sequencer::egress::Egress;
+use sequencer::replica::Replica;
+use sequencer::sequencer::Sequencer;
+use sequencer::session::users::UserName;
+use sequencer_io::clock::Clock;
+use sequencer_io::error::{Code, Error};
+use sequencer_io::node::agent::Agent;
+use sequencer_io::node::handoff::{JournalHandoff, Next};
+use sequencer_io::node::notices::Notice;
+use std::mem::ManuallyDrop;
+use std::sync::Mutex;
+use std::time::Duration;
+
+/// An agent, which one thread builds and another runs. It is locked only without the GIL.
+pub struct AgentCell<T>(pub Mutex<T>);
+
+impl<T> AgentCell<T> {
+    pub fn new(agent: T) -> Self {
+        Self(Mutex::new(agent))
+    }
+}
+
+// SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use.
+unsafe impl Send for AgentCell<Agent> {}
+// SAFETY: as above, and the mutex admits one thread.
+unsafe impl Sync for AgentCell<Agent> {}
+
+struct Node {
+    handoff: JournalHandoff,
+    agent: AgentCell<Agent>,
+}
+
+/// Only `close` frees the node: the garbage collector could run after the Aeron client is closed, or in a forked child.
+#[pyclass(frozen, name = "Node", module = "seriatim._core.node")]
+pub struct NodeHandle(ManuallyDrop<Shared<Node>>);
+
+/// A block's index, its bytes, and its stored form.
+type BlockViews<'py> = (u64, Bound<'py, PyAny>, Bound<'py, PyAny>);
+
+#[pymethods]
+impl NodeHandle {
+    #[new]
+    fn new(py: Python<'_>, config: NodeConfig, term: u64, replica: &ReplicaHandle) -> PyResult<Self> {
+        let replica = replica.take(py)?;
+        detached(py, || Ok(Self(ManuallyDrop::new(Shared::new(build(&config, term, *replica)?)))))
+    }
+
+    fn run(&self, py: Python<'_>) -> PyResult<()> {
+        let node = self.0.get(py)?;
+        detached(py, || lock(&node.agent.0).run(&node.handoff))
+    }
+
+    fn next_block<'py>(
+        &self,
+        py: Python<'py>,
+        timeout_ms: u32,
+        appender: Option<&AppenderHandle>,
+    ) -> PyResult<(bool, Option<BlockViews<'py>>)> {
+        let (node, appender) = (self.0.get(py)?, appender.map(|appender| appender.0.get(py)).transpose()?);
+        let (has_ended, block) = detached(py, || {
+            Ok(match node.handoff.next_block(Duration::from_millis(timeout_ms.into()), appender.as_deref()) {
+                Next::Block { index, bytes, length, packed } => {
+                    (false, Some((index, (bytes as usize, length), (packed.cast::<u8>() as usize, packed.len()))))
+                }
+                Next::Timeout | Next::Notice => (false, None),
+                Next::Ended => (true, None),
+            })
+        })?;
+        // SAFETY: the agent keeps both unchanged until the block is persisted, and the caller uses them no longer.
+        let view = |(address, length): (usize, usize)| unsafe {
+            Bound::from_owned_ptr_or_err(py, ffi::PyMemoryView_FromMemory(address as _, length as _, ffi::PyBUF_READ))
+        };
+        let Some((index, bytes, packed)) = block else { return Ok((has_ended, None)) };
+        Ok((has_ended, Some((index, view(bytes)?, view(packed)?))))
+    }
+
+    fn pack_blocks(&self, py: Python<'_>) -> PyResult<()> {
+        self.0.get(py).map(|node| node.handoff.pack_blocks())
+    }
+
+    fn persisted(&self, py: Python<'_>, index: u64) -> PyResult<()> {
+        self.0.get(py).map(|node| node.handoff.persisted(index))
+    }
+
+    fn take_notices(&self, py: Python<'_>) -> PyResult<Vec<NoticeFields>> {
+        self.0.get(py).map(|node| notices(|| node.handoff.notice()))
+    }
+
+    fn set_intake_stopped(&self, py: Python<'_>, is_stopped: bool) -> PyResult<()> {
+        self.0.get(py).map(|node| node.handoff.set_intake_stopped(is_stopped))
+    }
+
+    fn stop(&self, py: Python<'_>) -> PyResult<()> {
+        self.0.get(py).map(|node| node.handoff.stop())
+    }
+
+    fn abort(&self, py: Python<'_>) -> PyResult<()> {
+        self.0.get(py).map(|node| node.handoff.abort())
+    }
+
+    fn state(&self, py: Python<'_>) -> PyResult<State> {
+        let node = self.0.get(py)?;
+        detached(py, || {
+            let sequencer = &lock(&node.agent.0).node.sequencer;
+            Ok(State::of(sequencer.replica(), sequencer.log_position()))
+        })
+    }
+
+    fn close(&self, py: Python<'_>) {
+        let node = self.0.close(py);
+        py.detach(|| drop(node));
+    }
+}
+
+/// The fields of a [`Notice`].
+pub type NoticeFields = (bool, UserName, [u8; 64], u64);
+
+/// Takes all pending notices.
+pub fn notices(take: impl FnMut() -> Option<Notice>) -> Vec<NoticeFields> {
+    std::iter::from_fn(take).map(|notice| (notice.is_denial, notice.user, notice.source, notice.count)).collect()
+}
+
+fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, Error> {
+    let durability = Durability::from(config.durability);
+    if !matches!(durability, Durability::Relaxed | Durability::Fsync) {
+        return Err(Error::new(Code::InvalidArgument, "durability is relaxed or fsync on one node"));
+    }
+    let Parts {
+        sequencer: sequencer_config,
+        assigned,
+        users,
+        connections,
+        ingress,
+        counters,
+        idle,
+        unparker,
+        park_max,
+    } = config.parts(&mut replica)?;
+    let clock = Clock::start(replica.position().time_ns);
+    let mut sequencer = Sequencer::in_term(sequencer_config, replica, clock.now_ns(), term);
+    assigned.iter().for_each(|assigned| sequencer.assign(assigned));
+    sequencer.list_users(users, config.listed_users_only);
+    let handoff = JournalHandoff::new(config.hot, unparker);
+    let node = sequencer::node::Node::new(sequencer, Egress::new(connections, durability));
+    let agent = Agent::new(node, ingress, counters, idle, park_max, clock);
+    Ok(Node { handoff, agent: AgentCell::new(agent) })
+}
+
+#[pymodule(submodule)]
+pub mod node {
+    use pyo3::prelude::*;
+    use sequencer_io::node::{counters, response_channel};
+
+    #[pymodule_export]
+    use super::NodeHandle;
+
+    #[pyfunction]
+    fn counter_labels() -> Vec<String> {
+        counters::labels().iter().map(|label| label.to_string_lossy().into()).collect()
+    }
+
+    #[pyfunction]
+    fn is_allowed_response_channel(channel: &[u8], beyond_loopback: bool) -> bool {
+        // Aeron would not read beyond a NUL.
+        !channel.contains(&0) && response_channel::is_allowed_response_channel(channel, beyond_loopback)
+    }
+}

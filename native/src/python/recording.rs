@@ -1,0 +1,112 @@
+//! `seriatim._core.recording`: the events of blocks as rows, and one session's share of them.
+
+use super::buffer::{Buffer, row_bytes};
+use super::call::{detached, lock};
+use super::engine::class::Rows;
+use super::replica::ReplicaHandle;
+use crate::sequencer::recording::Recording;
+use engine::rows::EventRow;
+use pyo3::ffi;
+use pyo3::prelude::*;
+use pyo3::types::PyTuple;
+use sequencer::event_log::session_commands::commands_of_events;
+use sequencer::event_log::session_events::IndirectResponse;
+use std::ffi::c_int;
+use std::sync::{Arc, Mutex};
+
+/// The memory of rows that Python no longer uses. It is locked only with the GIL.
+type Spare = Arc<Mutex<Vec<EventRow>>>;
+
+/// Lends rows to NumPy without a copy, and returns their memory to the recording when the last view is gone.
+#[pyclass(module = "seriatim._core.recording")]
+struct EventRows {
+    rows: Vec<EventRow>,
+    spare: Spare,
+}
+
+#[pymethods]
+impl EventRows {
+    unsafe fn __getbuffer__(mut slf: PyRefMut<'_, Self>, view: *mut ffi::Py_buffer, flags: c_int) -> PyResult<()> {
+        let (start, length) = (slf.rows.as_mut_ptr().cast(), (slf.rows.len() * size_of::<EventRow>()) as isize);
+        // SAFETY: Python passes a valid view. It holds a reference to this object, whose rows Rust leaves alone.
+        let result = unsafe { ffi::PyBuffer_FillInfo(view, slf.as_ptr(), start, length, 0, flags) };
+        if result < 0 { Err(PyErr::fetch(slf.py())) } else { Ok(()) }
+    }
+}
+
+impl Drop for EventRows {
+    fn drop(&mut self) {
+        self.rows.clear();
+        *lock(&self.spare) = std::mem::take(&mut self.rows);
+    }
+}
+
+#[pyclass(frozen, name = "Recording", module = "seriatim._core.recording")]
+pub struct RecordingHandle {
+    recording: Mutex<Recording>,
+    spare: Spare,
+}
+
+#[pymethods]
+impl RecordingHandle {
+    #[new]
+    fn new() -> Self {
+        Self { recording: Mutex::new(Recording::new()), spare: Spare::default() }
+    }
+
+    fn record<'py>(
+        &self,
+        py: Python<'py>,
+        replica: &ReplicaHandle,
+        blocks: Buffer<'_, u8>,
+    ) -> PyResult<Bound<'py, PyTuple>> {
+        let (blocks, events) = (&*blocks, std::mem::take(&mut *lock(&self.spare)));
+        let (commands, out) = replica.call(py, |replica| lock(&self.recording).record(replica, blocks, events))?;
+        let (events, terms) = (EventRows { rows: out.events, spare: self.spare.clone() }, row_bytes(py, &out.terms));
+        (commands, events, terms, out.sessions, out.first_events, out.eventless, out.gateway_commands).into_pyobject(py)
+    }
+
+    fn hash_at(&self, py: Python<'_>, seq: u64) -> Option<u64> {
+        py.detach(|| lock(&self.recording).hash(seq))
+    }
+}
+
+#[pymodule(submodule)]
+pub mod recording {
+    use super::*;
+
+    #[pymodule_export]
+    use super::RecordingHandle;
+
+    #[pyfunction]
+    fn session_events<'py>(
+        py: Python<'py>,
+        rows: Buffer<'_, EventRow>,
+        eventless: Vec<(u64, u32, u64)>,
+        session: u32,
+    ) -> Rows<'py> {
+        let response = |(seq, session, number)| IndirectResponse { seq, number, session, reserved: 0 };
+        let (rows, eventless, mut events) = (&*rows, Vec::from_iter(eventless.into_iter().map(response)), Vec::new());
+        detached(py, || {
+            sequencer::event_log::session_events::session_events(rows, &eventless, session, |row| events.push(row));
+            Ok(())
+        })?;
+        Ok(row_bytes(py, &events))
+    }
+
+    #[pyfunction]
+    fn answered_commands(
+        py: Python<'_>,
+        commands: Buffer<'_, u8>,
+        rows: Buffer<'_, EventRow>,
+        bytes_max: usize,
+    ) -> PyResult<(usize, Vec<u8>)> {
+        let (commands, rows) = (&*commands, &*rows);
+        detached(py, || {
+            let mut selected = vec![0; commands.len().min(bytes_max)];
+            let (row_count, length) = commands_of_events(commands, rows, &mut selected);
+            selected.truncate(length);
+            Ok((row_count, selected))
+        })
+    }
+}

@@ -1,0 +1,180 @@
+//! `seriatim._core.replica`: the sessions and the engine, to which replays, followers and a starting node apply blocks.
+
+use super::buffer::{Buffer, Plain, row_bytes};
+use super::call::{detached, lock};
+use super::engine::class::{Rows, flag, level_rows};
+use crate::engine::handle::InstrumentRow;
+use crate::engine::orders::LiveOrderRow;
+use crate::sequencer::replica::{State, apply_block, loaded_replica, new_replica};
+use pyo3::prelude::*;
+use pyo3::types::PyByteArray;
+use sequencer::log::block::split;
+use sequencer::replica::Replica;
+use sequencer::replica::snapshot::ClusterId;
+use sequencer::session::names::SessionName;
+use sequencer::session::tenants::ClientTag;
+use sequencer::session::users::{ALL_ROLES, OPERATOR, User, UserName};
+use sequencer_io::error::{Code, Error};
+use std::sync::Mutex;
+
+/// A `NAMED_SESSION` row: `seriatim_named_session_t`.
+#[derive(Clone, Copy)]
+#[repr(C)]
+struct NamedSessionRow {
+    session: u32,
+    has_orders: u32,
+    name: SessionName,
+    tag: ClientTag,
+}
+
+// SAFETY: a `repr(C)` struct of integers without padding.
+unsafe impl Plain for NamedSessionRow {}
+
+/// Holds a replica until it is closed, or a node takes it. The mutex is locked only without the GIL.
+#[pyclass(frozen, name = "Replica", module = "seriatim._core.replica")]
+pub struct ReplicaHandle(Mutex<Option<Box<Replica>>>);
+
+impl ReplicaHandle {
+    pub fn of(replica: Replica) -> Self {
+        Self(Mutex::new(Some(Box::new(replica))))
+    }
+
+    /// Runs `call` without the GIL.
+    pub fn call<T: Send>(
+        &self,
+        py: Python<'_>,
+        call: impl FnOnce(&mut Replica) -> Result<T, Error> + Send,
+    ) -> PyResult<T> {
+        detached(py, || call(lock(&self.0).as_deref_mut().ok_or_else(closed)?))
+    }
+
+    /// Moves the replica out.
+    pub fn take(&self, py: Python<'_>) -> PyResult<Box<Replica>> {
+        detached(py, || lock(&self.0).take().ok_or_else(closed))
+    }
+
+    fn read<T: Send>(&self, py: Python<'_>, read: impl FnOnce(&Replica) -> T + Send) -> PyResult<T> {
+        self.call(py, |replica| Ok(read(replica)))
+    }
+
+    fn rows<'py, T: Plain + Send>(&self, py: Python<'py>, read: impl FnOnce(&Replica) -> Vec<T> + Send) -> Rows<'py> {
+        Ok(row_bytes(py, &self.read(py, read)?))
+    }
+}
+
+fn closed() -> Error {
+    Error::new(Code::Closed, "this replica is closed, or belongs to a node; create a new one")
+}
+
+fn last_event(replica: &Replica, session: u32) -> u64 {
+    replica.sessions().get(session).map_or(0, |session| session.event_count)
+}
+
+#[pymethods]
+impl ReplicaHandle {
+    #[new]
+    fn new(py: Python<'_>) -> PyResult<Self> {
+        detached(py, || Ok(Self::of(new_replica())))
+    }
+
+    #[staticmethod]
+    fn load(py: Python<'_>, snapshot: Buffer<'_, u8>, cluster_id: ClusterId) -> PyResult<Self> {
+        let snapshot = &*snapshot;
+        detached(py, || Ok(Self::of(loaded_replica(snapshot, &cluster_id)?)))
+    }
+
+    fn save(&self, py: Python<'_>, cluster_id: ClusterId) -> PyResult<Vec<u8>> {
+        self.read(py, |replica| replica.save(&cluster_id))
+    }
+
+    fn skip(&self, py: Python<'_>, seq: u64, crc: u32) -> PyResult<()> {
+        self.call(py, |replica| {
+            replica.skip(seq, crc);
+            Ok(())
+        })
+    }
+
+    fn apply(&self, py: Python<'_>, blocks: Buffer<'_, u8>) -> PyResult<i32> {
+        let blocks = &*blocks;
+        self.call(py, |replica| split(blocks).map(|block| apply_block(replica, block, |_, _| {})).sum())
+    }
+
+    fn state(&self, py: Python<'_>) -> PyResult<State> {
+        self.read(py, |replica| State::of(replica, replica.log_position()))
+    }
+
+    fn has_users(&self, py: Python<'_>) -> PyResult<bool> {
+        self.read(py, |replica| replica.sessions().iter().any(|(_, session)| session.owner != OPERATOR))
+    }
+
+    fn may_log_on(
+        &self,
+        py: Python<'_>,
+        user: UserName,
+        session: u32,
+        #[pyo3(from_py_with = flag)] is_gateway: bool,
+    ) -> PyResult<Option<bool>> {
+        self.read(py, |replica| {
+            let owner = replica.sessions().get(session)?.owner;
+            Some(User { name: user, roles: ALL_ROLES }.may_access(owner) || is_gateway && owner != OPERATOR)
+        })
+    }
+
+    fn is_disabled(&self, py: Python<'_>, user: UserName) -> PyResult<bool> {
+        self.read(py, |replica| replica.engine().user_status(&user).is_disabled())
+    }
+
+    fn named_sessions<'py>(&self, py: Python<'py>, user: UserName) -> Rows<'py> {
+        self.rows(py, |replica| {
+            let own = replica.sessions().iter().filter(|(_, session)| session.owner == user);
+            let rows = own.filter_map(|(id, session)| {
+                let name = **session.name.as_ref()?;
+                Some(NamedSessionRow {
+                    session: id,
+                    has_orders: replica.engine().has_orders(id).into(),
+                    name,
+                    tag: session.tag,
+                })
+            });
+            rows.collect()
+        })
+    }
+
+    fn last_event(&self, py: Python<'_>, session: u32) -> PyResult<u64> {
+        self.read(py, |replica| last_event(replica, session))
+    }
+
+    fn orders<'py>(&self, py: Python<'py>, session: u32) -> PyResult<(Bound<'py, PyByteArray>, u64)> {
+        let (rows, last_event) = self.read(py, |replica| {
+            (
+                Vec::from_iter(replica.engine().live_orders_of(session).map(LiveOrderRow::from)),
+                last_event(replica, session),
+            )
+        })?;
+        Ok((row_bytes(py, &rows), last_event))
+    }
+
+    fn instruments<'py>(&self, py: Python<'py>) -> Rows<'py> {
+        self.rows(py, |replica| {
+            let engine = replica.engine();
+            engine
+                .instruments()
+                .map(|terms| InstrumentRow::in_phase(terms, engine.phase(terms.id).unwrap_or_default()))
+                .collect()
+        })
+    }
+
+    fn levels<'py>(&self, py: Python<'py>, instrument: u32, side: u8, depth: usize) -> Rows<'py> {
+        self.rows(py, |replica| level_rows(replica.engine(), instrument, side, depth))
+    }
+
+    fn close(&self, py: Python<'_>) {
+        py.detach(|| *lock(&self.0) = None);
+    }
+}
+
+#[pymodule(submodule)]
+pub mod replica {
+    #[pymodule_export]
+    use super::{ReplicaHandle, State};
+}

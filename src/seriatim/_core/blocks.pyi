@@ -1,0 +1,26 @@
+from typing import Any
+
+from numpy.typing import NDArray
+from typing_extensions import Buffer
+
+from seriatim.journal.format.position import Position
+
+__all__ = ["frame_starts", "frames_follow", "locate_commands", "pack", "unpack", "valid_prefix"]
+
+def valid_prefix(data: Buffer, after: Position) -> tuple[int, tuple[int, bytes, int, int, int]]:
+    """The length of the prefix of valid blocks that follow `after`, and the fields of the position after them."""
+
+def locate_commands(data: Buffer, rows: NDArray[Any]) -> bool:
+    """Fill a `COMMAND_ROW` array. False unless the blocks are valid and hold exactly that many commands."""
+
+def pack(block: Buffer, output: bytearray, format_version: int) -> int | None:
+    """Write a block's stored form, and return its length; None if the block is invalid or may not fit."""
+
+def unpack(data: Buffer, block: bytearray) -> int | None:
+    """Fill `block` from the packed block at the start of `data`. Return the bytes consumed, or None if it is invalid."""
+
+def frame_starts(frames: Buffer, starts: NDArray[Any]) -> bool:
+    """Fill an int64 array with the offsets of one block's frames. False unless there are exactly that many."""
+
+def frames_follow(frames: Buffer, first_seq: int, count: int, last_ns: int) -> bool:
+    """True for exactly `count` commands, numbered from `first_seq`, whose times rise to `last_ns`."""

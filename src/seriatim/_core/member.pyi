@@ -1,0 +1,38 @@
+from typing import Any, Self, final
+
+from seriatim._core.replica import Replica, State
+
+__all__ = ["Member"]
+
+@final
+class Member:
+    """One thread runs a member, another checkpoints and reads its reports, and any thread may stop it.
+
+    `native/src/python/member.rs` describes the dicts.
+    """
+
+    def __new__(cls, node_config: dict[str, Any], config: dict[str, Any], replica: Replica) -> Self:
+        """Take over `replica`, even on failure. It has applied exactly the blocks in the segments."""
+
+    def run(self) -> int:
+        """Run in the calling thread, once. Return 0 if the member was stopped, and otherwise the index through which it
+        must copy blocks from another member.
+        """
+
+    def stop(self) -> None:
+        """Hand over if it leads, then end."""
+
+    def checkpointed(self, index: int) -> None:
+        """Report that all blocks up to `index` are durable in segments."""
+
+    def set_blocked(self, is_blocked: bool) -> None:
+        """Set whether checkpoints are blocked, in which case the member does not lead."""
+
+    def progress(self) -> dict[str, Any]: ...
+    def take_events(self) -> list[tuple[bool, str, str, int, int]]: ...
+    def take_notices(self) -> list[tuple[bool, bytes, bytes, int]]: ...
+    def state(self) -> State:
+        """The final state. Waits until `run` has returned."""
+
+    def close(self) -> Replica | None:
+        """Free the member, before its Aeron client is closed. Return its replica if it was a follower."""

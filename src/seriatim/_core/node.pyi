@@ -1,0 +1,47 @@
+from typing import Any, Self, final
+
+from seriatim._core.journal import Appender
+from seriatim._core.replica import Replica, State
+
+__all__ = ["Node", "counter_labels", "is_allowed_response_channel"]
+
+@final
+class Node:
+    """One thread runs a node, the journal thread takes blocks from it, and any thread may stop it."""
+
+    def __new__(cls, config: dict[str, Any], term: int, replica: Replica) -> Self:
+        """Take over `replica`, even on failure. `native/src/python/node_config.rs` describes `config`."""
+
+    def run(self) -> None:
+        """Run in the calling thread until the node is stopped."""
+
+    def next_block(self, timeout_ms: int, appender: Appender | None) -> tuple[bool, tuple[int, memoryview, memoryview] | None]:
+        """Commit blocks through `appender` until one does not fit, a notice is pending, or the time is up.
+
+        Return whether the node has ended, and that block's index, bytes and stored form. Both views are invalid after
+        `persisted` or `close`.
+        """
+
+    def pack_blocks(self) -> None:
+        """Request packed blocks, as the newest journal format stores them."""
+
+    def persisted(self, index: int) -> None:
+        """Report that all blocks up to `index` are committed."""
+
+    def take_notices(self) -> list[tuple[bool, bytes, bytes, int]]: ...
+    def set_intake_stopped(self, is_stopped: bool) -> None: ...
+    def stop(self) -> None:
+        """Finish the accepted commands, then end."""
+
+    def abort(self) -> None:
+        """End at once: the journal has failed."""
+
+    def state(self) -> State:
+        """The final state. Waits until `run` has returned."""
+
+    def close(self) -> None:
+        """Free the node, before its Aeron client is closed. Nothing else frees it."""
+
+def counter_labels() -> list[str]: ...
+def is_allowed_response_channel(channel: bytes, beyond_loopback: bool) -> bool:
+    """True if an unauthenticated peer may name it: IPC, or UDP to this machine or, with `beyond_loopback`, to any."""

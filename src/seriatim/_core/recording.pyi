@@ -1,0 +1,27 @@
+from collections.abc import Sequence
+from typing import Any, Self, final
+
+from numpy.typing import NDArray
+from typing_extensions import Buffer
+
+from seriatim._core.replica import Replica
+
+__all__ = ["Recording", "answered_commands", "session_events"]
+
+@final
+class Recording:
+    """The recording behind `seriatim.recorder.replica.RecordingReplica`."""
+
+    def __new__(cls) -> Self: ...
+    def record(self, replica: Replica, blocks: Buffer) -> tuple[int, Any, bytearray, list[tuple[int, int]], list[tuple[int, int]], list[tuple[int, int, int]], bytes]:
+        """Execute blocks. Return the fields of `Recorded`, with `EVENT` and `TERMS` rows for its events."""
+
+    def hash_at(self, seq: int) -> int | None: ...
+
+def session_events(rows: NDArray[Any], eventless: Sequence[tuple[int, int, int]], session: int) -> bytearray:
+    """One session's `EVENT` rows among those of whole commands. `eventless` is sorted by seq."""
+
+def answered_commands(commands: Buffer, rows: NDArray[Any], bytes_max: int) -> tuple[int, bytes]:
+    """Select the commands that a session's events respond to, up to the first that does not fit into `bytes_max`.
+    Return the number of rows covered, and the commands.
+    """
