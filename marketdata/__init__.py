@@ -12,6 +12,7 @@ from seriatim.marketdata.rows import RESTING, UPDATE, UpdateKind
 from seriatim.marketdata.settings import PublisherConfig
 
 if TYPE_CHECKING:
+    from seriatim.marketdata.async_receiver import AsyncReceiver
     from seriatim.marketdata.journal_books import JournalBooks
     from seriatim.marketdata.public_log import PublicLog
     from seriatim.marketdata.publisher import Publisher
@@ -20,6 +21,7 @@ __all__ = [
     "NO_PRICE",
     "RESTING",
     "UPDATE",
+    "AsyncReceiver",
     "Books",
     "Gap",
     "Indication",
@@ -35,9 +37,10 @@ __all__ = [
     "UpdateKind",
 ]
 
-__getattr__, __dir__ = lazy_exports(  # a receiver needs neither the journal nor the recorder
+__getattr__, __dir__ = lazy_exports(  # a receiver needs neither asyncio, the journal nor the recorder
     globals(),
     {
+        "AsyncReceiver": "seriatim.marketdata.async_receiver",
         "JournalBooks": "seriatim.marketdata.journal_books",
         "PublicLog": "seriatim.marketdata.public_log",
         "Publisher": "seriatim.marketdata.publisher",

@@ -2,30 +2,17 @@
 
 import os
 import time
-from contextlib import ExitStack
 
 import numpy as np
 
 from seriatim._common.closeable import Closeable
-from seriatim._common.log import Log
-from seriatim._transport.drivers import check_running
-from seriatim.aeron import Aeron
-from seriatim.config import IPC, default_aeron_dir, driver_folder
-from seriatim.engine import Instrument
-from seriatim.errors import Disconnected, NoAnswer, UsedAfterFork
-from seriatim.marketdata.books import Books, ReceiverState, Statistics
-from seriatim.marketdata.settings import ReceiverChannels, check_fixed_port_channel
-from seriatim.marketdata.streams import ReceiverStreams
-from seriatim.schemas import Side
-from seriatim.sequencer.service.driver_link import DriverLink
-from seriatim.sequencer.service.opening import ChannelOpenGuard
-
-log = Log("seriatim.receiver")
+from seriatim._core.timer import PollTimer
+from seriatim.marketdata.base_receiver import BaseReceiver
 
 IDLE_S = 2e-4
 
 
-class Receiver(Closeable):
+class Receiver(BaseReceiver, Closeable):
     """Order books built from the public feed, exact whenever `is_current` is true. Call `poll` often; the books change
     only during calls. A context manager; not thread-safe.
 
@@ -40,38 +27,11 @@ class Receiver(Closeable):
     Raises ConfigError, also if no media driver is running.
     """
 
-    def __init__(
-        self,
-        channel: str = IPC,
-        *,
-        requests: str | None = None,
-        response_channel: str | None = None,
-        aeron_dir: str | None = None,
-        asks: bool = True,
-        books: Books | None = None,
-    ) -> None:
-        check_fixed_port_channel("channel", channel)
-        if requests is None and channel.startswith(IPC):
-            requests = IPC
-        self._channels = ReceiverChannels(channel, requests if asks else None, response_channel)
-        self._aeron_dir = driver_folder(aeron_dir or default_aeron_dir())
-        check_running(self._aeron_dir)
-        self.books = Books() if books is None else books
-        """The books built so far."""
-        self._open_guard = ChannelOpenGuard(f"market data cannot be received over {channel}")
-        self._link = DriverLink(self._aeron_dir, "receiver", self._open)
-        self._streams: ReceiverStreams | None = None
+    def _start(self) -> None:
         self._is_closed = False
-        self._pid = os.getpid()
+        self._timer: PollTimer | None = None
+        self._connect()
         self._link.do_work()
-
-    def _open(self, aeron: Aeron, stack: ExitStack) -> ReceiverStreams:
-        del stack  # closing the Aeron client releases everything
-        if self._open_guard.has_opened:
-            log.info("receiver found the media driver again", aeron_dir=self._aeron_dir)
-        with self._open_guard.attempt():
-            self._streams = ReceiverStreams(aeron, self.books, self._channels, self.asked)
-        return self._streams
 
     def poll(self) -> np.ndarray:
         """Apply the received packets, request missing ones, and return the applied messages as an UPDATE array. Blocks
@@ -80,36 +40,21 @@ class Receiver(Closeable):
         Raises FeedChanged if another venue's feed has replaced the one that it followed, Disconnected after `close`,
         UsedAfterFork in a forked child.
         """
-        self._check_not_forked()
-        if self._is_closed:
-            raise Disconnected("this receiver is closed; create a new one")
-        self._link.do_work()
+        self._check_usable(is_closed=self._is_closed)
+        has_received = self._link.do_work()
+        if self._timer is not None:
+            self._timer.rearm(has_received)
         return self.books.updates()
 
-    def _check_not_forked(self) -> None:
-        if self._pid != os.getpid():
-            raise UsedAfterFork(f"this receiver belongs to process {self._pid}; create a new one after a fork")
+    def fileno(self) -> int:
+        """Return a descriptor for `select` that is readable when `poll` is due: at once after packets, and within a
+        millisecond otherwise. That poll may return nothing. Unregister it before `close`, which closes it.
 
-    @property
-    def standing(self) -> ReceiverState:
-        """The position in the feed, and the state of the books."""
-        return self.books.standing
-
-    @property
-    def asked(self) -> int:
-        """The number of requests sent."""
-        return 0 if self._streams is None else self._streams.requests_sent
-
-    @property
-    def is_silent(self) -> bool:
-        """True if nothing has been received for two seconds, or nothing yet through this media driver."""
-        self._check_not_forked()
-        return self._link.attempt(lambda streams: streams.is_silent, True)
-
-    @property
-    def is_current(self) -> bool:
-        """True if every book matches the venue's as far as the feed shows, and the feed is not silent."""
-        return self.books.is_all_current and not self.is_silent
+        Raises Disconnected after `close`, UsedAfterFork in a forked child.
+        """
+        self._check_usable(is_closed=self._is_closed)
+        self._timer = self._timer or PollTimer()
+        return self._timer.fileno()
 
     def wait_until_current(self, timeout_s: float = 10.0) -> None:
         """Poll at least once, and until `is_current` is true, discarding the updates. Raises NoAnswer, and the errors
@@ -118,44 +63,13 @@ class Receiver(Closeable):
         deadline = time.monotonic() + timeout_s
         while True:
             updates = self.poll()
-            if self.is_current:
+            if self._has_become_current(deadline, timeout_s):
                 return
-            if time.monotonic() > deadline:
-                raise NoAnswer(f"{self._not_current_reason} (waited {timeout_s} s)")
             if not len(updates):
                 time.sleep(IDLE_S)
 
-    @property
-    def _not_current_reason(self) -> str:
-        if self._link.service is None:
-            return f"no media driver runs in {self._aeron_dir}"
-        if self.is_silent:
-            return f"no market data came over {self._channels.channel}"
-        return f"market data came over {self._channels.channel}, but not every book is complete yet"
-
-    @property
-    def instruments(self) -> list[int]:
-        """The ids of the listed instruments."""
-        return self.books.instruments
-
-    def terms(self, instrument: int) -> Instrument | None:
-        """Return an instrument's symbol, tick size and lot size, or None if it is not listed."""
-        return self.books.terms(instrument)
-
-    def levels(self, instrument: int, side: Side, depth: int = 10) -> np.ndarray:
-        """Return up to `depth` levels of one side as a LEVEL array (seriatim.engine), best first."""
-        return self.books.levels(instrument, side, depth)
-
-    def orders(self, instrument: int, side: Side) -> np.ndarray:
-        """Return all orders of one side as a RESTING array, in priority order."""
-        return self.books.orders(instrument, side)
-
-    def statistics(self, instrument: int) -> Statistics | None:
-        """Return an instrument's statistics for the day, or None if it is not listed."""
-        return self.books.statistics(instrument)
-
     def close(self) -> None:
         """Close the streams; the books remain readable. In a forked child the parent's streams stay open."""
-        self._is_closed = True
+        self._is_closed, self._timer = True, None
         if self._pid == os.getpid():
             self._link.close()

@@ -1,8 +1,10 @@
 """Follows a venue's commands or events from any position into the live stream, locally or remotely."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
+from inspect import signature
 from pathlib import Path
-from typing import Literal
+from typing import Literal, ParamSpec
 
 from seriatim._aliases import add_aliases
 from seriatim._common.limits import CLIENT_TIMEOUT_S
@@ -18,12 +20,15 @@ from seriatim.recorder.follow.arguments import (
     check_position,
     check_sources,
 )
+from seriatim.recorder.follow.async_follower import AsyncFollower
 from seriatim.recorder.follow.commands import COMMAND_ROW, Commands, SequencedCommand
 from seriatim.recorder.follow.follower import Follower
 from seriatim.recorder.follow.remote import RemoteSource
 from seriatim.recorder.follow.sources import JournalSource, LogSource, ReplicaSource, Source
 
-__all__ = ["COMMAND_ROW", "Commands", "Follower", "SequencedCommand", "follow"]
+__all__ = ["COMMAND_ROW", "AsyncFollower", "Commands", "Follower", "SequencedCommand", "follow", "follow_async"]
+
+P = ParamSpec("P")
 
 
 def follow(
@@ -89,5 +94,19 @@ def follow(
         raise ConfigError("specify an event log or a journal to follow events locally, or a recorder's channel")
     return Follower(source, behind_max)
 
+
+def _deferred(open_follower: Callable[P, Follower]) -> Callable[P, AsyncFollower]:
+    def follow_async(*args: P.args, **kwargs: P.kwargs) -> AsyncFollower:
+        """`follow` for asyncio, with the same arguments. Entering the result with `async with`, or iterating over it,
+        opens the source and raises the errors of `follow`.
+        """
+        return AsyncFollower(partial(open_follower, *args, **kwargs))
+
+    follow_async.__qualname__ = follow_async.__name__
+    vars(follow_async)["__signature__"] = signature(open_follower).replace(return_annotation=AsyncFollower)
+    return follow_async
+
+
+follow_async = _deferred(follow)
 
 add_aliases(globals())

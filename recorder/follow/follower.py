@@ -1,10 +1,12 @@
 """The iterator that `follow` returns."""
 
+import math
 import time
 from collections.abc import Iterator
 from itertools import chain
 
 from seriatim._common.closeable import Closeable
+from seriatim._core.timer import PollTimer
 from seriatim.errors import FollowerBehind
 from seriatim.journal import JournalClosed
 from seriatim.recorder.event_log import SequencedEvent
@@ -24,6 +26,8 @@ class Follower(Closeable):
         self._behind_max = behind_max
         self._lag_checked_at = 0.0
         self._stopped = self._closed = False
+        self._timer: PollTimer | None = None
+        self._idle_s = 0.0  # the pause before the next poll
 
     @property
     def next_seq(self) -> int:
@@ -40,9 +44,16 @@ class Follower(Closeable):
 
         Raises `JournalClosed` after `close`.
         """
-        if self._closed:
-            raise JournalClosed("this follower is closed")
+        self._check_open()
         self._check_lag()
+        previous_seq, batch = self.next_seq, self._next_batch()
+        has_advanced = batch is not None or self.next_seq != previous_seq
+        self._idle_s = 0.0 if has_advanced else min(max(2 * self._idle_s, IDLE_MIN_S), IDLE_MAX_S)
+        if self._timer is not None:
+            self._timer.rearm(has_advanced)
+        return batch
+
+    def _next_batch(self) -> Batch | None:
         deadline = time.monotonic() + POLL_TIMEOUT_S
         while (batch := self._source.poll()) is not None:
             if len(batch):
@@ -52,19 +63,30 @@ class Follower(Closeable):
         self._source.pause()
         return None
 
+    def wait(self, timeout_s: float) -> Batch | None:
+        """Wait for the next batch; None after `timeout_s`, or once `stop` is called."""
+        deadline = time.monotonic() + timeout_s
+        while not self._stopped:
+            if (batch := self.poll()) is not None or time.monotonic() >= deadline:
+                return batch
+            if self._idle_s:
+                time.sleep(self._idle_s)
+        return None
+
+    def fileno(self) -> int:
+        """A descriptor for `select` that is readable when `poll` is due: at once after progress, and within a
+        millisecond otherwise. That poll may return None. Unregister it before `close`, which closes it.
+
+        Raises `JournalClosed` after `close`.
+        """
+        self._check_open()
+        self._timer = self._timer or PollTimer()
+        return self._timer.fileno()
+
     def __iter__(self) -> Iterator[Batch]:
         """Yield batches as they arrive, until `stop` is called."""
-        idle_s = IDLE_MIN_S
-        while not self._stopped:
-            previous_seq = self.next_seq
-            batch = self.poll()
-            if batch is not None:
-                yield batch
-            if batch is not None or self.next_seq != previous_seq:
-                idle_s = IDLE_MIN_S
-            else:
-                time.sleep(idle_s)
-                idle_s = min(2 * idle_s, IDLE_MAX_S)
+        while (batch := self.wait(math.inf)) is not None:
+            yield batch
 
     def objects(self) -> Iterator[SequencedCommand | SequencedEvent]:
         """Yield commands or events one by one. `SequencedEvent.event` is an event of `seriatim.engine`, such as
@@ -75,6 +97,10 @@ class Follower(Closeable):
     def stop(self) -> None:
         """End the iteration after the current batch. May be called from any thread."""
         self._stopped = True
+
+    def _check_open(self) -> None:
+        if self._closed:
+            raise JournalClosed("this follower is closed")
 
     def _check_lag(self) -> None:
         now = time.monotonic()
@@ -87,5 +113,5 @@ class Follower(Closeable):
 
     def close(self) -> None:
         """Release all resources. Idempotent."""
-        self._closed = True
+        self._closed, self._timer = True, None
         self._source.close()

@@ -48,12 +48,20 @@ class DriverLink(Closeable, Generic[S]):
         self.service: S | None = None
         """The open service; None without a driver."""
 
+    @property
+    def is_check_due(self) -> bool:
+        """True if `check` would look at the driver."""
+        return time.monotonic() - self._checked_at >= CHECK_INTERVAL_S
+
+    def check(self) -> None:
+        """Look at the driver if that is due, and connect or disconnect, which blocks."""
+        if self.is_check_due:
+            self._checked_at = time.monotonic()
+            self._check_driver()
+
     def do_work(self) -> bool:
         """Check the driver and run the service's duty cycle. Return True if any work was done."""
-        now = time.monotonic()
-        if now - self._checked_at >= CHECK_INTERVAL_S:
-            self._checked_at = now
-            self._check_driver()
+        self.check()
         return self.attempt(lambda service: service.do_work(), False)
 
     def attempt(self, work: Callable[[S], T], otherwise: T) -> T:
@@ -63,14 +71,14 @@ class DriverLink(Closeable, Generic[S]):
         try:
             return work(self.service)
         except AeronError as error:
-            self._disconnect(str(error))
+            self.disconnect(str(error))
             return otherwise
 
     def _check_driver(self) -> None:
         """Detect a driver restart by the CnC file's inode, which changes long before Aeron's timeout."""
         cnc_inode = _cnc_inode(self._aeron_dir)
         if self._connected_inode is not None and cnc_inode != self._connected_inode:
-            self._disconnect("the media driver is gone")
+            self.disconnect("the media driver is gone")
         if self._connected_inode is None and cnc_inode is not None:
             self._connect(cnc_inode)
 
@@ -82,14 +90,15 @@ class DriverLink(Closeable, Generic[S]):
             aeron = self._stack.enter_context(Aeron(self._aeron_dir, name=name, driver_timeout_ms=timeout_ms))
             self.service = self._open_service(aeron, self._stack)
         except AeronError as error:
-            self._disconnect(str(error))
+            self.disconnect(str(error))
             return
         except BaseException:
             self._stack.close()
             raise
         self._connected_inode = cnc_inode
 
-    def _disconnect(self, reason: str) -> None:
+    def disconnect(self, reason: str) -> None:
+        """Close the service, until a later check finds a driver."""
         self._throttled_log.warning(
             f"{self._service_name} has lost the media driver, and goes on without it", error=reason
         )

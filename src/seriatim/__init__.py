@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from seriatim.errors import SeriatimError
     from seriatim.recorder import Recorder
     from seriatim.recorder.event_log import EventLog
-    from seriatim.recorder.follow import follow
+    from seriatim.recorder.follow import follow, follow_async
     from seriatim.sequencer.node import Node
     from seriatim.sequencer.replica import Replica
 
@@ -37,6 +37,7 @@ __all__ = [
     "SeriatimError",
     "administer",
     "follow",
+    "follow_async",
 ]
 
 _MODULES = {
@@ -52,6 +53,7 @@ _MODULES = {
     "SeriatimError": "seriatim.errors",
     "administer": "seriatim.client",
     "follow": "seriatim.recorder.follow",
+    "follow_async": "seriatim.recorder.follow",
 }
 
 sys.meta_path.insert(0, AliasImporter())

@@ -13,7 +13,7 @@ from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
 from seriatim.errors import SeriatimError
 from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog
-from seriatim.recorder.follow import follow
+from seriatim.recorder.follow import follow, follow_async
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.replica import Replica
 
@@ -30,6 +30,7 @@ PUBLIC = {
     "SeriatimError": SeriatimError,
     "administer": administer,
     "follow": follow,
+    "follow_async": follow_async,
 }
 
 

@@ -16,6 +16,7 @@ mod node_config;
 mod recording;
 mod replica;
 mod route;
+mod timer;
 
 use pyo3::prelude::*;
 
@@ -44,4 +45,6 @@ mod seriatim_core {
     use super::replica::replica;
     #[pymodule_export]
     use super::route::route;
+    #[pymodule_export]
+    use super::timer::timer;
 }

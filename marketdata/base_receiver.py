@@ -1,0 +1,133 @@
+"""The settings, streams and queries that the blocking and the asyncio receiver share."""
+
+import os
+import time
+from contextlib import ExitStack
+
+import numpy as np
+
+from seriatim._common.log import Log
+from seriatim._transport.drivers import check_running
+from seriatim.aeron import Aeron
+from seriatim.config import IPC, default_aeron_dir, driver_folder
+from seriatim.engine import Instrument
+from seriatim.errors import Disconnected, NoAnswer, UsedAfterFork
+from seriatim.marketdata.books import Books, ReceiverState, Statistics
+from seriatim.marketdata.settings import ReceiverChannels, check_fixed_port_channel
+from seriatim.marketdata.streams import ReceiverStreams
+from seriatim.schemas import Side
+from seriatim.sequencer.service.driver_link import DriverLink
+from seriatim.sequencer.service.opening import ChannelOpenGuard
+
+log = Log("seriatim.receiver")
+
+
+class BaseReceiver:
+    """Base class of `Receiver` and `AsyncReceiver`."""
+
+    def __init__(
+        self,
+        channel: str = IPC,
+        *,
+        requests: str | None = None,
+        response_channel: str | None = None,
+        aeron_dir: str | None = None,
+        asks: bool = True,
+        books: Books | None = None,
+    ) -> None:
+        check_fixed_port_channel("channel", channel)
+        if requests is None and channel.startswith(IPC):
+            requests = IPC
+        self._channels = ReceiverChannels(channel, requests if asks else None, response_channel)
+        self._aeron_dir = driver_folder(aeron_dir or default_aeron_dir())
+        self.books = Books() if books is None else books
+        """The books built so far."""
+        self._open_guard = ChannelOpenGuard(f"market data cannot be received over {channel}")
+        self._link = DriverLink(self._aeron_dir, "receiver", self._open)
+        self._streams: ReceiverStreams | None = None
+        self._pid = os.getpid()
+        self._start()
+
+    def _start(self) -> None:
+        """Complete the construction."""
+        raise NotImplementedError
+
+    def _connect(self) -> None:
+        """Open the streams for the first time, which blocks. Raises ConfigError."""
+        check_running(self._aeron_dir)
+        self._link.check()
+
+    def _open(self, aeron: Aeron, stack: ExitStack) -> ReceiverStreams:
+        del stack  # closing the Aeron client releases everything
+        if self._open_guard.has_opened:
+            log.info("receiver found the media driver again", aeron_dir=self._aeron_dir)
+        with self._open_guard.attempt():
+            self._streams = ReceiverStreams(aeron, self.books, self._channels, self.asked)
+        return self._streams
+
+    def _check_usable(self, *, is_closed: bool) -> None:
+        self._check_not_forked()
+        if is_closed:
+            raise Disconnected("this receiver is closed; create a new one")
+
+    def _check_not_forked(self) -> None:
+        if self._pid != os.getpid():
+            raise UsedAfterFork(f"this receiver belongs to process {self._pid}; create a new one after a fork")
+
+    @property
+    def standing(self) -> ReceiverState:
+        """The position in the feed, and the state of the books."""
+        return self.books.standing
+
+    @property
+    def asked(self) -> int:
+        """The number of requests sent."""
+        return 0 if self._streams is None else self._streams.requests_sent
+
+    @property
+    def is_silent(self) -> bool:
+        """True if nothing has been received for two seconds, or nothing yet through this media driver."""
+        self._check_not_forked()
+        streams = self._link.service
+        return streams is None or streams.is_silent
+
+    @property
+    def is_current(self) -> bool:
+        """True if every book matches the venue's as far as the feed shows, and the feed is not silent."""
+        return self.books.is_all_current and not self.is_silent
+
+    def _has_become_current(self, deadline: float, timeout_s: float) -> bool:
+        """Return `is_current`. Raises NoAnswer if that is false after the deadline."""
+        is_current = self.is_current
+        if not is_current and time.monotonic() > deadline:
+            raise NoAnswer(f"{self._not_current_reason} (waited {timeout_s} s)")
+        return is_current
+
+    @property
+    def _not_current_reason(self) -> str:
+        if self._link.service is None:
+            return f"no media driver runs in {self._aeron_dir}"
+        if self.is_silent:
+            return f"no market data came over {self._channels.channel}"
+        return f"market data came over {self._channels.channel}, but not every book is complete yet"
+
+    @property
+    def instruments(self) -> list[int]:
+        """The ids of the listed instruments."""
+        return self.books.instruments
+
+    def terms(self, instrument: int) -> Instrument | None:
+        """Return an instrument's symbol, tick size and lot size, or None if it is not listed."""
+        return self.books.terms(instrument)
+
+    def levels(self, instrument: int, side: Side, depth: int = 10) -> np.ndarray:
+        """Return up to `depth` levels of one side as a LEVEL array (seriatim.engine), best first."""
+        return self.books.levels(instrument, side, depth)
+
+    def orders(self, instrument: int, side: Side) -> np.ndarray:
+        """Return all orders of one side as a RESTING array, in priority order."""
+        return self.books.orders(instrument, side)
+
+    def statistics(self, instrument: int) -> Statistics | None:
+        """Return an instrument's statistics for the day, or None if it is not listed."""
+        return self.books.statistics(instrument)
