@@ -452,6 +452,7 @@ class MissedReason(IntEnum):
     GONE = 3  # the event log does not reach back that far
     TAKEN_BACK = 4  # the events were delivered, then rolled back by a crash of a relaxed node
     COPIES = 5  # drop copies that were due while this session was detached
+    NOT_POLLED = 6  # the program kept calling without polling, and the client ran out of space
 
 
 class RiskScope(IntEnum):

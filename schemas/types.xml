@@ -304,6 +304,7 @@
         <validValue name="Gone" description="the event log does not reach back that far">3</validValue>
         <validValue name="TakenBack" description="the events were delivered, then rolled back by a crash of a relaxed node">4</validValue>
         <validValue name="Copies" description="drop copies that were due while this session was detached">5</validValue>
+        <validValue name="NotPolled" description="the program kept calling without polling, and the client ran out of space">6</validValue>
     </enum>
     <type name="FeedId" primitiveType="uint64" description="Id of a journal's market data feed: the first bytes of its cluster id."/>
     <type name="MarketNumber" primitiveType="uint64" description="Position of a message in the market data feed, from 1."/>

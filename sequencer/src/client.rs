@@ -2,7 +2,7 @@
 
 pub mod egress_frames;
 pub mod error;
-mod inbox;
+pub mod inbox;
 pub mod link;
 pub mod missed;
 mod pending_commands;

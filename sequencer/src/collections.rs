@@ -2,4 +2,4 @@
 
 pub(crate) mod by_connection;
 pub mod by_id;
-pub(crate) mod by_session;
+pub mod by_session;

@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicI64, Ordering, fence};
 use std::time::Duration;
 
 /// Type of the counters that are futex words. An Aeron client has one, for the thread that polls all its streams.
-const WORD_TYPE_ID: i32 = 5304;
+pub const WORD_TYPE_ID: i32 = 5304;
 /// Aeron's counter type for subscriber positions.
 const SUBSCRIBER_POSITION_TYPE_ID: i32 = 4;
 const UNUSED: i32 = 0;
@@ -180,9 +180,10 @@ impl Counters {
     }
 }
 
-/// Announces a park on behalf of the word's owner, who must then poll once more, as with [`Parker::park`].
-pub fn announce_park(word: &AtomicI64) {
-    word.swap(PARKED, Ordering::SeqCst);
+/// Announces a park on behalf of the word's owner. Returns true if that is news: the owner must then poll once more, as
+/// with [`Parker::park`].
+pub fn announce_park(word: &AtomicI64) -> bool {
+    word.swap(PARKED, Ordering::SeqCst) != PARKED
 }
 
 /// Waits on behalf of the word's owner, until a sender wakes it or `timeout` passes.

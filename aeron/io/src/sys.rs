@@ -9,6 +9,7 @@ macro_rules! opaque {
 }
 
 opaque!(
+    aeron_async_add_counter_t,
     aeron_async_add_exclusive_publication_t,
     aeron_async_add_subscription_t,
     aeron_context_t,
@@ -103,6 +104,18 @@ pub struct aeron_publication_error_values_t {
 
 #[rustfmt::skip]
 unsafe extern "C" {
+    pub fn aeron_is_driver_active(dir: *const c_char, timeout_ms: i64, log: unsafe extern "C" fn(*const c_char)) -> bool;
+    pub fn aeron_context_init(context: *mut *mut aeron_context_t) -> c_int;
+    pub fn aeron_context_set_dir(context: *mut aeron_context_t, dir: *const c_char) -> c_int;
+    pub fn aeron_context_set_client_name(context: *mut aeron_context_t, name: *const c_char) -> c_int;
+    pub fn aeron_context_set_driver_timeout_ms(context: *mut aeron_context_t, timeout_ms: u64) -> c_int;
+    pub fn aeron_context_set_use_conductor_agent_invoker(context: *mut aeron_context_t, value: bool) -> c_int;
+    pub fn aeron_context_set_error_handler(context: *mut aeron_context_t, handler: unsafe extern "C" fn(*mut c_void, c_int, *const c_char), clientd: *mut c_void) -> c_int;
+    pub fn aeron_context_set_publication_error_frame_handler(context: *mut aeron_context_t, handler: unsafe extern "C" fn(*mut c_void, *mut aeron_publication_error_values_t), clientd: *mut c_void) -> c_int;
+    pub fn aeron_init(client: *mut *mut aeron_t, context: *mut aeron_context_t) -> c_int;
+    pub fn seriatim_client_outlast_steps(client: *mut aeron_t) -> c_int;
+    pub fn aeron_start(client: *mut aeron_t) -> c_int;
+    pub fn aeron_main_do_work(client: *mut aeron_t) -> c_int;
     pub fn aeron_is_closed(client: *mut aeron_t) -> bool;
     pub fn aeron_close(client: *mut aeron_t) -> c_int;
     pub fn aeron_context_close(context: *mut aeron_context_t) -> c_int;
@@ -151,6 +164,13 @@ unsafe extern "C" {
     pub fn aeron_counter_addr(counter: *mut aeron_counter_t) -> *mut i64;
     pub fn aeron_counter_is_closed(counter: *mut aeron_counter_t) -> bool;
     pub fn aeron_counter_close(counter: *mut aeron_counter_t, on_complete: aeron_notification_t, clientd: *mut c_void) -> c_int;
+
+    pub fn aeron_counters_reader_foreach_counter(reader: *mut aeron_counters_reader_t, visit: unsafe extern "C" fn(i64, i32, i32, *const u8, usize, *const c_char, usize, *mut c_void), clientd: *mut c_void);
+    pub fn aeron_async_add_counter(adding: *mut *mut aeron_async_add_counter_t, client: *mut aeron_t, type_id: i32, key: *const u8, key_length: usize, label: *const c_char, label_length: usize) -> c_int;
+    pub fn aeron_async_add_counter_poll(counter: *mut *mut aeron_counter_t, adding: *mut aeron_async_add_counter_t) -> c_int;
+    pub fn aeron_async_add_subscription_cancel(client: *mut aeron_t, adding: *mut aeron_async_add_subscription_t) -> c_int;
+    pub fn aeron_subscription_try_resolve_channel_endpoint_port(subscription: *mut aeron_subscription_t, uri: *mut c_char, uri_length: usize) -> c_int;
+    pub fn aeron_exclusive_publication_position(publication: *mut aeron_exclusive_publication_t) -> i64;
 
     pub fn aeron_errcode() -> c_int;
     pub fn aeron_errmsg() -> *const c_char;

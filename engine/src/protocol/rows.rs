@@ -103,4 +103,28 @@ pub struct EventRow {
     pub reserved: [u8; 1],
 }
 
+impl EventRow {
+    /// Reads a row as a recorder sends it.
+    pub fn from_le_bytes(bytes: &[u8; size_of::<Self>()]) -> Self {
+        let mut rest = &bytes[..];
+        macro_rules! read {
+            ($($type:ty: $($field:ident)+;)+) => {
+                Self { $($($field: <$type>::from_le_bytes(take(&mut rest)),)+)+ reserved: [0] }
+            };
+        }
+        read! {
+            u64: seq; i64: time_ns; u64: number order_id cl_ord_id orig_cl_ord_id; i64: price quantity leaves;
+            u64: contra_order_id contra_cl_ord_id; i64: contra_leaves;
+            u32: contra_session session index instrument account; u16: template;
+            u8: kind side ord_type time_in_force reason liquidity priority_kept flags outcome;
+        }
+    }
+}
+
+fn take<const N: usize>(bytes: &mut &[u8]) -> [u8; N] {
+    let (first, rest) = bytes.split_first_chunk().expect("the fields add up to a row");
+    *bytes = rest;
+    *first
+}
+
 const _: () = assert!(size_of::<CommandRow>() == 48 && size_of::<EventRow>() == 128);

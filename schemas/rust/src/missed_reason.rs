@@ -6,6 +6,7 @@ pub enum MissedReason {
     Gone = 0x3_u8,
     TakenBack = 0x4_u8,
     Copies = 0x5_u8,
+    NotPolled = 0x6_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -18,6 +19,7 @@ impl From<u8> for MissedReason {
             0x3_u8 => Self::Gone,
             0x4_u8 => Self::TakenBack,
             0x5_u8 => Self::Copies,
+            0x6_u8 => Self::NotPolled,
             _ => Self::NullVal,
         }
     }
@@ -31,6 +33,7 @@ impl From<MissedReason> for u8 {
             MissedReason::Gone => 0x3_u8,
             MissedReason::TakenBack => 0x4_u8,
             MissedReason::Copies => 0x5_u8,
+            MissedReason::NotPolled => 0x6_u8,
             MissedReason::NullVal => 0xff_u8,
         }
     }
@@ -46,6 +49,7 @@ impl core::str::FromStr for MissedReason {
             "Gone" => Ok(Self::Gone),
             "TakenBack" => Ok(Self::TakenBack),
             "Copies" => Ok(Self::Copies),
+            "NotPolled" => Ok(Self::NotPolled),
             _ => Ok(Self::NullVal),
         }
     }
@@ -59,6 +63,7 @@ impl core::fmt::Display for MissedReason {
             Self::Gone => write!(f, "Gone"),
             Self::TakenBack => write!(f, "TakenBack"),
             Self::Copies => write!(f, "Copies"),
+            Self::NotPolled => write!(f, "NotPolled"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

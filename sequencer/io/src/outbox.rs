@@ -33,8 +33,11 @@ pub struct Outbox {
 }
 
 impl Outbox {
-    /// Sends on a publication of `client`. The caller owns both and keeps them open.
-    pub(crate) fn new(client: *mut aeron_t, publication: *mut aeron_exclusive_publication_t) -> Self {
+    /// Sends on a publication of `client`.
+    ///
+    /// # Safety
+    /// Both stay open while the outbox is flushed.
+    pub unsafe fn new(client: *mut aeron_t, publication: *mut aeron_exclusive_publication_t) -> Self {
         // SAFETY: all-zero bytes are valid for this struct of integers and a pointer.
         let mut constants: aeron_publication_constants_t = unsafe { std::mem::zeroed() };
         // SAFETY: the publication is open.

@@ -44,7 +44,8 @@ pub struct Streams {
 
 impl Streams {
     fn outbox(&self) -> Outbox {
-        Outbox::new(self.client, self.publication)
+        // SAFETY: the link's owner keeps the streams open until `disconnect`, after which it does not flush.
+        unsafe { Outbox::new(self.client, self.publication) }
     }
 
     fn idle(&self) -> IdleStrategy {

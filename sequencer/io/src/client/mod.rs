@@ -2,4 +2,4 @@
 
 pub mod link;
 pub mod session;
-mod wakeup;
+pub mod wakeup;

@@ -225,7 +225,8 @@ impl Connections {
         self.nonce_count += 1;
         let seed = Sha256::new_with_prefix(self.nonce_seed);
         let nonce: [u8; 32] = seed.chain_update(self.nonce_count.to_le_bytes()).finalize().into();
-        let mut outbox = Outbox::new(self.client, publication.0);
+        // SAFETY: the client outlives the node, and the publication is stored with the outbox.
+        let mut outbox = unsafe { Outbox::new(self.client, publication.0) };
         if let Some(leader) = request.redirect {
             redirect(&mut outbox, request.correlation_id, leader);
         }

@@ -1,0 +1,292 @@
+//! A connection as two Aeron streams: an exclusive publication for requests, and a subscription for responses.
+
+use crate::aeron_client::{AeronClient, last_error};
+use crate::transport::{Driver, Route};
+use aeron_io::sys::*;
+use client::transport::{Connection, Status, Traffic};
+use sequencer::client::FrameOutput;
+use sequencer::node::responses::FlushState;
+use sequencer_io::outbox::Outbox;
+use std::any::Any;
+use std::cell::RefCell;
+use std::ffi::{CStr, CString, c_int, c_void};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::ptr::null_mut;
+use std::rc::Rc;
+
+/// The term length of a request stream, unless its channel names one. A stream takes three terms of shared memory.
+const TERM_BYTES: usize = 1 << 20;
+const FRAGMENTS_PER_POLL: usize = 64;
+/// Unsent bytes after which a server that does not read counts as lost.
+const BACKLOG_BYTES_MAX: usize = 64 * 1024 * 1024;
+const URI_BYTES_MAX: usize = 4_096;
+
+/// A connection to a node or a recorder.
+pub struct AeronConnection {
+    driver: Rc<Driver>,
+    /// `None` for the route through the relay.
+    route: Option<Route>,
+    /// Tells the transport that the relay is needed.
+    _relay: Option<Rc<RefCell<Option<String>>>>,
+    stream_id: i32,
+    response_stream: i32,
+    streams: Option<Streams>,
+    failure: Option<String>,
+}
+
+/// Aeron's resources. Each `adding` pointer becomes null when the pointer after it is set, or when the driver refuses.
+struct Streams {
+    client: Rc<AeronClient>,
+    adding_subscription: *mut aeron_async_add_subscription_t,
+    subscription: *mut aeron_subscription_t,
+    adding_publication: *mut aeron_async_add_exclusive_publication_t,
+    publication: *mut aeron_exclusive_publication_t,
+    assembler: *mut aeron_controlled_fragment_assembler_t,
+    /// Points to the [`Poll`] in progress. The assembler passes this box's address to [`on_message`].
+    poll: Box<*mut c_void>,
+    /// Set once both streams exist.
+    outbox: Option<Outbox>,
+    response_channel: String,
+    /// The publication's registration id, session id and stream id.
+    ids: (i64, i32, i32),
+    received_bytes: u64,
+}
+
+impl AeronConnection {
+    pub(crate) fn new(driver: Rc<Driver>, route: Option<Route>, stream_id: i32, response_stream: i32) -> Self {
+        let _relay = route.is_none().then(|| Rc::clone(&driver.relay));
+        Self { driver, route, _relay, stream_id, response_stream, streams: None, failure: None }
+    }
+
+    /// Returns true if the server wakes this client when it sends. Waking is mutual, so the outbox shows it.
+    pub fn is_woken(&self) -> bool {
+        self.streams.as_ref().and_then(|streams| streams.outbox.as_ref()).is_some_and(Outbox::wakes_receiver)
+    }
+
+    #[inline]
+    fn outbox(&mut self) -> Option<&mut Outbox> {
+        self.streams.as_mut()?.outbox.as_mut()
+    }
+
+    #[cold]
+    fn begin(&mut self) -> Result<Status, String> {
+        let client = match &*self.driver.client.borrow() {
+            Ok(client) if client.is_ready() => Rc::clone(client),
+            Ok(_) => return Ok(Status::Unconnected),
+            Err(reason) => return Ok(Status::Unavailable(reason.clone())),
+        };
+        if let Some(route) = self.route.clone().or_else(|| self.driver.relay_route()) {
+            self.streams = Some(Streams::add(client, &route, self.stream_id, self.response_stream)?);
+        }
+        Ok(Status::Unconnected)
+    }
+}
+
+impl Streams {
+    fn add(client: Rc<AeronClient>, route: &Route, stream_id: i32, response_stream: i32) -> Result<Self, String> {
+        let parameters = route.requests.split_once('?').map_or("", |(_, parameters)| parameters);
+        let parameter = |name| parameters.split('|').find_map(|pair| pair.strip_prefix(name));
+        let stream_id = parameter("stream-id=").and_then(|id| id.parse().ok()).unwrap_or(stream_id);
+        let requests = match parameter("term-length=") {
+            Some(_) => route.requests.clone(),
+            None => format!("{}{}term-length={TERM_BYTES}", route.requests, if parameters.is_empty() { '?' } else { '|' }),
+        };
+        let [requests, responses] = [&requests, &route.responses].map(|channel| {
+            let valid = CString::new(channel.as_str()).ok().filter(|_| channel.len() < URI_BYTES_MAX);
+            valid.ok_or_else(|| format!("{channel:?} is not an Aeron channel"))
+        });
+        let (requests, responses, raw) = (requests?, responses?, client.raw);
+        let mut streams = Self {
+            client,
+            adding_subscription: null_mut(),
+            subscription: null_mut(),
+            adding_publication: null_mut(),
+            publication: null_mut(),
+            assembler: null_mut(),
+            poll: Box::new(null_mut()),
+            outbox: None,
+            response_channel: String::new(),
+            ids: (0, 0, 0),
+            received_bytes: 0,
+        };
+        let Self { adding_subscription, adding_publication, assembler, poll, .. } = &mut streams;
+        let (none, poll) = (null_mut(), (&raw mut **poll).cast());
+        // SAFETY: the client is open, Aeron copies the channels, and `drop` deletes the assembler before the box.
+        let is_adding = unsafe {
+            aeron_controlled_fragment_assembler_create(assembler, on_message, poll) >= 0
+                && aeron_async_add_subscription(adding_subscription, raw, responses.as_ptr(), response_stream, None, none, None, none) >= 0
+                && aeron_async_add_exclusive_publication(adding_publication, raw, requests.as_ptr(), stream_id) >= 0
+        };
+        if is_adding { Ok(streams) } else { Err(last_error()) }
+    }
+
+    /// Collects the driver's responses, and creates the outbox after the last.
+    #[cold]
+    fn complete(&mut self) -> Result<(), String> {
+        /// Interprets the result of a poll, which frees the registration unless it is 0.
+        fn is_added<T>(adding: &mut *mut T, poll: impl FnOnce(*mut T) -> c_int) -> Result<bool, String> {
+            let result = if adding.is_null() { 1 } else { poll(*adding) };
+            if result != 0 {
+                *adding = null_mut();
+            }
+            if result < 0 { Err(last_error()) } else { Ok(result > 0) }
+        }
+        let Self { adding_subscription, subscription, adding_publication, publication, .. } = self;
+        let mut uri = [0_u8; URI_BYTES_MAX];
+        // SAFETY: the client is open, and each resource is used only after it was added. All-zero bytes are valid
+        // constants.
+        unsafe {
+            if !is_added(adding_subscription, |adding| aeron_async_add_subscription_poll(subscription, adding))?
+                || !is_added(adding_publication, |adding| aeron_async_add_exclusive_publication_poll(publication, adding))?
+            {
+                return Ok(());
+            }
+            match aeron_subscription_try_resolve_channel_endpoint_port(*subscription, uri.as_mut_ptr().cast(), uri.len()) {
+                ..0 => return Err(last_error()),
+                0 => return Ok(()),
+                _ => {}
+            }
+            let mut constants: aeron_publication_constants_t = std::mem::zeroed();
+            aeron_exclusive_publication_constants(*publication, &raw mut constants);
+            self.ids = (constants.registration_id, constants.session_id, constants.stream_id);
+            self.outbox = Some(Outbox::new(self.client.raw, self.publication));
+        }
+        self.response_channel = CStr::from_bytes_until_nul(&uri).unwrap_or_default().to_string_lossy().into();
+        Ok(())
+    }
+
+    #[inline]
+    fn status(&mut self) -> Result<Status, String> {
+        if self.client.is_closed() {
+            return Err("the media driver is gone".into());
+        }
+        if self.outbox.is_none() {
+            return self.complete().map(|()| Status::Unconnected);
+        }
+        if let Some(reason) = self.client.take_rejection(self.ids.0) {
+            return Err(reason);
+        }
+        // SAFETY: with an outbox, both streams exist.
+        let is_connected = unsafe {
+            (aeron_exclusive_publication_is_connected(self.publication), aeron_subscription_is_connected(self.subscription))
+        };
+        Ok(match is_connected {
+            (true, true) => Status::Connected,
+            (true, false) => Status::Sending,
+            (false, _) => Status::Unconnected,
+        })
+    }
+}
+
+impl Drop for Streams {
+    fn drop(&mut self) {
+        // SAFETY: the closing functions accept null. A closed client frees its resources when it is dropped.
+        unsafe {
+            if !self.client.is_closed() {
+                if !self.adding_subscription.is_null() {
+                    aeron_async_add_subscription_cancel(self.client.raw, self.adding_subscription);
+                }
+                if !self.adding_publication.is_null() {
+                    aeron_async_add_exclusive_publication_cancel(self.client.raw, self.adding_publication);
+                }
+                aeron_exclusive_publication_close(self.publication, None, null_mut());
+                aeron_subscription_close(self.subscription, None, null_mut());
+            }
+            if !self.assembler.is_null() {
+                aeron_controlled_fragment_assembler_delete(self.assembler);
+            }
+        }
+    }
+}
+
+impl FrameOutput for AeronConnection {
+    #[inline(always)]
+    fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
+        if let Some(outbox) = self.outbox() {
+            outbox.push(bytes_max, write);
+        }
+    }
+}
+
+impl Connection for AeronConnection {
+    #[inline]
+    fn status(&mut self) -> Status {
+        let status = match (&self.failure, &mut self.streams) {
+            (Some(failure), _) => return Status::Failed(failure.clone()),
+            (_, Some(streams)) => streams.status(),
+            (_, None) => self.begin(),
+        };
+        if !matches!(status, Ok(Status::Connected)) {
+            self.driver.is_awaited.set(true);
+        }
+        status.unwrap_or_else(|failure| Status::Failed(self.failure.insert(failure).clone()))
+    }
+
+    fn response_stream(&self) -> (&str, i32) {
+        (self.streams.as_ref().map_or("", |streams| &streams.response_channel), self.response_stream)
+    }
+
+    fn end_message(&mut self) {
+        self.outbox().map(Outbox::end_message);
+    }
+
+    #[inline]
+    fn flush(&mut self) -> FlushState {
+        self.outbox().map_or(FlushState::Sent, |outbox| outbox.flush(BACKLOG_BYTES_MAX))
+    }
+
+    #[inline]
+    fn queued_bytes(&self) -> usize {
+        self.streams.as_ref().and_then(|streams| streams.outbox.as_ref()).map_or(0, Outbox::queued_bytes)
+    }
+
+    #[inline]
+    fn poll(&mut self, mut take: impl FnMut(&[u8]) -> bool) -> usize {
+        let Some(streams) = self.streams.as_mut().filter(|streams| streams.outbox.is_some()) else { return 0 };
+        let mut poll = Poll { take: &mut take, bytes: 0, panic: None };
+        *streams.poll = (&raw mut poll).cast();
+        // SAFETY: the subscription exists, and `poll`, which the handler reaches through the box, outlives the call.
+        let count = unsafe {
+            let (handler, assembler) = (aeron_controlled_fragment_assembler_handler, streams.assembler.cast());
+            aeron_subscription_controlled_poll(streams.subscription, handler, assembler, FRAGMENTS_PER_POLL)
+        };
+        if let Some(panic) = poll.panic {
+            resume_unwind(panic);
+        }
+        streams.received_bytes += poll.bytes as u64;
+        count.max(0) as usize
+    }
+
+    fn traffic(&self) -> Traffic {
+        let Some(streams) = self.streams.as_ref().filter(|streams| streams.outbox.is_some()) else {
+            return Traffic::default();
+        };
+        let (_, session_id, stream_id) = streams.ids;
+        let is_own = |session, stream| stream == self.response_stream || (session, stream) == (session_id, stream_id);
+        // SAFETY: with an outbox, the publication exists.
+        let sent_bytes = unsafe { aeron_exclusive_publication_position(streams.publication) }.max(0) as u64;
+        Traffic { retransmissions: streams.client.retransmissions(&is_own), bytes: sent_bytes + streams.received_bytes }
+    }
+}
+
+struct Poll<'a> {
+    take: &'a mut dyn FnMut(&[u8]) -> bool,
+    bytes: usize,
+    /// A panic must not unwind through Aeron, so it is carried past it.
+    panic: Option<Box<dyn Any + Send>>,
+}
+
+/// Aeron's callback for each reassembled message.
+unsafe extern "C" fn on_message(poll: *mut c_void, buffer: *const u8, length: usize, _: *mut aeron_header_t) -> c_int {
+    // SAFETY: `poll` has pointed the box at a live `Poll`, and Aeron's buffer is valid during the callback.
+    let (poll, message) = unsafe { (&mut **poll.cast::<*mut Poll>(), std::slice::from_raw_parts(buffer, length)) };
+    match catch_unwind(AssertUnwindSafe(|| poll.panic.is_none() && (poll.take)(message))) {
+        Ok(true) => {
+            poll.bytes += length;
+            return AERON_ACTION_CONTINUE;
+        }
+        Ok(false) => {}
+        Err(panic) => poll.panic = Some(panic),
+    }
+    AERON_ACTION_ABORT
+}

@@ -1,0 +1,7 @@
+//! The client over Aeron. [`SharedLink`](shared::SharedLink) runs the state machine of the crate `client` for any
+//! number of threads, and in the background.
+
+mod aeron_client;
+pub mod connection;
+pub mod shared;
+pub mod transport;

@@ -1,0 +1,166 @@
+//! The link's transport: Aeron streams over one media driver, which may come and go.
+
+use crate::aeron_client::AeronClient;
+use crate::connection::AeronConnection;
+use aeron_io::route::response_channel;
+use client::config::MS_NS;
+use client::transport::{Endpoint, Transport};
+use std::cell::{Cell, RefCell};
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::sync::atomic::AtomicI64;
+
+const INGRESS_STREAM: i32 = 101;
+const RECORDER_STREAM: i32 = 102;
+const IPC: &str = "aeron:ipc";
+/// Response streams are drawn from here on, so that they do not meet the servers' own.
+const RESPONSE_STREAM_MIN: i32 = 1_000;
+/// Interval at which the driver is checked while a connection is being opened.
+const DRIVER_CHECK_NS: i64 = 100 * MS_NS;
+
+/// The channels of a venue.
+#[derive(Clone, Debug, Default)]
+pub struct Channels {
+    /// The directory of the client's media driver.
+    pub aeron_dir: PathBuf,
+    /// The ingress channel of a single node, or those of a cluster's members.
+    pub members: Vec<String>,
+    /// The channels of the recorders.
+    pub recorders: Vec<String>,
+    /// The channel for responses; by default a free port on the address that leads to the server.
+    pub egress: Option<String>,
+}
+
+/// The channel on which a server reads, and that on which it responds.
+#[derive(Clone)]
+pub(crate) struct Route {
+    pub requests: String,
+    pub responses: String,
+}
+
+/// The routes to all endpoints. Computing them may block, because it looks host names up.
+pub struct Routes {
+    members: Vec<Route>,
+    recorders: Vec<Route>,
+}
+
+impl Channels {
+    /// Returns the routes as they are now.
+    pub fn routes(&self) -> Routes {
+        let route = |requests: &String, egress: Option<&String>| Route {
+            requests: requests.clone(),
+            responses: egress.cloned().unwrap_or_else(|| response_channel(requests)),
+        };
+        let to_recorder = |channel: &String| route(channel, self.egress.as_ref().filter(|_| !channel.starts_with(IPC)));
+        Routes {
+            members: self.members.iter().map(|channel| route(channel, self.egress.as_ref())).collect(),
+            recorders: self.recorders.iter().map(to_recorder).collect(),
+        }
+    }
+}
+
+/// The state that the transport shares with its connections.
+pub(crate) struct Driver {
+    /// The client, or the reason why there is none.
+    pub client: RefCell<Result<Rc<AeronClient>, String>>,
+    /// Set by a connection that is not connected yet.
+    pub is_awaited: Cell<bool>,
+    /// The channel of the relay that carries the fallback. Connections that need one hold a reference to it.
+    pub relay: Rc<RefCell<Option<String>>>,
+}
+
+impl Driver {
+    pub fn relay_route(&self) -> Option<Route> {
+        self.relay.borrow().clone().map(|requests| Route { requests, responses: IPC.into() })
+    }
+}
+
+/// Opens [`AeronConnection`]s.
+pub struct AeronTransport {
+    aeron_dir: PathBuf,
+    routes: Routes,
+    driver: Rc<Driver>,
+    checked_ns: i64,
+}
+
+impl AeronTransport {
+    /// Creates a transport that is closed until [`AeronTransport::open_routes`].
+    pub fn new(aeron_dir: PathBuf) -> Self {
+        let (client, is_awaited, relay) = (RefCell::new(Err(String::new())), Cell::default(), Rc::default());
+        let routes = Routes { members: Vec::new(), recorders: Vec::new() };
+        Self { aeron_dir, routes, driver: Rc::new(Driver { client, is_awaited, relay }), checked_ns: 0 }
+    }
+
+    /// Sets the routes of the connections that are opened from now on.
+    pub fn open_routes(&mut self, routes: Routes) {
+        self.routes = routes;
+    }
+
+    /// Disconnects from the driver, once the last connection is closed.
+    pub fn close(&mut self) {
+        *self.driver.client.borrow_mut() = Err(String::new());
+        self.set_relay(None);
+    }
+
+    /// Returns true if a connection over the fallback is open, or waits for [`AeronTransport::set_relay`].
+    pub fn needs_relay(&self) -> bool {
+        Rc::strong_count(&self.driver.relay) > 1
+    }
+
+    /// Returns the channel of the fallback's relay. It is forgotten when the driver is lost.
+    pub fn relay(&self) -> Option<String> {
+        self.driver.relay.borrow().clone()
+    }
+
+    /// Sets the IPC channel of a relay that carries connections to the venue's gRPC gateway.
+    pub fn set_relay(&mut self, channel: Option<String>) {
+        *self.driver.relay.borrow_mut() = channel;
+    }
+
+    /// Passes the futex word on which senders wake this client to `use_word`, if there is one.
+    #[inline]
+    pub fn with_word<R>(&self, use_word: impl FnOnce(&AtomicI64) -> R) -> Option<R> {
+        self.driver.client.borrow().as_ref().ok()?.word().map(use_word)
+    }
+}
+
+impl Transport for AeronTransport {
+    type Connection = AeronConnection;
+
+    fn open(&mut self, endpoint: Endpoint) -> AeronConnection {
+        let (route, stream_id) = match endpoint {
+            Endpoint::Member(index) => (Some(self.routes.members[index].clone()), INGRESS_STREAM),
+            Endpoint::Recorder(index) => (Some(self.routes.recorders[index].clone()), RECORDER_STREAM),
+            Endpoint::FallbackNode => (None, INGRESS_STREAM),
+            Endpoint::FallbackRecorder => (None, RECORDER_STREAM),
+        };
+        let response_stream = RESPONSE_STREAM_MIN + (self.random() % (i32::MAX - RESPONSE_STREAM_MIN) as u64) as i32;
+        AeronConnection::new(Rc::clone(&self.driver), route, stream_id, response_stream)
+    }
+
+    /// Asks the kernel, because a forked child would repeat the numbers of a seeded generator.
+    fn random(&mut self) -> u64 {
+        let mut number = 0_u64;
+        // SAFETY: `number` has eight writable bytes.
+        while unsafe { libc::getrandom((&raw mut number).cast(), 8, 0) } != 8 {
+            assert_eq!(std::io::Error::last_os_error().kind(), std::io::ErrorKind::Interrupted, "getrandom has failed");
+        }
+        number
+    }
+
+    fn do_work(&mut self, now_ns: i64) {
+        let mut client = self.driver.client.borrow_mut();
+        if let Ok(connected) = &*client {
+            if now_ns - self.checked_ns >= DRIVER_CHECK_NS && self.driver.is_awaited.take() {
+                self.checked_ns = now_ns;
+                connected.check_driver();
+            }
+            connected.do_work();
+            if !connected.is_closed() {
+                return;
+            }
+            *self.driver.relay.borrow_mut() = None;
+        }
+        *client = AeronClient::connect(&self.aeron_dir).map(Rc::new);
+    }
+}

@@ -1,0 +1,327 @@
+//! Recovers the events that a session missed while it was not logged on, from a recorder. What no recorder supplies is
+//! reported as a row of kind `EventsMissed`.
+
+use crate::config::{Config, EVENTS_PER_POLL, MS_NS, NODE_SILENCE_NS, SECOND_NS};
+use crate::event_queue::EventQueue;
+use crate::handshake::{Handshake, Peer};
+use crate::requests;
+use crate::transport::{Connection, Endpoint, Status, Transport};
+use engine::rows::EventRow;
+use messages::follow_end::FollowEnd;
+use messages::missed_reason::MissedReason;
+use messages::{ReadBuf, challenge_codec, follow_ended_codec, follow_position_codec, session_events_codec};
+use sequencer::client::missed::{LastEvent, Missed};
+use sequencer::client::rows::RowSink;
+use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+
+/// Time for which a client looks for a recorder that its program has not named.
+const SEARCH_NS: i64 = 2 * SECOND_NS;
+/// Time for which the sessions of a shared link do not search again after one has found no recorder.
+const ABSENT_NS: i64 = 60 * SECOND_NS;
+/// Time after which the next of several recorders is asked: if this one does not read, or if it sends no events. Both
+/// double with each round, so that slow recorders respond at last.
+const UNREACHED_NS: i64 = 500 * MS_NS;
+const LAGGING_NS: i64 = 2 * SECOND_NS;
+const RETRY_NS: i64 = 50 * MS_NS;
+/// Time after which a session whose program does not poll gives up its connection.
+const UNREAD_NS: i64 = SECOND_NS;
+/// Sessions of a link that have a connection to a recorder at once. Each takes 24 MiB of shared memory.
+const CONNECTIONS_MAX: usize = 8;
+
+/// The state that the catch-ups of a link share.
+#[derive(Default)]
+pub struct Recorders {
+    /// The index of the recorder to ask first.
+    pub preferred: usize,
+    /// True while the link uses its fallback.
+    pub is_over_fallback: bool,
+    /// The number of catch-ups that have a turn.
+    pub turns: usize,
+    /// The reason that a recorder gave for refusing a session, until it is logged.
+    pub refusal: Option<(u32, FollowEnd)>,
+    absent_until_ns: i64,
+}
+
+/// The link's resources for one step of a catch-up.
+pub struct Cycle<'a, T> {
+    pub transport: &'a mut T,
+    pub recorders: &'a mut Recorders,
+    pub config: &'a Config,
+    pub now_ns: i64,
+}
+
+/// One session's catch-up. It continues from the last event in the session's queue.
+pub struct CatchUp<C> {
+    session: u32,
+    /// The last event to recover.
+    last: u64,
+    /// True if drop copies were missed too, which cannot be recovered.
+    has_missed_copies: bool,
+    turn: Option<Turn<C>>,
+}
+
+/// A catch-up's state while it may connect to a recorder.
+struct Turn<C> {
+    peer: Option<Peer<C>>,
+    is_requested: bool,
+    recorder: usize,
+    started_ns: i64,
+    open_ns: i64,
+    /// Time of the last events, or of the change to this recorder.
+    asked_ns: i64,
+    give_up_ns: i64,
+    timeouts: u32,
+    /// The recorders that lack the events, as a bit set.
+    lacking: u64,
+    /// The recorder's last position, which shows whether it makes progress.
+    position: (u64, u64),
+    full_since_ns: Option<i64>,
+}
+
+/// The effect of a recorder's message.
+#[derive(PartialEq, Eq)]
+enum Received {
+    Nothing,
+    Progress,
+    Events,
+    Ended(FollowEnd, u64),
+    Invalid,
+}
+
+impl<C: Connection> CatchUp<C> {
+    pub fn new(session: u32) -> Self {
+        Self { session, last: 0, has_missed_copies: false, turn: None }
+    }
+
+    /// Returns true if it is connecting to a recorder, or reading from one.
+    pub fn has_turn(&self) -> bool {
+        self.turn.is_some()
+    }
+
+    /// Takes one step, unless the queue holds `room` events. Returns true once it has all through `last`, or a report
+    /// of their loss.
+    pub fn poll(&mut self, queue: &mut EventQueue, room: usize, cycle: Cycle<impl Transport<Connection = C>>) -> bool {
+        if !self.is_complete(queue) {
+            self.advance(queue, room, cycle);
+        }
+        let is_complete = self.is_complete(queue);
+        if is_complete && self.has_missed_copies {
+            queue.push_missed(self.session, 0, MissedReason::Copies);
+        }
+        is_complete
+    }
+
+    /// With an epoch, a recorder must still confirm that no crash has rolled back the events that the program has.
+    fn is_complete(&self, queue: &EventQueue) -> bool {
+        queue.last_received() == LastEvent { number: self.last, epoch: 0 }
+    }
+
+    fn advance(&mut self, queue: &mut EventQueue, room: usize, cycle: Cycle<impl Transport<Connection = C>>) {
+        let Cycle { transport, recorders, config, now_ns } = cycle;
+        if config.recorders == 0 || self.turn.is_none() && now_ns < recorders.absent_until_ns {
+            return self.give_up(queue, MissedReason::NoRecorder);
+        }
+        let is_full = queue.len() >= room;
+        if self.turn.is_none() && !is_full && recorders.turns < CONNECTIONS_MAX {
+            recorders.turns += 1;
+            self.turn = Some(Turn::new(recorders.preferred, config, now_ns));
+        }
+        let Some(turn) = &mut self.turn else { return };
+        if is_full {
+            if now_ns - *turn.full_since_ns.get_or_insert(now_ns) > UNREAD_NS {
+                self.turn = None;
+            }
+            return;
+        }
+        let paused_ns = turn.full_since_ns.take().map_or(0, |since_ns| now_ns - since_ns);
+        (turn.asked_ns, turn.give_up_ns) = (turn.asked_ns + paused_ns, turn.give_up_ns.saturating_add(paused_ns));
+        match turn.poll(self.session, self.last, queue, Cycle { transport, recorders, config, now_ns }) {
+            Some((reason, event)) => self.on_end(reason, event, queue, recorders),
+            None if now_ns > turn.give_up_ns => {
+                recorders.absent_until_ns = if config.is_shared { now_ns + ABSENT_NS } else { 0 };
+                self.give_up(queue, MissedReason::NoRecorder);
+            }
+            None => {}
+        }
+    }
+
+    fn on_end(&mut self, reason: FollowEnd, event: u64, queue: &mut EventQueue, recorders: &mut Recorders) {
+        match reason {
+            FollowEnd::Complete => {
+                queue.set_last_received(LastEvent { epoch: 0, ..queue.last_received() });
+                self.roll_back_to(self.last, queue);
+            }
+            FollowEnd::Rewound => self.roll_back_to(event.saturating_sub(1), queue),
+            FollowEnd::Gone => self.skip_to(event.saturating_sub(1).min(self.last), queue, MissedReason::Gone),
+            FollowEnd::Denied | FollowEnd::NotAllowed | FollowEnd::UnsupportedVersion | FollowEnd::Failed => {
+                recorders.refusal = Some((self.session, reason));
+                self.give_up(queue, MissedReason::Refused);
+            }
+            _ => {}
+        }
+    }
+
+    /// Reports that the events after `number` were lost in a crash, if the program has any.
+    fn roll_back_to(&self, number: u64, queue: &mut EventQueue) {
+        if let Some(count @ 1..) = queue.last_received().number.checked_sub(number) {
+            queue.push_missed(self.session, count, MissedReason::TakenBack);
+            queue.set_last_received(LastEvent { number, epoch: 0 });
+        }
+    }
+
+    /// Reports that the events through `number` cannot be recovered, if the program lacks any.
+    fn skip_to(&self, number: u64, queue: &mut EventQueue, reason: MissedReason) {
+        if let Some(count @ 1..) = number.checked_sub(queue.last_received().number) {
+            queue.push_missed(self.session, count, reason);
+            queue.set_last_received(LastEvent { number, epoch: 0 });
+        }
+    }
+
+    fn give_up(&self, queue: &mut EventQueue, reason: MissedReason) {
+        self.roll_back_to(self.last, queue);
+        self.skip_to(self.last, queue, reason);
+        queue.set_last_received(LastEvent { number: self.last, epoch: 0 });
+    }
+
+    /// Sets the last event to recover, after a logon.
+    pub fn restart(&mut self, last: u64, has_missed_copies: bool) {
+        (self.last, self.turn) = (last, None);
+        self.has_missed_copies |= has_missed_copies;
+    }
+
+    /// Closes the connection to the recorder until the next poll.
+    pub fn pause(&mut self) {
+        self.turn = None;
+    }
+}
+
+/// Returns the time for which a recorder that was found may make no progress.
+fn patience_ns(config: &Config) -> i64 {
+    config.reconnect_ns.max(SEARCH_NS)
+}
+
+impl<C: Connection> Turn<C> {
+    fn new(recorder: usize, config: &Config, now_ns: i64) -> Self {
+        Self {
+            peer: None,
+            is_requested: false,
+            recorder,
+            started_ns: now_ns,
+            open_ns: now_ns,
+            asked_ns: now_ns,
+            give_up_ns: now_ns + if config.is_recorder_guessed { SEARCH_NS } else { patience_ns(config) },
+            timeouts: 0,
+            lacking: 0,
+            position: (0, 0),
+            full_since_ns: None,
+        }
+    }
+
+    /// Connects, requests and reads. Returns the end of a response: its reason, and the event that it names.
+    fn poll(
+        &mut self,
+        session: u32,
+        last: u64,
+        queue: &mut EventQueue,
+        Cycle { transport, recorders, config, now_ns }: Cycle<impl Transport<Connection = C>>,
+    ) -> Option<(FollowEnd, u64)> {
+        if now_ns < self.open_ns {
+            return None;
+        }
+        let endpoint = if recorders.is_over_fallback { Endpoint::FallbackRecorder } else { Endpoint::Recorder(self.recorder) };
+        let peer = self.peer.get_or_insert_with(|| Peer::open(transport, endpoint, now_ns));
+        let (Peer { connection, handshake }, mut end) = (&mut *peer, None);
+        let full_len = queue.len() + EVENTS_PER_POLL;
+        connection.poll(|message| {
+            if end.is_some() || queue.len() >= full_len {
+                return false;
+            }
+            handshake.silent_ns = 0;
+            match read(message, session, handshake, &mut self.position, queue) {
+                Received::Nothing => {}
+                Received::Progress => self.give_up_ns = now_ns + patience_ns(config),
+                Received::Events => {
+                    (self.give_up_ns, self.asked_ns) = (now_ns + patience_ns(config), now_ns);
+                    recorders.preferred = self.recorder;
+                }
+                ended => end = Some(ended),
+            }
+            true
+        });
+        if let (Some(nonce), false) = (handshake.nonce, self.is_requested) {
+            let LastEvent { number, epoch } = queue.last_received();
+            let missed = Missed { first: number + 1, last, epoch };
+            connection.push_message(&requests::events(handshake.correlation_id, session, missed, config, &nonce));
+            self.is_requested = true;
+            self.give_up_ns = self.give_up_ns.max(self.started_ns + patience_ns(config));
+        }
+        let status = peer.maintain(transport, false, now_ns);
+        let is_reached = matches!(status, Status::Sending | Status::Connected);
+        let timeout_ns = (if is_reached { LAGGING_NS } else { UNREACHED_NS }) << (self.timeouts / config.recorders as u32).min(8);
+        let is_overdue = config.recorders > 1 && now_ns - self.asked_ns > timeout_ns;
+        let is_lost = matches!(status, Status::Failed(_)) || self.is_requested && peer.handshake.silent_ns > NODE_SILENCE_NS;
+        if end.is_none() && !is_overdue && !is_lost {
+            return None;
+        }
+        let bit = 1 << (self.recorder % 64);
+        let (end, moves_on) = match end {
+            Some(Received::Ended(FollowEnd::Gone | FollowEnd::Failed, _))
+                if config.recorders > 1 && self.lacking & bit == 0 =>
+            {
+                self.lacking |= bit;
+                (None, true)
+            }
+            Some(Received::Ended(reason, event)) => {
+                (Some((reason, event)), matches!(reason, FollowEnd::Stopping | FollowEnd::TooMany))
+            }
+            _ => (None, true),
+        };
+        self.timeouts += u32::from(is_overdue);
+        self.recorder = (self.recorder + usize::from(moves_on)) % config.recorders;
+        (self.peer, self.is_requested, self.open_ns, self.asked_ns) = (None, false, now_ns + RETRY_NS, now_ns);
+        end
+    }
+}
+
+/// Reads one message of a recorder, and appends its events to `queue`.
+fn read(
+    message: &[u8],
+    session: u32,
+    handshake: &mut Handshake,
+    position: &mut (u64, u64),
+    queue: &mut EventQueue,
+) -> Received {
+    let Some(header) = MessageHeader::read(message) else { return Received::Nothing };
+    let Some((root, rest)) = message.split_at_checked(MESSAGE_HEADER_BYTES + usize::from(header.block_length)) else {
+        return Received::Invalid;
+    };
+    let buffer = ReadBuf::new(root);
+    match (header.template, header.block_length) {
+        (challenge_codec::SBE_TEMPLATE_ID, _) if !handshake.on_challenge(root) => Received::Invalid,
+        (follow_position_codec::SBE_TEMPLATE_ID, 16..) => {
+            let fields = follow_position_codec::FollowPositionDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
+            let new = (fields.next_seq(), fields.end_seq());
+            if std::mem::replace(position, new) == new { Received::Nothing } else { Received::Progress }
+        }
+        (follow_ended_codec::SBE_TEMPLATE_ID, follow_ended_codec::SBE_BLOCK_LENGTH..) => {
+            let fields = follow_ended_codec::FollowEndedDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
+            Received::Ended(fields.reason(), fields.seq())
+        }
+        (session_events_codec::SBE_TEMPLATE_ID, session_events_codec::SBE_BLOCK_LENGTH..) => {
+            let fields = session_events_codec::SessionEventsDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
+            let (number, (rows, [])) = (queue.last_received().number, rest.as_chunks()) else { return Received::Invalid };
+            let is_next = (fields.session(), fields.first_event()) == (session, number + 1);
+            if !is_next || fields.row_bytes() as usize != size_of::<EventRow>() || crc32c::crc32c(rest) != fields.crc() {
+                return Received::Invalid;
+            }
+            queue.set_last_received(LastEvent { number, epoch: 0 });
+            let mut sink = queue.sink(Some(session));
+            for row in rows {
+                *sink.next_row() = EventRow::from_le_bytes(row);
+                sink.commit();
+            }
+            Received::Events
+        }
+        _ => Received::Nothing,
+    }
+}

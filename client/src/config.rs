@@ -1,0 +1,74 @@
+//! The settings of a link and of its sessions, and the limits that are the same for all.
+
+use engine::UserName;
+use sequencer::session::names::{ClientTag, SessionName};
+
+/// One millisecond.
+pub const MS_NS: i64 = 1_000_000;
+/// One second.
+pub const SECOND_NS: i64 = 1_000 * MS_NS;
+
+/// Silence after which a single node or a recorder counts as lost. They send a heartbeat every second.
+pub const NODE_SILENCE_NS: i64 = 5 * SECOND_NS;
+/// Silence after which a leader counts as lost. It sends five heartbeats per second.
+pub const MEMBER_SILENCE_NS: i64 = 1_500 * MS_NS;
+/// Silence after which a client with a fallback gives up UDP.
+pub const UDP_SILENCE_NS: i64 = 2_500 * MS_NS;
+/// Events (72 MiB) that a session keeps for a program that calls but does not poll.
+pub const EVENTS_KEPT_MAX: usize = 1 << 19;
+/// Events that are decoded ahead of a poll, unless it asks for more. A message of the node holds fewer.
+pub const EVENTS_PER_POLL: usize = 16_384;
+
+/// The settings of a link.
+#[derive(Clone, Debug, Default)]
+pub struct Config {
+    /// The ingress channel of a single node, or those of a cluster's members. Here they only appear in errors.
+    pub members: Vec<String>,
+    /// True if `members` belong to a cluster, even if only one is listed.
+    pub is_cluster: bool,
+    /// The number of recorders.
+    pub recorders: usize,
+    /// True if the program has not named a recorder, so that there may well be none.
+    pub is_recorder_guessed: bool,
+    /// True if the transport has a second path to a single node.
+    pub has_fallback: bool,
+    /// True if many sessions share the link, so that none may hold up the others.
+    pub is_shared: bool,
+    /// The user that logs on; zeros for the operator.
+    pub user: UserName,
+    /// That user's key.
+    pub key: Vec<u8>,
+    /// Timeout for a connection, a logon or a response.
+    pub timeout_ns: i64,
+    /// Time for which a lost node, or a missing recorder, is tried again.
+    pub reconnect_ns: i64,
+}
+
+/// The session that a client asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Claim {
+    /// The session's id; 0 for a new session, or for the one called `name`.
+    pub session: u32,
+    /// Random number that distinguishes this client from others.
+    pub instance: u64,
+    /// True if this instance has had the session. The logon is then refused if another has taken it since.
+    pub resumes: bool,
+    /// The session's name, or zeros.
+    pub name: SessionName,
+    /// The user who owns the session, or zeros for the one who logs on.
+    pub on_behalf_of: UserName,
+    /// True to be refused while another client is logged on to the session.
+    pub yields: bool,
+    /// The gateway's client that owns the session, or zeros.
+    pub tenant: SessionName,
+    /// Stored with the session, unless it is zeros.
+    pub client_tag: ClientTag,
+}
+
+impl Claim {
+    /// Asks for a new session.
+    pub fn new(instance: u64) -> Self {
+        let (name, on_behalf_of, tenant, client_tag) = ([0; 64], [0; 16], [0; 64], [0; 16]);
+        Self { session: 0, instance, resumes: false, name, on_behalf_of, yields: false, tenant, client_tag }
+    }
+}

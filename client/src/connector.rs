@@ -1,0 +1,221 @@
+//! Keeps the connections that a link could use next: to every member of a cluster, or over both paths to a single node.
+//!
+//! A follower responds to a `Connect` with `NotLeader` and a challenge, and keeps the connection. Only a leader sends
+//! heartbeats, so the first one on such a connection announces the new leader.
+
+use crate::config::{Config, MEMBER_SILENCE_NS, MS_NS, NODE_SILENCE_NS, SECOND_NS, UDP_SILENCE_NS};
+use crate::error::{Error, Seconds};
+use crate::fallback::Fallback;
+use crate::handshake::Peer;
+use crate::transport::{Connection, Endpoint, Status, Transport};
+use messages::refusal_reason::RefusalReason;
+use messages::{ReadBuf, heartbeat_codec, refused_codec};
+use sequencer::client::egress_frames::{EgressFrame, frames};
+use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+
+/// Delay before a failed connection is opened again. Its log buffers linger in both media drivers for seconds.
+const BACKOFF_MIN_NS: i64 = 50 * MS_NS;
+const BACKOFF_MAX_NS: i64 = SECOND_NS;
+/// Silence of the leader, beyond one heartbeat, after which a client believes another member that claims to lead.
+const SUPERSEDED_NS: i64 = 300 * MS_NS;
+
+/// An endpoint, and the connection to it unless that is in use.
+struct Candidate<C> {
+    endpoint: Endpoint,
+    peer: Option<Peer<C>>,
+    status: Status,
+    /// The leader that it has named, or 0 if it knew none. `None` if it leads, or has not responded.
+    follows: Option<u64>,
+    /// Set if it has refused the connection outright.
+    refusal: Option<RefusalReason>,
+    reopen_ns: i64,
+    backoff_ns: i64,
+}
+
+impl<C: Connection> Candidate<C> {
+    fn new(endpoint: Endpoint) -> Self {
+        let status = Status::Unconnected;
+        Self { endpoint, peer: None, status, follows: None, refusal: None, reopen_ns: 0, backoff_ns: 0 }
+    }
+
+    fn maintain(&mut self, transport: &mut impl Transport<Connection = C>, is_probing: bool, now_ns: i64) {
+        if self.peer.is_none() && now_ns < self.reopen_ns {
+            return;
+        }
+        let peer = self.peer.get_or_insert_with(|| Peer::open(transport, self.endpoint, now_ns));
+        let (Peer { connection, handshake }, mut is_valid) = (&mut *peer, true);
+        let (follows, refusal) = (&mut self.follows, &mut self.refusal);
+        let mut redirect = None;
+        connection.poll(|message| {
+            handshake.silent_ns = 0;
+            for (frame, bytes) in frames(message) {
+                match frame {
+                    EgressFrame::Refused { number, reason, .. } if number == handshake.correlation_id => match reason {
+                        RefusalReason::NotLeader => redirect = Some(named_leader(bytes)),
+                        _ => (*refusal, is_valid) = (Some(reason), false),
+                    },
+                    EgressFrame::Challenge => {
+                        let had_nonce = handshake.nonce.is_some();
+                        is_valid &= handshake.on_challenge(bytes);
+                        if !had_nonce && handshake.nonce.is_some() {
+                            (*follows, *refusal) = (redirect.take(), None); // a redirect shares its message
+                        }
+                    }
+                    _ if is_heartbeat(bytes) => *follows = None,
+                    _ => {}
+                }
+            }
+            true
+        });
+        if !is_probing {
+            peer.handshake.postpone_probe(now_ns);
+        }
+        self.status = peer.maintain(transport, is_probing, now_ns);
+        if !is_valid || matches!(self.status, Status::Failed(_)) {
+            self.backoff_ns = (2 * self.backoff_ns).clamp(BACKOFF_MIN_NS, BACKOFF_MAX_NS);
+            (self.peer, self.reopen_ns) = (None, now_ns + self.backoff_ns);
+        }
+    }
+
+    fn leads(&self, silence_ns: i64) -> bool {
+        let is_alive = |peer: &Peer<C>| peer.handshake.nonce.is_some() && peer.handshake.silent_ns < silence_ns;
+        self.follows.is_none() && self.peer.as_ref().is_some_and(is_alive)
+    }
+
+    /// Says why it does not serve this client.
+    fn describe(&self, config: &Config) -> String {
+        let channel = match self.endpoint {
+            Endpoint::Member(index) => &config.members[index],
+            _ => "the gRPC fallback",
+        };
+        match (&self.status, self.follows) {
+            (Status::Unavailable(reason), _) => reason.clone(),
+            (Status::Failed(reason), _) => format!("cannot reach the node on {channel}: {reason}"),
+            (Status::Unconnected, _) => format!("no node listens on {channel}; is it running?"),
+            (_, Some(0)) => format!("the member on {channel} knows no leader"),
+            (_, Some(leader)) => format!("the member on {channel} follows member {leader}"),
+            (_, None) => format!("the node on {channel} sent no Challenge"),
+        }
+    }
+}
+
+/// Finds the connection that a link should use.
+pub struct Connector<C> {
+    candidates: Vec<Candidate<C>>,
+    pub fallback: Option<Fallback>,
+    /// The endpoint that was chosen last.
+    pub chosen: Option<Endpoint>,
+}
+
+impl<C: Connection> Connector<C> {
+    pub fn new(config: &Config, now_ns: i64) -> Self {
+        let endpoints = (0..config.members.len()).map(Endpoint::Member);
+        let endpoints = endpoints.chain(config.has_fallback.then_some(Endpoint::FallbackNode));
+        let fallback = config.has_fallback.then(|| Fallback::new(now_ns));
+        Self { candidates: endpoints.map(Candidate::new).collect(), fallback, chosen: None }
+    }
+
+    /// Maintains the connections other than `active`. Returns one that the link should use from now on.
+    pub fn poll(
+        &mut self,
+        transport: &mut impl Transport<Connection = C>,
+        active: Option<&Peer<C>>,
+        config: &Config,
+        now_ns: i64,
+    ) -> Option<Peer<C>> {
+        let in_use = active.map(|peer| peer.handshake.endpoint);
+        if let Some(fallback) = &mut self.fallback {
+            match active {
+                Some(udp) if in_use != Some(Endpoint::FallbackNode) => fallback.watch(&udp.connection, now_ns),
+                None if self.chosen.is_some() => fallback.try_other_ns = now_ns,
+                _ => {}
+            }
+        }
+        let mut found = None;
+        for candidate in &mut self.candidates {
+            let is_first_choice = in_use.is_none() && candidate.endpoint != Endpoint::FallbackNode;
+            let is_due = self.fallback.as_ref().is_none_or(|fallback| now_ns >= fallback.try_other_ns);
+            if in_use == Some(candidate.endpoint) || !(is_first_choice || is_due) {
+                candidate.peer = None;
+                continue;
+            }
+            // A member that was restarted does not know this connection, and would never announce its election.
+            candidate.maintain(transport, active.is_none(), now_ns);
+            let leads = candidate.leads(silence_ns(config, candidate.endpoint));
+            let is_better = match (active, &mut self.fallback, &mut candidate.peer) {
+                (None, ..) => leads,
+                (Some(active), None, _) => leads && active.handshake.silent_ns > SUPERSEDED_NS,
+                _ if candidate.endpoint == Endpoint::FallbackNode => leads,
+                (_, Some(fallback), Some(udp)) if udp.handshake.nonce.is_some() => fallback.try_udp(udp, now_ns),
+                (_, Some(fallback), _) => {
+                    fallback.end_trial();
+                    false
+                }
+            };
+            if is_better && found.is_none() {
+                (found, candidate.backoff_ns) = (candidate.peer.take(), 0);
+                (candidate.status, candidate.reopen_ns) = (Status::Unconnected, now_ns + BACKOFF_MIN_NS);
+            }
+        }
+        found.inspect(|peer| self.on_chosen(peer.handshake.endpoint, now_ns))
+    }
+
+    fn on_chosen(&mut self, endpoint: Endpoint, now_ns: i64) {
+        let was_fallback = self.chosen.replace(endpoint) == Some(Endpoint::FallbackNode);
+        match &mut self.fallback {
+            Some(fallback) if endpoint == Endpoint::FallbackNode => fallback.on_fallback(!was_fallback, now_ns),
+            Some(fallback) => fallback.on_udp(was_fallback, now_ns),
+            None => {}
+        }
+    }
+
+    /// Returns true if a handshake is likely to advance soon.
+    pub fn is_eager(&self, now_ns: i64) -> bool {
+        self.candidates.iter().filter_map(|candidate| candidate.peer.as_ref()).any(|peer| peer.handshake.is_eager(now_ns))
+    }
+
+    /// Returns the error for which a first connection need not wait for its timeout.
+    pub fn fatal_error(&self, config: &Config) -> Option<Error> {
+        if let Some(reason) = self.candidates.iter().find_map(|candidate| candidate.refusal) {
+            return Some(Error::LogonRefused(reason));
+        }
+        let [only] = &self.candidates[..] else { return None };
+        matches!(only.status, Status::Failed(_)).then(|| Error::Disconnected(only.describe(config)))
+    }
+
+    /// Returns the error of a link that has had no connection for `waited_ns`.
+    pub fn error(&self, config: &Config, waited_ns: i64) -> Error {
+        let mut causes: Vec<_> = self.candidates.iter().map(|candidate| candidate.describe(config)).collect();
+        causes.dedup();
+        let (causes, waited) = (causes.join("; "), Seconds(waited_ns));
+        let is_unavailable = |candidate: &Candidate<C>| matches!(candidate.status, Status::Unavailable(_));
+        if self.candidates.first().is_none_or(is_unavailable) {
+            return Error::Disconnected(format!("{causes} (waited {waited})"));
+        }
+        let advice = match &self.candidates[..] {
+            _ if config.members.len() > 1 => "A majority of the members must run; see `seriatim cluster status`",
+            [only] if config.is_cluster || only.follows.is_some() => {
+                "Name all members: --cluster FILE, or in Python ClientConfig(members=…)"
+            }
+            _ => return Error::NoResponse(format!("{causes} (waited {waited})")),
+        };
+        Error::NoResponse(format!("no leader was found in {waited}: {causes}. {advice}"))
+    }
+}
+
+/// Returns the silence after which the node on `endpoint` counts as lost.
+pub fn silence_ns(config: &Config, endpoint: Endpoint) -> i64 {
+    match endpoint {
+        _ if config.is_cluster => MEMBER_SILENCE_NS,
+        Endpoint::Member(_) if config.has_fallback => UDP_SILENCE_NS,
+        _ => NODE_SILENCE_NS,
+    }
+}
+
+fn named_leader(refused: &[u8]) -> u64 {
+    refused_codec::RefusedDecoder::default().wrap(ReadBuf::new(refused), MESSAGE_HEADER_BYTES, 0, 0).expected()
+}
+
+fn is_heartbeat(frame: &[u8]) -> bool {
+    MessageHeader::read(frame).is_some_and(|header| header.template == heartbeat_codec::SBE_TEMPLATE_ID)
+}

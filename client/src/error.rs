@@ -1,0 +1,158 @@
+//! The errors of a client. Each message says what to do.
+
+use crate::config::SECOND_NS;
+use messages::refusal_reason::RefusalReason;
+use std::fmt;
+
+/// A failure of a link or a session.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Error {
+    /// It was closed, or has never connected.
+    NotConnected,
+    /// The node is unreachable, and no command is pending.
+    Disconnected(String),
+    /// No node has responded in time to a connection or a first logon.
+    NoResponse(String),
+    /// The node has refused the logon.
+    LogonRefused(RefusalReason),
+    /// The node is of a release that supports one session per connection.
+    SingleSessionNode,
+    /// Another client has logged on to this session.
+    TakenOver(u32),
+    /// The session has logged off.
+    SessionEnded {
+        /// The session's id.
+        session: u32,
+        /// The command number with which it continues after another logon.
+        next_number: u64,
+    },
+    /// A command was refused before it entered the log.
+    CommandRefused {
+        /// The session's id.
+        session: u32,
+        /// The command's number.
+        number: u64,
+        /// The node's reason.
+        reason: RefusalReason,
+    },
+    /// Commands got no response: each may have been executed or not.
+    OutcomeUnknown {
+        /// The commands.
+        commands: Commands,
+        /// Why the client no longer waits for them.
+        cause: String,
+    },
+    /// A `relaxed` node has crashed and lost acknowledged commands.
+    LogLost(Commands),
+    /// This many commands await a response, and no more may be sent.
+    WindowFull(u64),
+    /// An argument is invalid.
+    InvalidArgument(String),
+    /// The link belongs to the parent of this forked process.
+    Forked,
+    /// The operating system has refused a resource, or an earlier call has panicked.
+    System(String),
+}
+
+/// A range of a session's commands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Commands {
+    /// The session's id.
+    pub session: u32,
+    /// The first command number.
+    pub first: u64,
+    /// The last command number.
+    pub last: u64,
+}
+
+impl fmt::Display for Commands {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        write!(f, "commands {} to {} of session {}", self.first, self.last, self.session)
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        match self {
+            Self::NotConnected => f.write_str("not connected; use the client as a context manager, or call connect()"),
+            Self::Disconnected(text) | Self::NoResponse(text) | Self::InvalidArgument(text) | Self::System(text) => {
+                f.write_str(text)
+            }
+            Self::LogonRefused(reason) => f.write_str(&refusal_text(*reason)),
+            Self::SingleSessionNode => f.write_str(
+                "the node is of an earlier release, to which a link carries one session; use a Client for each",
+            ),
+            Self::TakenOver(session) => {
+                write!(f, "session {session} has logged on elsewhere; close and connect this client to take it back")
+            }
+            Self::SessionEnded { session, next_number } => write!(
+                f,
+                "session {session} is closed: it has logged off. Log on again with Client(config, session={session}), \
+                 whose commands continue from number {next_number}"
+            ),
+            Self::CommandRefused { session, number, reason } => {
+                write!(f, "command {number} of session {session} was refused: {}", snake_case(*reason))
+            }
+            Self::OutcomeUnknown { commands, cause } => {
+                write!(f, "{commands} may have been executed or not: {cause}. outcome(number) settles it")
+            }
+            Self::LogLost(commands @ Commands { session, first, .. }) => write!(
+                f,
+                "{commands} are gone: the node was `relaxed` and crashed before they were on disk. Log on with \
+                 session={session} to continue from number {first}"
+            ),
+            Self::WindowFull(window) => {
+                write!(f, "{window} commands are unanswered; poll for their responses before sending more")
+            }
+            Self::Forked => f.write_str("this client belongs to the parent process; a forked child must create its own"),
+        }
+    }
+}
+
+impl std::error::Error for Error {}
+
+/// Explains why a logon was refused.
+pub fn refusal_text(reason: RefusalReason) -> String {
+    use RefusalReason::*;
+    String::from(match reason {
+        UnsupportedVersion => "the node speaks another version; install the same release on both sides",
+        LogonDenied => "the key is not the node's, or not this user's; check user and key on both sides",
+        AnotherUsers => "the session belongs to another user or tenant; log on with session 0 for a new one",
+        UnknownSession => "the node knows no such session; log on with session 0 for a new one",
+        SessionExpired => "nobody was logged on to this session for too long; log on with session 0",
+        StaleEpoch => "another client has logged on to the session since this one did",
+        TooManySessions => "the venue has opened as many sessions as it may",
+        ShareUsed => "the user has opened as many sessions as are left for all others; resume one of them",
+        SessionInUse => "another client is logged on to the session, and this logon yields",
+        NotForOthers => "the user has no role `gateway`, or none that the other one has; see --users",
+        UserDisabled => {
+            "the user is disabled, or was removed from the list of users; the operator can enable it with `seriatim \
+             admin user enable`"
+        }
+        UserNotListed => "the user is not in the node's list, and the node runs with --listed-users-only",
+        IntakeStopped => "the node's journal is full or was moved; see its log",
+        other => return snake_case(other),
+    })
+}
+
+/// Returns the name of an enum's value as the manual and Python spell it, in lower case.
+pub(crate) fn snake_case(value: impl fmt::Debug) -> String {
+    let mut name = String::new();
+    for letter in format!("{value:?}").chars() {
+        if letter.is_uppercase() && !name.is_empty() {
+            name.push('_');
+        }
+        name.push(letter.to_ascii_lowercase());
+    }
+    name
+}
+
+/// A duration in nanoseconds that is displayed in seconds.
+pub(crate) struct Seconds(pub i64);
+
+impl fmt::Display for Seconds {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        let millis = format!("{:03}", self.0 % SECOND_NS / 1_000_000);
+        write!(f, "{}.{:0<1} s", self.0 / SECOND_NS, millis.trim_end_matches('0'))
+    }
+}

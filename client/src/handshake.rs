@@ -1,0 +1,114 @@
+//! The start of a connection to a node or a recorder: the client sends `Connect`, and gets a `Challenge`.
+
+use crate::config::{MS_NS, SECOND_NS};
+use crate::requests::{self, Nonce};
+use crate::transport::{Connection, Endpoint, Status, Transport};
+use messages::{ReadBuf, challenge_codec};
+use sequencer::log::frame::MESSAGE_HEADER_BYTES;
+use sequencer::node::ingress::PROTOCOL_VERSION;
+
+const RECORDER_PROTOCOL_VERSION: u16 = 3;
+
+/// A `Connect` is repeated, because the server that read it may have died. Each one costs the server a new response
+/// stream and voids the challenge of the one before, so the interval doubles.
+const RESEND_MIN_NS: i64 = SECOND_NS;
+const RESEND_MAX_NS: i64 = 4 * SECOND_NS;
+
+/// The most that one duty cycle adds to a silence, so that a pause of this process or machine does not count.
+const SILENCE_STEP_MAX_NS: i64 = 100 * MS_NS;
+/// Time after a request for which the link runs at short intervals, because a response is likely.
+const EAGER_NS: i64 = 200 * MS_NS;
+
+/// A connection and its handshake.
+pub struct Peer<C> {
+    pub connection: C,
+    pub handshake: Handshake,
+}
+
+pub struct Handshake {
+    pub endpoint: Endpoint,
+    /// That of the last `Connect`; 0 before the first.
+    pub correlation_id: u64,
+    pub nonce: Option<Nonce>,
+    /// Time since the last message.
+    pub silent_ns: i64,
+    /// Time of the opening, or of the last `Connect`.
+    requested_ns: i64,
+    resend_interval_ns: i64,
+    checked_ns: i64,
+}
+
+impl<C: Connection> Peer<C> {
+    pub fn open(transport: &mut impl Transport<Connection = C>, endpoint: Endpoint, now_ns: i64) -> Self {
+        let handshake = Handshake {
+            endpoint,
+            correlation_id: 0,
+            nonce: None,
+            silent_ns: 0,
+            requested_ns: now_ns,
+            resend_interval_ns: 0,
+            checked_ns: now_ns,
+        };
+        Self { connection: transport.open(endpoint), handshake }
+    }
+
+    /// Returns the streams' status, and sends a `Connect` if one is due: while there is no challenge, or `is_probing`.
+    pub fn maintain(&mut self, transport: &mut impl Transport, is_probing: bool, now_ns: i64) -> Status {
+        let (status, handshake) = (self.connection.status(), &mut self.handshake);
+        handshake.silent_ns += (now_ns - handshake.checked_ns).min(SILENCE_STEP_MAX_NS);
+        handshake.checked_ns = now_ns;
+        match (status, handshake.nonce) {
+            (Status::Unconnected | Status::Sending, Some(_)) => Status::Failed("its stream has closed".into()),
+            (status @ (Status::Sending | Status::Connected), nonce) => {
+                if (nonce.is_none() || is_probing) && now_ns >= handshake.requested_ns + handshake.resend_interval_ns {
+                    self.send_connect(correlation_id(transport), now_ns);
+                }
+                self.connection.flush();
+                status
+            }
+            (status, _) => status,
+        }
+    }
+
+    fn send_connect(&mut self, correlation_id: u64, now_ns: i64) {
+        let handshake = &mut self.handshake;
+        (handshake.correlation_id, handshake.nonce, handshake.requested_ns) = (correlation_id, None, now_ns);
+        handshake.resend_interval_ns = (2 * handshake.resend_interval_ns).clamp(RESEND_MIN_NS, RESEND_MAX_NS);
+        let is_recorder = matches!(handshake.endpoint, Endpoint::Recorder(_) | Endpoint::FallbackRecorder);
+        let version = if is_recorder { RECORDER_PROTOCOL_VERSION } else { PROTOCOL_VERSION };
+        let connect = requests::connect(correlation_id, version, self.connection.response_stream());
+        self.connection.push_message(&connect);
+    }
+}
+
+impl Handshake {
+    /// Reads a `Challenge`. Returns false if it shows that the server has lost or ended this connection's state.
+    pub fn on_challenge(&mut self, frame: &[u8]) -> bool {
+        let Some(frame) = frame.get(..MESSAGE_HEADER_BYTES + challenge_codec::SBE_BLOCK_LENGTH as usize) else {
+            return true;
+        };
+        let fields = challenge_codec::ChallengeDecoder::default().wrap(ReadBuf::new(frame), MESSAGE_HEADER_BYTES, 0, 0);
+        match fields.correlation_id() {
+            0 => false, // a leader has stepped down
+            id if id == self.correlation_id => self.nonce.replace(fields.nonce()).is_none(),
+            _ => true, // the response to an earlier `Connect`
+        }
+    }
+
+    /// Returns true if the handshake is likely to advance soon.
+    pub fn is_eager(&self, now_ns: i64) -> bool {
+        self.nonce.is_none() && now_ns - self.requested_ns < EAGER_NS
+    }
+
+    /// Restarts the intervals of [`Peer::maintain`].
+    pub fn postpone_probe(&mut self, now_ns: i64) {
+        if self.nonce.is_some() {
+            (self.requested_ns, self.resend_interval_ns) = (now_ns, RESEND_MIN_NS);
+        }
+    }
+}
+
+/// Returns a correlation id. It is far above any command number, with which it shares a field of `Refused`.
+pub fn correlation_id(transport: &mut impl Transport) -> u64 {
+    transport.random() >> 1 | 1 << 62
+}

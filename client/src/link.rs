@@ -1,0 +1,396 @@
+//! A link: sessions that share one connection to the leader. A client is a link with one session.
+//!
+//! Its owner calls [`Link::do_work`] periodically. That keeps the connection and the logons alive whatever the program
+//! does. The program's own calls are in `commands` and `events`, and never wait.
+
+mod commands;
+mod events;
+mod ingress;
+mod logons;
+
+use crate::catch_up::{Cycle, Recorders};
+use crate::config::{Claim, Config, EVENTS_PER_POLL, MS_NS};
+use crate::connector::{Connector, silence_ns};
+use crate::error::{Error, snake_case};
+use crate::handshake::Peer;
+use crate::session::{Session, State};
+use crate::transport::{Connection, Endpoint, Status, Transport};
+use sequencer::client::missed::LastEvent;
+use sequencer::collections::by_session::BySession;
+use sequencer::node::responses::FlushState;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// The interval of [`Link::do_work`] while nothing is in progress.
+pub const IDLE_INTERVAL_NS: i64 = 10 * MS_NS;
+/// Its interval during a handshake, a catch-up or back pressure.
+const BUSY_INTERVAL_NS: i64 = MS_NS;
+/// Time after which the program's calls do the periodic work themselves.
+const OVERDUE_NS: i64 = 5 * IDLE_INTERVAL_NS;
+const NOTICES_MAX: usize = 64;
+
+/// The index of a session in its link.
+pub type Slot = usize;
+
+/// An entry for the program's log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Notice {
+    /// The link has changed to its fallback, and tries UDP again after this time.
+    FellBack(i64),
+    /// The link has returned to UDP.
+    Returned,
+    /// A recorder has refused to replay this session's events, for this reason.
+    RecorderRefused(u32, String),
+}
+
+/// The state machine of a connection and its sessions.
+pub struct Link<T: Transport> {
+    /// The connection that the sessions use.
+    active: Option<Peer<T::Connection>>,
+    /// The connection before a change of path. It stays open until the logon has moved, because a node may cancel
+    /// orders when it closes.
+    previous: Option<Peer<T::Connection>>,
+    /// `None` while the link is closed.
+    pub(crate) connector: Option<Connector<T::Connection>>,
+    sessions: Sessions<T::Connection>,
+    recorders: Recorders,
+    /// The sessions that recover missed events.
+    catching_up: BTreeSet<Slot>,
+    /// The transport.
+    pub transport: T,
+    pub(crate) config: Config,
+    /// The number of connections that it has used.
+    pub connections: u64,
+    /// Entries for the program's log, which the owner takes.
+    pub notices: Vec<Notice>,
+    /// True from a failed reconnect of an unshared link until the program's next call, so that old commands are not
+    /// resent behind its back.
+    is_suspended: bool,
+    /// Time of the program's first [`Link::poll_ready`] without a connection.
+    outage_ns: Option<i64>,
+    worked_ns: i64,
+    ticked_ns: i64,
+    /// Time at which the program last read the connection.
+    read_ns: i64,
+}
+
+/// The sessions, and the indexes that route frames to them.
+struct Sessions<C> {
+    all: Vec<Option<Session<C>>>,
+    free: Vec<Slot>,
+    /// By session id: the slot plus 1 of each that is logged on over the active connection.
+    routes: BySession,
+    /// The logons that await a response, by correlation id.
+    requests: BTreeMap<u64, Slot>,
+    /// The sessions that are logging on.
+    logging_on: BTreeSet<Slot>,
+    ready: VecDeque<Slot>,
+    /// Set if the node is of an early release that does not address drop copies: every event goes to this slot.
+    only: Option<Slot>,
+    /// The bytes in all inboxes, as of the last tick plus those added since.
+    unread_bytes: usize,
+}
+
+impl<C: Connection> Sessions<C> {
+    #[inline]
+    fn get(&mut self, slot: Slot) -> &mut Session<C> {
+        self.all[slot].as_mut().expect("the slot is occupied")
+    }
+
+    #[inline]
+    fn route(&self, session: u32) -> Option<Slot> {
+        (self.routes.get(session) as usize).checked_sub(1)
+    }
+
+    #[inline]
+    fn mark_ready(&mut self, slot: Slot) {
+        if !std::mem::replace(&mut self.get(slot).is_ready, true) {
+            self.ready.push_back(slot);
+        }
+    }
+
+    /// Puts a session into a state in which it is not logged on, and gets no frames.
+    fn set_state(&mut self, slot: Slot, state: State) {
+        let session = self.get(slot);
+        let (id, before) = (session.claim.session, std::mem::replace(&mut session.state, state));
+        let is_logging_on = session.is_logging_on();
+        session.is_resuming &= is_logging_on;
+        if let State::Requested { correlation_id, .. } = before {
+            self.requests.remove(&correlation_id);
+        }
+        if self.route(id) == Some(slot) {
+            self.routes.replace(id, 0);
+        }
+        self.only = self.only.filter(|only| *only != slot);
+        match is_logging_on {
+            true => self.logging_on.insert(slot),
+            false => self.logging_on.remove(&slot),
+        };
+    }
+
+    /// Ends a session's logon with an error for the program.
+    fn fail(&mut self, slot: Slot, state: State, error: Error) {
+        self.set_state(slot, state);
+        if state == State::Closed {
+            self.get(slot).close();
+        }
+        self.get(slot).error = Some(error);
+        self.mark_ready(slot);
+    }
+}
+
+impl<T: Transport> Link<T> {
+    /// Creates a closed link.
+    pub fn new(config: Config, transport: T) -> Self {
+        let (all, free, routes, requests, logging_on, ready) = Default::default();
+        Self {
+            active: None,
+            previous: None,
+            connector: None,
+            sessions: Sessions { all, free, routes, requests, logging_on, ready, only: None, unread_bytes: 0 },
+            recorders: Recorders::default(),
+            catching_up: BTreeSet::new(),
+            transport,
+            config,
+            connections: 0,
+            notices: Vec::new(),
+            is_suspended: false,
+            outage_ns: None,
+            worked_ns: 0,
+            ticked_ns: 0,
+            read_ns: 0,
+        }
+    }
+
+    /// Returns its settings.
+    pub fn config(&self) -> &Config {
+        &self.config
+    }
+
+    /// Begins to connect.
+    pub fn open(&mut self, now_ns: i64) {
+        self.connector.get_or_insert_with(|| Connector::new(&self.config, now_ns));
+        (self.is_suspended, self.outage_ns, self.worked_ns) = (false, None, now_ns);
+    }
+
+    /// Closes all sessions and connections, without waiting for responses.
+    pub fn close(&mut self) {
+        for slot in self.slots().collect::<Vec<_>>() {
+            self.close_session(slot);
+        }
+        (self.active, self.previous, self.connector) = (None, None, None);
+        self.recorders = Recorders::default();
+    }
+
+    /// Returns true between [`Link::open`] and [`Link::close`].
+    pub fn is_open(&self) -> bool {
+        self.connector.is_some()
+    }
+
+    /// Returns true if it has a connection, over which all sessions that had lost theirs have logged on again.
+    pub fn is_connected(&self) -> bool {
+        self.active.is_some() && self.sessions.logging_on.iter().all(|slot| !self.session(*slot).is_resuming)
+    }
+
+    /// Returns the endpoint that it uses, or has used last.
+    pub fn endpoint(&self) -> Option<Endpoint> {
+        self.connector.as_ref()?.chosen
+    }
+
+    /// Returns the connection that it uses.
+    #[inline]
+    pub fn connection(&self) -> Option<&T::Connection> {
+        self.active.as_ref().map(|peer| &peer.connection)
+    }
+
+    /// Adds a closed session. `last_event` is the last that the program has; `None` if it wants only new ones.
+    pub fn add_session(&mut self, claim: Claim, last_event: Option<LastEvent>) -> Slot {
+        let Sessions { all, free, .. } = &mut self.sessions;
+        let slot = free.pop().unwrap_or(all.len());
+        all.resize_with(all.len().max(slot + 1), || None);
+        all[slot] = Some(Session::new(claim, last_event));
+        slot
+    }
+
+    /// Closes a session and frees its slot.
+    pub fn remove_session(&mut self, slot: Slot) {
+        self.close_session(slot);
+        if self.sessions.all[slot].take().is_some_and(|session| session.is_ready) {
+            self.sessions.ready.retain(|ready| *ready != slot);
+        }
+        self.sessions.free.push(slot);
+    }
+
+    /// Returns a session.
+    #[inline]
+    pub fn session(&self, slot: Slot) -> &Session<T::Connection> {
+        self.sessions.all[slot].as_ref().expect("the slot is occupied")
+    }
+
+    #[inline]
+    pub(crate) fn session_mut(&mut self, slot: Slot) -> &mut Session<T::Connection> {
+        self.sessions.get(slot)
+    }
+
+    /// Returns the slots of all sessions.
+    pub fn slots(&self) -> impl Iterator<Item = Slot> {
+        self.sessions.all.iter().enumerate().filter_map(|(slot, session)| session.as_ref().map(|_| slot))
+    }
+
+    /// Does the periodic work, and returns the time after which to call it again.
+    pub fn do_work(&mut self, now_ns: i64) -> i64 {
+        self.worked_ns = now_ns;
+        if !self.is_open() {
+            return IDLE_INTERVAL_NS;
+        }
+        self.transport.do_work(now_ns);
+        let is_unattended = now_ns - self.read_ns >= BUSY_INTERVAL_NS;
+        if is_unattended {
+            self.read(None, now_ns);
+        }
+        self.maintain_connection(now_ns);
+        self.maintain_logons(now_ns);
+        let catching_up: Vec<_> = self.catching_up.iter().copied().collect();
+        let has_turn = |slot: &&Slot| self.session(**slot).catch_up.as_ref().is_some_and(|state| state.has_turn());
+        self.recorders.turns = catching_up.iter().filter(has_turn).count();
+        catching_up.into_iter().for_each(|slot| self.catch_up(slot, EVENTS_PER_POLL, now_ns));
+        if now_ns - self.ticked_ns >= IDLE_INTERVAL_NS {
+            self.tick(now_ns);
+        }
+        let is_busy = !self.flush() && is_unattended
+            || self.recorders.turns > 0
+            || self.previous.is_some()
+            || !self.sessions.requests.is_empty()
+            || self.connector.as_ref().is_some_and(|connector| connector.is_eager(now_ns));
+        if is_busy { BUSY_INTERVAL_NS } else { IDLE_INTERVAL_NS }
+    }
+
+    #[inline]
+    pub(crate) fn do_work_if_overdue(&mut self, now_ns: i64) {
+        if now_ns - self.worked_ns > OVERDUE_NS {
+            self.do_work(now_ns);
+        }
+    }
+
+    /// Sends the queued frames. Returns false while back pressure holds some up.
+    #[inline]
+    pub fn flush(&mut self) -> bool {
+        match self.active.as_mut().map(|peer| peer.connection.flush()) {
+            Some(FlushState::Waiting | FlushState::Partial) => false,
+            Some(FlushState::Lost) => {
+                self.lose_connection();
+                true
+            }
+            Some(FlushState::Sent) | None => true,
+        }
+    }
+
+    /// Notices at once if the transport knows that the connection has ended.
+    #[inline]
+    pub fn check_connection(&mut self, now_ns: i64) {
+        if self.active.as_mut().is_some_and(|peer| peer.connection.status() != Status::Connected) {
+            self.drain(now_ns);
+            self.lose_connection();
+        }
+    }
+
+    fn maintain_connection(&mut self, now_ns: i64) {
+        if let Some(peer) = &mut self.active {
+            let status = peer.maintain(&mut self.transport, false, now_ns);
+            if status != Status::Connected || peer.handshake.silent_ns > silence_ns(&self.config, peer.handshake.endpoint) {
+                self.drain(now_ns);
+                self.lose_connection();
+            }
+        }
+        let Some(connector) = &mut self.connector else { return };
+        let was_fallback = connector.chosen == Some(Endpoint::FallbackNode);
+        let Some(mut peer) = connector.poll(&mut self.transport, self.active.as_ref(), &self.config, now_ns) else {
+            return;
+        };
+        let hold_ns = connector.fallback.as_ref().map_or(0, |fallback| fallback.hold_ns);
+        match peer.handshake.endpoint {
+            Endpoint::FallbackNode if !was_fallback => self.notice(Notice::FellBack(hold_ns)),
+            Endpoint::Member(_) if was_fallback => self.notice(Notice::Returned),
+            // The leader's recorder is the least behind, and the old leader's may be stuck.
+            Endpoint::Member(index) if self.config.recorders == self.config.members.len() => {
+                self.recorders.preferred = index;
+            }
+            _ => {}
+        }
+        self.drain(now_ns);
+        self.lose_connection();
+        peer.handshake.silent_ns = 0;
+        self.recorders.is_over_fallback = peer.handshake.endpoint == Endpoint::FallbackNode;
+        (self.active, self.outage_ns) = (Some(peer), None);
+        self.connections += 1;
+    }
+
+    /// Gives up the active connection. Its sessions log on again over the next one.
+    #[cold]
+    fn lose_connection(&mut self) {
+        let Some(peer) = self.active.take() else { return };
+        let mut had_logon = false;
+        for slot in self.slots().collect::<Vec<_>>() {
+            let session = self.sessions.get(slot);
+            had_logon |= session.is_logged_on();
+            if session.is_logged_on() || session.is_logging_on() {
+                session.is_resuming = session.protocol.is_some();
+                self.sessions.set_state(slot, State::Waiting { retry_ns: 0 });
+            }
+        }
+        if self.config.has_fallback && had_logon {
+            self.previous = Some(peer);
+        }
+    }
+
+    /// Takes one step of a session's catch-up, unless its queue holds `room` events.
+    fn catch_up(&mut self, slot: Slot, room: usize, now_ns: i64) {
+        let Self { transport, recorders, config, .. } = self;
+        let session = self.sessions.get(slot);
+        let (received, cycle) = (session.queue.received(), Cycle { transport, recorders, config, now_ns });
+        // Without a logon the range may still change: a crash can have lost its end.
+        let is_logged_on = session.is_logged_on();
+        match &mut session.catch_up {
+            Some(catch_up) if is_logged_on => {
+                if catch_up.poll(&mut session.queue, room, cycle) {
+                    session.end_catch_up();
+                }
+            }
+            Some(catch_up) => catch_up.pause(),
+            None => {}
+        }
+        let (is_over, has_events) = (session.catch_up.is_none(), session.queue.received() > received);
+        if is_over {
+            self.catching_up.remove(&slot);
+        }
+        if is_over || has_events {
+            self.sessions.mark_ready(slot);
+        }
+        if let Some((session, reason)) = self.recorders.refusal.take() {
+            self.notice(Notice::RecorderRefused(session, snake_case(reason)));
+        }
+    }
+
+    /// Resends what is due for each session that has no unread responses.
+    fn tick(&mut self, now_ns: i64) {
+        (self.ticked_ns, self.sessions.unread_bytes) = (now_ns, 0);
+        for slot in 0..self.sessions.all.len() {
+            let Some(session) = &mut self.sessions.all[slot] else { continue };
+            self.sessions.unread_bytes += session.inbox.len_bytes();
+            if session.is_logged_on()
+                && session.is_current()
+                && let (Some(protocol), Some(peer)) = (&mut session.protocol, &mut self.active)
+                && !protocol.is_ended()
+                && protocol.tick(now_ns, &mut peer.connection)
+                && protocol.has_error()
+            {
+                self.sessions.mark_ready(slot);
+            }
+        }
+    }
+
+    fn notice(&mut self, notice: Notice) {
+        if self.notices.len() < NOTICES_MAX {
+            self.notices.push(notice);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! The program's calls that send. They take a command only while the session is logged on and has room for it.
+
+use super::{Link, Slot};
+use crate::error::Error;
+use crate::event_queue::Reservation;
+use crate::transport::{Connection, Transport};
+use engine::rows::CommandRow;
+use sequencer::client::{ClientSession, FrameOutput};
+use sequencer::limits::COMMAND_BODY_BYTES_MAX;
+
+/// Commands that a session of a shared link may queue ahead of the others at once.
+const QUOTA_COMMANDS: usize = 512;
+/// While this many bytes are queued on a shared link, a session may have [`CONGESTED_WINDOW`] commands in flight.
+const CONGESTION_BYTES: usize = 64 * 1024;
+const CONGESTED_WINDOW: u64 = 16;
+
+impl<T: Transport> Link<T> {
+    /// Returns true if the session is logged on. Fails like [`Link::check_session`].
+    #[inline]
+    pub fn is_writable(&mut self, slot: Slot, now_ns: i64) -> Result<bool, Error> {
+        self.do_work_if_overdue(now_ns);
+        self.check_connection(now_ns);
+        self.check_session(slot, now_ns).map(|()| self.session(slot).is_logged_on())
+    }
+
+    /// Returns how many commands the session may send now.
+    #[inline]
+    pub fn room(&self, slot: Slot) -> usize {
+        let session = self.session(slot);
+        let (Some(protocol), Some(connection), true) = (&session.protocol, self.connection(), session.is_logged_on())
+        else {
+            return 0;
+        };
+        let room = protocol.window_remaining() as usize;
+        match connection.queued_bytes() {
+            _ if !self.config.is_shared => room,
+            ..CONGESTION_BYTES => room.min(QUOTA_COMMANDS),
+            _ => room.min(CONGESTED_WINDOW.saturating_sub(protocol.next_number() - 1 - protocol.acked_through()) as usize),
+        }
+    }
+
+    #[inline]
+    fn sender(&mut self, slot: Slot) -> Option<(&mut ClientSession, &mut T::Connection)> {
+        self.sessions.get(slot).protocol.as_mut().zip(self.active.as_mut().map(|peer| &mut peer.connection))
+    }
+
+    /// Numbers rows and queues them for [`Link::flush`], as far as there is room. Returns how many.
+    #[inline]
+    pub fn push_rows(&mut self, slot: Slot, rows: &[CommandRow]) -> usize {
+        let rows = &rows[..self.room(slot).min(rows.len())];
+        self.sender(slot).map_or(0, |(protocol, connection)| protocol.send_rows(rows, connection))
+    }
+
+    /// Numbers and sends rows, as far as there is room. Returns how many.
+    pub fn send_rows(&mut self, slot: Slot, rows: &[CommandRow]) -> usize {
+        let mut sent = 0;
+        while let count @ 1.. = self.push_rows(slot, &rows[sent..]) {
+            sent += count;
+            self.flush();
+        }
+        self.flush();
+        sent
+    }
+
+    /// Numbers an encoded command and queues it for [`Link::flush`]. Returns its number, or `None` without room.
+    #[inline]
+    pub fn push_body(&mut self, slot: Slot, body: &[u8]) -> Result<Option<u64>, Error> {
+        if body.len() > COMMAND_BODY_BYTES_MAX {
+            return Err(Error::InvalidArgument(format!("a command of {} bytes is too long", body.len())));
+        }
+        let has_room = self.room(slot) > 0;
+        Ok(self.sender(slot).filter(|_| has_room).map(|(protocol, connection)| {
+            protocol.send(body, connection);
+            protocol.next_number() - 1
+        }))
+    }
+
+    /// Keeps the events of a command that was just pushed for [`Link::take_reserved`].
+    #[inline]
+    pub fn reserve(&mut self, slot: Slot, number: u64) -> Reservation {
+        self.sessions.get(slot).queue.reserve(number, false)
+    }
+
+    /// Asks for the outcome of a command, now or after the next logon. Returns false if the number is unused.
+    pub fn query(&mut self, slot: Slot, number: u64, now_ns: i64) -> Result<bool, Error> {
+        let is_used = match self.is_writable(slot, now_ns)? {
+            true => self.sender(slot).map(|(protocol, connection)| protocol.query(number, connection)),
+            false => self.sessions.get(slot).protocol.as_mut().map(|protocol| protocol.query(number, &mut Unsent)),
+        };
+        self.flush();
+        is_used.ok_or(Error::NotConnected)
+    }
+
+    /// Keeps the response to a query that was just sent for [`Link::take_reserved`].
+    pub fn reserve_outcome(&mut self, slot: Slot, number: u64) -> Reservation {
+        self.sessions.get(slot).queue.reserve(number, true)
+    }
+}
+
+/// Discards a frame that the next logon resends.
+struct Unsent;
+
+impl FrameOutput for Unsent {
+    fn push(&mut self, _: usize, _: impl FnOnce(&mut [u8]) -> usize) {}
+}

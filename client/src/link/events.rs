@@ -1,0 +1,155 @@
+//! The program's calls that read. Events leave a session's queue only through `take` and `take_reserved`.
+
+use super::{Link, Slot};
+use crate::config::EVENTS_PER_POLL;
+use crate::error::{Error, Seconds};
+use crate::event_queue::{Position, Reservation};
+use crate::session::{State, session_error};
+use crate::transport::Transport;
+use engine::rows::EventRow;
+use sequencer::client::SessionError;
+
+/// Capacity that the emptied queue of a shared link's session keeps.
+const SHARED_QUEUE_CAPACITY: usize = 16;
+
+impl<T: Transport> Link<T> {
+    /// Returns how many events [`Link::take`] can give, up to `limit`. It reads more only if there are none, and fails
+    /// only then.
+    #[inline]
+    pub fn poll(&mut self, slot: Slot, limit: usize, now_ns: i64) -> Result<usize, Error> {
+        if self.session(slot).queue.available(1) == 0 {
+            let room = self.session(slot).queue.len() + limit.max(EVENTS_PER_POLL);
+            self.receive(slot, room, now_ns);
+        }
+        match self.session(slot).queue.available(limit) {
+            0 => self.check_session(slot, now_ns).map(|()| 0),
+            count => Ok(count),
+        }
+    }
+
+    /// Moves a session's events into its queue, until that holds `room`.
+    #[inline]
+    pub(crate) fn receive(&mut self, slot: Slot, room: usize, now_ns: i64) {
+        self.read_ns = now_ns;
+        if self.session(slot).is_catching_up() {
+            self.catch_up(slot, room, now_ns);
+        }
+        self.sessions.get(slot).decode_inbox(room, now_ns);
+        self.read(Some((slot, room)), now_ns);
+        self.do_work_if_overdue(now_ns);
+        self.flush();
+        let session = self.sessions.get(slot);
+        let is_logged_on = session.is_logged_on();
+        let Some(protocol) = &mut session.protocol else { return };
+        session.acked_through = protocol.acked_through();
+        let is_cut_off = session.inbox.has_overflowed && session.inbox.is_empty();
+        if let Some(error) = protocol.take_error().or(is_cut_off.then_some(SessionError::LoggedOff))
+            && is_logged_on
+        {
+            self.on_session_error(slot, error);
+        }
+    }
+
+    #[cold]
+    fn on_session_error(&mut self, slot: Slot, cause: SessionError) {
+        let error = session_error(self.session(slot).claim.session, cause);
+        match cause {
+            // Here the cause may be a second challenge, which voids the connection too.
+            SessionError::LoggedOff if !self.config.is_shared => self.lose_connection(),
+            SessionError::LoggedOff => self.sessions.set_state(slot, State::Waiting { retry_ns: 0 }),
+            SessionError::TakenOver => self.sessions.fail(slot, State::TakenOver, error),
+            SessionError::Lost { .. } => {
+                self.close_session(slot);
+                self.sessions.fail(slot, State::Closed, error);
+            }
+            SessionError::Refused { .. } | SessionError::Unknown { .. } => self.sessions.get(slot).error = Some(error),
+        }
+    }
+
+    /// Passes the first `count` events to `take`, and removes them. [`Link::poll`] must have found them.
+    #[inline]
+    pub fn take(&mut self, slot: Slot, count: usize, take: impl FnMut(&EventRow, Position)) {
+        self.sessions.get(slot).queue.take(count, take);
+        self.after_take(slot);
+    }
+
+    /// Passes the events of a reservation to `take`, removes them, and ends the reservation.
+    #[inline]
+    pub fn take_reserved(&mut self, slot: Slot, reservation: Reservation, take: impl FnMut(&EventRow, Position)) {
+        self.sessions.get(slot).queue.take_reserved(reservation, take);
+        self.release(slot, reservation);
+    }
+
+    /// Ends a reservation. Its remaining events go to the next poll, in their place.
+    #[inline]
+    pub fn release(&mut self, slot: Slot, reservation: Reservation) {
+        self.sessions.get(slot).queue.release(reservation);
+        self.after_take(slot);
+    }
+
+    /// Returns taken events that never reached the program to their places.
+    pub fn put_back(&mut self, slot: Slot, events: impl Iterator<Item = (EventRow, Position)>) {
+        self.sessions.get(slot).queue.put_back(events);
+        self.after_take(slot);
+    }
+
+    #[inline]
+    fn after_take(&mut self, slot: Slot) {
+        let session = self.sessions.get(slot);
+        session.queue.shrink(if self.config.is_shared { SHARED_QUEUE_CAPACITY } else { 2 * EVENTS_PER_POLL });
+        if session.is_readable() {
+            self.sessions.mark_ready(slot);
+        }
+    }
+
+    /// Reads for all sessions. Returns true if [`Link::take_ready`] has one. Otherwise it fails if there has been no
+    /// connection for too long.
+    pub fn poll_ready(&mut self, now_ns: i64) -> Result<bool, Error> {
+        if !self.is_open() {
+            return Err(Error::NotConnected);
+        }
+        self.read_all(now_ns);
+        if self.first_ready().is_some() {
+            return Ok(true);
+        }
+        if self.active.is_none() && now_ns - *self.outage_ns.get_or_insert(now_ns) >= self.config.reconnect_ns {
+            self.outage_ns = None;
+            return Err(self.link_outage_error(self.config.reconnect_ns));
+        }
+        Ok(false)
+    }
+
+    pub(crate) fn read_all(&mut self, now_ns: i64) {
+        self.read_ns = now_ns;
+        self.read(None, now_ns);
+        self.do_work_if_overdue(now_ns);
+        self.check_connection(now_ns);
+        self.flush();
+    }
+
+    pub(crate) fn link_outage_error(&self, waited_ns: i64) -> Error {
+        Error::Disconnected(format!("no node took this link back in {}: {}", Seconds(waited_ns), self.outage_error(waited_ns)))
+    }
+
+    /// Takes the session that has had something to read for the longest time. It comes again when it gets more, or if
+    /// a poll leaves some.
+    #[inline]
+    pub fn take_ready(&mut self) -> Option<Slot> {
+        let slot = self.first_ready()?;
+        self.sessions.get(slot).is_ready = false;
+        self.sessions.ready.pop_front()
+    }
+
+    #[inline]
+    fn first_ready(&mut self) -> Option<Slot> {
+        loop {
+            let slot = *self.sessions.ready.front()?;
+            let session = self.sessions.get(slot);
+            if session.is_readable() {
+                return Some(slot);
+            }
+            session.is_ready = false;
+            self.sessions.ready.pop_front();
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! Reads the connection, and routes each frame to its session.
+
+use super::{Link, Sessions, Slot};
+use crate::session::State;
+use crate::transport::{Connection, Status, Transport};
+use sequencer::client::EGRESS_FRAME_BYTES_MIN;
+use sequencer::client::egress_frames::{EgressFrame, frames};
+
+/// Unread bytes at which a link of one session stops reading, so that back pressure reaches the node.
+const READ_AHEAD_BYTES: usize = 256 * 1024;
+/// Unread bytes above which a session of a shared link is cut off. It logs on again when it has read them.
+const INBOX_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// While all inboxes together exceed this, any session with more than [`INBOX_BYTES_GUARANTEED`] is cut off.
+const INBOXES_BYTES_MAX: usize = 1024 * 1024 * 1024;
+const INBOX_BYTES_GUARANTEED: usize = 64 * 1024;
+/// More polls than a stream has unread messages for.
+const DRAIN_POLLS_MAX: usize = 4_096;
+
+/// A session whose program is reading, and the number of events at which its queue counts as full.
+pub type Reader = (Slot, usize);
+
+impl<T: Transport> Link<T> {
+    /// Polls the active connection once. The events of `reader` are decoded at once if they are next.
+    #[inline]
+    pub(super) fn read(&mut self, reader: Option<Reader>, now_ns: i64) -> usize {
+        self.read_up_to(reader, READ_AHEAD_BYTES, now_ns)
+    }
+
+    /// Reads what the active connection still has, before it is given up.
+    pub(super) fn drain(&mut self, now_ns: i64) {
+        (0..DRAIN_POLLS_MAX).find(|_| self.read_up_to(None, usize::MAX, now_ns) == 0);
+    }
+
+    #[inline]
+    fn read_up_to(&mut self, reader: Option<Reader>, ahead_bytes: usize, now_ns: i64) -> usize {
+        let Self { active: Some(peer), sessions, config, .. } = self else { return 0 };
+        let sole = sessions.all.first().and_then(Option::as_ref).filter(|_| !config.is_shared).map(|_| 0);
+        let (mut is_lost, mut responses) = (false, Vec::new());
+        let handshake = &mut peer.handshake;
+        let count = peer.connection.poll(|message| {
+            handshake.silent_ns = 0;
+            // A logon takes effect before the frames that follow its response are routed.
+            if is_lost || !responses.is_empty() {
+                return false;
+            }
+            if let Some(session) = sole.map(|slot| sessions.get(slot)) {
+                match reader {
+                    Some((_, room)) if session.is_logged_on() && session.is_current() => {
+                        let len = session.queue.len();
+                        let fits = len == 0 || len + message.len() / EGRESS_FRAME_BYTES_MIN <= room;
+                        return fits.then(|| session.decode(message, now_ns)).is_some();
+                    }
+                    _ if matches!(session.state, State::Moving { .. }) => return false,
+                    _ if session.is_logged_on() && session.inbox.len_bytes() >= ahead_bytes => return false,
+                    _ => {}
+                }
+            }
+            let mut subscriber = None;
+            for (frame, bytes) in frames(message) {
+                match frame {
+                    EgressFrame::CopyTo(session) => subscriber = Some(session),
+                    EgressFrame::Session(session) => {
+                        let addressed = subscriber.take().unwrap_or(session);
+                        sessions.deliver(sessions.only.or_else(|| sessions.route(addressed)), bytes, reader, now_ns);
+                    }
+                    EgressFrame::Refused { number, .. } if sessions.requests.contains_key(&number) => {
+                        responses.push(frame);
+                    }
+                    EgressFrame::Refused { session, .. } => {
+                        let logged_on = sole.filter(|slot| sessions.get(*slot).is_logged_on());
+                        sessions.deliver(logged_on.or_else(|| sessions.route(session)), bytes, reader, now_ns);
+                    }
+                    EgressFrame::Opened(_) => responses.push(frame),
+                    EgressFrame::Challenge => is_lost |= !handshake.on_challenge(bytes),
+                    EgressFrame::Other => {}
+                }
+            }
+            true
+        });
+        for response in responses {
+            self.on_logon_response(response, now_ns);
+        }
+        if is_lost {
+            self.lose_connection();
+        }
+        count
+    }
+
+    /// Reads the connection that a session is leaving. Returns false if that has ended.
+    pub(super) fn read_previous(&mut self, slot: Slot, now_ns: i64) -> bool {
+        let Self { previous: Some(peer), sessions, .. } = self else { return false };
+        let mut deliver = |message: &[u8]| {
+            let events = frames(message).filter(|(frame, _)| matches!(frame, EgressFrame::Session(_)));
+            events.for_each(|(_, bytes)| sessions.deliver(Some(slot), bytes, None, now_ns));
+            true
+        };
+        (0..DRAIN_POLLS_MAX).find(|_| peer.connection.poll(&mut deliver) == 0);
+        peer.connection.status() == Status::Connected
+    }
+}
+
+impl<C: Connection> Sessions<C> {
+    #[inline]
+    fn deliver(&mut self, slot: Option<Slot>, frame: &[u8], reader: Option<Reader>, now_ns: i64) {
+        let Some(slot) = slot else { return };
+        let is_crowded = self.unread_bytes > INBOXES_BYTES_MAX;
+        let session = self.get(slot);
+        if reader.is_some_and(|(reader, room)| reader == slot && session.queue.len() < room) && session.is_current() {
+            return session.decode(frame, now_ns);
+        }
+        let inbox = &mut session.inbox;
+        inbox.has_overflowed |= inbox.len_bytes() > if is_crowded { INBOX_BYTES_GUARANTEED } else { INBOX_BYTES_MAX };
+        if !inbox.has_overflowed {
+            inbox.push(frame);
+            self.unread_bytes += frame.len();
+            self.mark_ready(slot);
+        }
+    }
+}

@@ -1,0 +1,217 @@
+//! Logs sessions on, at first and after each loss of the logon or the connection.
+
+use super::{Link, Slot};
+use crate::config::{Claim, MS_NS, SECOND_NS};
+use crate::error::{Error, Seconds};
+use crate::handshake::correlation_id;
+use crate::requests;
+use crate::session::State;
+use crate::transport::{Connection, Endpoint, Transport};
+use messages::refusal_reason::RefusalReason;
+use sequencer::client::egress_frames::{EgressFrame, Opened};
+
+/// Delay before a logon that the node had no capacity for is repeated.
+const RETRY_NS: i64 = 250 * MS_NS;
+/// Time for which a session waits for the last events on the path that it is leaving.
+const MOVE_NS: i64 = SECOND_NS;
+
+impl<T: Transport> Link<T> {
+    /// Begins to log a closed session on.
+    pub fn log_on(&mut self, slot: Slot, now_ns: i64) -> Result<(), Error> {
+        if !self.is_open() {
+            return Err(Error::NotConnected);
+        }
+        let session = self.sessions.get(slot);
+        if !session.is_closed() {
+            let id = session.claim.session;
+            return Err(Error::InvalidArgument(format!(
+                "this client is connected, with session {id}; close it first, or create another"
+            )));
+        }
+        session.error = None;
+        self.sessions.set_state(slot, State::Waiting { retry_ns: 0 });
+        self.send_logon(slot, now_ns);
+        self.flush();
+        Ok(())
+    }
+
+    /// Ends a session's logon without waiting for responses. Its decoded events remain.
+    pub fn close_session(&mut self, slot: Slot) {
+        let (is_only, session) = (self.sessions.only.is_some(), self.sessions.get(slot));
+        if let (true, Some(protocol), Some(peer)) = (session.is_logged_on(), &session.protocol, &mut self.active)
+            && !is_only
+        {
+            peer.connection.push_message(&requests::disconnect(protocol.id(), protocol.epoch()));
+        }
+        self.sessions.set_state(slot, State::Closed);
+        self.sessions.get(slot).close();
+        self.catching_up.remove(&slot);
+        self.flush();
+    }
+
+    pub(super) fn maintain_logons(&mut self, now_ns: i64) {
+        for slot in self.sessions.logging_on.clone() {
+            let has_previous = self.read_previous(slot, now_ns);
+            let session = self.sessions.get(slot);
+            match session.state {
+                State::Waiting { retry_ns } if now_ns >= retry_ns => self.send_logon(slot, now_ns),
+                // A first logon is not repeated, because each may open a session.
+                State::Requested { sent_ns, .. }
+                    if session.protocol.is_some() && now_ns - sent_ns > self.config.timeout_ns.max(SECOND_NS) =>
+                {
+                    self.send_logon(slot, now_ns);
+                }
+                State::Moving { opened, until_ns } => {
+                    session.decode_inbox(usize::MAX, now_ns);
+                    let has_all = session.last_known_event().number + 1 >= opened.logon.next_event;
+                    if has_all || !has_previous || session.is_catching_up() || now_ns >= until_ns {
+                        self.complete_logon(slot, &opened, now_ns);
+                    }
+                }
+                _ => {}
+            }
+        }
+        if self.sessions.logging_on.is_empty() || self.is_suspended {
+            self.previous = None;
+        }
+    }
+
+    fn send_logon(&mut self, slot: Slot, now_ns: i64) {
+        let Some(peer) = self.active.as_mut().filter(|_| !self.is_suspended) else { return };
+        let Some(nonce) = peer.handshake.nonce else { return };
+        let session = self.sessions.get(slot);
+        session.decode_inbox(usize::MAX, now_ns);
+        if session.has_logged_off() {
+            return self.sessions.set_state(slot, State::Refused);
+        }
+        let claim = Claim { resumes: session.claim.resumes || session.protocol.is_some(), ..session.claim };
+        let correlation_id = correlation_id(&mut self.transport);
+        peer.connection.push_message(&requests::logon(correlation_id, &claim, &self.config, &nonce));
+        self.sessions.set_state(slot, State::Requested { correlation_id, sent_ns: now_ns });
+        self.sessions.requests.insert(correlation_id, slot);
+    }
+
+    #[cold]
+    pub(super) fn on_logon_response(&mut self, response: EgressFrame, now_ns: i64) {
+        match response {
+            EgressFrame::Opened(opened) => self.on_opened(opened, now_ns),
+            EgressFrame::Refused { number, reason, .. } => self.on_refused(number, reason, now_ns),
+            _ => {}
+        }
+    }
+
+    fn on_opened(&mut self, opened: Opened, now_ns: i64) {
+        let (requests, id) = (&self.sessions.requests, opened.logon.session);
+        let requester = match opened.correlation_id {
+            Some(correlation_id) => requests.get(&correlation_id),
+            None => requests.values().min(),
+        };
+        let Some(&slot) = requester else {
+            // The requester has closed, or has repeated its request.
+            let is_wanted = requests.values().any(|slot| self.session(*slot).claim.session == id);
+            if let Some(peer) = self.active.as_mut().filter(|_| !is_wanted) {
+                peer.connection.push_message(&requests::disconnect(id, opened.logon.epoch));
+            }
+            return;
+        };
+        if self.sessions.only.is_some() {
+            return self.sessions.fail(slot, State::Closed, Error::SingleSessionNode);
+        }
+        if let Some(replaced) = self.sessions.route(id) {
+            self.sessions.fail(replaced, State::TakenOver, Error::TakenOver(id));
+        }
+        match self.previous {
+            Some(_) => self.sessions.set_state(slot, State::Moving { opened, until_ns: now_ns + MOVE_NS }),
+            None => self.complete_logon(slot, &opened, now_ns),
+        }
+    }
+
+    fn complete_logon(&mut self, slot: Slot, opened: &Opened, now_ns: i64) {
+        let Some(peer) = &mut self.active else { return };
+        self.sessions.set_state(slot, State::LoggedOn);
+        let (session, path) = (self.sessions.get(slot), usize::from(peer.handshake.endpoint == Endpoint::FallbackNode));
+        if let Err(error) = session.on_opened(opened, &mut peer.connection, path, now_ns) {
+            peer.connection.push_message(&requests::disconnect(opened.logon.session, opened.logon.epoch));
+            return self.sessions.fail(slot, State::Closed, error);
+        }
+        if session.is_catching_up() {
+            self.catching_up.insert(slot);
+        }
+        self.sessions.routes.replace(opened.logon.session, slot as u32 + 1);
+        self.sessions.only = opened.correlation_id.is_none().then_some(slot);
+        self.sessions.mark_ready(slot);
+    }
+
+    fn on_refused(&mut self, correlation_id: u64, reason: RefusalReason, now_ns: i64) {
+        let Some(&slot) = self.sessions.requests.get(&correlation_id) else { return };
+        let session = self.sessions.get(slot);
+        let (id, is_first) = (session.claim.session, session.protocol.is_none());
+        match reason {
+            RefusalReason::NotLeader => self.lose_connection(),
+            _ if is_first => self.sessions.fail(slot, State::Closed, Error::LogonRefused(reason)),
+            RefusalReason::IntakeStopped => self.sessions.set_state(slot, State::Waiting { retry_ns: now_ns + RETRY_NS }),
+            RefusalReason::StaleEpoch => self.sessions.fail(slot, State::TakenOver, Error::TakenOver(id)),
+            _ => self.sessions.fail(slot, State::Refused, Error::LogonRefused(reason)),
+        }
+    }
+
+    /// Fails if the session cannot go on, or has not been logged on for too long. That time counts from the program's
+    /// first call in it, so that an idle program survives any outage.
+    #[inline]
+    pub fn check_session(&mut self, slot: Slot, now_ns: i64) -> Result<(), Error> {
+        let session = self.sessions.get(slot);
+        let error = match session.take_error() {
+            None if session.is_logged_on() => return Ok(()),
+            None => self.check_outage(slot, now_ns),
+            error => error,
+        };
+        error.map_or(Ok(()), |error| Err(self.report(slot, error)))
+    }
+
+    /// Notes that the program learns of an error, so that closing does not wait for the same commands again.
+    pub(crate) fn report(&mut self, slot: Slot, error: Error) -> Error {
+        let session = self.sessions.get(slot);
+        session.reported_through = session.next_number().map_or(0, |next| next - 1);
+        error
+    }
+
+    #[cold]
+    fn check_outage(&mut self, slot: Slot, now_ns: i64) -> Option<Error> {
+        self.is_suspended = false;
+        if self.sessions.get(slot).state == State::Refused {
+            self.sessions.get(slot).outage_ns = None;
+            self.sessions.set_state(slot, State::Waiting { retry_ns: 0 });
+        }
+        let session = self.sessions.get(slot);
+        let waited_ns = now_ns - *session.outage_ns.get_or_insert(now_ns);
+        if session.protocol.is_none() {
+            let fatal = self.connector.as_ref().filter(|_| self.active.is_none()).and_then(|connector| connector.fatal_error(&self.config));
+            let error = fatal.or_else(|| (waited_ns >= self.config.timeout_ns).then(|| self.outage_error(self.config.timeout_ns)))?;
+            self.close_session(slot);
+            return Some(error);
+        }
+        if waited_ns < self.config.reconnect_ns {
+            return None;
+        }
+        let (id, pending) = (session.claim.session, session.pending());
+        (session.outage_ns, self.is_suspended) = (None, !self.config.is_shared);
+        let (limit, cause) = (Seconds(self.config.reconnect_ns), self.outage_error(self.config.reconnect_ns));
+        let cause = format!("no node took session {id} back in {limit}: {cause}");
+        Some(match pending {
+            Some(commands) => Error::OutcomeUnknown { commands, cause },
+            None => Error::Disconnected(cause),
+        })
+    }
+
+    /// Says why a logon has not succeeded within `waited_ns`.
+    pub(crate) fn outage_error(&self, waited_ns: i64) -> Error {
+        let channel = match (self.active.as_ref().map(|peer| peer.handshake.endpoint), &self.connector) {
+            (Some(Endpoint::Member(index)), _) => &self.config.members[index],
+            (Some(_), _) => "the gRPC fallback",
+            (None, Some(connector)) => return connector.error(&self.config, waited_ns),
+            (None, None) => return Error::NotConnected,
+        };
+        let waited = Seconds(waited_ns);
+        Error::NoResponse(format!("the node on {channel} does not accept a logon; see its log (waited {waited})"))
+    }
+}

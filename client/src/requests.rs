@@ -1,0 +1,85 @@
+//! Encodes the requests that are not commands, with their proofs of the key.
+
+use crate::config::{Claim, Config};
+use engine::message;
+use hmac::{Hmac, KeyInit, Mac};
+use messages::boolean::Boolean;
+use messages::{claim_codec, connect_codec, disconnect_codec, events_request_codec, logon_codec};
+use sequencer::client::missed::Missed;
+use sha2::Sha256;
+
+/// A server's challenge.
+pub type Nonce = [u8; 32];
+
+/// More than the root block of any of these messages.
+const BYTES_MAX: usize = 256;
+
+fn encoded(write: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
+    let mut bytes = vec![0; BYTES_MAX];
+    let length = write(&mut bytes);
+    bytes.truncate(length);
+    bytes
+}
+
+fn proof(key: &[u8], parts: &[&[u8]]) -> [u8; 32] {
+    let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC accepts any key length");
+    parts.iter().for_each(|part| mac.update(part));
+    mac.finalize().into_bytes().into()
+}
+
+fn boolean(value: bool) -> Boolean {
+    if value { Boolean::True } else { Boolean::False }
+}
+
+pub fn connect(correlation_id: u64, protocol_version: u16, (channel, stream_id): (&str, i32)) -> Vec<u8> {
+    let root = encoded(|buffer| {
+        message!(connect_codec::ConnectEncoder, buffer, |connect| {
+            connect.correlation_id(correlation_id).response_stream(stream_id).protocol_version(protocol_version)
+        })
+    });
+    [&root, &(channel.len() as u16).to_le_bytes()[..], channel.as_bytes()].concat()
+}
+
+pub fn logon(correlation_id: u64, claim: &Claim, config: &Config, nonce: &Nonce) -> Vec<u8> {
+    let (Claim { session, instance, resumes, .. }, trailer) = (*claim, claim_message(claim));
+    let signed: [&[u8]; 6] =
+        [nonce, &session.to_le_bytes(), &instance.to_le_bytes(), &[resumes.into()], &config.user, &trailer];
+    let root = encoded(|buffer| {
+        message!(logon_codec::LogonEncoder, buffer, |logon| {
+            logon.correlation_id(correlation_id).session(session).instance(instance).resumes(boolean(resumes));
+            logon.user(&config.user).proof(&proof(&config.key, &signed))
+        })
+    });
+    [root, trailer].concat()
+}
+
+/// Returns the `Claim` that follows a logon, or nothing if it would be empty: early releases do not know it.
+fn claim_message(claim: &Claim) -> Vec<u8> {
+    let empty = Claim::new(0);
+    let name = if claim.session == 0 { claim.name } else { empty.name };
+    if (Claim { session: 0, instance: 0, resumes: false, name, ..*claim }) == empty {
+        return Vec::new();
+    }
+    encoded(|buffer| {
+        message!(claim_codec::ClaimEncoder, buffer, |fields| {
+            fields.name(&name).on_behalf_of(&claim.on_behalf_of).yields(boolean(claim.yields));
+            fields.tenant(&claim.tenant).client_tag(&claim.client_tag)
+        })
+    })
+}
+
+pub fn disconnect(session: u32, epoch: u32) -> Vec<u8> {
+    encoded(|buffer| message!(disconnect_codec::DisconnectEncoder, buffer, |end| end.session(session).session_epoch(epoch)))
+}
+
+pub fn events(correlation_id: u64, session: u32, missed: Missed, config: &Config, nonce: &Nonce) -> Vec<u8> {
+    let with_proof = |proof: &[u8; 32]| {
+        encoded(|buffer| {
+            message!(events_request_codec::EventsRequestEncoder, buffer, |request| {
+                request.correlation_id(correlation_id).session(session).user(&config.user).proof(proof);
+                request.from_event(missed.first).to_event(missed.last).epoch(missed.epoch).commands(Boolean::False)
+            })
+        })
+    };
+    with_proof(&proof(&config.key, &[nonce, &with_proof(&[0; 32])]))
+}

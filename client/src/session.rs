@@ -1,0 +1,268 @@
+//! One session of a link: its logon, its commands, and its events from the wire to the program.
+//!
+//! Frames wait undecoded in the inbox until the program reads, because decoding a response acknowledges it: the node
+//! then forgets the command's outcome. They also wait there while missed events, which come first, are recovered.
+
+use crate::catch_up::CatchUp;
+use crate::config::Claim;
+use crate::error::{Commands, Error};
+use crate::event_queue::EventQueue;
+use crate::transport::Connection;
+use messages::missed_reason::MissedReason;
+use sequencer::client::egress_frames::Opened;
+use sequencer::client::inbox::Inbox;
+use sequencer::client::missed::LastEvent;
+use sequencer::client::{ClientSession, Logon, SessionError};
+
+/// The state of a session's logon.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum State {
+    /// The program has not connected it, or has closed it.
+    Closed,
+    /// It logs on once there is a connection, and not before this time.
+    Waiting { retry_ns: i64 },
+    /// Its logon awaits a response.
+    Requested { correlation_id: u64, sent_ns: i64 },
+    /// It is logged on over a new path, and reads the old one to its end first.
+    Moving { opened: Opened, until_ns: i64 },
+    LoggedOn,
+    /// The node has refused to take it back. The program's next call tries again.
+    Refused,
+    /// Another client has it. Trying again would make the two take it from each other for ever.
+    TakenOver,
+}
+
+/// A session of a [`Link`](crate::link::Link).
+pub struct Session<C> {
+    pub(crate) claim: Claim,
+    pub(crate) state: State,
+    /// `None` while it is closed, and until its first logon.
+    pub(crate) protocol: Option<ClientSession>,
+    logon: Option<Logon>,
+    /// True if its events must continue from the last one in the queue.
+    has_history: bool,
+    pub(crate) inbox: Inbox,
+    pub(crate) queue: EventQueue,
+    pub(crate) catch_up: Option<CatchUp<C>>,
+    /// Reported once, by the program's next call.
+    pub(crate) error: Option<Error>,
+    /// As of the program's last read, so that it never runs ahead of the events.
+    pub(crate) acked_through: u64,
+    /// The program has been given an error about the commands up to this number.
+    pub(crate) reported_through: u64,
+    /// Time of the program's first call since it was last logged on.
+    pub(crate) outage_ns: Option<i64>,
+    /// True from the loss of the connection until it has logged on again.
+    pub(crate) is_resuming: bool,
+    /// True while it is in the link's ready queue.
+    pub(crate) is_ready: bool,
+    pub(crate) logged_on_ns: i64,
+    /// Commands first sent over the primary path and over the fallback, before this logon.
+    commands_by_path: [u64; 2],
+    /// This logon's index into those, and its first new command number.
+    path: (usize, u64),
+}
+
+impl<C: Connection> Session<C> {
+    pub(crate) fn new(claim: Claim, last_event: Option<LastEvent>) -> Self {
+        let mut queue = EventQueue::default();
+        queue.set_last_received(last_event.unwrap_or_default());
+        Self {
+            claim,
+            state: State::Closed,
+            protocol: None,
+            logon: None,
+            has_history: last_event.is_some(),
+            inbox: Inbox::default(),
+            queue,
+            catch_up: None,
+            error: None,
+            acked_through: 0,
+            reported_through: 0,
+            outage_ns: None,
+            is_resuming: false,
+            is_ready: false,
+            logged_on_ns: 0,
+            commands_by_path: [0; 2],
+            path: (0, 0),
+        }
+    }
+
+    /// Returns the parameters of its last logon.
+    pub fn logon(&self) -> Result<Logon, Error> {
+        self.logon.ok_or(Error::NotConnected)
+    }
+
+    /// Returns the number of its next command.
+    #[inline]
+    pub fn next_number(&self) -> Result<u64, Error> {
+        self.protocol.as_ref().map(ClientSession::next_number).ok_or(Error::NotConnected)
+    }
+
+    /// Returns the command number up to which every response has been read.
+    #[inline]
+    pub fn acked_through(&self) -> Result<u64, Error> {
+        self.protocol.as_ref().map(|_| self.acked_through).ok_or(Error::NotConnected)
+    }
+
+    /// Returns its decoded events.
+    #[inline]
+    pub fn events(&self) -> &EventQueue {
+        &self.queue
+    }
+
+    /// Returns the last event that it knows of, although it may not have recovered all before it.
+    pub fn last_known_event(&self) -> LastEvent {
+        self.protocol.as_ref().map_or(self.queue.last_received(), ClientSession::last_event)
+    }
+
+    /// Returns true if it is logged on, as far as is known.
+    #[inline]
+    pub fn is_logged_on(&self) -> bool {
+        self.state == State::LoggedOn
+    }
+
+    /// Returns true if the program has not connected it, or has closed it.
+    pub fn is_closed(&self) -> bool {
+        self.state == State::Closed
+    }
+
+    /// Returns true if it is recovering missed events.
+    pub fn is_catching_up(&self) -> bool {
+        self.catch_up.is_some()
+    }
+
+    /// Returns how many commands it has first sent over the primary path and over the fallback, since it connected.
+    pub fn commands_by_path(&self) -> Result<[u64; 2], Error> {
+        let (mut counts, (path, first)) = (self.commands_by_path, self.path);
+        counts[path] += self.next_number()? - first;
+        Ok(counts)
+    }
+
+    pub(crate) fn is_logging_on(&self) -> bool {
+        matches!(self.state, State::Waiting { .. } | State::Requested { .. } | State::Moving { .. })
+    }
+
+    pub(crate) fn has_logged_off(&self) -> bool {
+        self.protocol.as_ref().is_some_and(ClientSession::is_ended)
+    }
+
+    /// Returns true if a poll would find an event or an error, as far as is known without decoding.
+    pub(crate) fn is_readable(&self) -> bool {
+        let has_error = self.is_logged_on() && self.protocol.as_ref().is_some_and(ClientSession::has_error);
+        let has_frames = self.catch_up.is_none() && (!self.inbox.is_empty() || self.inbox.has_overflowed);
+        has_frames || has_error || self.error.is_some() || self.queue.available(1) > 0
+    }
+
+    /// Returns the commands that the node is not known to have received.
+    pub(crate) fn unconfirmed(&self) -> Option<Commands> {
+        let protocol = self.protocol.as_ref()?;
+        let first = (protocol.acked_through() + 1).max(self.logon?.next_number);
+        self.pending().filter(|pending| pending.last >= first.max(self.reported_through + 1))
+    }
+
+    /// Returns the commands without a response.
+    pub(crate) fn pending(&self) -> Option<Commands> {
+        let protocol = self.protocol.as_ref()?;
+        let (first, last) = (protocol.acked_through() + 1, protocol.next_number() - 1);
+        (first <= last).then_some(Commands { session: protocol.id(), first, last })
+    }
+
+    /// Decodes a frame or a whole message into the queue.
+    #[inline]
+    pub(crate) fn decode(&mut self, bytes: &[u8], now_ns: i64) {
+        let (Some(protocol), Some(logon)) = (&mut self.protocol, &self.logon) else { return };
+        protocol.read(bytes, now_ns, &mut self.queue.sink((logon.next_event != 0).then_some(logon.session)));
+    }
+
+    /// Decodes the inbox until the queue holds `room` events.
+    #[inline]
+    pub(crate) fn decode_inbox(&mut self, room: usize, now_ns: i64) {
+        if self.inbox.is_empty() || self.catch_up.is_some() {
+            return;
+        }
+        let mut inbox = std::mem::take(&mut self.inbox);
+        while let Some(frame) = inbox.first().filter(|_| self.queue.len() < room) {
+            let length = frame.len();
+            self.decode(frame, now_ns);
+            inbox.pop(length);
+        }
+        self.inbox = inbox;
+    }
+
+    /// Returns true if the next frame may be decoded at once.
+    #[inline]
+    pub(crate) fn is_current(&self) -> bool {
+        self.inbox.is_empty() && !self.inbox.has_overflowed && self.catch_up.is_none()
+    }
+
+    /// Completes a logon: resends the pending commands, and starts to recover the missed events.
+    pub(crate) fn on_opened(&mut self, opened: &Opened, out: &mut C, path: usize, now_ns: i64) -> Result<(), Error> {
+        let logon = opened.logon;
+        self.decode_inbox(usize::MAX, now_ns);
+        self.inbox.clear(); // behind a catch-up, which now covers these frames too
+        self.commands_by_path = self.commands_by_path().unwrap_or_default();
+        if self.protocol.is_none() {
+            (self.acked_through, self.reported_through) = (logon.next_number - 1, 0);
+        }
+        let protocol = self.protocol.get_or_insert_with(|| ClientSession::new(logon));
+        protocol.resume(logon, out).map_err(|error| session_error(logon.session, error))?;
+        self.path = (path, protocol.next_number());
+        (self.claim.session, self.logon, self.state) = (logon.session, Some(logon), State::LoggedOn);
+        (self.outage_ns, self.is_resuming, self.logged_on_ns) = (None, false, now_ns);
+        let has_history = std::mem::replace(&mut self.has_history, true);
+        let has_missed_copies = has_history && opened.takes_copies;
+        let missed = self.queue.last_received().missed(logon.next_event, logon.relaxed_epoch).filter(|_| has_history);
+        if missed.is_some() || self.catch_up.is_some() {
+            let catch_up = self.catch_up.get_or_insert_with(|| CatchUp::new(logon.session));
+            catch_up.restart(logon.next_event.saturating_sub(1), has_missed_copies);
+        } else {
+            if has_missed_copies {
+                self.queue.push_missed(logon.session, 0, MissedReason::Copies);
+            }
+            self.end_catch_up();
+        }
+        Ok(())
+    }
+
+    /// Continues with the events of the current logon.
+    pub(crate) fn end_catch_up(&mut self) {
+        self.catch_up = None;
+        self.queue.set_last_received(self.last_known_event());
+    }
+
+    /// Discards all but its decoded events. What else it had received, the next logon reports as missed.
+    pub(crate) fn close(&mut self) {
+        (self.state, self.protocol, self.catch_up, self.error) = (State::Closed, None, None, None);
+        (self.outage_ns, self.is_resuming) = (None, false);
+        self.inbox.clear();
+    }
+
+    /// Returns the error that a call must report instead of sending or waiting.
+    #[inline]
+    pub(crate) fn take_error(&mut self) -> Option<Error> {
+        match (self.error.take(), self.state, &self.protocol) {
+            (Some(error), ..) => Some(error),
+            (_, State::Closed, _) => Some(Error::NotConnected),
+            (_, State::TakenOver, _) => Some(Error::TakenOver(self.claim.session)),
+            (.., Some(protocol)) if protocol.is_ended() => {
+                Some(Error::SessionEnded { session: protocol.id(), next_number: protocol.next_number() })
+            }
+            _ => None,
+        }
+    }
+}
+
+/// Returns the program's error for one of the protocol.
+pub(crate) fn session_error(session: u32, error: SessionError) -> Error {
+    match error {
+        SessionError::LoggedOff => Error::Disconnected(format!("the node has ended the logon of session {session}")),
+        SessionError::TakenOver => Error::TakenOver(session),
+        SessionError::Refused { number, reason } => Error::CommandRefused { session, number, reason },
+        SessionError::Lost { first, last } => Error::LogLost(Commands { session, first, last }),
+        SessionError::Unknown { first, last } => Error::OutcomeUnknown {
+            commands: Commands { session, first, last },
+            cause: "they were resent several times, and the node does not respond to them".into(),
+        },
+    }
+}

@@ -1,0 +1,83 @@
+//! The interface to the network: Aeron in production, queues in the simulator.
+
+use sequencer::client::FrameOutput;
+use sequencer::node::responses::FlushState;
+
+/// A server that a client connects to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Endpoint {
+    /// A single node, or a member by its index in [`Config::members`](crate::config::Config::members).
+    Member(usize),
+    /// A recorder, by its index.
+    Recorder(usize),
+    /// The single node, over the fallback.
+    FallbackNode,
+    /// Its recorder, over the fallback.
+    FallbackRecorder,
+}
+
+/// The state of a connection's streams.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Status {
+    /// The transport itself is unavailable for this reason, which may pass.
+    Unavailable(String),
+    /// Nobody reads the requests.
+    Unconnected,
+    /// The server reads the requests, but has no stream for responses.
+    Sending,
+    /// Both streams are connected.
+    Connected,
+    /// The connection has ended for this reason.
+    Failed(String),
+}
+
+/// A connection's counters, for both directions together.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Traffic {
+    /// Requests for a retransmission.
+    pub retransmissions: u64,
+    /// Bytes that got through.
+    pub bytes: u64,
+}
+
+/// Opens connections. No method blocks.
+pub trait Transport {
+    /// Dropping it closes it.
+    type Connection: Connection;
+
+    /// Begins to open a connection.
+    fn open(&mut self, endpoint: Endpoint) -> Self::Connection;
+    /// Returns a number that no other client draws.
+    fn random(&mut self) -> u64;
+    /// Does the transport's own periodic work.
+    fn do_work(&mut self, now_ns: i64);
+}
+
+/// A stream of requests and a stream of responses. Frames may be pushed once the status has been `Sending`.
+pub trait Connection: FrameOutput {
+    /// Continues opening the streams, and returns their state.
+    fn status(&mut self) -> Status;
+    /// Returns the channel and the stream id on which the server is to respond.
+    fn response_stream(&self) -> (&str, i32);
+    /// Makes the next frame start a new message.
+    fn end_message(&mut self);
+    /// Sends the pushed frames, as far as back pressure allows.
+    fn flush(&mut self) -> FlushState;
+    /// Returns the number of pushed bytes that are not sent yet.
+    fn queued_bytes(&self) -> usize;
+    /// Passes some of the received messages to `on_message`, and returns how many it has taken. A message for which it
+    /// returns false comes again in the next poll.
+    fn poll(&mut self, on_message: impl FnMut(&[u8]) -> bool) -> usize;
+    /// Returns its counters.
+    fn traffic(&self) -> Traffic;
+
+    /// Pushes a message that must not share a message with other frames.
+    fn push_message(&mut self, message: &[u8]) {
+        self.end_message();
+        self.push(message.len(), |buffer| {
+            buffer[..message.len()].copy_from_slice(message);
+            message.len()
+        });
+        self.end_message();
+    }
+}
