@@ -7,11 +7,12 @@ import numpy as np
 
 from seriatim._common.exclusive import CallGuard
 from seriatim._native import ffi, lib
-from seriatim.client._calls import Calls, LastEvent, SessionOrders, numbered
 from seriatim.client._commands import body_of, body_of_row, check_rows
 from seriatim.client._origin import KEY_LIFE_S, with_origin
+from seriatim.client._session import LastEvent, SessionOrders
 from seriatim.engine import EVENT, LIVE_ORDER, LOGIC_VERSION, EventArray
 from seriatim.errors import Disconnected, LogLost, NoAnswer, OutcomeUnknown, check
+from seriatim.simulator._calls import Calls, numbered
 
 if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue

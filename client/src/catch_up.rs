@@ -42,6 +42,17 @@ pub struct Recorders {
     absent_until_ns: i64,
 }
 
+impl Recorders {
+    /// Returns the number of recorders on the current path. The fallback's gateway knows its own.
+    fn count(&self, config: &Config) -> usize {
+        if self.is_over_fallback {
+            usize::from(config.recorders > 0 || config.is_recorder_guessed)
+        } else {
+            config.recorders
+        }
+    }
+}
+
 /// The link's resources for one step of a catch-up.
 pub struct Cycle<'a, T> {
     pub transport: &'a mut T,
@@ -118,7 +129,7 @@ impl<C: Connection> CatchUp<C> {
 
     fn advance(&mut self, queue: &mut EventQueue, room: usize, cycle: Cycle<impl Transport<Connection = C>>) {
         let Cycle { transport, recorders, config, now_ns } = cycle;
-        if config.recorders == 0 || self.turn.is_none() && now_ns < recorders.absent_until_ns {
+        if recorders.count(config) == 0 || self.turn.is_none() && now_ns < recorders.absent_until_ns {
             return self.give_up(queue, MissedReason::NoRecorder);
         }
         let is_full = queue.len() >= room;
@@ -228,7 +239,9 @@ impl<C: Connection> Turn<C> {
         if now_ns < self.open_ns {
             return None;
         }
-        let endpoint = if recorders.is_over_fallback { Endpoint::FallbackRecorder } else { Endpoint::Recorder(self.recorder) };
+        let count = recorders.count(config);
+        let endpoint =
+            if recorders.is_over_fallback { Endpoint::FallbackRecorder } else { Endpoint::Recorder(self.recorder) };
         let peer = self.peer.get_or_insert_with(|| Peer::open(transport, endpoint, now_ns));
         let (Peer { connection, handshake }, mut end) = (&mut *peer, None);
         let full_len = queue.len() + EVENTS_PER_POLL;
@@ -257,17 +270,16 @@ impl<C: Connection> Turn<C> {
         }
         let status = peer.maintain(transport, false, now_ns);
         let is_reached = matches!(status, Status::Sending | Status::Connected);
-        let timeout_ns = (if is_reached { LAGGING_NS } else { UNREACHED_NS }) << (self.timeouts / config.recorders as u32).min(8);
-        let is_overdue = config.recorders > 1 && now_ns - self.asked_ns > timeout_ns;
-        let is_lost = matches!(status, Status::Failed(_)) || self.is_requested && peer.handshake.silent_ns > NODE_SILENCE_NS;
+        let timeout_ns = (if is_reached { LAGGING_NS } else { UNREACHED_NS }) << (self.timeouts / count as u32).min(8);
+        let is_overdue = count > 1 && now_ns - self.asked_ns > timeout_ns;
+        let is_lost =
+            matches!(status, Status::Failed(_)) || self.is_requested && peer.handshake.silent_ns > NODE_SILENCE_NS;
         if end.is_none() && !is_overdue && !is_lost {
             return None;
         }
         let bit = 1 << (self.recorder % 64);
         let (end, moves_on) = match end {
-            Some(Received::Ended(FollowEnd::Gone | FollowEnd::Failed, _))
-                if config.recorders > 1 && self.lacking & bit == 0 =>
-            {
+            Some(Received::Ended(FollowEnd::Gone | FollowEnd::Failed, _)) if count > 1 && self.lacking & bit == 0 => {
                 self.lacking |= bit;
                 (None, true)
             }
@@ -277,7 +289,7 @@ impl<C: Connection> Turn<C> {
             _ => (None, true),
         };
         self.timeouts += u32::from(is_overdue);
-        self.recorder = (self.recorder + usize::from(moves_on)) % config.recorders;
+        self.recorder = (self.recorder + usize::from(moves_on)) % count;
         (self.peer, self.is_requested, self.open_ns, self.asked_ns) = (None, false, now_ns + RETRY_NS, now_ns);
         end
     }
@@ -299,7 +311,8 @@ fn read(
     match (header.template, header.block_length) {
         (challenge_codec::SBE_TEMPLATE_ID, _) if !handshake.on_challenge(root) => Received::Invalid,
         (follow_position_codec::SBE_TEMPLATE_ID, 16..) => {
-            let fields = follow_position_codec::FollowPositionDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
+            let fields =
+                follow_position_codec::FollowPositionDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
             let new = (fields.next_seq(), fields.end_seq());
             if std::mem::replace(position, new) == new { Received::Nothing } else { Received::Progress }
         }
@@ -309,9 +322,12 @@ fn read(
         }
         (session_events_codec::SBE_TEMPLATE_ID, session_events_codec::SBE_BLOCK_LENGTH..) => {
             let fields = session_events_codec::SessionEventsDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
-            let (number, (rows, [])) = (queue.last_received().number, rest.as_chunks()) else { return Received::Invalid };
+            let (number, (rows, [])) = (queue.last_received().number, rest.as_chunks()) else {
+                return Received::Invalid;
+            };
             let is_next = (fields.session(), fields.first_event()) == (session, number + 1);
-            if !is_next || fields.row_bytes() as usize != size_of::<EventRow>() || crc32c::crc32c(rest) != fields.crc() {
+            if !is_next || fields.row_bytes() as usize != size_of::<EventRow>() || crc32c::crc32c(rest) != fields.crc()
+            {
                 return Received::Invalid;
             }
             queue.set_last_received(LastEvent { number, epoch: 0 });

@@ -171,7 +171,10 @@ impl<C: Connection> Connector<C> {
 
     /// Returns true if a handshake is likely to advance soon.
     pub fn is_eager(&self, now_ns: i64) -> bool {
-        self.candidates.iter().filter_map(|candidate| candidate.peer.as_ref()).any(|peer| peer.handshake.is_eager(now_ns))
+        self.candidates
+            .iter()
+            .filter_map(|candidate| candidate.peer.as_ref())
+            .any(|peer| peer.handshake.is_eager(now_ns))
     }
 
     /// Returns the error for which a first connection need not wait for its timeout.

@@ -104,7 +104,9 @@ impl fmt::Display for Error {
             Self::WindowFull(window) => {
                 write!(f, "{window} commands are unanswered; poll for their responses before sending more")
             }
-            Self::Forked => f.write_str("this client belongs to the parent process; a forked child must create its own"),
+            Self::Forked => {
+                f.write_str("this client belongs to the parent process; a forked child must create its own")
+            }
         }
     }
 }

@@ -145,7 +145,7 @@ impl EventQueue {
 
     /// Returns how many events a reservation covers.
     pub fn reserved(&self, reservation: Reservation) -> usize {
-        self.reserved_entries(reservation).count()
+        self.reserved_entries(reservation).take(if reservation.is_query { 1 } else { usize::MAX }).count()
     }
 
     fn reserved_entries(&self, reservation: Reservation) -> impl Iterator<Item = usize> {

@@ -296,7 +296,9 @@ impl<T: Transport> Link<T> {
     fn maintain_connection(&mut self, now_ns: i64) {
         if let Some(peer) = &mut self.active {
             let status = peer.maintain(&mut self.transport, false, now_ns);
-            if status != Status::Connected || peer.handshake.silent_ns > silence_ns(&self.config, peer.handshake.endpoint) {
+            if status != Status::Connected
+                || peer.handshake.silent_ns > silence_ns(&self.config, peer.handshake.endpoint)
+            {
                 self.drain(now_ns);
                 self.lose_connection();
             }

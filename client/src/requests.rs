@@ -4,7 +4,6 @@ use crate::config::{Claim, Config};
 use engine::message;
 use hmac::{Hmac, KeyInit, Mac};
 use messages::boolean::Boolean;
-use messages::{claim_codec, connect_codec, disconnect_codec, events_request_codec, logon_codec};
 use sequencer::client::missed::Missed;
 use sha2::Sha256;
 
@@ -69,7 +68,9 @@ fn claim_message(claim: &Claim) -> Vec<u8> {
 }
 
 pub fn disconnect(session: u32, epoch: u32) -> Vec<u8> {
-    encoded(|buffer| message!(disconnect_codec::DisconnectEncoder, buffer, |end| end.session(session).session_epoch(epoch)))
+    encoded(|buffer| {
+        message!(disconnect_codec::DisconnectEncoder, buffer, |end| end.session(session).session_epoch(epoch))
+    })
 }
 
 pub fn events(correlation_id: u64, session: u32, missed: Missed, config: &Config, nonce: &Nonce) -> Vec<u8> {

@@ -20,11 +20,19 @@ pub(crate) enum State {
     /// The program has not connected it, or has closed it.
     Closed,
     /// It logs on once there is a connection, and not before this time.
-    Waiting { retry_ns: i64 },
+    Waiting {
+        retry_ns: i64,
+    },
     /// Its logon awaits a response.
-    Requested { correlation_id: u64, sent_ns: i64 },
+    Requested {
+        correlation_id: u64,
+        sent_ns: i64,
+    },
     /// It is logged on over a new path, and reads the old one to its end first.
-    Moving { opened: Opened, until_ns: i64 },
+    Moving {
+        opened: Opened,
+        until_ns: i64,
+    },
     LoggedOn,
     /// The node has refused to take it back. The program's next call tries again.
     Refused,
@@ -125,6 +133,11 @@ impl<C: Connection> Session<C> {
     /// Returns true if the program has not connected it, or has closed it.
     pub fn is_closed(&self) -> bool {
         self.state == State::Closed
+    }
+
+    /// Returns true if its next call will fail.
+    pub fn has_failed(&self) -> bool {
+        self.error.is_some()
     }
 
     /// Returns true if it is recovering missed events.

@@ -1,6 +1,7 @@
 //! The conditions and timeouts of the calls that wait. A blocking client parks between two checks, an asynchronous one
 //! yields to its event loop, and a simulated one lets virtual time pass.
 
+use crate::config::EVENTS_PER_POLL;
 use crate::error::{Commands, Error, Seconds};
 use crate::event_queue::Reservation;
 use crate::link::{Link, Slot};
@@ -64,8 +65,10 @@ impl Wait {
             Goal::Response(slot, reservation) => self.check_responses(link, slot, reservation.number(), now_ns),
             Goal::Acknowledged(slot, number) => self.check_responses(link, slot, number, now_ns),
             Goal::Outcome(slot, reservation) => self.check_outcome(link, slot, reservation, now_ns),
-            Goal::Events(slot) => Ok(link.poll(slot, 1, now_ns)? > 0 || is_late),
-            Goal::NextEvents(slot) => Ok(link.poll(slot, 1, now_ns)? > 0 || self.has_timed_out(link, slot, now_ns)),
+            Goal::Events(slot) => Ok(link.poll(slot, EVENTS_PER_POLL, now_ns)? > 0 || is_late),
+            Goal::NextEvents(slot) => {
+                Ok(link.poll(slot, EVENTS_PER_POLL, now_ns)? > 0 || self.has_timed_out(link, slot, now_ns))
+            }
             Goal::Ready => Ok(link.poll_ready(now_ns)? || is_late),
             Goal::Connected | Goal::Reconnected => self.check_connected(link, now_ns),
             Goal::LoggedOn(slot) | Goal::Room(slot) => self.check_writable(link, slot, now_ns),
@@ -96,7 +99,13 @@ impl Wait {
     }
 
     #[inline]
-    fn check_responses<T: Transport>(&mut self, link: &mut Link<T>, slot: Slot, last: u64, now_ns: i64) -> Result<bool, Error> {
+    fn check_responses<T: Transport>(
+        &mut self,
+        link: &mut Link<T>,
+        slot: Slot,
+        last: u64,
+        now_ns: i64,
+    ) -> Result<bool, Error> {
         if link.session(slot).acked_through < last {
             self.receive(link, slot, now_ns);
         }
@@ -129,7 +138,8 @@ impl Wait {
         }
         let (session, number) = (link.session(slot).claim.session, reservation.number());
         let cause = format!("no node has reported the outcome of command {number}");
-        Err(link.report(slot, Error::OutcomeUnknown { commands: Commands { session, first: number, last: number }, cause }))
+        Err(link
+            .report(slot, Error::OutcomeUnknown { commands: Commands { session, first: number, last: number }, cause }))
     }
 
     fn check_connected<T: Transport>(&self, link: &mut Link<T>, now_ns: i64) -> Result<bool, Error> {

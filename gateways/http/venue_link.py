@@ -19,7 +19,7 @@ from seriatim.client._named_sessions import named_sessions
 from seriatim.client.history import SessionHistory
 from seriatim.config import ClientConfig
 from seriatim.engine import Instrument, instrument_of
-from seriatim.errors import ConfigError, Disconnected, LogonRefused, SeriatimError
+from seriatim.errors import ConfigError, Disconnected, LogonRefused, OutcomeUnknown, SeriatimError
 from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
 from seriatim.gateways.http.key_sessions import KeySession, assign_sessions
 from seriatim.gateways.http.keys import ApiKey
@@ -39,7 +39,7 @@ RECONNECT_TIMEOUT_S, RECONNECT_PAUSE_S = 2.0, 0.25
 INSTRUMENTS_PAUSE_S = 1.0
 """Minimum interval between instrument queries, which any request with an unknown symbol triggers."""
 HISTORY_PAUSE_S = 0.0005
-"""Pause between polls of the recorder for a session's history or its missed events."""
+"""Pause between polls of the recorder for a session's history."""
 FORBIDDEN: dict[int, str] = {
     RefusalReason.USER_DISABLED: "user_disabled",
     RefusalReason.USER_NOT_LISTED: "user_not_listed",
@@ -79,7 +79,6 @@ class VenueLink:
         self._instrument_query: asyncio.Task[None] | None = None
         self._next_instrument_query_at = 0.0
         self._watched_fd: int | None = None
-        self._poll_timer: asyncio.TimerHandle | None = None
 
     async def start(self) -> None:
         """Connect. Raises SeriatimError if the node or the recorder is unreachable."""
@@ -122,9 +121,8 @@ class VenueLink:
             await self._reconnecting  # a thread is using the link and cannot be cancelled
         async with self._link_lock:
             self._watch(False)
-            if self._poll_timer is not None:
-                self._poll_timer.cancel()
-            self._link.close()
+            with contextlib.suppress(OutcomeUnknown):  # their requests have ended without a response
+                self._link.close()
 
     def _check_timeouts(self) -> None:
         for trader in self._by_session.values():
@@ -257,16 +255,8 @@ class VenueLink:
             while ready_sessions := self._link.ready():
                 for session in ready_sessions:
                     self._receive(session)
-                if all(session.waits_for_missed for session in ready_sessions):
-                    self._poll_later()  # they stay ready until a recorder has responded
-                    break
         except Disconnected:
             self._on_disconnect()
-
-    def _poll_later(self) -> None:
-        if self._poll_timer is not None:
-            self._poll_timer.cancel()
-        self._poll_timer = self._loop.call_later(HISTORY_PAUSE_S, self._poll)
 
     def _send(self, pending: PendingCommand) -> None:
         try:
@@ -297,7 +287,8 @@ class VenueLink:
         log.info("a session is gone", session=trader.session.session, why=reason)
         self._by_session.pop(trader.session, None)
         trader.on_logged_off()
-        trader.session.close()
+        with contextlib.suppress(OutcomeUnknown):  # `on_logged_off` has reported that
+            trader.session.close()
 
     def _on_disconnect(self) -> None:
         """Start reconnecting to the node. Unacknowledged commands are resent once it is back."""

@@ -5,7 +5,6 @@
 //! blocks rely.
 
 mod aeron;
-mod client;
 mod engine;
 mod error;
 mod gateways;

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from seriatim._aliases import AliasImporter
 
 if TYPE_CHECKING:
-    from seriatim.client import Client, Link, administer
+    from seriatim.client import AsyncClient, Client, Link, administer
     from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
     from seriatim.errors import SeriatimError
     from seriatim.recorder import Recorder
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from seriatim.sequencer.replica import Replica
 
 __all__ = [
+    "AsyncClient",
     "Client",
     "ClientConfig",
     "EventLog",
@@ -41,6 +42,7 @@ __all__ = [
 ]
 
 _MODULES = {
+    "AsyncClient": "seriatim.client",
     "Client": "seriatim.client",
     "ClientConfig": "seriatim.config",
     "EventLog": "seriatim.recorder.event_log",

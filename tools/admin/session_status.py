@@ -5,8 +5,7 @@ rejected.
 import secrets
 from enum import Enum, auto
 
-from seriatim._transport.connector import Connector
-from seriatim._transport.session_claim import Claim
+from seriatim.client import Client
 from seriatim.config import ClientConfig
 from seriatim.engine import Command, RiskScope, SetKillSwitch, SetLimits, SetPosition
 from seriatim.errors import LogonRefused, SeriatimError
@@ -37,16 +36,12 @@ def session_status(config: ClientConfig, command: Command) -> SessionStatus | No
     """
     if not isinstance(command, SetLimits | SetPosition | SetKillSwitch) or command.scope != RiskScope.SESSION:
         return None
+    if command.id == 0:  # a logon would open a new session
+        return SessionStatus.UNOPENED
     try:
-        connection = Connector(config).connect()
-    except SeriatimError:
-        return None
-    try:
-        connection.log_on(Claim(secrets.randbits(INSTANCE_BITS), command.id, resumes=True))
+        Client(config, session=command.id, instance=secrets.randbits(INSTANCE_BITS)).connect()
     except LogonRefused as refused:
         return REFUSALS.get(RefusalReason(refused.reason), SessionStatus.OPENED)
     except SeriatimError:
         return None
-    finally:
-        connection.close()
     return None

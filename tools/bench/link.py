@@ -12,9 +12,8 @@ from typing import Any
 import click
 import numpy as np
 
-from seriatim._native import ffi, lib
+from seriatim._core.client import load_link
 from seriatim.client import Link, LinkSession, administer
-from seriatim.errors import check
 from seriatim.tools.bench.load import LoadResult, terms, trading, wait_prepared
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.options import WINDOW_MAX, benchmark
@@ -54,7 +53,7 @@ def measure(durability: str, session_count: int, seconds: float, folder: Path) -
             for name, process in processes.items()
         }
         advance_to(2)
-        multiplexed = load_all(link, sessions, 1, seconds, SAMPLES_PER_SESSION)
+        multiplexed = load_all(sessions, 1, seconds, SAMPLES_PER_SESSION)
         advance_to(3)
     latencies_by_session = multiplexed.latencies_ns.reshape(session_count, SAMPLES_PER_SESSION)
     slowest_ns = [
@@ -75,29 +74,13 @@ def measure(durability: str, session_count: int, seconds: float, folder: Path) -
     }
 
 
-def load_all(
-    link: Link, sessions: list[LinkSession], window: int, seconds: float, samples_per_session: int
-) -> LoadResult:
+def load_all(sessions: list[LinkSession], window: int, seconds: float, samples_per_session: int) -> LoadResult:
     """Send orders from each session, with `window` in flight. Latencies are grouped by session; unused slots are 0."""
     flow = trading()
     latencies_ns = np.zeros(len(sessions) * samples_per_session, np.uint32)
-    result = ffi.new("seriatim_load_result_t *")
-    check(
-        lib.seriatim_link_load(
-            link.native,
-            ffi.new("seriatim_session_t *[]", [session.native_session for session in sessions]),
-            len(sessions),
-            ffi.from_buffer("seriatim_command_row_t[]", flow.rows),
-            len(flow.rows),
-            flow.id_stride,
-            window,
-            int(seconds * 1e9),
-            ffi.from_buffer("uint32_t[]", latencies_ns),
-            samples_per_session,
-            result,
-        )
-    )
-    return LoadResult(result.commands, result.fills, result.elapsed_ns / 1e9, latencies_ns)
+    natives = [session._session for session in sessions]
+    commands, fills, elapsed_ns = load_link(natives, flow.rows, flow.id_stride, window, seconds, latencies_ns)
+    return LoadResult(commands, fills, elapsed_ns / 1e9, latencies_ns)
 
 
 @click.command("link", short_help="Measure thousands of sessions on one connection.")

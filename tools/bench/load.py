@@ -6,11 +6,11 @@ from pathlib import Path
 
 import numpy as np
 
-from seriatim._native import ffi, lib
+from seriatim._core.client import load_session
 from seriatim.client import Client
 from seriatim.engine import COMMAND, CommandKind, EventKind
 from seriatim.engine.reasons import reject_text
-from seriatim.errors import CommandRejected, check
+from seriatim.errors import CommandRejected
 from seriatim.journal.format.layout import scan
 from seriatim.journal.writer import SPARES
 from seriatim.schemas import DefineInstrument, Side
@@ -106,23 +106,9 @@ def load(client: Client, window: int, seconds: float, flow: CyclicFlow) -> LoadR
     """Send the flow for `seconds`, with up to `window` commands in flight."""
     rows = flow.next_cycle()
     latencies_ns = np.ones(LATENCIES_MAX, np.uint32)  # ones: keeps page faults out of the timing
-    result = ffi.new("seriatim_load_result_t *")
-    check(
-        lib.seriatim_session_load(
-            client.native_session,
-            ffi.from_buffer("seriatim_command_row_t[]", rows),
-            len(rows),
-            flow.id_stride,
-            window,
-            int(seconds * 1e9),
-            ffi.from_buffer("uint32_t[]", latencies_ns),
-            len(latencies_ns),
-            result,
-        )
-    )
-    flow.sent += result.commands
-    measured = latencies_ns[: min(result.latencies, len(latencies_ns))]
-    return LoadResult(result.commands, result.fills, result.elapsed_ns / 1e9, measured)
+    commands, fills, elapsed_ns = load_session(client._session, rows, flow.id_stride, window, seconds, latencies_ns)
+    flow.sent += commands
+    return LoadResult(commands, fills, elapsed_ns / 1e9, latencies_ns[:commands])
 
 
 def fill_book(client: Client, count: int) -> np.ndarray:

@@ -40,7 +40,9 @@ impl AeronClient {
         let absent = || format!("no media driver in {}; start a node, or `seriatim driver`", dir.display());
         let path = CString::new(dir.as_os_str().as_bytes()).map_err(|_| absent())?;
         let cnc_inode = live_cnc_inode(dir).map_err(|error| match error.kind() {
-            std::io::ErrorKind::PermissionDenied => format!("this user may not use the media driver in {}", dir.display()),
+            std::io::ErrorKind::PermissionDenied => {
+                format!("this user may not use the media driver in {}", dir.display())
+            }
             _ => absent(),
         })?;
         // SAFETY: `path` is NUL-terminated.
@@ -81,7 +83,11 @@ impl AeronClient {
                     label.count_bytes(),
                 ) >= 0
         };
-        if is_started { Ok(client) } else { Err(format!("cannot use the media driver in {}: {}", dir.display(), last_error())) }
+        if is_started {
+            Ok(client)
+        } else {
+            Err(format!("cannot use the media driver in {}: {}", dir.display(), last_error()))
+        }
     }
 
     /// Runs the conductor.
@@ -186,7 +192,11 @@ fn live_cnc_inode(dir: &Path) -> std::io::Result<u64> {
     let inode = File::options().read(true).write(true).open(dir.join("cnc.dat"))?.metadata()?.ino();
     // SAFETY: the descriptor is open. Closing it releases the lock.
     let is_unlocked = |lock: File| unsafe { libc::flock(lock.as_raw_fd(), libc::LOCK_SH | libc::LOCK_NB) } == 0;
-    if File::open(dir.join("driver.lock")).is_ok_and(is_unlocked) { Err(std::io::ErrorKind::NotFound.into()) } else { Ok(inode) }
+    if File::open(dir.join("driver.lock")).is_ok_and(is_unlocked) {
+        Err(std::io::ErrorKind::NotFound.into())
+    } else {
+        Ok(inode)
+    }
 }
 
 extern "C" fn ignore_log(_: *const c_char) {}

@@ -89,7 +89,9 @@ impl Streams {
         let stream_id = parameter("stream-id=").and_then(|id| id.parse().ok()).unwrap_or(stream_id);
         let requests = match parameter("term-length=") {
             Some(_) => route.requests.clone(),
-            None => format!("{}{}term-length={TERM_BYTES}", route.requests, if parameters.is_empty() { '?' } else { '|' }),
+            None => {
+                format!("{}{}term-length={TERM_BYTES}", route.requests, if parameters.is_empty() { '?' } else { '|' })
+            }
         };
         let [requests, responses] = [&requests, &route.responses].map(|channel| {
             let valid = CString::new(channel.as_str()).ok().filter(|_| channel.len() < URI_BYTES_MAX);
@@ -114,7 +116,16 @@ impl Streams {
         // SAFETY: the client is open, Aeron copies the channels, and `drop` deletes the assembler before the box.
         let is_adding = unsafe {
             aeron_controlled_fragment_assembler_create(assembler, on_message, poll) >= 0
-                && aeron_async_add_subscription(adding_subscription, raw, responses.as_ptr(), response_stream, None, none, None, none) >= 0
+                && aeron_async_add_subscription(
+                    adding_subscription,
+                    raw,
+                    responses.as_ptr(),
+                    response_stream,
+                    None,
+                    none,
+                    None,
+                    none,
+                ) >= 0
                 && aeron_async_add_exclusive_publication(adding_publication, raw, requests.as_ptr(), stream_id) >= 0
         };
         if is_adding { Ok(streams) } else { Err(last_error()) }
@@ -137,11 +148,17 @@ impl Streams {
         // constants.
         unsafe {
             if !is_added(adding_subscription, |adding| aeron_async_add_subscription_poll(subscription, adding))?
-                || !is_added(adding_publication, |adding| aeron_async_add_exclusive_publication_poll(publication, adding))?
+                || !is_added(adding_publication, |adding| {
+                    aeron_async_add_exclusive_publication_poll(publication, adding)
+                })?
             {
                 return Ok(());
             }
-            match aeron_subscription_try_resolve_channel_endpoint_port(*subscription, uri.as_mut_ptr().cast(), uri.len()) {
+            match aeron_subscription_try_resolve_channel_endpoint_port(
+                *subscription,
+                uri.as_mut_ptr().cast(),
+                uri.len(),
+            ) {
                 ..0 => return Err(last_error()),
                 0 => return Ok(()),
                 _ => {}
@@ -168,7 +185,10 @@ impl Streams {
         }
         // SAFETY: with an outbox, both streams exist.
         let is_connected = unsafe {
-            (aeron_exclusive_publication_is_connected(self.publication), aeron_subscription_is_connected(self.subscription))
+            (
+                aeron_exclusive_publication_is_connected(self.publication),
+                aeron_subscription_is_connected(self.subscription),
+            )
         };
         Ok(match is_connected {
             (true, true) => Status::Connected,

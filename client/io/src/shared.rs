@@ -22,7 +22,8 @@ use std::time::{Duration, Instant};
 /// The state machine over Aeron.
 pub type AeronLink = Link<AeronTransport>;
 
-/// Twice the response time of a parked `relaxed` node on a virtual machine. Yielding for so long is faster than parking.
+/// Twice the response time of a parked `relaxed` node on a virtual machine. Yielding for so long is faster than
+/// parking.
 const BUSY_WAIT_NS: i64 = 200_000;
 /// The first park if the server cannot wake this client, or if there are commands to flush. It doubles.
 const PARK_MIN_NS: i64 = 50_000;
@@ -150,7 +151,8 @@ impl SharedLink {
             if word.is_some_and(|(is_news, _)| is_news) {
                 continue;
             }
-            let is_woken = link.connection().is_some_and(|connection| connection.is_woken() && connection.queued_bytes() == 0);
+            let is_woken =
+                link.connection().is_some_and(|connection| connection.is_woken() && connection.queued_bytes() == 0);
             drop(link);
             let left_ns = Some(wait.remaining_ns(now_ns)).filter(|left_ns| *left_ns > 0).unwrap_or(PARK_MAX_NS);
             let park = Duration::from_nanos((if is_woken { PARK_MAX_NS } else { park_ns }).min(left_ns) as u64);
@@ -163,16 +165,15 @@ impl SharedLink {
         }
     }
 
-    /// Checks a wait without blocking, except for the microseconds in which its end is imminent.
-    pub fn check(&self, wait: &mut Wait) -> Result<bool, Error> {
-        let mut link = self.lock()?;
-        match link.is_imminent(wait) {
-            true => {
-                drop(link);
-                self.wait(wait, BUSY_WAIT_NS)
-            }
-            false => wait.check(&mut link, self.now_ns()),
-        }
+    /// Waits for microseconds if the wait is likely to end within them. Returns true if it has.
+    pub fn wait_if_imminent(&self, wait: &mut Wait) -> Result<bool, Error> {
+        let is_imminent = self.lock()?.is_imminent(wait);
+        Ok(is_imminent && self.wait(wait, BUSY_WAIT_NS)?)
+    }
+
+    /// Returns true in a forked child of the process that created the link.
+    pub fn is_forked(&self) -> bool {
+        self.0.is_forked()
     }
 }
 
@@ -188,7 +189,8 @@ impl Guard<'_> {
 
     /// Returns a descriptor that becomes readable after [`Guard::arm`], when a wait may be over.
     pub fn fd(&mut self) -> Result<RawFd, Error> {
-        let wakeup = self.0.wakeup.take().map_or_else(WakeupFd::new, Ok).map_err(|error| Error::System(error.message))?;
+        let wakeup =
+            self.0.wakeup.take().map_or_else(WakeupFd::new, Ok).map_err(|error| Error::System(error.message))?;
         Ok(self.0.wakeup.insert(wakeup).fd())
     }
 
@@ -197,13 +199,15 @@ impl Guard<'_> {
         self.0.wakeup.as_ref().map(WakeupFd::clear);
     }
 
-    /// Makes the descriptor readable when something arrives, and otherwise within milliseconds: the fewer if
-    /// `was_active`. Check the waits once more afterwards. Returns false if there is no descriptor.
-    pub fn arm(&mut self, was_active: bool) -> bool {
+    /// Shortens the descriptor's timeout, because something has arrived.
+    pub fn note_activity(&mut self) {
+        self.0.wakeup.as_mut().map(WakeupFd::reset_timeout);
+    }
+
+    /// Makes the descriptor readable when something arrives, and otherwise within milliseconds. Check the waits once
+    /// more afterwards. Returns false if there is no descriptor.
+    pub fn arm(&mut self) -> bool {
         let State { link, wakeup: Some(wakeup), .. } = &mut *self.0 else { return false };
-        if was_active {
-            wakeup.reset_timeout();
-        }
         wakeup.arm(link.transport.with_word(ptr::from_ref).unwrap_or(ptr::null()));
         true
     }

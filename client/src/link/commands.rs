@@ -35,7 +35,8 @@ impl<T: Transport> Link<T> {
         match connection.queued_bytes() {
             _ if !self.config.is_shared => room,
             ..CONGESTION_BYTES => room.min(QUOTA_COMMANDS),
-            _ => room.min(CONGESTED_WINDOW.saturating_sub(protocol.next_number() - 1 - protocol.acked_through()) as usize),
+            _ => room
+                .min(CONGESTED_WINDOW.saturating_sub(protocol.next_number() - 1 - protocol.acked_through()) as usize),
         }
     }
 

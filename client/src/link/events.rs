@@ -18,7 +18,7 @@ impl<T: Transport> Link<T> {
     #[inline]
     pub fn poll(&mut self, slot: Slot, limit: usize, now_ns: i64) -> Result<usize, Error> {
         if self.session(slot).queue.available(1) == 0 {
-            let room = self.session(slot).queue.len() + limit.max(EVENTS_PER_POLL);
+            let room = self.session(slot).queue.len() + limit;
             self.receive(slot, room, now_ns);
         }
         match self.session(slot).queue.available(limit) {
@@ -34,10 +34,15 @@ impl<T: Transport> Link<T> {
         if self.session(slot).is_catching_up() {
             self.catch_up(slot, room, now_ns);
         }
-        self.sessions.get(slot).decode_inbox(room, now_ns);
-        self.read(Some((slot, room)), now_ns);
-        self.do_work_if_overdue(now_ns);
-        self.flush();
+        let session = self.sessions.get(slot);
+        let received = session.queue.received();
+        session.decode_inbox(room, now_ns);
+        // On a shared link this keeps a round of polls from flushing each session's next commands separately.
+        if session.queue.received() == received || !self.config.is_shared {
+            self.read(Some((slot, room)), now_ns);
+            self.do_work_if_overdue(now_ns);
+            self.flush();
+        }
         let session = self.sessions.get(slot);
         let is_logged_on = session.is_logged_on();
         let Some(protocol) = &mut session.protocol else { return };
@@ -128,7 +133,11 @@ impl<T: Transport> Link<T> {
     }
 
     pub(crate) fn link_outage_error(&self, waited_ns: i64) -> Error {
-        Error::Disconnected(format!("no node took this link back in {}: {}", Seconds(waited_ns), self.outage_error(waited_ns)))
+        Error::Disconnected(format!(
+            "no node took this link back in {}: {}",
+            Seconds(waited_ns),
+            self.outage_error(waited_ns)
+        ))
     }
 
     /// Takes the session that has had something to read for the longest time. It comes again when it gets more, or if

@@ -149,7 +149,9 @@ impl<T: Transport> Link<T> {
         match reason {
             RefusalReason::NotLeader => self.lose_connection(),
             _ if is_first => self.sessions.fail(slot, State::Closed, Error::LogonRefused(reason)),
-            RefusalReason::IntakeStopped => self.sessions.set_state(slot, State::Waiting { retry_ns: now_ns + RETRY_NS }),
+            RefusalReason::IntakeStopped => {
+                self.sessions.set_state(slot, State::Waiting { retry_ns: now_ns + RETRY_NS })
+            }
             RefusalReason::StaleEpoch => self.sessions.fail(slot, State::TakenOver, Error::TakenOver(id)),
             _ => self.sessions.fail(slot, State::Refused, Error::LogonRefused(reason)),
         }
@@ -185,8 +187,13 @@ impl<T: Transport> Link<T> {
         let session = self.sessions.get(slot);
         let waited_ns = now_ns - *session.outage_ns.get_or_insert(now_ns);
         if session.protocol.is_none() {
-            let fatal = self.connector.as_ref().filter(|_| self.active.is_none()).and_then(|connector| connector.fatal_error(&self.config));
-            let error = fatal.or_else(|| (waited_ns >= self.config.timeout_ns).then(|| self.outage_error(self.config.timeout_ns)))?;
+            let fatal = self
+                .connector
+                .as_ref()
+                .filter(|_| self.active.is_none())
+                .and_then(|connector| connector.fatal_error(&self.config));
+            let error = fatal
+                .or_else(|| (waited_ns >= self.config.timeout_ns).then(|| self.outage_error(self.config.timeout_ns)))?;
             self.close_session(slot);
             return Some(error);
         }

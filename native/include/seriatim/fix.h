@@ -2,9 +2,24 @@
  * market data loop. A third, the conductor, serves their requests and may block. */
 #pragma once
 
-#include "client.h"
+#include <aeronc.h>
+
+#include "engine.h"
 #include "replica.h"
 #include "sockets.h"
+
+/* The result of a load test. */
+typedef struct {
+    uint64_t commands, events, fills, elapsed_ns, latencies;
+} seriatim_load_result_t;
+
+/* The Aeron resources of a session. The caller owns them, and keeps them open while the session lives. */
+typedef struct {
+    aeron_t *client;
+    aeron_exclusive_publication_t *publication;
+    aeron_subscription_t *subscription;
+    int64_t *asleep; /* its thread's futex word: the value of an Aeron counter of type 5304 */
+} seriatim_streams_t;
 
 typedef struct seriatim_fix seriatim_fix_t;
 

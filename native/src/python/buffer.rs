@@ -93,3 +93,9 @@ pub fn row_bytes<'py, T: Plain>(py: Python<'py>, rows: &[T]) -> Bound<'py, PyByt
     // SAFETY: `T` has no padding, so all these bytes are initialised.
     PyByteArray::new(py, unsafe { std::slice::from_raw_parts(rows.as_ptr().cast(), size_of_val(rows)) })
 }
+
+/// Returns the bytes of a value.
+pub fn bytes_of<T: Plain>(value: &T) -> &[u8] {
+    // SAFETY: a plain type has no padding.
+    unsafe { std::slice::from_raw_parts(std::ptr::from_ref(value).cast(), size_of::<T>()) }
+}

@@ -5,6 +5,7 @@ mod blocks;
 pub mod buffer;
 pub mod call;
 mod certificates;
+mod client;
 mod crc;
 mod engine;
 pub mod error;
@@ -27,6 +28,8 @@ mod seriatim_core {
     use super::blocks::blocks;
     #[pymodule_export]
     use super::certificates::certificates;
+    #[pymodule_export]
+    use super::client::client;
     #[pymodule_export]
     use super::crc::crc;
     #[pymodule_export]

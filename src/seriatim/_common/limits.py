@@ -61,9 +61,6 @@ CLIENT_TIMEOUT_S = 10.0
 KEY_BYTES_MAX = 4_096
 """Maximum size of a key file: more than any key needs, and little to read if the wrong file was named."""
 
-EVENTS_KEPT_MAX = 16_384
-"""Events (2 MiB) that a client buffers for a program that calls but never polls. Beyond that the oldest are dropped."""
-
 NODE_SEGMENT_BYTES_MIN = 2 << 20
 """Smallest journal segment of a node: a block of up to 1 MiB must fit into an empty segment beside LMDB's own pages."""
 

@@ -3,26 +3,25 @@
 import hashlib
 import hmac
 import math
-import struct
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from typing import Any, Protocol, TypeVar
+from typing import Any, TypeVar
 
 from seriatim._common.limits import DRIVER_TIMEOUT_MS, MEMBER_SILENCE_S
-from seriatim._native import ffi, lib
+from seriatim._core.client import refusal_text
+from seriatim._native import ffi
 from seriatim._transport.drivers import add_asleep_counter, check_accepted, driver_runs
 from seriatim._transport.response_stream import Streams, new_correlation_id
 from seriatim._transport.session_claim import Claim
 from seriatim.aeron import Aeron, AeronError
 from seriatim.auth.users import NAME_BYTES_MAX
 from seriatim.config import INGRESS_STREAM, ClientConfig
-from seriatim.errors import Disconnected, LogonRefused, NoAnswer, SessionExpired
+from seriatim.errors import Disconnected, LogonRefused, NoAnswer, logon_error
 from seriatim.schemas import (
     Boolean,
     Challenge,
-    Disconnect,
     Durability,
     Event,
     Logon,
@@ -36,11 +35,6 @@ T = TypeVar("T")
 
 PROTOCOL_VERSION = 2
 POLL_PAUSE_S = 0.0005
-FRAGMENTS_PER_LOOK = 64
-ASKED_AGAIN = 19, 20
-"""Types of Aeron's counters of what was asked for again: in streams that a driver sends, and that it receives."""
-STREAM = struct.Struct("<8xii")
-"""Session and stream in the key of such a counter."""
 FRAME_ALIGNMENT = 8
 
 
@@ -72,39 +66,6 @@ class LoggedOn:
     """The event with which the count of its gateway began."""
     logic_version: int = 0
     """The rules under which its commands are executed; 0 from a node too old to report them."""
-
-    def native(self) -> Any:
-        """As the native session takes it."""
-        names = [name for name, _ in ffi.typeof("seriatim_logon_t").fields]
-        return ffi.new("seriatim_logon_t *", {name: getattr(self, name) for name in names})
-
-
-class SessionConnection(Protocol):
-    """What a session needs of the connection that it is logged on over: its own, or a link's."""
-
-    def log_on(self, claim: Claim) -> LoggedOn:
-        """Logs the session on."""
-        ...
-
-    def open_session(self, logon: LoggedOn, last_event: Any, session: Any) -> int:
-        """Makes the native session after its first logon; gives the native result."""
-        ...
-
-    def resume_session(self, session: Any, logon: LoggedOn, trouble: Any) -> int:
-        """Has the native session go on after another logon; gives the native result."""
-        ...
-
-    def is_alive(self) -> bool:
-        """Whether the node is still there."""
-        ...
-
-    def heard_bytes(self) -> int:
-        """How much has been read from the node."""
-        ...
-
-    def close(self) -> None:
-        """The session is done with it."""
-        ...
 
 
 class Connection:
@@ -159,11 +120,6 @@ class Connection:
         self._nonce = bytes(self._await_message(Challenge, streams.correlation_id)[0].nonce)
         self._deadline, self._patience_s = limits
 
-    def renew(self) -> None:
-        """Its patience begins anew: it was made ahead of its logon."""
-        self._patience_s = self._config.timeout_s
-        self._deadline = time.monotonic() + self._patience_s
-
     def native(self) -> Any:
         """What the native session goes over."""
         with reaching():
@@ -174,43 +130,6 @@ class Connection:
                 "asleep": ffi.cast("int64_t *", self._asleep.address),
             }
             return ffi.new("seriatim_streams_t *", streams)
-
-    def open_session(self, logon: LoggedOn, last_event: Any, session: Any) -> int:
-        """The native session that has this connection for itself."""
-        return lib.seriatim_session_new(self.native(), logon.native(), last_event, session)
-
-    def resume_session(self, session: Any, logon: LoggedOn, trouble: Any) -> int:
-        """The same after a connection before this one."""
-        return lib.seriatim_session_resume(session, self.native(), logon.native(), trouble)
-
-    def is_alive(self) -> bool:
-        """Whether the node is still there at both ends."""
-        try:
-            return not self._aeron.closed and self._publication.is_connected and self._subscription.is_connected
-        except AeronError:
-            return False
-
-    def heard_bytes(self) -> int:
-        """How much has been read from the node; its heartbeats make it grow when nothing else does."""
-        with reaching():
-            return sum(image.position for image in self._subscription.images)
-
-    def sent_again(self) -> tuple[int, int]:
-        """How often either side has had to ask for something again that was lost, and how many bytes have got through.
-        Raises AeronError."""
-        publication, subscription = self._publication, self._subscription
-        images = subscription.images
-        counters = [counter for type_id in ASKED_AGAIN for counter in self._aeron.counters.find(type_id)]
-        streams = {(publication.session_id, publication.stream_id)}
-        streams |= {(image.session_id, subscription.stream_id) for image in images}
-        times = sum(counter.value for counter in counters if STREAM.unpack_from(counter.key) in streams)
-        return times, publication.position + sum(image.position for image in images)
-
-    def try_out(self) -> int:
-        """While nobody is logged on: sends what the node passes over, and takes the heartbeats that have come; gives
-        how many. Raises AeronError."""
-        self._publication.offer(Disconnect(session=0, session_epoch=0).encode())
-        return self._subscription.poll(lambda *_: None, FRAGMENTS_PER_LOOK)
 
     def log_on(self, claim: Claim) -> LoggedOn:
         """Logs a session on. Raises LogonRefused, NoAnswer or Disconnected."""
@@ -297,8 +216,7 @@ class Connection:
 
 def refused_logon(reason: RefusalReason) -> LogonRefused:
     """What a client is told whose logon is refused."""
-    error = SessionExpired if reason is RefusalReason.SESSION_EXPIRED else LogonRefused
-    return error(REFUSALS.get(reason, reason.name.lower()), reason)
+    return logon_error(refusal_text(reason), reason)
 
 
 @contextmanager
@@ -315,24 +233,6 @@ def prove(key: bytes, nonce: bytes, claim: Claim, user: str) -> bytes:
     logon = claim.session.to_bytes(4, "little") + claim.instance.to_bytes(8, "little") + bytes((claim.resumes,))
     name = user.encode("ascii").ljust(NAME_BYTES_MAX, b"\0")
     return hmac.digest(key, nonce + logon + name + claim.encode(), hashlib.sha256)
-
-
-REFUSALS = {
-    RefusalReason.UNSUPPORTED_VERSION: "the node speaks another version; install the same release on both sides",
-    RefusalReason.LOGON_DENIED: "the key is not the node's, or not this user's; check user and key on both sides",
-    RefusalReason.ANOTHER_USERS: "the session belongs to another user or tenant; log on with session 0 for a new one",
-    RefusalReason.UNKNOWN_SESSION: "the node knows no such session; log on with session 0 for a new one",
-    RefusalReason.SESSION_EXPIRED: "nobody was logged on to this session for too long; log on with session 0",
-    RefusalReason.STALE_EPOCH: "another client has logged the session on since; this one is out",
-    RefusalReason.TOO_MANY_SESSIONS: "the venue has opened as many sessions as it may",
-    RefusalReason.SHARE_USED: "the user has opened as many sessions as there is room left for others; take up one",
-    RefusalReason.SESSION_IN_USE: "another client is logged on to the session, and this logon yields",
-    RefusalReason.NOT_FOR_OTHERS: "the user has no role `gateway`, or none that the other one has; see --users",
-    RefusalReason.USER_DISABLED: "the user is disabled, or was removed from the list of users; the operator can "
-    "enable it with `seriatim admin user enable`",
-    RefusalReason.USER_NOT_LISTED: "the user is not in the node's list, and the node runs with --listed-users-only",
-    RefusalReason.INTAKE_STOPPED: "the node's journal is full or was moved; see its log",
-}
 
 
 def messages(data: memoryview) -> Iterator[Any]:

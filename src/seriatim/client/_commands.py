@@ -6,7 +6,6 @@ import numpy as np
 
 from seriatim._common.numbers import U64_MAX, whole_number
 from seriatim._core.engine import encode_command
-from seriatim._native import ffi
 from seriatim.engine import (
     COMMAND,
     Command,
@@ -14,7 +13,6 @@ from seriatim.engine import (
     command_body,
     command_row,
     fits_row,
-    row_bytes,
 )
 from seriatim.schemas import Message
 
@@ -22,7 +20,7 @@ AnyCommand: TypeAlias = Command | Message | bytes | bytearray | memoryview
 """A command of `seriatim.engine`, a message of `seriatim.schemas`, or the SBE encoding of one."""
 
 POLL_LIMIT_MAX = 1 << 20
-"""More than comes between two polls, and not yet 150 MB: `poll` has room for as many as it is told."""
+"""More than arrives between two polls, and not yet 150 MB."""
 
 
 def check_rows(commands: np.ndarray) -> None:
@@ -35,13 +33,6 @@ def check_rows(commands: np.ndarray) -> None:
     strange = np.flatnonzero((kinds < CommandKind.NEW_ORDER) | (kinds > CommandKind.MASS_CANCEL))
     if len(strange):
         raise ValueError(f"row {strange[0]} has kind {kinds[strange[0]]}, which is not a CommandKind")
-
-
-def row_or_body(message: AnyCommand) -> tuple[Any, bytes]:
-    """A command in any of the forms that `Client.submit` takes: as a native row, or else NULL and its SBE bytes."""
-    if isinstance(message, Command) and fits_row(message):
-        return ffi.from_buffer("seriatim_command_row_t *", row_bytes(0, message)), b""
-    return ffi.NULL, body_of(message)
 
 
 def body_of(message: AnyCommand) -> bytes:

@@ -30,6 +30,11 @@ def with_origin(message: AnyCommand, key: str | bytes | None, key_life_s: float,
     return body[:end] + origin.encode() + body[end:]
 
 
+def encode(message: AnyCommand, key: str | bytes | None, key_life_s: float, next_in: int | None) -> bytes:
+    """The SBE bytes of a command with its origin. The native client calls this for all but valid `NewOrder`s."""
+    return body_of(with_origin(message, key, key_life_s, next_in))
+
+
 def command_key(key: str | bytes) -> bytes:
     """The 16 bytes of a key: as they are, or else the first of the SHA-256 of what was given."""
     if not isinstance(key, str | bytes):

@@ -1,7 +1,7 @@
 """A session's live orders as its venue has them, asked of a recorder."""
 
 from seriatim._transport.recorder_query import ask_for_rows
-from seriatim.client._calls import LastEvent, SessionOrders
+from seriatim.client._session import LastEvent, SessionOrders
 from seriatim.config import ClientConfig
 from seriatim.engine import LIVE_ORDER
 from seriatim.schemas import OrdersRequest

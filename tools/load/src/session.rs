@@ -3,11 +3,11 @@
 
 use aeron_io::idle::IdleStrategy;
 use aeron_io::parking::Parker;
+use client::error::Error;
+use client::link::Slot;
+use client_io::shared::{Guard, SharedLink};
 use engine::rows::{CommandRow, EventRow};
 use messages::filled_codec;
-use sequencer::client::EGRESS_FRAME_BYTES_MIN;
-use sequencer_io::client::session::Session;
-use sequencer_io::error::Error;
 use std::ptr;
 use std::time::{Duration, Instant};
 
@@ -43,19 +43,18 @@ pub struct LoadResult {
 const BATCH: usize = 512;
 /// Capacity for the events of one or two long messages, which are then still in the cache when they are counted.
 const EVENTS_MAX: usize = 3072;
-const _: () = assert!(EVENTS_MAX * EGRESS_FRAME_BYTES_MIN >= 64 * 1024, "the longest message can be read");
 const PARK_MAX: Duration = Duration::from_micros(50);
 
 /// Runs `load` on the session. The latency of command n is written to `latencies_ns[n % len]`.
-pub fn run(session: &mut Session, load: &Load, latencies_ns: &mut [u32]) -> Result<LoadResult, Error> {
-    let mut generator = Generator::new(session, load);
+pub fn run(link: &SharedLink, slot: Slot, load: &Load, latencies_ns: &mut [u32]) -> Result<LoadResult, Error> {
+    let mut generator = Generator::new(link, slot, load)?;
     let deadline = generator.start + load.duration;
     // A window of one measures latency, so the client spins. A larger one measures throughput, so an idle client parks.
     // That frees a core for the journal and driver threads, which would otherwise compete with the node.
     let mut idle = IdleStrategy::new(load.window == 1, PARK_MAX, Parker::new(ptr::null()));
     let mut now = generator.start;
     while now < deadline {
-        let work = generator.send()? + generator.receive(now, latencies_ns)?;
+        let work = generator.send() + generator.receive(now, latencies_ns)?;
         idle.after(work);
         now = Instant::now();
     }
@@ -68,7 +67,10 @@ pub fn run(session: &mut Session, load: &Load, latencies_ns: &mut [u32]) -> Resu
 }
 
 struct Generator<'a, 'b> {
-    session: &'a mut Session,
+    link: Guard<'a>,
+    slot: Slot,
+    /// The link's time at `start`.
+    start_ns: i64,
     load: &'a Load<'b>,
     start: Instant,
     index: usize,
@@ -76,27 +78,25 @@ struct Generator<'a, 'b> {
     sent: u64,
     acked: u64,
     sent_ns: Vec<u64>,
-    events: Vec<EventRow>,
     batch: Vec<CommandRow>,
     result: LoadResult,
 }
 
 impl<'a, 'b> Generator<'a, 'b> {
-    fn new(session: &'a mut Session, load: &'a Load<'b>) -> Self {
-        let start = Instant::now();
+    fn new(link: &'a SharedLink, slot: Slot, load: &'a Load<'b>) -> Result<Self, Error> {
+        let (start_ns, start, link) = (link.now_ns(), Instant::now(), link.lock()?);
         let sent_ns = vec![0; load.window.next_power_of_two() as usize];
-        let events = vec![EventRow::default(); EVENTS_MAX];
         let (index, shift, sent, acked) = (0, 0, 0, 0);
         let (batch, result) = (Vec::with_capacity(BATCH), LoadResult::default());
-        Self { session, load, start, index, shift, sent, acked, sent_ns, events, batch, result }
+        Ok(Self { link, slot, start_ns, load, start, index, shift, sent, acked, sent_ns, batch, result })
     }
 
     #[inline]
-    fn send(&mut self) -> Result<usize, Error> {
+    fn send(&mut self) -> usize {
         let capacity = self.load.window - (self.sent - self.acked);
-        let count = (capacity as usize).min(BATCH);
-        if count == 0 || !self.session.flush()? {
-            return Ok(0);
+        let count = (capacity as usize).min(BATCH).min(self.link.room(self.slot));
+        if count == 0 || !self.link.flush() {
+            return 0;
         }
         self.batch.clear();
         while self.batch.len() < count {
@@ -109,25 +109,25 @@ impl<'a, 'b> Generator<'a, 'b> {
             }
         }
         let now_ns = self.start.elapsed().as_nanos() as u64;
-        let accepted = self.session.send(&self.batch)?;
+        let accepted = self.link.send_rows(self.slot, &self.batch);
         debug_assert_eq!(accepted, count);
         let mask = self.sent_ns.len() as u64 - 1;
         for number in self.sent..self.sent + accepted as u64 {
             self.sent_ns[(number & mask) as usize] = now_ns;
         }
         self.sent += accepted as u64;
-        Ok(accepted)
+        accepted
     }
 
     #[inline]
     fn receive(&mut self, now: Instant, latencies_ns: &mut [u32]) -> Result<usize, Error> {
-        let previously_acked_through = self.session.acked_through();
-        let now_ns = now.duration_since(self.start).as_nanos() as i64;
-        let count = self.session.poll(&mut self.events, now_ns)?;
+        let previously_acked_through = self.link.session(self.slot).acked_through()?;
+        let now_ns = self.start_ns + now.duration_since(self.start).as_nanos() as i64;
+        let count = self.link.poll(self.slot, EVENTS_MAX, now_ns)?;
         if count == 0 {
             return Ok(0);
         }
-        let acked = self.acked + (self.session.acked_through() - previously_acked_through);
+        let acked = self.acked + (self.link.session(self.slot).acked_through()? - previously_acked_through);
         let now_ns = self.start.elapsed().as_nanos() as u64;
         let mask = self.sent_ns.len() as u64 - 1;
         let mut index = self.acked as usize % latencies_ns.len();
@@ -136,16 +136,13 @@ impl<'a, 'b> Generator<'a, 'b> {
             index = if index + 1 == latencies_ns.len() { 0 } else { index + 1 };
         }
         self.acked = acked;
-        self.result.events += count as u64;
-        self.result.fills +=
-            self.events[..count].iter().filter(|event| u16::from(event.kind) == filled_codec::SBE_TEMPLATE_ID).count()
-                as u64;
+        self.link.take(self.slot, count, |event, _| self.result.fills += u64::from(is_fill(event)));
         self.result.elapsed_ns = now_ns;
         Ok(count)
     }
 
     fn result(self) -> LoadResult {
-        LoadResult { commands: self.acked, latencies: self.acked, ..self.result }
+        LoadResult { commands: self.acked, ..self.result }
     }
 }
 
@@ -153,4 +150,10 @@ impl<'a, 'b> Generator<'a, 'b> {
 pub fn shifted(row: &CommandRow, offset: u64) -> CommandRow {
     let shift = |id: u64| if id == 0 { 0 } else { id + offset };
     CommandRow { cl_ord_id: shift(row.cl_ord_id), orig_cl_ord_id: shift(row.orig_cl_ord_id), ..*row }
+}
+
+/// Returns true if the event is a fill.
+#[inline]
+pub fn is_fill(event: &EventRow) -> bool {
+    u16::from(event.kind) == filled_codec::SBE_TEMPLATE_ID
 }

@@ -73,6 +73,7 @@ impl WakeupFd {
         Ok(Self { shared, thread: Some(thread), timeout: TIMEOUT_MIN, word: &raw const PRIVATE_WORD })
     }
 
+    /// Returns the descriptor.
     pub fn fd(&self) -> RawFd {
         self.shared.file.as_raw_fd()
     }

@@ -5,15 +5,15 @@
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 
 from seriatim._common.exclusive import CallGuard, guarded
-from seriatim._common.limits import EVENTS_KEPT_MAX
 from seriatim.client._commands import AnyCommand, command_number, poll_limit
 from seriatim.client._origin import KEY_LIFE_S, with_origin
 from seriatim.client._outcome import Outcome, read_outcome
+from seriatim.client._session import LastEvent
 from seriatim.engine import EVENT, EventArray, EventKind
 from seriatim.errors import OutcomeForgotten, OutcomeUnknown
 from seriatim.schemas import Outcome as OutcomeMessage
@@ -33,25 +33,6 @@ HAS_NUMBER[[EventKind.OUTCOME, EventKind.SESSION_CLOSED, EventKind.EVENTS_MISSED
 
 BATCHES_MAX = 64
 """Before they are joined."""
-
-
-class LastEvent(NamedTuple):
-    """The last event of its session that a client has, with all before it."""
-
-    number: int
-    """0 before the first."""
-    epoch: int = 0
-    """The epoch of the log then, if that was `relaxed`: a crash takes what was told last, and its numbers are given
-    again."""
-
-
-class SessionOrders(NamedTuple):
-    """What a session has in the books after one of its events."""
-
-    orders: np.ndarray
-    """A LIVE_ORDER array, the oldest order first."""
-    last_event: LastEvent
-    """The event after which it was so. Later ones change these orders; earlier ones have."""
 
 
 class Calls(ABC):
@@ -284,7 +265,7 @@ def numbered(events: np.ndarray, session: int) -> int:
 
 def newest(batches: Iterable[np.ndarray]) -> np.ndarray:
     """The last EVENTS_KEPT_MAX events of the batches, as `joined`."""
-    return joined(batches)[-EVENTS_KEPT_MAX:]
+    return joined(batches)
 
 
 def joined(batches: Iterable[np.ndarray]) -> np.ndarray:

@@ -1,4 +1,0 @@
-//! C ABI of the bus client.
-
-mod link;
-mod session;

@@ -1,0 +1,210 @@
+//! A link: its connection, and the sessions that are ready.
+
+use super::request::Request;
+use super::session::Session;
+use super::{Handle, away, nanoseconds, raise};
+use client::config::{Claim, Config};
+use client::error::Error;
+use client::link::Slot;
+use client::transport::Endpoint;
+use client::wait::Goal;
+use client_io::shared::{Guard, SharedLink};
+use client_io::transport::Channels;
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+use sequencer::client::missed::LastEvent;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+/// Sessions that one call of `ready` returns.
+const READY_MAX: usize = 4_096;
+
+#[pyclass(frozen, module = "seriatim._core.client")]
+pub struct Link(pub(super) Arc<Handle>);
+
+/// The fields of `seriatim.client._native_link.LinkSettings`.
+#[derive(FromPyObject)]
+struct Settings {
+    aeron_dir: PathBuf,
+    members: Vec<String>,
+    recorders: Vec<String>,
+    egress: Option<String>,
+    is_cluster: bool,
+    is_recorder_guessed: bool,
+    has_fallback: bool,
+    is_shared: bool,
+    user: String,
+    key: Vec<u8>,
+    timeout_s: f64,
+    reconnect_s: f64,
+}
+
+/// The fields of `seriatim._transport.session_claim.Claim`.
+#[derive(FromPyObject)]
+struct ClaimFields {
+    instance: u64,
+    session: u32,
+    resumes: bool,
+    name: String,
+    on_behalf_of: String,
+    yields: bool,
+    tenant: String,
+    client_tag: [u8; 16],
+}
+
+fn padded<const N: usize>(text: &str) -> PyResult<[u8; N]> {
+    let mut bytes = [0; N];
+    let too_long = || PyValueError::new_err(format!("{text:?} is longer than {N} bytes"));
+    bytes.get_mut(..text.len()).ok_or_else(too_long)?.copy_from_slice(text.as_bytes());
+    Ok(bytes)
+}
+
+#[pymethods]
+impl Link {
+    #[new]
+    fn new(settings: Settings) -> PyResult<Self> {
+        let Settings { aeron_dir, members, recorders, egress, is_cluster, is_recorder_guessed, .. } = settings;
+        let timeout_ns = nanoseconds(settings.timeout_s);
+        let config = Config {
+            members: members.clone(),
+            is_cluster,
+            recorders: recorders.len(),
+            is_recorder_guessed,
+            has_fallback: settings.has_fallback,
+            is_shared: settings.is_shared,
+            user: padded(&settings.user)?,
+            key: settings.key,
+            timeout_ns,
+            reconnect_ns: nanoseconds(settings.reconnect_s),
+        };
+        let link = SharedLink::new(config, Channels { aeron_dir, members, recorders, egress });
+        Ok(Self(Arc::new(Handle { link, timeout_ns, waits: true.into() })))
+    }
+
+    fn open(&self, py: Python) -> PyResult<bool> {
+        py.detach(|| self.0.link.open()).map_err(raise)
+    }
+
+    fn close(&self, py: Python) -> PyResult<()> {
+        py.detach(|| self.0.link.close()).map_err(raise)
+    }
+
+    fn session(&self, claim: ClaimFields, last_event: Option<(u64, u32)>) -> PyResult<Session> {
+        let ClaimFields { instance, session, resumes, yields, client_tag, .. } = claim;
+        let (name, on_behalf_of, tenant) = (padded(&claim.name)?, padded(&claim.on_behalf_of)?, padded(&claim.tenant)?);
+        let claim = Claim { session, instance, resumes, name, on_behalf_of, yields, tenant, client_tag };
+        let last_event = last_event.map(|(number, epoch)| LastEvent { number, epoch });
+        Ok(Session::new(&self.0, self.0.with(|link, _| Ok(link.add_session(claim, last_event)))?))
+    }
+
+    fn connected(&self) -> Request {
+        Request::of_link(&self.0, Goal::Connected, self.0.timeout_ns)
+    }
+
+    fn reconnected(&self, timeout_s: f64) -> Request {
+        Request::of_link(&self.0, Goal::Reconnected, nanoseconds(timeout_s))
+    }
+
+    fn ready(&self, py: Python, timeout_s: f64) -> PyResult<Vec<Slot>> {
+        let look = |link: &mut Guard, now_ns| {
+            link.clear();
+            let mut is_ready = link.poll_ready(now_ns)?;
+            if !is_ready && link.arm() {
+                is_ready = link.poll_ready(now_ns)?;
+            }
+            match is_ready {
+                true => link.note_activity(),
+                false if !self.0.waits() && !link.is_connected() => return Err(away()),
+                false => {}
+            }
+            Ok(std::iter::from_fn(|| link.take_ready()).take(READY_MAX).collect::<Vec<_>>())
+        };
+        let slots = self.0.with(look)?;
+        if !slots.is_empty() || timeout_s <= 0.0 {
+            return Ok(slots);
+        }
+        Request::of_link(&self.0, Goal::Ready, nanoseconds(timeout_s)).block(py)?;
+        self.0.with(look)
+    }
+
+    fn failed(&self) -> PyResult<Vec<Slot>> {
+        self.0.with(|link, _| Ok(link.slots().filter(|slot| link.session(*slot).has_failed()).collect()))
+    }
+
+    fn fileno(&self) -> PyResult<i32> {
+        self.0.with(|link, _| {
+            let fd = if link.is_open() { link.fd() } else { Err(Error::NotConnected) };
+            link.arm();
+            fd
+        })
+    }
+
+    fn clear(&self) -> PyResult<()> {
+        self.0.with(|link, _| {
+            link.clear();
+            Ok(())
+        })
+    }
+
+    fn arm(&self, was_active: bool) -> PyResult<bool> {
+        self.0.with(|link, _| {
+            if was_active {
+                link.note_activity();
+            }
+            Ok(link.arm())
+        })
+    }
+
+    #[getter]
+    fn is_forked(&self) -> bool {
+        self.0.link.is_forked()
+    }
+
+    #[getter]
+    fn is_connected(&self) -> PyResult<bool> {
+        self.0.with(|link, now_ns| {
+            link.check_connection(now_ns);
+            Ok(link.is_connected())
+        })
+    }
+
+    #[getter]
+    fn connections(&self) -> PyResult<u64> {
+        self.0.with(|link, _| Ok(link.connections))
+    }
+
+    #[getter]
+    fn member(&self) -> PyResult<Option<usize>> {
+        self.0.with(|link, _| Ok(if let Some(Endpoint::Member(index)) = link.endpoint() { Some(index) } else { None }))
+    }
+
+    #[getter]
+    fn is_on_fallback(&self) -> PyResult<bool> {
+        self.0.with(|link, _| Ok(link.endpoint() == Some(Endpoint::FallbackNode)))
+    }
+
+    #[getter]
+    fn waits(&self) -> bool {
+        self.0.waits()
+    }
+
+    #[setter]
+    fn set_waits(&self, waits: bool) {
+        self.0.waits.store(waits, Ordering::Relaxed);
+    }
+
+    #[getter]
+    fn relay(&self) -> PyResult<Option<String>> {
+        self.0.with(|link, _| Ok(link.transport.relay()))
+    }
+
+    fn update_relay(&self, py: Python, channel: Option<String>) -> PyResult<(bool, bool)> {
+        self.0.log_notices(py)?;
+        self.0.with(|link, _| {
+            let (is_needed, transport) = (link.transport.needs_relay(), &mut link.transport);
+            transport.set_relay(channel.or(transport.relay()).filter(|_| is_needed));
+            Ok((is_needed, transport.relay().is_some()))
+        })
+    }
+}

@@ -1,0 +1,101 @@
+//! `seriatim._core.client`: the client's state machine. Python adds only types, argument checks and asyncio.
+
+mod link;
+mod load;
+mod order;
+mod request;
+mod session;
+
+use crate::python::error::exception;
+use ::client::error::{Commands, Error};
+use ::client::link::Notice;
+use client_io::shared::{Guard, SharedLink};
+use messages::refusal_reason::RefusalReason;
+use pyo3::prelude::*;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+#[pymodule(submodule)]
+pub mod client {
+    #[pymodule_export]
+    use super::link::Link;
+    #[pymodule_export]
+    use super::load::{load_link, load_session};
+    #[pymodule_export]
+    use super::order::encode_order;
+    #[pymodule_export]
+    use super::request::Request;
+    #[pymodule_export]
+    use super::session::Session;
+    use pyo3::prelude::*;
+
+    #[pyfunction]
+    fn refusal_text(reason: u8) -> String {
+        ::client::error::refusal_text(reason.into())
+    }
+}
+
+/// The state that a link, its sessions and their requests share.
+struct Handle {
+    link: SharedLink,
+    timeout_ns: i64,
+    /// False if a call must fail instead of waiting for the node or for room.
+    waits: AtomicBool,
+}
+
+impl Handle {
+    /// Runs `work` with the lock and the time. It must not run Python code, which could drop a session of this link.
+    #[inline]
+    fn with<T>(&self, work: impl FnOnce(&mut Guard, i64) -> Result<T, Error>) -> PyResult<T> {
+        self.link.lock().and_then(|mut link| work(&mut link, self.link.now_ns())).map_err(raise)
+    }
+
+    fn waits(&self) -> bool {
+        self.waits.load(Ordering::Relaxed)
+    }
+
+    /// Writes the link's notices to the program's log.
+    #[cold]
+    fn log_notices(&self, py: Python) -> PyResult<()> {
+        for notice in self.with(|link, _| Ok(std::mem::take(&mut link.notices)))? {
+            let log = py.import("seriatim.client._notices")?;
+            match notice {
+                Notice::FellBack(hold_ns) => log.call_method1("fell_back", (hold_ns as f64 / 1e9,)),
+                Notice::Returned => log.call_method0("returned"),
+                Notice::RecorderRefused(session, reason) => log.call_method1("recorder_refused", (session, reason)),
+            }?;
+        }
+        Ok(())
+    }
+}
+
+/// Converts seconds. The result is at least 0, and small enough for sums of a few.
+fn nanoseconds(seconds: f64) -> i64 {
+    ((seconds * 1e9) as i64).clamp(0, i64::MAX / 8)
+}
+
+/// Returns the error of a link that may not wait for its node.
+fn away() -> Error {
+    Error::Disconnected("the node is away, and this link does not wait; Link.come_back does".into())
+}
+
+#[cold]
+fn raise(error: Error) -> PyErr {
+    let text = error.to_string();
+    let refused = |text, reason: RefusalReason| exception("logon_error", (text, u8::from(reason)));
+    let name = match error {
+        Error::LogonRefused(reason) => return refused(text, reason),
+        Error::SingleSessionNode => return refused(text, RefusalReason::UnsupportedVersion),
+        Error::OutcomeUnknown { commands: Commands { session, first, last }, .. } => {
+            return exception("OutcomeUnknown", (text, session, first, last));
+        }
+        Error::NotConnected | Error::Disconnected(_) | Error::TakenOver(_) => "Disconnected",
+        Error::NoResponse(_) | Error::WindowFull(_) => "NoAnswer",
+        Error::SessionEnded { .. } => "SessionEnded",
+        Error::CommandRefused { .. } => "CommandRefused",
+        Error::LogLost(_) => "LogLost",
+        Error::InvalidArgument(_) => "ConfigError",
+        Error::Forked => "UsedAfterFork",
+        Error::System(_) => "SeriatimError",
+    };
+    exception(name, (text,))
+}

@@ -1,0 +1,161 @@
+//! Encodes a command for sending. A `NewOrder` is read straight from its slots: after a pause, when the caches are
+//! cold, Python's encoder takes longer than the node does. Anything unusual goes to that encoder, which explains
+//! mistakes.
+
+use engine::message;
+use engine::rows::{CommandRow, NO_PRICE, encode_command};
+use messages::exec_inst::ExecInst;
+use messages::ord_type::OrdType;
+use messages::self_trade_prevention::SelfTradePrevention;
+use messages::side::Side;
+use messages::time_in_force::TimeInForce;
+use pyo3::intern;
+use pyo3::prelude::*;
+use pyo3::sync::PyOnceLock;
+use pyo3::types::{PyBool, PyBytes, PyInt, PyString, PyType};
+use sha2::{Digest, Sha256};
+use std::ops::Deref;
+
+/// Space for an extended order and its `Origin`.
+const ORDER_BYTES_MAX: usize = 160;
+const KEY_BYTES: usize = 16;
+
+/// The SBE encoding of a command.
+pub(super) enum Body {
+    Order([u8; ORDER_BYTES_MAX], usize),
+    Other(Vec<u8>),
+}
+
+/// The arguments of a call that become the command's `Origin`.
+#[derive(Clone, Copy)]
+pub(super) struct OriginArguments<'a, 'py> {
+    pub key: &'a Bound<'py, PyAny>,
+    pub key_life_s: &'a Bound<'py, PyAny>,
+    pub next_in: &'a Bound<'py, PyAny>,
+}
+
+impl Deref for Body {
+    type Target = [u8];
+
+    #[inline]
+    fn deref(&self) -> &[u8] {
+        match self {
+            Self::Order(bytes, length) => &bytes[..*length],
+            Self::Other(bytes) => bytes,
+        }
+    }
+}
+
+impl Body {
+    #[inline]
+    pub(super) fn of(message: &Bound<PyAny>, origin: OriginArguments) -> PyResult<Self> {
+        static ENCODE: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
+        if let Some(body) = Self::of_order(message, origin) {
+            return Ok(body);
+        }
+        let encode = ENCODE.import(message.py(), "seriatim.client._origin", "encode")?;
+        let bytes = encode.call1((message, origin.key, origin.key_life_s, origin.next_in))?;
+        Ok(Self::Other(bytes.cast::<PyBytes>()?.as_bytes().into()))
+    }
+
+    #[inline]
+    fn of_order(order: &Bound<PyAny>, origin: OriginArguments) -> Option<Self> {
+        static NEW_ORDER: PyOnceLock<Py<PyType>> = PyOnceLock::new();
+        if !order.is_exact_instance(NEW_ORDER.import(order.py(), "seriatim.engine", "NewOrder").ok()?) {
+            return None;
+        }
+        let mut bytes = [0; ORDER_BYTES_MAX];
+        let length = write_order(order, &mut bytes)?;
+        let origin_length = write_origin(origin, &mut bytes[length..])?;
+        Some(Self::Order(bytes, length + origin_length))
+    }
+}
+
+/// Returns an `int`, which may be a member of an `IntEnum`, if it fits.
+#[inline]
+fn integer<'py, T: FromPyObjectOwned<'py>>(value: &Bound<'py, PyAny>) -> Option<T> {
+    (value.is_instance_of::<PyInt>() && !value.is_instance_of::<PyBool>()).then(|| value.extract().ok())?
+}
+
+#[inline]
+fn optional<'py, T: FromPyObjectOwned<'py>>(value: &Bound<'py, PyAny>) -> Option<Option<T>> {
+    if value.is_none() { Some(None) } else { integer(value).map(Some) }
+}
+
+/// Returns the member of one of the schema's enums that has this value.
+fn member<T: From<u8> + Into<u8> + Copy>(value: u8) -> Option<T> {
+    Some(T::from(value)).filter(|member| (*member).into() == value)
+}
+
+#[inline]
+fn write_order(order: &Bound<PyAny>, buffer: &mut [u8]) -> Option<usize> {
+    macro_rules! field {
+        ($name:literal) => {
+            &order.getattr(intern!(order.py(), $name)).ok()?
+        };
+    }
+    let row = CommandRow {
+        kind: messages::new_order_codec::SBE_TEMPLATE_ID as u8,
+        side: integer(field!("side"))?,
+        ord_type: integer(field!("ord_type"))?,
+        time_in_force: integer(field!("time_in_force"))?,
+        instrument: integer(field!("instrument"))?,
+        account: integer(field!("account"))?,
+        cl_ord_id: integer(field!("cl_ord_id"))?,
+        price: optional(field!("price"))?.unwrap_or(NO_PRICE),
+        quantity: integer(field!("quantity"))?,
+        ..CommandRow::default()
+    };
+    let (stop_price, expire_time_ns) = (optional(field!("stop_price"))?, optional(field!("expire_time_ns"))?);
+    let (display, minimum) = (optional(field!("display_quantity"))?, optional(field!("minimum_quantity"))?);
+    let (group, prevention) = (integer(field!("self_trade_group"))?, integer::<u8>(field!("self_trade_prevention"))?);
+    let post_only = field!("post_only").cast::<PyBool>().ok()?.is_true();
+    if [stop_price, expire_time_ns, display, minimum] == [None; 4] && (group, prevention, post_only) == (0, 0, false) {
+        return Some(encode_command(&row, buffer));
+    }
+    let (side, ord_type): (Side, OrdType) = (member(row.side)?, member(row.ord_type)?);
+    let (time_in_force, prevention): (TimeInForce, SelfTradePrevention) =
+        (member(row.time_in_force)?, member(prevention)?);
+    Some(message!(new_order_extended_codec::NewOrderExtendedEncoder, buffer, |fields| {
+        fields.cl_ord_id(row.cl_ord_id).instrument(row.instrument).account(row.account).price(row.price);
+        fields.order_qty(row.quantity).side(side).ord_type(ord_type).time_in_force(time_in_force);
+        fields.stop_px_opt(stop_price).display_qty_opt(display).min_qty_opt(minimum).expire_time_opt(expire_time_ns);
+        fields.self_trade_group(group).self_trade_prevention(prevention).instructions(ExecInst::new(post_only.into()))
+    }))
+}
+
+#[inline]
+fn write_origin(OriginArguments { key, key_life_s, next_in }: OriginArguments, buffer: &mut [u8]) -> Option<usize> {
+    if key.is_none() && next_in.is_none() {
+        return Some(0);
+    }
+    let next_in = optional(next_in).filter(|next_in| !matches!(next_in, Some(0 | u64::MAX)))?;
+    let (key, life_ns) = if key.is_none() { ([0; KEY_BYTES], 0) } else { (command_key(key)?, life_ns(key_life_s)?) };
+    Some(message!(origin_codec::OriginEncoder, buffer, |origin| origin
+        .next_in_opt(next_in)
+        .key(&key)
+        .key_life(life_ns)))
+}
+
+fn command_key(key: &Bound<PyAny>) -> Option<[u8; KEY_BYTES]> {
+    let raw = key.cast::<PyBytes>().ok().map(|bytes| bytes.as_bytes());
+    let bytes = raw.or_else(|| Some(key.cast::<PyString>().ok()?.to_str().ok()?.as_bytes()))?;
+    let hashed = || Sha256::digest(bytes).first_chunk().copied();
+    bytes.iter().any(|byte| *byte != 0).then(|| raw.and_then(|raw| raw.try_into().ok()).or_else(hashed))?
+}
+
+fn life_ns(key_life_s: &Bound<PyAny>) -> Option<i64> {
+    let is_number = key_life_s.is_instance_of::<pyo3::types::PyFloat>() || key_life_s.is_instance_of::<PyInt>();
+    let seconds = is_number.then(|| key_life_s.extract::<f64>().ok())??;
+    (1e-9..9e9).contains(&seconds).then_some((seconds * 1e9) as i64)
+}
+
+#[pyfunction]
+pub(super) fn encode_order(
+    order: &Bound<PyAny>,
+    key: &Bound<PyAny>,
+    key_life_s: &Bound<PyAny>,
+    next_in: &Bound<PyAny>,
+) -> Option<Vec<u8>> {
+    Body::of_order(order, OriginArguments { key, key_life_s, next_in }).map(|body| body.to_vec())
+}

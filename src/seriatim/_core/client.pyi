@@ -1,0 +1,123 @@
+from collections.abc import Sequence
+from typing import Any, Self, TypedDict, final, type_check_only
+
+from typing_extensions import Buffer
+
+__all__ = ["Link", "Request", "Session", "encode_order", "load_link", "load_session", "refusal_text"]
+
+@type_check_only
+class Logon(TypedDict):
+    session: int
+    epoch: int
+    window: int
+    next_in: int
+    counts_from: int
+    logic_version: int
+
+@final
+class Request:
+    """One call of the program. Only one thread may use it at a time."""
+
+    @property
+    def number(self) -> int:
+        """The number of its command, once that is sent."""
+    def step(self) -> bool:
+        """Advance without blocking. Returns True once `finish` will not block."""
+    def wait(self) -> bool:
+        """Block until it is over, and return True if the session has events. It takes none."""
+    def finish(self) -> bytearray | None:
+        """Block until it is over, and take its events as EVENT rows, if there are any."""
+    def cancel(self) -> None:
+        """Give it up, and return its events to the session, even after `finish`."""
+
+@final
+class Session:
+    """A session of a link. No method blocks; those that return a `Request` start one."""
+
+    @property
+    def slot(self) -> int: ...
+    @property
+    def next_number(self) -> int: ...
+    @property
+    def answered(self) -> int: ...
+    @property
+    def last_event(self) -> tuple[int, int]: ...
+    @property
+    def last_known_event(self) -> tuple[int, int]:
+        """The last event that it knows of, although it may not have recovered all before it."""
+    @property
+    def commands_by_path(self) -> tuple[int, int]: ...
+    @property
+    def is_closed(self) -> bool: ...
+    def logon(self) -> Logon: ...
+    def log_on(self) -> Request: ...
+    def logged_on(self) -> Request: ...
+    def send(self, rows: Buffer) -> int | None:
+        """Send COMMAND rows and return how many; None while it is not logged on."""
+    def command(
+        self, message: object, key: str | bytes | None, key_life_s: float, next_in: int | None, awaits_response: bool, /
+    ) -> Request: ...
+    def events(self, limit: int, timeout_s: float, spans_outage: bool) -> Request:
+        """With `spans_outage`, time without a logon does not count."""
+    def all_responses(self) -> Request: ...
+    def query(self, number: int) -> bool: ...
+    def outcome(self, number: int, timeout_s: float) -> Request | None:
+        """None if no command has had this number."""
+    def delivered(self, timeout_s: float) -> Request:
+        """Waits until the node has all commands."""
+    def is_flushed(self) -> bool:
+        """True if it is logged on, and Aeron has taken all commands."""
+    def close(self) -> None: ...
+
+@final
+class Link:
+    """A connection and its sessions. Any thread may use it."""
+
+    def __new__(cls, settings: tuple[Any, ...]) -> Self: ...
+    waits: bool
+    @property
+    def is_forked(self) -> bool: ...
+    @property
+    def is_connected(self) -> bool: ...
+    @property
+    def connections(self) -> int: ...
+    @property
+    def member(self) -> int | None:
+        """The index of the member that it uses, or has used last."""
+    @property
+    def is_on_fallback(self) -> bool: ...
+    @property
+    def relay(self) -> str | None: ...
+    def update_relay(self, channel: str | None) -> tuple[bool, bool]:
+        """Offer a relay's channel, if there is a new one. Returns whether it needs a relay, and whether it has one."""
+    def open(self) -> bool:
+        """Begin to connect. Returns False if it is open already."""
+    def close(self) -> None: ...
+    def session(self, claim: object, last_event: tuple[int, int] | None) -> Session: ...
+    def connected(self) -> Request: ...
+    def reconnected(self, timeout_s: float) -> Request: ...
+    def ready(self, timeout_s: float) -> list[int]:
+        """The slots of the sessions that have something to read."""
+    def failed(self) -> list[int]:
+        """The slots of the sessions whose next call raises."""
+    def fileno(self) -> int: ...
+    def clear(self) -> None:
+        """Make the descriptor unreadable."""
+    def arm(self, was_active: bool) -> bool:
+        """Make the descriptor readable when something arrives. Check the requests once more afterwards."""
+
+def encode_order(order: object, key: object, key_life_s: object, next_in: object) -> bytes | None:
+    """The command that `Session.command` sends for a `NewOrder`; None if it leaves the encoding to Python."""
+
+def refusal_text(reason: int) -> str:
+    """The explanation of a logon's RefusalReason."""
+
+def load_session(
+    session: Session, rows: Buffer, id_stride: int, window: int, seconds: float, latencies_ns: Buffer
+) -> tuple[int, int, int]:
+    """Send the rows repeatedly, and time each response. Returns commands, fills and nanoseconds."""
+
+def load_link(
+    sessions: Sequence[Session], rows: Buffer, id_stride: int, window: int, seconds: float, latencies_ns: Buffer
+) -> tuple[int, int, int]:
+    """The same on several sessions of one link, which share `latencies_ns` equally."""

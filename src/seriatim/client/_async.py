@@ -1,0 +1,166 @@
+"""The asyncio client."""
+
+import asyncio
+import math
+from collections.abc import AsyncIterator, Callable
+from functools import cached_property
+from typing import Self
+
+import numpy as np
+
+from seriatim._core import client as core
+from seriatim.client._commands import AnyCommand, check_rows
+from seriatim.client._origin import KEY_LIFE_S
+from seriatim.client._outcome import Outcome
+from seriatim.client._session import (
+    EVENTS_MAX,
+    NO_EVENTS,
+    BaseClient,
+    LastEvent,
+    SessionOrders,
+    check_delivered,
+    events_of,
+)
+from seriatim.client._session_orders import live_orders
+from seriatim.client._waiters import Waiters
+from seriatim.engine import ClientEvent, EventArray
+from seriatim.errors import Disconnected, OutcomeUnknown, SessionEnded
+
+
+class AsyncClient(BaseClient):
+    """A `Client` for asyncio, with the same arguments and methods. Those that can wait are coroutines.
+
+        async with AsyncClient() as client:
+            await client.call(order)
+            async for event in client:
+                ...
+
+    Any number of tasks of one event loop may use it at once. A cancelled call loses no event: they go to the next poll
+    or iteration. Its command may have been sent.
+    """
+
+    @cached_property
+    def _waiters(self) -> Waiters:
+        return Waiters(self._link.core)
+
+    async def __aenter__(self) -> Self:
+        await self.connect()
+        return self
+
+    async def __aexit__(
+        self,
+        _type: type[BaseException] | None = None,
+        pending: BaseException | None = None,
+        *_: object,
+    ) -> None:
+        try:
+            await self.close()
+        except OutcomeUnknown as error:
+            check_delivered(error, pending)
+
+    def __aiter__(self) -> Self:
+        return self
+
+    async def __anext__(self) -> ClientEvent:
+        """Return the next event as an object. The iteration ends when the client is closed or has logged off."""
+        while True:
+            request = self._session.events(1, math.inf, False)
+            try:
+                for event in (await self._events(request)).typed():
+                    return event
+            except BaseException as error:
+                request.cancel()
+                is_closed = isinstance(error, Disconnected) and self._session.is_closed
+                if is_closed or isinstance(error, SessionEnded):
+                    raise StopAsyncIteration from None
+                raise
+
+    async def _events(self, request: core.Request) -> EventArray:
+        await self._waiters.wait(request)
+        return events_of(request)
+
+    async def connect(self) -> None:
+        """See `Client.connect`."""
+        request = self._log_on()
+        try:
+            await self._waiters.wait(request)
+        except BaseException:
+            self._disconnect()
+            raise
+        self._link.recorder_config()
+
+    async def close(self) -> None:
+        """See `Client.close`. Calls that still wait raise Disconnected."""
+        if not self._link.core.is_forked:
+            try:
+                await self._waiters.wait(self._session.delivered(self.config.timeout_s))
+            finally:
+                self._disconnect()
+
+    def _disconnect(self) -> None:
+        self._link.close(waits=False)
+        self._waiters.close()
+
+    async def send(self, commands: np.ndarray) -> int:
+        """See `Client.send`."""
+        check_rows(commands)
+        rows = np.require(commands, requirements="CA")
+        while True:
+            await self._waiters.wait(self._session.logged_on())
+            if (count := self._session.send(rows)) is not None:
+                return count
+
+    async def submit(
+        self,
+        message: AnyCommand,
+        *,
+        key: str | bytes | None = None,
+        key_life_s: float = KEY_LIFE_S,
+        next_in: int | None = None,
+    ) -> int:
+        """See `Client.submit`."""
+        request = self._session.command(message, key, key_life_s, next_in, False)
+        await self._waiters.wait(request)
+        return request.number
+
+    async def call(
+        self,
+        message: AnyCommand,
+        *,
+        key: str | bytes | None = None,
+        key_life_s: float = KEY_LIFE_S,
+        next_in: int | None = None,
+    ) -> EventArray:
+        """See `Client.call`."""
+        return await self._events(self._session.command(message, key, key_life_s, next_in, True))
+
+    async def wait(self, timeout_s: float) -> bool:
+        """See `Client.wait`."""
+        request = self._session.events(EVENTS_MAX, timeout_s, False)
+        await self._waiters.wait(request)
+        return request.wait()
+
+    async def events(
+        self, until: Callable[[EventArray], bool] | None = None, timeout_s: float | None = None
+    ) -> AsyncIterator[EventArray]:
+        """See `Client.events`."""
+        while True:
+            request = self._session.events(EVENTS_MAX, self._timeout(timeout_s), True)
+            if (batch := await self._events(request)) is NO_EVENTS:
+                return
+            yield batch
+            if until is not None and until(batch):
+                return
+
+    async def wait_all(self) -> EventArray:
+        """See `Client.wait_all`."""
+        return await self._events(self._session.all_responses())
+
+    async def outcome(self, number: int, timeout_s: float | None = None) -> Outcome:
+        """See `Client.outcome`."""
+        return self._outcome_of(await self._events(self._ask_outcome(number, timeout_s)))
+
+    async def orders(self) -> SessionOrders:
+        """See `Client.orders`. The query runs in a thread."""
+        known = LastEvent(*self._session.last_known_event)
+        return await asyncio.to_thread(live_orders, self._link.recorder_config(), self.session, known)

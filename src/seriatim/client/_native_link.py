@@ -1,0 +1,116 @@
+"""Creates, opens and closes the native link of a `Client` or a `Link`."""
+
+import threading
+import weakref
+from contextlib import suppress
+from dataclasses import replace
+from typing import NamedTuple
+
+from seriatim._core import client as core
+from seriatim._transport.drivers import driver_runs
+from seriatim._transport.grpc_relay import Relay, load_grpc, open_channel
+from seriatim._transport.recorder_choice import prefer_recorder_of
+from seriatim._transport.recorder_connection import recorder_channel
+from seriatim.aeron import AeronError
+from seriatim.aeron.liveness import check_access
+from seriatim.config import ClientConfig, Fallback, check_settings
+from seriatim.errors import ConfigError
+
+RELAY_CHECK_S = 0.05
+
+
+class LinkSettings(NamedTuple):
+    """A `ClientConfig` as the native link takes it; see `client/src/config.rs`."""
+
+    aeron_dir: str
+    members: tuple[str, ...]
+    recorders: tuple[str, ...]
+    egress: str | None
+    is_cluster: bool
+    is_recorder_guessed: bool
+    has_fallback: bool
+    is_shared: bool
+    user: str
+    key: bytes
+    timeout_s: float
+    reconnect_s: float
+
+
+class NativeLink:
+    """The native link, and the thread that provides its gRPC relay."""
+
+    def __init__(self, config: ClientConfig | None, *, is_shared: bool) -> None:
+        self.config = config = ClientConfig() if config is None else config
+        check_settings(config, ClientConfig)
+        if config.fallback is not None:
+            if is_shared:
+                raise ConfigError("a link has no fallback; leave it out, or use a Client for each session")
+            load_grpc()
+        settings = LinkSettings(
+            aeron_dir=config.aeron_dir,
+            members=config.ingress_channels,
+            recorders=config.recorders or tuple(filter(None, [recorder_channel(config)])),
+            egress=config.egress or None,
+            is_cluster=bool(config.members),
+            is_recorder_guessed=config.recorder is None and not config.recorders,
+            has_fallback=config.fallback is not None,
+            is_shared=is_shared,
+            user=config.user,
+            key=config.key,
+            timeout_s=config.timeout_s,
+            reconnect_s=config.reconnect_s,
+        )
+        self.core = core.Link(settings)
+        self._relay_thread: tuple[threading.Thread, threading.Event] | None = None
+
+    def open(self) -> bool:
+        """Begin to connect. Returns False if the link is open already."""
+        fallback = self.config.fallback
+        check_access(self.config.aeron_dir)
+        if isinstance(fallback, Fallback) and fallback.authorities is not None:
+            open_channel(fallback).close()  # reports unreadable certificates before they are needed
+        if not self.core.open():
+            return False
+        if isinstance(fallback, Fallback):
+            stopping = threading.Event()
+            arguments = self.core, fallback, self.config.aeron_dir, stopping
+            thread = threading.Thread(target=_provide_relay, args=arguments, name="seriatim-fallback", daemon=True)
+            self._relay_thread = thread, stopping
+            weakref.finalize(self, stopping.set)
+            thread.start()
+        return True
+
+    def close(self, *, waits: bool = True) -> None:
+        """Close the connection without waiting for responses. `waits` for the relay to carry the last messages."""
+        self.core.close()
+        running, self._relay_thread = self._relay_thread, None
+        if running is not None:
+            thread, stopping = running
+            stopping.set()
+            thread.join(None if waits else 0)
+
+    def recorder_config(self) -> ClientConfig:
+        """The settings for a query to a recorder over the current path, which prefers the leader's recorder."""
+        config, member, relay = self.config, self.core.member, self.core.relay
+        if member is not None:
+            prefer_recorder_of(config, config.ingress_channels[member])
+        elif relay is not None:
+            return replace(config, ingress=relay, egress=None, recorder=relay if config.recorder else config.recorder)
+        return config
+
+
+def _provide_relay(link: core.Link, fallback: Fallback, aeron_dir: str, stopping: threading.Event) -> None:
+    """Run a relay whenever the link has a connection over its fallback."""
+    relay: Relay | None = None
+    while not stopping.wait(RELAY_CHECK_S):
+        is_needed, is_in_use = link.update_relay(None)
+        if relay is not None and not is_in_use:
+            relay.retire()
+            relay = None
+        if is_needed and relay is None:
+            with suppress(AeronError, ConfigError):  # the link's timeout reports a fallback that does not connect
+                if driver_runs(aeron_dir):
+                    relay = Relay(fallback, aeron_dir)
+                    link.update_relay(relay.channel)
+    if relay is not None:
+        relay.close()

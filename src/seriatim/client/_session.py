@@ -1,0 +1,236 @@
+"""The part of a client that never waits, and so is the same for `Client` and `AsyncClient`."""
+
+import os
+from contextlib import suppress
+from typing import NamedTuple
+
+import numpy as np
+
+from seriatim._common.log import Log
+from seriatim._common.numbers import U32_MAX, U64_MAX, whole_number
+from seriatim._core import client as core
+from seriatim._transport.session_claim import NO_TAG, Claim
+from seriatim.aeron._gate import release_at_exit
+from seriatim.client._commands import command_number, poll_limit
+from seriatim.client._native_link import NativeLink
+from seriatim.client._outcome import Outcome, read_outcome
+from seriatim.config import IPC, ClientConfig
+from seriatim.engine import EVENT, EventArray
+from seriatim.errors import ConfigError, OutcomeForgotten, OutcomeUnknown
+from seriatim.schemas import OutcomeKind
+
+log = Log("seriatim.client")
+
+EVENTS_MAX = 16_384
+"""The default limit of a poll."""
+NO_EVENTS = np.zeros(0, EVENT).view(EventArray)
+ROW_BYTES = EVENT.itemsize
+
+
+class LastEvent(NamedTuple):
+    """The last event of its session that a program has, together with all before it."""
+
+    number: int
+    """0 before the first."""
+    epoch: int = 0
+    """The log's epoch at that time if it was `relaxed`, because a crash may then reassign the last numbers; else 0."""
+
+
+class SessionOrders(NamedTuple):
+    """A session's live orders after one of its events."""
+
+    orders: np.ndarray
+    """A LIVE_ORDER array, the oldest order first."""
+    last_event: LastEvent
+    """The last event that the orders reflect."""
+
+
+def events_of(request: core.Request) -> EventArray:
+    """Wait for a request, and return its events. An interrupt returns them to the session instead.
+
+    CPython runs signal handlers only in and after native calls, at the start of functions and in loops. So a caller
+    that returns this result at once cannot lose it.
+    """
+    try:
+        rows = request.finish()
+        return NO_EVENTS if rows is None else EventArray(len(rows) // ROW_BYTES, EVENT, rows)
+    except BaseException:
+        request.cancel()
+        raise
+
+
+def check_delivered(error: OutcomeUnknown, pending: BaseException | None) -> None:
+    """Raise the error of a `close`, unless it would hide the exception that ends a `with` block."""
+    if pending is None:
+        raise error
+    pending.add_note(f"When the client was closed: {error}")
+
+
+class BaseClient:
+    """One session, on a link of its own unless a subclass provides one."""
+
+    def __init__(
+        self,
+        config: ClientConfig | None = None,
+        *,
+        session: int = 0,
+        instance: int | None = None,
+        last_event: int | tuple[int, int] | None = None,
+        name: str = "",
+        on_behalf_of: str = "",
+        yields: bool = False,
+        tenant: str = "",
+        client_tag: bytes = NO_TAG,
+    ) -> None:
+        self._link = self._link_for(config)
+        self.config = self._link.config
+        self._claim = Claim(
+            instance=_instance_id(instance),
+            session=whole_number(session, "a session's id (0: a new session)", 0, U32_MAX),
+            resumes=session != 0 and instance is not None,
+            name=name,
+            on_behalf_of=on_behalf_of,
+            yields=yields,
+            tenant=tenant,
+            client_tag=client_tag,
+        )
+        self._session = self._link.core.session(self._claim, None if last_event is None else _last_event(last_event))
+
+    def _link_for(self, config: ClientConfig | None) -> NativeLink:
+        return NativeLink(config, is_shared=False)
+
+    @property
+    def session(self) -> int:
+        """The session's id."""
+        return self._session.logon()["session"]
+
+    @property
+    def instance(self) -> int:
+        """The 64 bits that distinguish this client from others."""
+        return self._claim.instance
+
+    @property
+    def epoch(self) -> int:
+        """The number of the session's logons, this one included."""
+        return self._session.logon()["epoch"]
+
+    @property
+    def window(self) -> int:
+        """The maximum number of commands that may await a response."""
+        return self._session.logon()["window"]
+
+    @property
+    def next_in(self) -> int:
+        """The sequence number that a gateway expects next from its own client, as of this logon; 1 at first."""
+        return self._session.logon()["next_in"]
+
+    @property
+    def counts_from(self) -> int:
+        """The event at which a gateway's sequence numbers were last reset (`SetNumbers`), as of this logon."""
+        return self._session.logon()["counts_from"]
+
+    @property
+    def logic_version(self) -> int:
+        """The node's logic version as of this logon; 0 if the node is too old to report it."""
+        return self._session.logon()["logic_version"]
+
+    @property
+    def next_number(self) -> int:
+        """The number of the next command."""
+        return self._session.next_number
+
+    @property
+    def answered(self) -> int:
+        """The command number up to which every response has been read."""
+        return self._session.answered
+
+    @property
+    def last_event(self) -> LastEvent:
+        """The last event that the program was given, together with all before it. Pass it to the session's next client
+        to continue from there. Events that `call` returns ahead of earlier ones count once `poll` has returned those.
+        """
+        return LastEvent(*self._session.last_event)
+
+    @property
+    def path(self) -> str:
+        """The transport that carries the commands now: `ipc`, `udp` or `grpc`."""
+        if self.config.fallback is not None:
+            return "grpc" if self._link.core.is_on_fallback else "udp"
+        return "ipc" if all(channel.startswith(IPC) for channel in self.config.ingress_channels) else "udp"
+
+    @property
+    def commands_by_path(self) -> dict[str, int]:
+        """The number of commands first sent over each path since `connect`; empty without a fallback."""
+        if self.config.fallback is None:
+            return {}
+        return {
+            path: count for path, count in zip(("udp", "grpc"), self._session.commands_by_path, strict=True) if count
+        }
+
+    def poll(self, limit: int = EVENTS_MAX) -> EventArray:
+        """Return up to `limit` of the events that have arrived, perhaps none. It never waits.
+
+        When there are none, it raises the error of a session that cannot go on, such as Disconnected if the node has
+        been away for `reconnect_s`.
+        """
+        return events_of(self._session.events(poll_limit(limit), 0.0, False))
+
+    def query(self, number: int) -> bool:
+        """Ask for a command's outcome like `outcome`, but without waiting: it arrives as a row of kind `OUTCOME`.
+        Returns False if no command has had this number.
+        """
+        return self._session.query(command_number(number))
+
+    def _log_on(self) -> core.Request:
+        """Open the link, and return the request for the session's logon."""
+        if self._session.is_closed:  # perhaps by an error, which leaves the link open
+            self._link.close()
+        if not self._link.open():
+            raise ConfigError(f"this client is connected, with session {self.session}; close it first, or make another")
+        release_at_exit(self)
+        return self._session.log_on()
+
+    def _ask_outcome(self, number: int, timeout_s: float | None) -> core.Request:
+        request = self._session.outcome(command_number(number), self._timeout(timeout_s))
+        if request is None:
+            raise ValueError(f"no command of session {self.session} has had number {number}")
+        return request
+
+    def _outcome_of(self, rows: EventArray) -> Outcome:
+        row = rows[0]
+        if row["outcome"] == OutcomeKind.FORGOTTEN:
+            raise OutcomeForgotten(
+                f"command {row['number']} of session {self.session} was answered, and the answer acknowledged. The "
+                f"event log of a recorder has its events: EventLog(FOLDER).of_command({self.session}, {row['number']})"
+            )
+        return read_outcome(row)
+
+    def _timeout(self, timeout_s: float | None) -> float:
+        return self.config.timeout_s if timeout_s is None else timeout_s
+
+    def _close_blocking(self) -> None:
+        if not self._link.core.is_forked:
+            try:
+                self._session.delivered(self.config.timeout_s).finish()
+            finally:
+                self._link.close()
+
+    def _release_at_exit(self) -> bool:
+        with suppress(KeyboardInterrupt):
+            try:
+                self._close_blocking()
+            except OutcomeUnknown as error:
+                log.warning("a client was not closed before the program ended", error=str(error))
+        return True
+
+
+def _instance_id(instance: int | None) -> int:
+    if instance is None:
+        return int.from_bytes(os.urandom(8), "little")
+    return whole_number(instance, "the instance of a client", 0, U64_MAX)
+
+
+def _last_event(last_event: int | tuple[int, int]) -> LastEvent:
+    number, epoch = (last_event, 0) if isinstance(last_event, int) else last_event
+    number = whole_number(number, "the number of the last event", 0, U64_MAX)
+    return LastEvent(number, whole_number(epoch, "the epoch of the last event", 0, U32_MAX))
