@@ -41,7 +41,7 @@ def measure(durability: str, session_count: int, seconds: float, folder: Path) -
         single_session = link.session()
         administer(single_session, terms())
         wait_prepared(venue.journal)
-        baseline = load_all(link, [single_session], session_count, seconds, BASELINE_SAMPLES)
+        baseline = load_all([single_session], session_count, seconds, BASELINE_SAMPLES)
         advance_to(1)
         processes = {"client": os.getpid(), "node": venue.process.pid}
         before = {name: resident_bytes(process) for name, process in processes.items()}
