@@ -3,12 +3,11 @@
 import threading
 import time
 from collections.abc import Callable
-from typing import Any
 
 import numpy as np
 
 from seriatim._common.log import Log
-from seriatim._native import ffi
+from seriatim._core import marketdata as core
 from seriatim.errors import FeedChanged, SeriatimError
 from seriatim.marketdata import Books, Receiver
 from seriatim.marketdata.rows import UPDATE
@@ -26,10 +25,10 @@ LOSS_CHECK_S = 1.0
 class SharedBooks(Books):
     """Books that a gateway's native side reads. `share` hands them over, and `changed` signals new updates."""
 
-    def __init__(self, share: Callable[[Any], None], changed: Callable[[], None]) -> None:
+    def __init__(self, share: Callable[[core.Books], None], changed: Callable[[], None]) -> None:
         super().__init__()
         self._changed, self.received_at = changed, 0.0
-        share(ffi.cast("seriatim_receiver_t *", self.native().address))
+        share(self.native())
 
     def take(self, data: np.ndarray, offsets: np.ndarray, lengths: np.ndarray, source: int = 0) -> None:
         """Apply packets and signal the change."""
@@ -45,7 +44,9 @@ class SharedBooks(Books):
 class MarketFeed:
     """Follows a publisher from `start` until `close`. `share` and `changed` are passed to `SharedBooks`."""
 
-    def __init__(self, channel: str, aeron_dir: str, share: Callable[[Any], None], changed: Callable[[], None]) -> None:
+    def __init__(
+        self, channel: str, aeron_dir: str, share: Callable[[core.Books], None], changed: Callable[[], None]
+    ) -> None:
         self._channel, self._aeron_dir, self._share, self._changed = channel, aeron_dir, share, changed
         self.has_subscribers = False
         """True if a subscriber needs each change at once. Otherwise the feed is polled less often."""

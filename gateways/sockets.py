@@ -15,12 +15,16 @@ def nonblocking_listener(text: str) -> socket.socket:
     return listener
 
 
+def tls_pems(tls: Tls) -> tuple[bytes, bytes, bytes | None]:
+    """Read the certificate chain, the key, and the clients' authorities. Raises ConfigError."""
+    return read_pem(tls.certificate), read_pem(tls.key), None if tls.authorities is None else read_pem(tls.authorities)
+
+
 def native_tls(tls: Tls | None) -> tuple[Any, list[Any]]:
     """Return the native TLS settings, and the buffers that must outlive them. Raises ConfigError."""
     if tls is None:
         return ffi.NULL, []
-    files = tls.certificate, tls.key, tls.authorities
-    pems = [ffi.NULL if path is None else ffi.new("char[]", read_pem(path)) for path in files]
+    pems = [ffi.NULL if pem is None else ffi.new("char[]", pem) for pem in tls_pems(tls)]
     return ffi.new("seriatim_tls_t *", pems), pems
 
 

@@ -130,7 +130,7 @@ class FixGateway:
             self._market = MarketFeed(
                 self.config.market_channel,
                 self.config.venue.aeron_dir,
-                partial(lib.seriatim_fix_books, self._gateway),
+                lambda books: lib.seriatim_fix_books(self._gateway, ffi.cast("seriatim_receiver_t *", books.address)),
                 partial(lib.seriatim_fix_books_changed, self._gateway),
             )
             targets = [self._run_orders, self._run_market] if self.market_ports else [self._run_orders]

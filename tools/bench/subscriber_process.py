@@ -10,8 +10,7 @@ import os
 import sys
 from collections.abc import Iterator
 
-from seriatim._native import ffi, lib
-from seriatim.errors import check
+from seriatim._core.http_market import Subscribers
 from seriatim.gateways.sockets import raise_open_file_limit
 
 INTERVAL_S = 0.5
@@ -20,12 +19,9 @@ FIELDS = ("messages", "bytes", "told", "cut_off", "lost")
 
 def periodic_counters(port: int, key: str, clients: int, slow_consumers: int) -> Iterator[dict[str, int]]:
     """Run the subscribers and yield their counters periodically."""
-    handle, counters = ffi.new("seriatim_web_load_t **"), ffi.new("seriatim_web_loaded_t *")
-    check(lib.seriatim_web_load_new(port, key.encode(), clients, slow_consumers, handle))
-    load = ffi.gc(handle[0], lib.seriatim_web_load_free)
+    subscribers = Subscribers(port, key, clients, slow_consumers)
     while True:
-        check(lib.seriatim_web_load_run(load, round(INTERVAL_S * 1e9), counters))
-        yield {name: getattr(counters, name) for name in FIELDS}
+        yield dict(zip(FIELDS, subscribers.run(round(INTERVAL_S * 1e9)), strict=True))
 
 
 if __name__ == "__main__":

@@ -53,11 +53,11 @@ class MarketRoutes:
 
     async def book(self, request: Request, symbol: str, depth: Depth = schema.DEPTH) -> Response:
         """Get the best price levels of an instrument."""
-        return await self._respond(request, MarketQuery.BOOK, symbol, depth)
+        return await self._respond(request, symbol, lambda gateway, name: gateway.book(name, depth))
 
     async def trades(self, request: Request, symbol: str, after: After = 0) -> Response:
         """Get an instrument's trades after number `after`. The gateway keeps the last 1,000 that it has received."""
-        return await self._respond(request, MarketQuery.TRADES, symbol, after)
+        return await self._respond(request, symbol, lambda gateway, name: gateway.trades(name, after))
 
     async def bars(
         self, request: Request, symbol: str, interval: Interval = schema.Interval.MINUTE, after: After = 0
@@ -65,14 +65,12 @@ class MarketRoutes:
         """Get up to 512 OHLC bars, built from the trades that this gateway has received. With `after`, only those that
         changed after that number.
         """
-        return await self._respond(request, MarketQuery.BARS, symbol, after, interval)
+        return await self._respond(request, symbol, lambda gateway, name: gateway.bars(name, interval, after))
 
     async def statistics(self, request: Request, symbol: str) -> Response:
         """Get an instrument's statistics for the current day."""
-        return await self._respond(request, MarketQuery.STATISTICS, symbol)
+        return await self._respond(request, symbol, lambda gateway, name: gateway.statistics(name))
 
-    async def _respond(
-        self, request: Request, query: MarketQuery, symbol: str, number: int = 0, interval_s: int = 0
-    ) -> Response:
+    async def _respond(self, request: Request, symbol: str, query: MarketQuery) -> Response:
         self._auth.authorize(request, Scope.READ)
-        return Response(await self._market_data.query(query, symbol, number, interval_s), media_type=JSON)
+        return Response(await self._market_data.query(symbol, query), media_type=JSON)

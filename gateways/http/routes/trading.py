@@ -17,7 +17,7 @@ from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.errors import HttpError, venue_unreachable
 from seriatim.gateways.http.idempotency import Result, accepted, key_of, reject_reason
 from seriatim.gateways.http.keys import Scope
-from seriatim.gateways.http.native_orders import NUMBER_MAX, AccountQuery, OrderHeaders, Received
+from seriatim.gateways.http.native_orders import NUMBER_MAX, OrderHeaders, Received
 from seriatim.gateways.http.responses import JsonResponse, documented, error_response, to_json
 from seriatim.gateways.http.trading_session import TradingSession
 from seriatim.gateways.http.venue_link import VenueLink
@@ -107,11 +107,12 @@ class TradingRoutes:
 
     async def live_orders(self, request: Request) -> Response:
         """List your live orders, oldest first."""
-        return await self._query_response(await self._trader(request, Scope.READ), AccountQuery.LIVE)
+        trader = await self._trader(request, Scope.READ)
+        return JsonResponse(await self._venue.with_instruments(trader.orders.live_orders))
 
     async def one_order(self, request: Request, order_id: int) -> Response:
         """Get the current state of an order that is live, or among the last 50,000 that have ended."""
-        return await self._query_response(await self._trader(request, Scope.READ), AccountQuery.ORDER, order_id)
+        return await self._current_order(await self._trader(request, Scope.READ), order_id)
 
     async def cancel_order(self, request: Request, order_id: int) -> Response:
         """Cancel the open quantity of an order. No rate limit applies."""
@@ -150,7 +151,7 @@ class TradingRoutes:
         `busted` set.
         """
         trader, start = await self._trader(request, Scope.READ), min(max(after, 0), NUMBER_MAX)
-        if text := await self._venue.with_instruments(lambda: trader.orders.query(AccountQuery.EXECUTIONS, start)):
+        if text := await self._venue.with_instruments(lambda: trader.orders.executions(start)):
             return JsonResponse(text)
         raise HttpError(410, "too_long_ago", f"executions after number {after} are no longer retained; omit `after`")
 
@@ -169,7 +170,8 @@ class TradingRoutes:
 
     async def positions(self, request: Request) -> Response:
         """List your net position in each instrument that you have traded."""
-        return await self._query_response(await self._trader(request, Scope.READ), AccountQuery.POSITIONS)
+        trader = await self._trader(request, Scope.READ)
+        return JsonResponse(await self._venue.with_instruments(trader.orders.positions))
 
     async def _trader(self, request: Request, scope: Scope) -> TradingSession:
         return await self._venue.trader(self._auth.authorize(request, scope).owner)
@@ -193,7 +195,7 @@ class TradingRoutes:
             lambda: trader.orders.change(order_id, body, trader.session.logic_version)
         )
         await idempotency.change(trader, command, key, f"{request.method} {order_id}", is_cancel=body is None)
-        return await self._query_response(trader, AccountQuery.ORDER, order_id)
+        return await self._current_order(trader, order_id)
 
     def _order_response(self, trader: TradingSession, result: Result) -> JsonResponse:
         try:
@@ -216,17 +218,17 @@ class TradingRoutes:
     def _entered_order(self, trader: TradingSession, result: Result) -> bytes:
         """Encode the order that a result refers to, as it was after entry. Raises HttpError if there is none."""
         order_id = accepted(result).order_id
-        if text := trader.orders.query(AccountQuery.ENTERED, order_id):
+        if text := trader.orders.entered_order(order_id):
             return text
         raise HttpError(409, "done_before", f"this is order {order_id}, which ended long ago")
 
-    async def _query_response(self, trader: TradingSession, query: AccountQuery, number: int = 0) -> JsonResponse:
-        """Respond to a query. Raises HttpError if there is no order with that number."""
-        if 0 <= number <= NUMBER_MAX and (
-            text := await self._venue.with_instruments(lambda: trader.orders.query(query, number))
+    async def _current_order(self, trader: TradingSession, order_id: int) -> JsonResponse:
+        """Respond with an order's current state. Raises HttpError if there is no such order."""
+        if 0 <= order_id <= NUMBER_MAX and (
+            text := await self._venue.with_instruments(lambda: trader.orders.order(order_id))
         ):
             return JsonResponse(text)
-        raise unknown_order(number)
+        raise unknown_order(order_id)
 
 
 def unknown_order(order_id: int) -> HttpError:

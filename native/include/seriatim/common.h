@@ -53,11 +53,3 @@
 const char *seriatim_error_message(void);
 /* Returns the seq of the command that this thread's last error concerns, or 0. */
 uint64_t seriatim_error_seq(void);
-
-/* --- Bytes -------------------------------------------------------------------------------------------------------- */
-
-/* A buffer that the library has allocated, such as a snapshot. The recipient frees it. */
-typedef struct seriatim_bytes seriatim_bytes_t;
-const uint8_t *seriatim_bytes_data(const seriatim_bytes_t *bytes);
-size_t seriatim_bytes_length(const seriatim_bytes_t *bytes);
-void seriatim_bytes_free(seriatim_bytes_t *bytes);

@@ -1,4 +1,4 @@
-/* TLS settings shared by the gateways (native/src/gateways/sockets.rs). */
+/* The FIX gateway's TLS settings and books (native/src/gateways/sockets.rs). */
 #pragma once
 
 #include "common.h"

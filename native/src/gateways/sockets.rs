@@ -1,4 +1,4 @@
-//! Listening sockets and TLS settings that Python passes to a gateway.
+//! Listening sockets and TLS settings that Python passes to the FIX gateway.
 
 use crate::engine::handle::elements;
 use gateways_io::tls::{ServerConfig, server_config};

@@ -42,3 +42,25 @@ impl<T> Shared<T> {
         lock(&self.0).take().and_then(Arc::into_inner)
     }
 }
+
+/// A value that is not `Send` by itself, and that one thread at a time uses. Each user states why it may change
+/// threads.
+pub struct Exclusive<T>(Mutex<T>);
+
+impl<T> Exclusive<T> {
+    pub fn new(value: T) -> Self {
+        Self(Mutex::new(value))
+    }
+
+    /// Do not wait for the GIL while holding the guard.
+    pub fn lock(&self) -> MutexGuard<'_, T> {
+        lock(&self.0)
+    }
+
+    pub fn into_inner(self) -> T {
+        self.0.into_inner().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+// SAFETY: the mutex admits one thread, so sharing it only moves the value between threads.
+unsafe impl<T> Sync for Exclusive<T> where Self: Send {}

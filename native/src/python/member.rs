@@ -2,8 +2,8 @@
 //! may stop it.
 
 use super::blocks::log_end;
-use super::call::{Shared, detached, lock};
-use super::node::{AgentCell, NoticeFields, notices};
+use super::call::{Exclusive, Shared, detached};
+use super::node::{NoticeFields, notices};
 use super::node_config::{NodeConfig, Parts};
 use super::replica::ReplicaHandle;
 use crate::sequencer::replica::State;
@@ -22,7 +22,6 @@ use sequencer::replica::Replica;
 use sequencer_io::error::Error;
 use std::mem::ManuallyDrop;
 use std::path::PathBuf;
-use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 
 /// A member's configuration, from a dict, in addition to that of its node.
@@ -90,20 +89,18 @@ struct Progress {
 type EventFields = (bool, &'static str, String, u64, MemberId);
 
 // SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use.
-unsafe impl Send for AgentCell<Agent> {}
-// SAFETY: as above, and the mutex admits one thread.
-unsafe impl Sync for AgentCell<Agent> {}
+unsafe impl Send for Exclusive<Agent> {}
 
 struct Member {
     control: Control,
     files: WalFiles,
     core: Option<usize>,
-    agent: AgentCell<Agent>,
+    agent: Exclusive<Agent>,
 }
 
 impl Member {
     fn into_replica(self) -> Option<Replica> {
-        self.agent.0.into_inner().unwrap_or_else(PoisonError::into_inner).member.into_replica()
+        self.agent.into_inner().member.into_replica()
     }
 }
 
@@ -127,7 +124,7 @@ impl MemberHandle {
     }
 
     fn run(&self, py: Python<'_>) -> PyResult<u64> {
-        self.call(py, |member| match lock(&member.agent.0).run(&member.files, &member.control, member.core)? {
+        self.call(py, |member| match member.agent.lock().run(&member.files, &member.control, member.core)? {
             Ended::Stopped => Ok(0),
             Ended::Behind(index) => Ok(index),
         })
@@ -174,7 +171,7 @@ impl MemberHandle {
 
     fn state(&self, py: Python<'_>) -> PyResult<State> {
         self.call(py, |member| {
-            let member = &lock(&member.agent.0).member;
+            let member = &member.agent.lock().member;
             Ok(member.replica().map(|replica| State::of(replica, member.executed())).unwrap_or_default())
         })
     }
@@ -204,7 +201,7 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
         ClusterConfig { cluster, id, members, election_timeout_ns, stall_timeout_ns, retained_bytes, settings_digest };
     let epoch_config = EpochConfig { sequencer, assigned, users, listed_users_only: node_config.listed_users_only };
     let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
-    let agent = AgentCell::new(Agent::new(member, ingress, peers, counters, idle));
+    let agent = Exclusive::new(Agent::new(member, ingress, peers, counters, idle));
     Ok(Member { control: Control::new(unparker, checkpointed.index), files, core, agent })
 }
 

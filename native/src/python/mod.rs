@@ -9,6 +9,8 @@ mod client;
 mod crc;
 mod engine;
 pub mod error;
+mod http_market;
+mod http_orders;
 mod journal;
 pub mod marketdata;
 mod member;
@@ -34,6 +36,10 @@ mod seriatim_core {
     use super::crc::crc;
     #[pymodule_export]
     use super::engine::engine;
+    #[pymodule_export]
+    use super::http_market::http_market;
+    #[pymodule_export]
+    use super::http_orders::http_orders;
     #[pymodule_export]
     use super::journal::journal;
     #[pymodule_export]

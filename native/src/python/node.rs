@@ -1,6 +1,6 @@
 //! `seriatim._core.node`. One thread runs a node, the journal thread takes blocks from it, and any thread may stop it.
 
-use super::call::{Shared, detached, lock};
+use super::call::{Exclusive, Shared, detached};
 use super::journal::AppenderHandle;
 use super::node_config::{NodeConfig, Parts};
 use super::replica::ReplicaHandle;
@@ -18,26 +18,14 @@ use sequencer_io::node::agent::Agent;
 use sequencer_io::node::handoff::{JournalHandoff, Next};
 use sequencer_io::node::notices::Notice;
 use std::mem::ManuallyDrop;
-use std::sync::Mutex;
 use std::time::Duration;
 
-/// An agent, which one thread builds and another runs. It is locked only without the GIL.
-pub struct AgentCell<T>(pub Mutex<T>);
-
-impl<T> AgentCell<T> {
-    pub fn new(agent: T) -> Self {
-        Self(Mutex::new(agent))
-    }
-}
-
 // SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use.
-unsafe impl Send for AgentCell<Agent> {}
-// SAFETY: as above, and the mutex admits one thread.
-unsafe impl Sync for AgentCell<Agent> {}
+unsafe impl Send for Exclusive<Agent> {}
 
 struct Node {
     handoff: JournalHandoff,
-    agent: AgentCell<Agent>,
+    agent: Exclusive<Agent>,
 }
 
 /// Only `close` frees the node: the garbage collector could run after the Aeron client is closed, or in a forked child.
@@ -57,7 +45,7 @@ impl NodeHandle {
 
     fn run(&self, py: Python<'_>) -> PyResult<()> {
         let node = self.0.get(py)?;
-        detached(py, || lock(&node.agent.0).run(&node.handoff))
+        detached(py, || node.agent.lock().run(&node.handoff))
     }
 
     fn next_block<'py>(
@@ -111,7 +99,7 @@ impl NodeHandle {
     fn state(&self, py: Python<'_>) -> PyResult<State> {
         let node = self.0.get(py)?;
         detached(py, || {
-            let sequencer = &lock(&node.agent.0).node.sequencer;
+            let sequencer = &node.agent.lock().node.sequencer;
             Ok(State::of(sequencer.replica(), sequencer.log_position()))
         })
     }
@@ -153,7 +141,7 @@ fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, E
     let handoff = JournalHandoff::new(config.hot, unparker);
     let node = sequencer::node::Node::new(sequencer, Egress::new(connections, durability));
     let agent = Agent::new(node, ingress, counters, idle, park_max, clock);
-    Ok(Node { handoff, agent: AgentCell::new(agent) })
+    Ok(Node { handoff, agent: Exclusive::new(agent) })
 }
 
 #[pymodule(submodule)]

@@ -3,4 +3,3 @@
 mod fault_injection;
 pub mod recording;
 pub mod replica;
-pub mod snapshot;

@@ -16,18 +16,19 @@ const CONNECT_BATCH: usize = 64;
 const MASK: [u8; 4] = [1, 2, 3, 4];
 const END_OF_HEAD: &[u8] = b"\r\n\r\n";
 
-/// Totals over all clients: `seriatim_web_loaded_t`.
+/// Totals over all clients.
 #[derive(Clone, Copy, Debug, Default)]
-#[repr(C)]
 pub struct WebSocketTotals {
-    messages: u64,
-    bytes: u64,
+    /// Messages received.
+    pub messages: u64,
+    /// Bytes received.
+    pub bytes: u64,
     /// Clients that have received a message.
-    served: u64,
+    pub served: u64,
     /// Slow consumers that were disconnected.
-    cut_off: u64,
+    pub cut_off: u64,
     /// Other clients that were disconnected.
-    lost: u64,
+    pub lost: u64,
 }
 
 struct Client {

@@ -62,7 +62,6 @@ pub struct Execution {
 
 /// The result of a command, taken from its first event.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-#[repr(C)]
 pub struct CommandResult {
     /// The command number.
     pub number: u64,

@@ -1,7 +1,5 @@
 //! Error responses.
 
-use crate::json::Object;
-
 /// An error response: an HTTP status, a stable code for programs, and a message for people.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
@@ -17,16 +15,6 @@ impl Problem {
     /// Creates the error for a malformed body.
     pub fn invalid(message: impl Into<String>) -> Self {
         Self { status: 422, code: "invalid_request".into(), message: message.into() }
-    }
-
-    /// Returns the response body.
-    pub fn to_json(&self) -> Vec<u8> {
-        let mut text = Vec::new();
-        let mut fields = Object::new(&mut text);
-        fields.literal("error", &self.code);
-        fields.text("message", &self.message);
-        fields.end();
-        text
     }
 }
 

@@ -17,7 +17,7 @@ unsafe impl Plain for Update {}
 /// Order books that one thread builds, and that a gateway's threads may read.
 #[pyclass(frozen, module = "seriatim._core.marketdata")]
 #[derive(Default)]
-pub struct Books(Arc<ReceiverHandle>);
+pub struct Books(pub Arc<ReceiverHandle>);
 
 /// The fields of `ReceiverState`.
 #[derive(IntoPyObject)]

@@ -3,7 +3,7 @@
 mod books;
 mod market;
 
-pub use books::share;
+pub use books::{Books, share};
 use pyo3::prelude::*;
 
 #[pymodule(submodule)]

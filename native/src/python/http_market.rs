@@ -1,0 +1,139 @@
+//! `seriatim._core.http_market`: market data over HTTP. One thread runs the WebSocket loop, one maintains the books,
+//! and others query them.
+
+use super::call::{Exclusive, Shared, catching, detached};
+use super::error::exception;
+use super::marketdata::Books;
+use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS};
+use gateways_io::tls::server_config;
+use http_io::ClientPolicy;
+use http_io::agent::{AgentShared, WebSocketAgent};
+use load::websocket::{WebSocketLoad, WebSocketTotals};
+use pyo3::exceptions::PyKeyError;
+use pyo3::prelude::*;
+use std::net::TcpListener;
+use std::os::fd::{FromRawFd, RawFd};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use web::market::query::{MarketQuery, run_query};
+
+/// The certificate chain, the key, and the authorities that sign the clients' certificates, as PEM.
+type Tls = (Vec<u8>, Vec<u8>, Option<Vec<u8>>);
+
+/// A query's JSON response, or `None` while market data are unavailable.
+type Response = PyResult<Option<Vec<u8>>>;
+
+// SAFETY: the agent holds every clone of its reference-counted messages, so they change threads together.
+unsafe impl Send for Exclusive<WebSocketAgent> {}
+
+#[pyclass(frozen, module = "seriatim._core.http_market")]
+pub struct MarketGateway {
+    agent: Shared<Exclusive<WebSocketAgent>>,
+    shared: Arc<AgentShared>,
+}
+
+impl MarketGateway {
+    fn query(&self, py: Python<'_>, symbol: &[u8], query: MarketQuery) -> Response {
+        let found = detached(py, || {
+            Ok(self.shared.source.read(|view, _| view.cache.is_current().then(|| run_query(query, symbol, view))))
+        })?;
+        found.map(|text| text.ok_or_else(|| PyKeyError::new_err(symbol.to_vec()))).transpose()
+    }
+}
+
+#[pymethods]
+impl MarketGateway {
+    #[new]
+    fn new(
+        py: Python<'_>,
+        listener: Option<RawFd>,
+        tls: Option<Tls>,
+        key_hashes: Vec<[u8; 32]>,
+        per_second: u32,
+    ) -> PyResult<Self> {
+        // SAFETY: Python has detached the descriptor from its socket object.
+        let listeners = Vec::from_iter(listener.map(|fd| unsafe { TcpListener::from_raw_fd(fd) }));
+        let build = || {
+            let tls = tls.map(|(chain, key, authorities)| server_config(&chain, &key, authorities.as_deref()));
+            let acceptor = Acceptor::new(listeners, tls.transpose()?, MARKET_DATA_IDS)?;
+            let policy = ClientPolicy { keys: key_hashes.into_iter().collect(), per_second };
+            let shared = Arc::<AgentShared>::default();
+            let agent = Shared::new(Exclusive::new(WebSocketAgent::new(acceptor, policy, Arc::clone(&shared))));
+            Ok(Self { agent, shared })
+        };
+        py.detach(|| catching(build)).map_err(|error| exception("ConfigError", (error.message,)))
+    }
+
+    fn run(&self, py: Python<'_>) -> PyResult<()> {
+        let agent = self.agent.get(py)?;
+        detached(py, || agent.lock().run())
+    }
+
+    fn stop(&self) {
+        self.shared.is_stopping.store(true, Ordering::Release);
+    }
+
+    fn set_books(&self, py: Python<'_>, books: &Books) -> PyResult<()> {
+        detached(py, || {
+            self.shared.source.set_books(Arc::clone(&books.0));
+            Ok(())
+        })
+    }
+
+    fn books_changed(&self, py: Python<'_>) -> PyResult<()> {
+        detached(py, || {
+            self.shared.source.read(|_, _| ());
+            Ok(())
+        })
+    }
+
+    fn subscriber_counts(&self) -> (u64, u64) {
+        (self.shared.clients.load(Ordering::Relaxed), self.shared.slow_consumers.load(Ordering::Relaxed))
+    }
+
+    fn book(&self, py: Python<'_>, symbol: &[u8], depth: usize) -> Response {
+        self.query(py, symbol, MarketQuery::Book(depth))
+    }
+
+    fn trades(&self, py: Python<'_>, symbol: &[u8], after: u64) -> Response {
+        self.query(py, symbol, MarketQuery::Trades(after))
+    }
+
+    fn bars(&self, py: Python<'_>, symbol: &[u8], interval_s: u32, after: u64) -> Response {
+        self.query(py, symbol, MarketQuery::Bars { interval_s: interval_s.into(), after })
+    }
+
+    fn statistics(&self, py: Python<'_>, symbol: &[u8]) -> Response {
+        self.query(py, symbol, MarketQuery::Statistics)
+    }
+
+    fn close(&self, py: Python<'_>) {
+        let agent = self.agent.close(py);
+        py.detach(|| drop(agent));
+    }
+}
+
+/// Many subscribers, for benchmarks.
+#[pyclass(module = "seriatim._core.http_market")]
+pub struct Subscribers(WebSocketLoad);
+
+#[pymethods]
+impl Subscribers {
+    #[new]
+    fn new(py: Python<'_>, port: u16, key: &str, clients: usize, slow_consumers: usize) -> PyResult<Self> {
+        detached(py, || WebSocketLoad::new(port, key, clients, slow_consumers).map(Self))
+    }
+
+    fn run(&mut self, py: Python<'_>, duration_ns: u64) -> PyResult<[u64; 5]> {
+        let totals = detached(py, || self.0.run(Duration::from_nanos(duration_ns)))?;
+        let WebSocketTotals { messages, bytes, served, cut_off, lost } = totals;
+        Ok([messages, bytes, served, cut_off, lost])
+    }
+}
+
+#[pymodule(submodule)]
+pub mod http_market {
+    #[pymodule_export]
+    use super::{MarketGateway, Subscribers};
+}

@@ -1,0 +1,48 @@
+from collections.abc import Sequence
+from typing import Self, final
+
+from seriatim._core.marketdata import Books
+
+__all__ = ["MarketGateway", "Subscribers"]
+
+@final
+class MarketGateway:
+    """One thread runs the WebSocket loop, one maintains the books, and any other may query them.
+
+    A query returns JSON, or None while market data are unavailable. It raises KeyError for an unknown symbol.
+    """
+
+    def __new__(cls, listener: int | None, tls: tuple[bytes, bytes, bytes | None] | None, key_hashes: Sequence[bytes], per_second: int) -> Self:
+        """Take over the descriptor of a non-blocking listening socket, even on failure. Raises ConfigError.
+
+        `tls` is the certificate chain, the key, and the clients' authorities, as PEM. A client is sent `per_second`
+        messages per instrument unless it requests another rate.
+        """
+
+    def run(self) -> None:
+        """Run in the calling thread until the gateway is stopped."""
+
+    def stop(self) -> None: ...
+    def set_books(self, books: Books) -> None:
+        """Replace the books that are served. Only the gateway may take their updates."""
+
+    def books_changed(self) -> None: ...
+    def subscriber_counts(self) -> tuple[int, int]:
+        """The number of subscribers, and the number disconnected as slow consumers."""
+
+    def book(self, symbol: bytes, depth: int) -> bytes | None: ...
+    def trades(self, symbol: bytes, after: int) -> bytes | None: ...
+    def bars(self, symbol: bytes, interval_s: int, after: int) -> bytes | None: ...
+    def statistics(self, symbol: bytes) -> bytes | None: ...
+    def close(self) -> None:
+        """Close the sockets."""
+
+@final
+class Subscribers:
+    """Clients of a local port, for benchmarks. All subscribe to all instruments, and the slow consumers never read."""
+
+    def __new__(cls, port: int, key: str, clients: int, slow_consumers: int) -> Self: ...
+    def run(self, duration_ns: int) -> list[int]:
+        """Read for a while. Return the totals of messages, bytes, clients served, slow consumers cut off, and other
+        clients lost.
+        """
