@@ -158,11 +158,8 @@ def test_a_response_sent_before_a_crash_is_sent_again_after_it(journal: Path, ae
         assert numbers_by_session(stamped(journal)) == {client.session: [1, 2, 3]}
 
 
-def test_a_client_detects_a_dead_node_by_its_silence_when_aeron_does_not(
-    journal: Path, monkeypatch: pytest.MonkeyPatch
-):
+def test_a_client_detects_a_dead_node_by_its_silence_when_aeron_does_not(journal: Path):
     """A stream never closes if its publisher is killed mid-message, or if the driver has long timeouts."""
-    monkeypatch.setattr("seriatim._transport.connector.NODE_SILENCE_S", 2.0)
     with (
         external_driver(**LONG_TIMEOUTS) as driver,
         small_node(journal, driver) as venue,

@@ -8,7 +8,6 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from seriatim._transport import paths
 from seriatim.client import Client
 from seriatim.config import ClientConfig
 from seriatim.engine import COMMAND, CommandKind, EventKind
@@ -82,8 +81,7 @@ def test_a_slow_consumer_is_cut_off_and_learns_how_many_events_it_missed(config:
         assert len(maker.call(order(ORDERS + 1, Side.SELL, 1_000))) == 1, "the session continues"
 
 
-def test_a_slow_grpc_consumer_is_cut_off_too(config: ClientConfig, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(paths, "UDP_PATIENCE_S", 0.01)
+def test_a_slow_grpc_consumer_is_cut_off_too(config: ClientConfig):
     unreachable, fill_count = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}", 3 * ORDERS
     with ExitStack() as stack:
         gateway = stack.enter_context(GatewayProcess(config.aeron_dir, protocol="grpc"))

@@ -85,6 +85,8 @@ SPACE_FREED = """
 """
 
 NODE_STOPPED = """
+        with contextlib.suppress(NoAnswer):
+            client.wait_all()
         answered = client.answered
     assert venue.process is not None
     venue.process.terminate()

@@ -62,8 +62,11 @@ def test_a_node_restart_counts_as_a_disconnect(journal: Path):
             closed_client.close()
             venue.start()
             assert trader.call(order(2))[-1]["kind"] == EventKind.ACCEPTED
-            wait_for(lambda: counters(venue.aeron_dir)["live orders"] == 2)
+            wait_for(
+                lambda: counters(venue.aeron_dir)["commands"] == 1 and counters(venue.aeron_dir)["live orders"] == 2
+            )
             assert trader.call(CancelOrder(1))[-1]["kind"] == EventKind.CANCELLED
+            wait_for(lambda: counters(venue.aeron_dir)["live orders"] == 1)
         state = venue.stop()
     assert state["live_orders"] == 1
     assert state["state_hash"] == replayed(journal).as_dict()["state_hash"]

@@ -6,7 +6,6 @@ from pathlib import Path
 import numpy as np
 import pytest
 
-from seriatim._transport.connection import LoggedOn
 from seriatim.client import Client, Link, LinkSession
 from seriatim.engine import (
     COMMAND,
@@ -209,17 +208,3 @@ def test_a_session_that_cannot_reconnect_raises_on_its_next_call_and_the_others_
             with pytest.raises(Disconnected, match="logged on elsewhere"):
                 taken_over.poll()
             assert other_session.call(order(1, price=1))["number"].tolist() == [2]
-
-
-def test_a_link_to_a_node_without_session_routing_carries_one_session(link: Link, monkeypatch: pytest.MonkeyPatch):
-    def await_logon(link: Link, correlation_id: int) -> LoggedOn:
-        logon = original(link, correlation_id)
-        link._tells_apart = False  # simulates a node of an earlier release
-        return logon
-
-    original = Link.await_logon
-    monkeypatch.setattr(Link, "await_logon", await_logon)
-    session = link.session()
-    with pytest.raises(LogonRefused, match="carries one session"):
-        link.session()
-    assert session.call(order(1, price=1))["number"].tolist() == [1]

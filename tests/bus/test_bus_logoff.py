@@ -11,6 +11,7 @@ from seriatim.errors import SessionEnded
 from seriatim.schemas import Logoff, SessionClosed, SessionEnd
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import flow, order, wait_for
+from tests.bus.either_client import client, client_class, venue  # noqa: F401
 
 CLIENT_CALLS: list[Callable[[Client], Any]] = [
     lambda client: client.poll(),
@@ -36,16 +37,6 @@ def test_every_call_after_a_logoff_raises_session_ended(client: Client, use: Cal
     for _ in range(2):
         with pytest.raises(SessionEnded, match=f"session {client.session} is closed.*session={client.session}"):
             use(client)
-
-
-def test_a_lost_connection_does_not_reopen_a_logged_off_session(client: Client):
-    client.call(Logoff())
-    epoch = client.epoch
-    assert client._connection is not None
-    client._connection.close()
-    with pytest.raises(SessionEnded):
-        client.poll()
-    assert client.epoch == epoch
 
 
 def test_events_that_arrive_with_session_closed_are_delivered(client: Client):

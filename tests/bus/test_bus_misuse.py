@@ -3,8 +3,6 @@
 import os
 import subprocess
 import sys
-import threading
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
@@ -13,9 +11,9 @@ import pytest
 from seriatim.client import Client
 from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
 from seriatim.engine import EventKind
-from seriatim.errors import ConcurrentUse, ConfigError
+from seriatim.errors import ConfigError
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import flow, order
+from tests.bus.bus_help import order
 
 FORKING_PROGRAM = """
 import os, sys
@@ -37,44 +35,6 @@ with Client(ClientConfig(aeron_dir=sys.argv[1])) as client:
         assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 0
         assert len(client.call(order(2, price=70))) == 1
 """
-
-
-def test_concurrent_use_of_a_client_raises_and_corrupts_nothing(client: Client):
-    """Run in the test process, so memory corruption would crash it."""
-    refused = threading.Event()
-
-    def use(first: int) -> None:
-        for iteration in range(20_000):
-            try:
-                client.send(
-                    flow(seed=iteration, count=20, first_id=first + 20 * iteration)
-                ) if iteration % 2 else client.poll()
-            except ConcurrentUse:
-                refused.set()
-            if refused.is_set() and iteration > 2_000:
-                return
-
-    with ThreadPoolExecutor() as pool:
-        for future in [pool.submit(use, 1), pool.submit(use, 1_000_000)]:
-            future.result()
-    assert refused.is_set()
-    client.wait_all()
-    assert EventKind.ACCEPTED in client.call(order(2_000_000, price=1))["kind"]
-
-
-def test_a_client_in_a_call_cannot_be_closed_by_another_thread(venue: SupervisedNode):
-    entered = threading.Event()
-
-    def until(_: Any) -> bool:
-        entered.set()
-        return True
-
-    with Client(venue.client_config()) as client, ThreadPoolExecutor() as pool:
-        with client._guard, pytest.raises(ConcurrentUse, match="this client is in use by another thread"):
-            pool.submit(client.close).result()
-        client.submit(order(1, price=71))
-        list(client.events(until))
-        assert entered.is_set()
 
 
 def test_a_forked_child_cannot_use_or_damage_its_parents_client(venue: SupervisedNode):

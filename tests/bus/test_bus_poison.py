@@ -8,6 +8,8 @@ import os
 import subprocess
 import sys
 from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -15,7 +17,7 @@ import pytest
 from seriatim.client import Client
 from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
-from seriatim.errors import NodeFailed, OverrideRefused
+from seriatim.errors import NodeFailed, OutcomeUnknown, OverrideRefused
 from seriatim.journal import Meta
 from seriatim.schemas import RejectReason
 from seriatim.sequencer.recovery.overrides import seal
@@ -128,7 +130,7 @@ def test_a_skipped_command_is_rejected_with_reason_skipped(venue: SupervisedNode
 
 
 def test_only_the_command_that_fails_can_be_skipped(venue: SupervisedNode, journal: Path, key_file: Path):
-    with Client(config(venue)) as client:
+    with suppress(OutcomeUnknown), Client(replace(config(venue), reconnect_s=0.0)) as client:
         running = journal_command("skip", 1, journal, "--key-file", key_file)
         assert running.stderr.rstrip().endswith("stop it first")
         seq = crash_on_poison(venue, client)
@@ -143,7 +145,7 @@ def test_only_the_command_that_fails_can_be_skipped(venue: SupervisedNode, journ
 
 
 def test_a_forged_or_misplaced_override_is_refused(venue: SupervisedNode, journal: Path, key_file: Path):
-    with Client(config(venue)) as client:
+    with suppress(OutcomeUnknown), Client(replace(config(venue), reconnect_s=0.0)) as client:
         seq = crash_on_poison(venue, client)
     assert journal_command("skip", seq, journal, "--key-file", key_file).returncode == 0
     valid_override = override_of(journal, seq)

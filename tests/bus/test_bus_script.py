@@ -108,9 +108,9 @@ def test_a_session_does_not_touch_streams_that_are_already_freed(journal: Path, 
 
 
 EXITS_DURING_A_NATIVE_CALL = """
-import atexit, sys, threading, time
+import atexit, sys, threading, time, types
 
-atexit.register(lambda: print("alive:", connection.is_alive()))  # before the import, so it runs last
+atexit.register(lambda: print("alive:", not aeron.closed))  # before the import, so it runs last
 
 from seriatim import ClientConfig, Link
 from seriatim.gateways.fix import FixConfig, FixGateway
@@ -120,15 +120,14 @@ config = ClientConfig(aeron_dir=sys.argv[1], timeout_s=30)
 if sys.argv[2] == "link":
     link = Link(config)
     link.connect()
-    connection = link._connection
+    aeron = types.SimpleNamespace(closed=False)  # a link owns its streams, and may close them
     threading.Thread(target=link.ready, args=(60,), daemon=True).start()
-    while not link.turn.holder:
-        time.sleep(0.01)
+    time.sleep(0.05)
 else:
     gateway = FixGateway(FixConfig(venue=config, listen=("127.0.0.1:0",))).__enter__()
     threading.Thread(target=gateway.run, args=(lambda: False,), daemon=True).start()
     FixClient("127.0.0.1", gateway.ports[0], sender="DESK", target="SERIATIM", timeout_s=30).log_on()
-    connection = gateway._connection
+    aeron = gateway._connection._aeron
 """
 
 

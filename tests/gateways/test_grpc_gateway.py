@@ -1,6 +1,5 @@
 """The messages that the gRPC gateway relays, and those that it refuses."""
 
-import signal
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
@@ -13,30 +12,20 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from seriatim._transport import paths
 from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, unpack
 from seriatim.auth.keys import write_key
 from seriatim.client import Client, Link
-from seriatim.client import _path_link as path_link
 from seriatim.config import ClientConfig, Fallback
-from seriatim.engine import CancelOn, CancelOrder, ConfigureSession
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, NodeFailed
 from seriatim.gateways.grpc.connection import implies_logon
 from seriatim.schemas import Connect, Heartbeat, Logoff, RefusalReason, SessionOpened
-from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, order, popen, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, order, wait_for
 from tests.gateways.deployment import self_signed
 from tests.tools.known_users import with_known_users
 
 CONNECT = Connect(correlation_id=7, response_stream=1, protocol_version=2, response_channel="aeron:ipc").encode()
-
-
-@pytest.fixture(autouse=True)
-def short_udp_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Fall back to gRPC at once: these tests have no working UDP route."""
-    monkeypatch.setattr(paths, "UDP_PATIENCE_S", 0.01)
 
 
 @pytest.fixture(scope="module")
@@ -85,22 +74,6 @@ def test_a_client_trades_by_grpc_and_queries_the_recorder(venue: SupervisedNode,
         session = client.session
     with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}"), session=session, last_event=0) as successor:
         assert next(successor.events()).columns()["kind"].tolist() == ["ACCEPTED"]
-
-
-def test_a_client_keeps_its_udp_logon_until_a_slow_gateway_has_logged_it_on(
-    venue: SupervisedNode, gateway: GatewayProcess, monkeypatch: pytest.MonkeyPatch
-):
-    monkeypatch.setattr(paths, "UDP_PATIENCE_S", 10.0)
-    udp_config = venue.client_config(key_file=venue.key_file, fallback=f"127.0.0.1:{gateway.port}")
-    with Client(udp_config) as client:
-        assert client.path == "udp"
-        client.call(ConfigureSession(CancelOn.DISCONNECT))
-        client.call(order(1, price=1))
-        freeze(popen(gateway))
-        threading.Timer(2.0, popen(gateway).send_signal, [signal.SIGCONT]).start()
-        monkeypatch.setattr(path_link, "UDP_SILENCE_S", 0.0)
-        wait_for(lambda: len(client.poll()) == 0 and client.path == "grpc")
-        assert client.call(CancelOrder(1)).columns()["kind"].tolist() == ["CANCELLED"]
 
 
 def test_a_wrong_key_is_refused_through_the_gateway(venue: SupervisedNode, gateway: GatewayProcess):

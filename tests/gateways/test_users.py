@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 
 import seriatim
-from seriatim._transport import paths
 from seriatim.auth.keys import write_key
 from seriatim.client import Client, administer
 from seriatim.client._instruments import instruments
@@ -142,10 +141,7 @@ def test_a_kill_cancels_on_every_route_and_holds_for_a_new_desk_until_it_is_rele
         assert fix_status(desk, order("released", 1, 1, "1.00")) == "0"
 
 
-def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alone(
-    exchange: Exchange, monkeypatch: pytest.MonkeyPatch
-):
-    monkeypatch.setattr(paths, "UDP_PATIENCE_S", 0.01)
+def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alone(exchange: Exchange):
     web, fix, direct = exchange.web, exchange.fix("FIRM"), exchange.client("firm")
     target = {"channel": IPC, "aeron_dir": direct.config.aeron_dir, "user": "firm", "key": direct.config.key}
     with ExitStack() as stack:

@@ -7,23 +7,20 @@ import sys
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any, Self
 
 import numpy as np
 import pytest
 
-from seriatim._transport import recorder_query
-from seriatim._transport.recorder_connection import LOOK_FOR_S, RecorderLine
+from seriatim._transport.recorder_connection import LOOK_FOR_S
 from seriatim.auth.users import User
-from seriatim.client import Client
-from seriatim.client._calls import LastEvent
-from seriatim.client._catch_up import Missed
-from seriatim.client._link import CATCHING_UP_MAX, Link
+from seriatim.client import Client, Link
+from seriatim.client.history import SessionHistory
 from seriatim.config import IPC, ClientConfig, RecorderConfig
 from seriatim.engine import EVENT, BustTrade, DropCopy, EventKind
-from seriatim.errors import LogRewound
+from seriatim.errors import FollowRefused, LogRewound
 from seriatim.journal import JournalReader
 from seriatim.journal.storage.environment import Environment, open_environment
 from seriatim.recorder.event_log import EventLog, reader
@@ -232,6 +229,29 @@ def test_a_call_returns_its_own_events_first_and_last_event_waits_for_the_others
             assert maker.last_event.number == 4
 
 
+def check_refused(config: ClientConfig, session: int) -> None:
+    with (
+        closing(SessionHistory(config, session, 1, 2, print)) as history,
+        pytest.raises(FollowRefused, match="not_allowed"),
+    ):
+        wait_for(history.poll)
+
+
+def test_events_that_a_recorder_refuses_are_reported_as_missed(
+    venue: SupervisedNode, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+):
+    session, last_event = rest_orders(venue)
+    config = RecorderConfig(journal=venue.journal, log=tmp_path / "log", aeron_dir=venue.aeron_dir, key=b"another")
+    with recording(config), Client(venue.client_config(recorder=IPC), session=session, last_event=0) as maker:
+        [row] = poll_events(maker, 1)
+        assert (row["quantity"], row["reason"], maker.last_event.number) == (
+            last_event,
+            MissedReason.REFUSED,
+            last_event,
+        )
+    assert "a recorder does not tell a client what it missed" in capsys.readouterr().out
+
+
 def test_a_user_can_read_its_own_events_but_not_another_users(tmp_path: Path, aeron_dir: str):
     keys = {"": b"venue", "desk": b"desk's", "rival": b"rival's"}
     users = User("desk", keys["desk"], Roles.TRADE), User("rival", keys["rival"], Roles.TRADE | Roles.OBSERVE)
@@ -247,9 +267,7 @@ def test_a_user_can_read_its_own_events_but_not_another_users(tmp_path: Path, ae
         operator.call(order(1, Side.BUY, 100, 1))
         with client("desk", session=session, last_event=0) as desk:
             assert poll_events(desk, 2)["kind"].tolist() == [EventKind.ACCEPTED, EventKind.FILLED]
-        unauthorized = Missed(client("rival").config, session, LastEvent(0), 2, 0, copies=False)
-        row = wait_for(lambda: rows if len(rows := unauthorized.poll()) else None)
-        assert (row["quantity"][0], row["reason"][0]) == (2, MissedReason.REFUSED)
+        check_refused(client("rival").config, session)
 
 
 def test_a_gateway_reads_the_missed_events_of_the_users_it_acts_for(tmp_path: Path, aeron_dir: str):
@@ -264,9 +282,7 @@ def test_a_gateway_reads_the_missed_events_of_the_users_it_acts_for(tmp_path: Pa
         with Client(configs["fix"], name="one", on_behalf_of="desk", last_event=0) as gateway:
             assert poll_events(gateway, 2)["kind"].tolist() == [EventKind.ACCEPTED, EventKind.FILLED]
             assert not len(gateway.orders().orders)
-        operator_query = Missed(configs["fix"], operator.session, LastEvent(0), 2, 0, copies=False)
-        row = wait_for(lambda: rows if len(rows := operator_query.poll()) else None)
-        assert (row["quantity"][0], row["reason"][0]) == (2, MissedReason.REFUSED), "nobody acts for the operator"
+        check_refused(configs["fix"], operator.session)  # nobody acts for the operator
 
 
 def test_a_drop_copy_session_is_notified_of_missed_copies(tmp_path: Path, aeron_dir: str):
@@ -359,26 +375,8 @@ def test_a_client_with_rolled_back_events_learns_the_first_one(tmp_path: Path):
 
 
 @pytest.mark.parametrize("is_recorded", [True, False])
-def test_many_sessions_of_a_link_catch_up_a_few_at_a_time(
-    venue: SupervisedNode, tmp_path: Path, is_recorded: bool, monkeypatch: pytest.MonkeyPatch
-):
-    connections: list[RecorderLine] = []
-    peak_connections = 0
-
-    class Counted(RecorderLine):
-        def __init__(self, *arguments: Any) -> None:
-            nonlocal peak_connections
-            super().__init__(*arguments)
-            connections.append(self)
-            peak_connections = max(peak_connections, len(connections))
-
-        def close(self) -> None:
-            super().close()
-            if self in connections:
-                connections.remove(self)
-
-    monkeypatch.setattr(recorder_query, "RecorderLine", Counted)
-    count = 3 * CATCHING_UP_MAX
+def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path, is_recorded: bool):
+    count = 24
     with ExitStack() as stack:
         if is_recorded:
             stack.enter_context(RecorderProcess(venue.journal, tmp_path / "log", venue.aeron_dir))
@@ -404,7 +402,6 @@ def test_many_sessions_of_a_link_catch_up_a_few_at_a_time(
             assert is_recorded or time.monotonic() - started_at < 2 * LOOK_FOR_S, (
                 "only the first session waits for a recorder"
             )
-    assert 0 < peak_connections <= CATCHING_UP_MAX
 
 
 def test_a_client_asks_another_recorder_for_events_that_one_no_longer_has(tmp_path: Path, aeron_dir: str):

@@ -126,7 +126,7 @@ impl SharedLink {
         let mut link = self.lock()?;
         link.close();
         link.transport.close();
-        link.0.generation += 1;
+        (link.0.generation, link.0.wakeup) = (link.0.generation + 1, None);
         Ok(())
     }
 

@@ -98,8 +98,9 @@ class AsyncClient(BaseClient):
                 self._disconnect()
 
     def _disconnect(self) -> None:
+        self._waiters.unwatch()
         self._link.close(waits=False)
-        self._waiters.close()
+        self._waiters.wake_finished()
 
     async def send(self, commands: np.ndarray) -> int:
         """See `Client.send`."""

@@ -38,7 +38,7 @@ class Waiters:
     async def _suspend(self, request: core.Request) -> None:
         loop = asyncio.get_running_loop()
         if self._reader is None or self._reader[0] is not loop:
-            self._unwatch()
+            self.unwatch()
             self._reader = loop, self._link.fileno()
             loop.add_reader(self._reader[1], self._check)
         self._link.arm(True)
@@ -52,12 +52,12 @@ class Waiters:
 
     def _check(self) -> None:
         self._link.clear()
-        was_active = self._step()
+        was_active = self.wake_finished()
         if self._futures:
             self._link.arm(was_active)
-            self._step()
+            self.wake_finished()
 
-    def _step(self) -> bool:
+    def wake_finished(self) -> bool:
         """Wake the tasks whose requests are over, and return True if there were any."""
         count = len(self._futures)
         for request, future in list(self._futures.items()):
@@ -70,12 +70,8 @@ class Waiters:
                 del self._futures[request]
         return len(self._futures) < count
 
-    def close(self) -> None:
-        """Wake all tasks after the link was closed."""
-        self._step()
-        self._unwatch()
-
-    def _unwatch(self) -> None:
+    def unwatch(self) -> None:
+        """Stop watching the descriptor, before it is closed."""
         if self._reader is not None and not self._reader[0].is_closed():
             self._reader[0].remove_reader(self._reader[1])
         self._reader = None

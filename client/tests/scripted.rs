@@ -1,0 +1,337 @@
+//! The link against servers that the test scripts, for situations that a real or simulated venue does not produce.
+
+use client::config::{Claim, Config, EVENTS_KEPT_MAX, MS_NS, SECOND_NS};
+use client::error::Error;
+use client::link::{Link, Slot};
+use client::transport::{Connection, Endpoint, Status, Traffic, Transport};
+use client::wait::{Goal, Wait};
+use engine::message;
+use engine::rows::EventRow;
+use messages::durability::Durability;
+use messages::event_flags::EventFlags;
+use messages::missed_reason::MissedReason;
+use messages::refusal_reason::RefusalReason;
+use messages::{connect_codec, event_codec, logon_codec};
+use sequencer::client::FrameOutput;
+use sequencer::client::missed::LastEvent;
+use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, aligned};
+use sequencer::node::responses::FlushState;
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::rc::Rc;
+
+/// The server's end of a connection.
+#[derive(Default)]
+struct Wire {
+    requests: Vec<Vec<u8>>,
+    responses: VecDeque<Vec<u8>>,
+    is_closed: bool,
+}
+
+type Shared = Rc<RefCell<Wire>>;
+
+struct End(Shared);
+
+#[derive(Default)]
+struct Wires {
+    opened: Vec<(Endpoint, Shared)>,
+    drawn: u64,
+}
+
+impl Transport for Wires {
+    type Connection = End;
+
+    fn open(&mut self, endpoint: Endpoint) -> End {
+        let wire = Shared::default();
+        self.opened.push((endpoint, Rc::clone(&wire)));
+        End(wire)
+    }
+
+    fn random(&mut self) -> u64 {
+        self.drawn += 2;
+        self.drawn
+    }
+
+    fn do_work(&mut self, _: i64) {}
+}
+
+impl Drop for End {
+    fn drop(&mut self) {
+        self.0.borrow_mut().is_closed = true;
+    }
+}
+
+impl FrameOutput for End {
+    fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
+        self.0.borrow_mut().requests.push(encoded(bytes_max, write));
+    }
+}
+
+impl Connection for End {
+    fn status(&mut self) -> Status {
+        Status::Connected
+    }
+
+    fn response_stream(&self) -> (&str, i32) {
+        ("aeron:ipc", 1)
+    }
+
+    fn end_message(&mut self) {}
+
+    fn flush(&mut self) -> FlushState {
+        FlushState::Sent
+    }
+
+    fn queued_bytes(&self) -> usize {
+        0
+    }
+
+    fn poll(&mut self, mut on_message: impl FnMut(&[u8]) -> bool) -> usize {
+        let responses = &mut self.0.borrow_mut().responses;
+        let count = responses.iter().take_while(|message| on_message(message)).count();
+        responses.drain(..count).count()
+    }
+
+    fn traffic(&self) -> Traffic {
+        Traffic::default()
+    }
+}
+
+fn encoded(bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
+    let mut bytes = vec![0; aligned(bytes_max)];
+    let length = write(&mut bytes);
+    bytes.truncate(aligned(length));
+    bytes
+}
+
+/// Returns the correlation ids of the requests of this template.
+fn requests(wire: &Shared, template: u16) -> Vec<u64> {
+    let wire = wire.borrow();
+    let matching = wire.requests.iter().filter(|bytes| MessageHeader::read(bytes).unwrap().template == template);
+    matching.map(|bytes| u64::from_le_bytes(*bytes[MESSAGE_HEADER_BYTES..].first_chunk().unwrap())).collect()
+}
+
+fn challenge(wire: &Shared, correlation_id: u64, follows: Option<u64>) {
+    let refusal = |leader| {
+        encoded(64, |buffer| {
+            message!(refused_codec::RefusedEncoder, buffer, |refused| {
+                refused.number(correlation_id).expected(leader).reason(RefusalReason::NotLeader)
+            })
+        })
+    };
+    let challenge = encoded(64, |buffer| {
+        message!(challenge_codec::ChallengeEncoder, buffer, |fields| fields
+            .correlation_id(correlation_id)
+            .nonce(&[1; 32]))
+    });
+    wire.borrow_mut().responses.push_back([follows.map(refusal).unwrap_or_default(), challenge].concat());
+}
+
+fn heartbeat(wire: &Shared) {
+    let heartbeat = encoded(64, |buffer| message!(heartbeat_codec::HeartbeatEncoder, buffer, |fields| fields.seq(1)));
+    wire.borrow_mut().responses.push_back(heartbeat);
+}
+
+fn event(session: u32, number: u64, body: &[u8]) -> Vec<u8> {
+    let mut flags = EventFlags::default();
+    flags.set_last(true);
+    let header = encoded(MESSAGE_HEADER_BYTES + usize::from(event_codec::SBE_BLOCK_LENGTH), |buffer| {
+        message!(event_codec::EventEncoder, buffer, |event| {
+            event
+                .session(session)
+                .number(number)
+                .body_length(body.len() as u16)
+                .durability(Durability::Fsync)
+                .flags(flags)
+        })
+    });
+    [&header, body].concat()
+}
+
+fn cancelled(session: u32, number: u64) -> Vec<u8> {
+    event(
+        session,
+        number,
+        &encoded(128, |buffer| message!(cancelled_codec::CancelledEncoder, buffer, |fields| fields.order_id(1))),
+    )
+}
+
+/// Responds to the last logon. `block_length` shortens the response to that of an earlier release.
+fn open(wire: &Shared, session: u32, next_event: u64, block_length: Option<u16>) {
+    let correlation_id = *requests(wire, logon_codec::SBE_TEMPLATE_ID).last().expect("a logon");
+    let mut body = encoded(128, |buffer| {
+        message!(session_opened_codec::SessionOpenedEncoder, buffer, |opened| {
+            opened
+                .session(session)
+                .session_epoch(1)
+                .next_number(1)
+                .window(8)
+                .next_event(next_event)
+                .correlation_id(correlation_id)
+        })
+    });
+    block_length.inspect(|length| body[..2].copy_from_slice(&length.to_le_bytes()));
+    wire.borrow_mut().responses.push_back(event(session, 0, &body));
+}
+
+struct Script {
+    link: Link<Wires>,
+    now_ns: i64,
+}
+
+impl Script {
+    fn new(config: Config) -> Self {
+        let members = vec!["node".into(); if config.is_cluster { 3 } else { 1 }];
+        let config = Config { members, timeout_ns: 10 * SECOND_NS, reconnect_ns: 30 * SECOND_NS, ..config };
+        let mut script = Self { link: Link::new(config, Wires::default()), now_ns: 0 };
+        script.link.open(0);
+        script.run(1);
+        script
+    }
+
+    fn run(&mut self, milliseconds: i64) {
+        for _ in 0..milliseconds {
+            self.now_ns += MS_NS;
+            self.link.do_work(self.now_ns);
+        }
+    }
+
+    fn wires(&self, endpoint: Endpoint) -> impl DoubleEndedIterator<Item = &Shared> {
+        let wires = self.link.transport.opened.iter();
+        wires.filter(move |(other, wire)| *other == endpoint && !wire.borrow().is_closed).map(|(_, wire)| wire)
+    }
+
+    /// Responds to the last `Connect` on the newest connection to `endpoint`, and returns that connection.
+    fn accept(&mut self, endpoint: Endpoint, follows: Option<u64>) -> Shared {
+        let wire = Rc::clone(self.wires(endpoint).next_back().expect("a connection"));
+        challenge(&wire, *requests(&wire, connect_codec::SBE_TEMPLATE_ID).last().expect("a connect"), follows);
+        self.run(1);
+        wire
+    }
+
+    fn log_on(&mut self, wire: &Shared, session: u32, missed: u64, block_length: Option<u16>) -> Slot {
+        let slot = self.link.add_session(Claim::new(1), Some(LastEvent::default()));
+        self.link.log_on(slot, self.now_ns).unwrap();
+        open(wire, session, missed + 1, block_length);
+        self.run(1);
+        slot
+    }
+
+    fn poll(&mut self, slot: Slot) -> Result<Vec<EventRow>, Error> {
+        let (count, mut rows) = (self.link.poll(slot, 2 * EVENTS_KEPT_MAX, self.now_ns)?, Vec::new());
+        self.link.take(slot, count, |row, _| rows.push(*row));
+        Ok(rows)
+    }
+}
+
+const NODE: Endpoint = Endpoint::Member(0);
+
+#[test]
+fn a_connect_is_repeated_and_only_the_last_one_s_challenge_counts() {
+    let mut script = Script::new(Config::default());
+    script.run(1_500);
+    let wire = Rc::clone(script.wires(NODE).next().unwrap());
+    let [first, second] = requests(&wire, connect_codec::SBE_TEMPLATE_ID)[..] else { panic!("not two connects") };
+    challenge(&wire, first, None);
+    script.run(1);
+    assert!(!script.link.is_connected());
+    challenge(&wire, second, None);
+    script.run(1);
+    assert!(script.link.is_connected());
+}
+
+#[test]
+fn a_link_to_a_node_without_session_routing_carries_one_session() {
+    let mut script = Script::new(Config { is_shared: true, ..Config::default() });
+    let wire = script.accept(NODE, None);
+    let [first, second] = [1, 2].map(|session| script.log_on(&wire, session, 0, Some(20)));
+    assert_eq!(script.poll(second), Err(Error::SingleSessionNode));
+    wire.borrow_mut().responses.push_back(cancelled(7, 0));
+    assert_eq!(script.poll(first).unwrap().len(), 1, "a drop copy goes to the only session");
+}
+
+#[test]
+fn a_new_leader_s_heartbeat_moves_the_session_before_the_old_one_has_timed_out() {
+    let mut script = Script::new(Config { is_cluster: true, ..Config::default() });
+    let [_, successor, old] =
+        [(0, Some(3)), (1, Some(3)), (2, None)].map(|(index, follows)| script.accept(Endpoint::Member(index), follows));
+    script.log_on(&old, 1, 0, None);
+    heartbeat(&successor);
+    script.run(200);
+    assert_eq!(script.link.endpoint(), Some(Endpoint::Member(2)), "the leader's next heartbeat is not due");
+    script.run(200);
+    assert_eq!(
+        (script.link.endpoint(), requests(&successor, logon_codec::SBE_TEMPLATE_ID).len()),
+        (Some(Endpoint::Member(1)), 1)
+    );
+}
+
+#[test]
+fn the_old_path_stays_open_until_the_logon_has_moved_and_its_last_events_are_read() {
+    let mut script = Script::new(Config { has_fallback: true, ..Config::default() });
+    let udp = script.accept(NODE, None);
+    let slot = script.log_on(&udp, 1, 0, None);
+    script.run(2_600);
+    let grpc = script.accept(Endpoint::FallbackNode, None);
+    open(&grpc, 1, 2, None);
+    grpc.borrow_mut().responses.push_back(cancelled(1, 0));
+    script.run(500);
+    assert!(!udp.borrow().is_closed);
+    udp.borrow_mut().responses.push_back(cancelled(1, 0));
+    script.run(3);
+    assert!(udp.borrow().is_closed);
+    let rows = [script.poll(slot).unwrap(), script.poll(slot).unwrap()].concat();
+    assert_eq!((rows.len(), script.link.session(slot).events().last_taken().number), (2, 2));
+}
+
+#[test]
+fn the_sessions_of_a_link_ask_a_recorder_a_few_at_a_time() {
+    let mut script = Script::new(Config { is_shared: true, recorders: 1, ..Config::default() });
+    let wire = script.accept(NODE, None);
+    (1..=30).for_each(|session| _ = script.log_on(&wire, session, 5, None));
+    script.run(10);
+    assert_eq!(script.wires(Endpoint::Recorder(0)).count(), 8);
+}
+
+#[test]
+fn a_recorder_that_makes_no_progress_is_given_up() {
+    let mut script = Script::new(Config { recorders: 1, ..Config::default() });
+    let node = script.accept(NODE, None);
+    let slot = script.log_on(&node, 1, 5, None);
+    script.run(1);
+    let recorder = script.accept(Endpoint::Recorder(0), None);
+    let position = encoded(64, |buffer| {
+        message!(follow_position_codec::FollowPositionEncoder, buffer, |fields| fields.end_seq(9))
+    });
+    for _ in 0..31 {
+        assert_eq!(script.poll(slot), Ok(Vec::new()));
+        heartbeat(&node);
+        recorder.borrow_mut().responses.push_back(position.clone());
+        script.run(990);
+    }
+    let [missed] = script.poll(slot).unwrap()[..] else { panic!("not one row") };
+    assert_eq!((missed.quantity, missed.reason), (5, MissedReason::NoRecorder as u8));
+}
+
+#[test]
+fn a_program_that_calls_but_never_polls_is_told_how_many_events_were_dropped() {
+    let mut script = Script::new(Config::default());
+    let wire = script.accept(NODE, None);
+    let slot = script.log_on(&wire, 1, 0, None);
+    for others in [EVENTS_KEPT_MAX + 10, 5] {
+        let number = script.link.push_body(slot, &[0; 8]).unwrap().unwrap();
+        let reservation = script.link.reserve(slot, number);
+        wire.borrow_mut().responses.extend([cancelled(1, 0).repeat(others), cancelled(1, number)]);
+        assert_eq!(
+            Wait::new(Goal::Response(slot, reservation), SECOND_NS, script.now_ns)
+                .check(&mut script.link, script.now_ns),
+            Ok(true)
+        );
+        script.link.take_reserved(slot, reservation, |row, _| assert_eq!(row.number, number));
+    }
+    assert_eq!(script.link.session(slot).events().last_taken().number, 0, "a restart recovers them");
+    let rows = script.poll(slot).unwrap();
+    assert_eq!(rows[0].reason, MissedReason::NotPolled as u8);
+    assert_eq!(rows[0].quantity as usize + rows.len() - 1, EVENTS_KEPT_MAX + 15);
+    assert!(rows.len() <= EVENTS_KEPT_MAX);
+}

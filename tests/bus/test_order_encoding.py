@@ -1,0 +1,33 @@
+"""The native encoder of a `NewOrder` agrees with Python's, and leaves to it whatever that would refuse."""
+
+import numpy as np
+from hypothesis import given
+from hypothesis import strategies as st
+
+from seriatim._core.client import encode_order
+from seriatim.client._origin import KEY_LIFE_S, encode
+from seriatim.engine import NewOrder, Side
+
+ODD = st.sampled_from([None, True, False, 1.5, "1", np.int64(3), -1, 255, 2**32, 2**63 - 1, -(2**63), 2**63, 2**64])
+SMALL = st.integers(0, 4)
+FIELDS = ("price", "ord_type", "time_in_force", "account", "stop_price", "display_quantity", "minimum_quantity")
+FIELDS += ("expire_time_ns", "self_trade_group", "self_trade_prevention")
+
+
+@given(
+    valid=st.dictionaries(st.sampled_from(FIELDS), SMALL) | st.just({"post_only": True}),
+    odd=st.dictionaries(st.sampled_from((*FIELDS, "post_only", "cl_ord_id", "side", "quantity")), ODD, max_size=1),
+    key=st.none() | st.text(max_size=20) | st.binary(max_size=17) | st.binary(min_size=16, max_size=16),
+    key_life_s=st.just(KEY_LIFE_S) | st.floats() | SMALL,
+    next_in=st.none() | SMALL | ODD,
+)
+def test_both_encoders_give_the_same_bytes(valid, odd, key, key_life_s, next_in):
+    order = NewOrder(**{"cl_ord_id": 7, "instrument": 1, "side": Side.BUY, "quantity": 3} | valid | odd)
+    if (native := encode_order(order, key, key_life_s, next_in)) is not None:
+        assert native == encode(order, key, key_life_s, next_in)
+
+
+def test_plain_extended_and_keyed_orders_are_encoded_natively():
+    for fields, key in (({}, None), ({"post_only": True}, None), ({}, "order 4711")):
+        order = NewOrder(1, 1, Side.BUY, 3, 100, **fields)
+        assert encode_order(order, key, KEY_LIFE_S, None) == encode(order, key, KEY_LIFE_S, None)
