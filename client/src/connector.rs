@@ -26,6 +26,8 @@ struct Candidate<C> {
     status: Status,
     /// The leader that it has named, or 0 if it knew none. `None` if it leads, or has not responded.
     follows: Option<u64>,
+    /// The reason for which the transport ended its last connection before the challenge.
+    failure: Option<String>,
     /// Set if it has refused the connection outright.
     refusal: Option<RefusalReason>,
     reopen_ns: i64,
@@ -35,7 +37,7 @@ struct Candidate<C> {
 impl<C: Connection> Candidate<C> {
     fn new(endpoint: Endpoint) -> Self {
         let status = Status::Unconnected;
-        Self { endpoint, peer: None, status, follows: None, refusal: None, reopen_ns: 0, backoff_ns: 0 }
+        Self { endpoint, peer: None, status, failure: None, follows: None, refusal: None, reopen_ns: 0, backoff_ns: 0 }
     }
 
     fn maintain(&mut self, transport: &mut impl Transport<Connection = C>, is_probing: bool, now_ns: i64) {
@@ -70,7 +72,13 @@ impl<C: Connection> Candidate<C> {
         if !is_probing {
             peer.handshake.postpone_probe(now_ns);
         }
+        let is_challenged = peer.handshake.nonce.is_some();
         self.status = peer.maintain(transport, is_probing, now_ns);
+        match &self.status {
+            _ if is_challenged => self.failure = None,
+            Status::Failed(reason) => self.failure = Some(reason.clone()),
+            _ => {}
+        }
         if !is_valid || matches!(self.status, Status::Failed(_)) {
             self.backoff_ns = (2 * self.backoff_ns).clamp(BACKOFF_MIN_NS, BACKOFF_MAX_NS);
             (self.peer, self.reopen_ns) = (None, now_ns + self.backoff_ns);
@@ -88,9 +96,12 @@ impl<C: Connection> Candidate<C> {
             Endpoint::Member(index) => &config.members[index],
             _ => "the gRPC fallback",
         };
+        if let Some(reason) = &self.failure {
+            return format!("cannot reach the node on {channel}: {reason}");
+        }
         match (&self.status, self.follows) {
             (Status::Unavailable(reason), _) => reason.clone(),
-            (Status::Failed(reason), _) => format!("cannot reach the node on {channel}: {reason}"),
+            (Status::Failed(reason), _) => format!("the node on {channel} is lost: {reason}"),
             (Status::Unconnected, _) => format!("no node listens on {channel}; is it running?"),
             (_, Some(0)) => format!("the member on {channel} knows no leader"),
             (_, Some(leader)) => format!("the member on {channel} follows member {leader}"),
@@ -182,8 +193,13 @@ impl<C: Connection> Connector<C> {
         if let Some(reason) = self.candidates.iter().find_map(|candidate| candidate.refusal) {
             return Some(Error::LogonRefused(reason));
         }
-        let [only] = &self.candidates[..] else { return None };
-        matches!(only.status, Status::Failed(_)).then(|| Error::Disconnected(only.describe(config)))
+        match &self.candidates[..] {
+            [only] if only.failure.is_some() => Some(Error::Disconnected(only.describe(config))),
+            [udp, fallback] if config.has_fallback && fallback.failure.is_some() => {
+                Some(Error::NoResponse(format!("{}; {}", udp.describe(config), fallback.describe(config))))
+            }
+            _ => None,
+        }
     }
 
     /// Returns the error of a link that has had no connection for `waited_ns`.

@@ -58,6 +58,7 @@ impl<C: Connection> Peer<C> {
         handshake.silent_ns += (now_ns - handshake.checked_ns).min(SILENCE_STEP_MAX_NS);
         handshake.checked_ns = now_ns;
         match (status, handshake.nonce) {
+            (Status::Unavailable(reason), Some(_)) => Status::Failed(reason),
             (Status::Unconnected | Status::Sending, Some(_)) => Status::Failed("its stream has closed".into()),
             (status @ (Status::Sending | Status::Connected), nonce) => {
                 if (nonce.is_none() || is_probing) && now_ns >= handshake.requested_ns + handshake.resend_interval_ns {

@@ -242,11 +242,11 @@ impl<T: Transport> Link<T> {
         if !self.is_open() {
             return IDLE_INTERVAL_NS;
         }
-        self.transport.do_work(now_ns);
         let is_unattended = now_ns - self.read_ns >= BUSY_INTERVAL_NS;
         if is_unattended {
             self.read(None, now_ns);
         }
+        self.transport.do_work(now_ns); // after the read, because it may close the streams
         self.maintain_connection(now_ns);
         self.maintain_logons(now_ns);
         let catching_up: Vec<_> = self.catching_up.iter().copied().collect();

@@ -25,7 +25,8 @@ with Client(ClientConfig(aeron_dir=aeron_dir, ingress=ingress, key=key.encode())
     client.call(ConfigureSession(CancelOn.DISCONNECT))
     client.call(NewOrder(1, 1, Side.BUY, 10, 100))
     mapped = {line.split()[-1] for line in open("/proc/self/maps") if "/publications/" in line}
-    with Path(min(mapped, key=lambda path: int(Path(path).stem))).open("r+b") as file, mmap.mmap(file.fileno(), 0) as log:
+    requests = min(map(Path, mapped), key=lambda path: int(path.stem))  # added before the node's responses
+    with requests.open("r+b") as file, mmap.mmap(file.fileno(), 0) as log:
         meta = len(log) - META_BYTES
         (terms,) = struct.unpack_from("<i", log, meta + 24)
         tail = meta + 8 * (terms % 3)

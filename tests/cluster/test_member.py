@@ -2,6 +2,7 @@
 
 import os
 import shutil
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -9,7 +10,7 @@ import pytest
 from seriatim._transport.drivers import start_driver
 from seriatim.cluster.member_run import MemberRun
 from seriatim.config import NodeConfig
-from seriatim.errors import NodeFailed
+from seriatim.errors import NodeFailed, OutcomeUnknown
 from seriatim.journal import Meta
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.process import start_together
@@ -62,7 +63,7 @@ def test_five_members_continue_without_two_but_acknowledge_nothing_without_three
             member.kill()
         seq = trade(cluster, 10_000)
         leader = cluster.leader()
-        with client_of(cluster, leader) as client:
+        with suppress(OutcomeUnknown), client_of(cluster, leader, reconnect_s=0.0) as client:
             wait_executed(leader, seq)
             live_orders = leader.counters()["live orders"]
             followers(cluster)[0].kill()

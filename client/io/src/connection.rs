@@ -174,9 +174,6 @@ impl Streams {
 
     #[inline]
     fn status(&mut self) -> Result<Status, String> {
-        if self.client.is_closed() {
-            return Err("the media driver is gone".into());
-        }
         if self.outbox.is_none() {
             return self.complete().map(|()| Status::Unconnected);
         }
@@ -233,6 +230,10 @@ impl Connection for AeronConnection {
     fn status(&mut self) -> Status {
         let status = match (&self.failure, &mut self.streams) {
             (Some(failure), _) => return Status::Failed(failure.clone()),
+            (_, Some(streams)) if streams.client.is_closed() => {
+                self.streams.take_if(|streams| streams.received_bytes == 0); // it starts over with the next driver
+                Ok(Status::Unavailable("the media driver is gone".into()))
+            }
             (_, Some(streams)) => streams.status(),
             (_, None) => self.begin(),
         };
