@@ -351,14 +351,12 @@ impl<T: Transport> Link<T> {
         let (received, cycle) = (session.queue.received(), Cycle { transport, recorders, config, now_ns });
         // Without a logon the range may still change: a crash can have lost its end.
         let is_logged_on = session.is_logged_on();
-        match &mut session.catch_up {
-            Some(catch_up) if is_logged_on => {
-                if catch_up.poll(&mut session.queue, room, cycle) {
-                    session.end_catch_up();
-                }
+        if let Some(catch_up) = &mut session.catch_up {
+            if !is_logged_on {
+                catch_up.pause();
+            } else if catch_up.poll(&mut session.queue, room, cycle) {
+                session.end_catch_up();
             }
-            Some(catch_up) => catch_up.pause(),
-            None => {}
         }
         let (is_over, has_events) = (session.catch_up.is_none(), session.queue.received() > received);
         if is_over {

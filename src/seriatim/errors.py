@@ -218,14 +218,6 @@ BY_CODE: dict[int, type[SeriatimError]] = {
 }
 
 
-def logon_error(message: str, reason: int) -> LogonRefused:
-    """The error for a logon that the node refused with this RefusalReason."""
-    from seriatim.schemas import RefusalReason  # noqa: PLC0415 - the codecs import this module
-
-    refusal = RefusalReason(reason)
-    return (SessionExpired if refusal is RefusalReason.SESSION_EXPIRED else LogonRefused)(message, refusal)
-
-
 def native_error(code: int, message: str, seq: int) -> SeriatimError:
     """The error for a code of the native library."""
     return PoisonMessage(message, seq) if code == lib.SERIATIM_POISON else BY_CODE.get(code, SeriatimError)(message)

@@ -5,9 +5,19 @@ import re
 import pytest
 from repository import text, written
 
-CORES = ("engine", "journal", "sequencer", "cluster", "marketdata", "gateways", "gateways/fix", "gateways/http")
+CORES = (
+    "engine",
+    "journal",
+    "sequencer",
+    "client",
+    "cluster",
+    "marketdata",
+    "gateways",
+    "gateways/fix",
+    "gateways/http",
+)
 PURE_CRATES = {"messages", "engine", "gateways", "journal", "marketdata", "sequencer", "crc", "prefetch"}
-PURE_CRATES |= {"crc32c", "httparse", "itoa", "raft", "serde_core", "serde_json", "sha2", "slog", "time"}
+PURE_CRATES |= {"crc32c", "hmac", "httparse", "itoa", "raft", "serde_core", "serde_json", "sha2", "slog", "time"}
 SOURCES = [name for name in written(".rs") if name.startswith(tuple(f"{core}/src/" for core in CORES))]
 FORBIDDEN = {
     "a clock": r"\bstd::time\b|\bInstant\b|\bSystemTime\b",

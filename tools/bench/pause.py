@@ -1,17 +1,19 @@
 """`seriatim bench path --pause`: latency of occasional orders, when all threads have parked between them.
 
-Each `Client.call` alternates with a write and flush after the same pause, as the baseline. The idle node's CPU use is
+Each kind of call takes turns with a write and flush after the same pause, as the baseline. The idle node's CPU use is
 measured too.
 """
 
+import asyncio
 import time
 from collections.abc import Callable
 from functools import partial
+from itertools import count
 from pathlib import Path
 from typing import Any
 
-from seriatim.client import Client, administer
-from seriatim.engine import EventKind, NewOrder, Side
+from seriatim.client import AsyncClient, Client, administer
+from seriatim.engine import EventArray, EventKind, NewOrder, Side
 from seriatim.errors import CommandRejected
 from seriatim.tools.bench.disk import PageWriter
 from seriatim.tools.bench.load import INSTRUMENT, terms, wait_prepared
@@ -46,33 +48,48 @@ def measure_node(durability: str, idle_mode: str, pause_s: float, seconds: float
             administer(client, terms())  # defines the instrument
             wait_prepared(venue.journal)  # segment preallocation would count as idle CPU use
             idle_percent = cpu_percent(venue.process.pid, seconds)
-            calls_ns, writes_ns = alternate(client, PageWriter(folder / "written"), pause_s, seconds)
+            samples_ns = asyncio.run(alternate(client, PageWriter(folder / "written"), pause_s, seconds))
         venue.stop()
-    call_us, write_us = percentiles_us(calls_ns), percentiles_us(writes_ns)
+    results_us = {kind: percentiles_us(samples[WARM_UP:]) for kind, samples in samples_ns.items()}
     return {
-        f"{durability}_call_us": call_us,
-        f"{durability}_write_us": write_us,
-        f"{durability}_call_over_write": round(call_us["p50"] / write_us["p50"], 2),
+        **{f"{durability}_{kind}_us": result_us for kind, result_us in results_us.items()},
+        f"{durability}_call_over_write": round(results_us["call"]["p50"] / results_us["write"]["p50"], 2),
         f"{durability}_idle_percent": idle_percent,
     }
 
 
-def alternate(client: Client, writer: PageWriter, pause_s: float, seconds: float) -> tuple[list[int], list[int]]:
-    """Time calls and writes alternately, each after the pause. Raises CommandRejected if an order is not accepted.
+async def alternate(client: Client, writer: PageWriter, pause_s: float, seconds: float) -> dict[str, list[int]]:
+    """Time each kind of call and a write in turn, each after the pause. Raises CommandRejected if an order is not
+    accepted.
 
-    Every second order trades with its predecessor.
+    Of each kind but `post_only`, every second order trades with its predecessor.
     """
-    calls_ns, writes_ns = [], []
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline or len(calls_ns) <= WARM_UP:
-        number = len(calls_ns) + 1
-        order = NewOrder(number, INSTRUMENT, Side.BUY if number % 2 else Side.SELL, quantity=10, price=MID_TICKS)
-        elapsed_ns, events = after_pause(partial(client.call, order), pause_s)
-        if events["kind"][0] != EventKind.ACCEPTED:
+    samples_ns: dict[str, list[int]] = {kind: [] for kind in ("call", "post_only", "keyed", "async", "write")}
+    ids, deadline = count(1), time.monotonic() + seconds
+
+    def order(price: int = MID_TICKS, post_only: bool = False) -> NewOrder:
+        side = Side.BUY if post_only or len(samples_ns["write"]) % 2 else Side.SELL
+        return NewOrder(next(ids), INSTRUMENT, side, quantity=10, price=price, post_only=post_only)
+
+    def record(kind: str, elapsed_ns: int, events: EventArray) -> None:
+        if events["kind"][0] == EventKind.REJECTED:
             raise CommandRejected(f"an order was not accepted: {events}", int(events["reason"][0]))
-        calls_ns.append(elapsed_ns)
-        writes_ns.append(after_pause(writer.write, pause_s)[0])
-    return calls_ns[WARM_UP:], writes_ns[WARM_UP:]
+        samples_ns[kind].append(elapsed_ns)
+
+    async with AsyncClient(client.config) as async_client:
+        while time.monotonic() < deadline or len(samples_ns["write"]) <= WARM_UP:
+            record("call", *after_pause(partial(client.call, order()), pause_s))
+            record("post_only", *after_pause(partial(client.call, order(1, post_only=True)), pause_s))
+            record("keyed", *after_pause(partial(client.call, order(), key=f"order {next(ids)}"), pause_s))
+            command = order()
+            await asyncio.sleep(pause_s)
+            start_ns = time.perf_counter_ns()
+            events = await async_client.call(command)
+            record("async", time.perf_counter_ns() - start_ns, events)
+            samples_ns["write"].append(after_pause(writer.write, pause_s)[0])
+            for trader in (client, async_client):
+                trader.poll()  # the fills of resting orders
+    return samples_ns
 
 
 def after_pause(call: Callable[[], Any], pause_s: float) -> tuple[int, Any]:

@@ -18,7 +18,7 @@ from seriatim._transport.session_claim import Claim
 from seriatim.aeron import Aeron, AeronError
 from seriatim.auth.users import NAME_BYTES_MAX
 from seriatim.config import INGRESS_STREAM, ClientConfig
-from seriatim.errors import Disconnected, LogonRefused, NoAnswer, logon_error
+from seriatim.errors import Disconnected, LogonRefused, NoAnswer, SessionExpired
 from seriatim.schemas import (
     Boolean,
     Challenge,
@@ -216,7 +216,7 @@ class Connection:
 
 def refused_logon(reason: RefusalReason) -> LogonRefused:
     """What a client is told whose logon is refused."""
-    return logon_error(refusal_text(reason), reason)
+    return (SessionExpired if reason is RefusalReason.SESSION_EXPIRED else LogonRefused)(refusal_text(reason), reason)
 
 
 @contextmanager

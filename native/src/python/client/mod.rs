@@ -81,7 +81,6 @@ fn away() -> Error {
 #[cold]
 fn raise(error: Error) -> PyErr {
     let text = error.to_string();
-    let refused = |text, reason: RefusalReason| exception("logon_error", (text, u8::from(reason)));
     let name = match error {
         Error::LogonRefused(reason) => return refused(text, reason),
         Error::SingleSessionNode => return refused(text, RefusalReason::UnsupportedVersion),
@@ -98,4 +97,11 @@ fn raise(error: Error) -> PyErr {
         Error::System(_) => "SeriatimError",
     };
     exception(name, (text,))
+}
+
+fn refused(text: String, reason: RefusalReason) -> PyErr {
+    let name = if reason == RefusalReason::SessionExpired { "SessionExpired" } else { "LogonRefused" };
+    let member =
+        |py: Python| Ok(py.import("seriatim.schemas")?.call_method1("RefusalReason", (u8::from(reason),))?.unbind());
+    Python::attach(member).map_or_else(|error| error, |reason| exception(name, (text, reason)))
 }
