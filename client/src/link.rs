@@ -288,8 +288,7 @@ impl<T: Transport> Link<T> {
     #[inline]
     pub fn check_connection(&mut self, now_ns: i64) {
         if self.active.as_mut().is_some_and(|peer| peer.connection.status() != Status::Connected) {
-            self.drain(now_ns);
-            self.lose_connection();
+            self.on_connection_ended(now_ns);
         }
     }
 
@@ -299,8 +298,7 @@ impl<T: Transport> Link<T> {
             if status != Status::Connected
                 || peer.handshake.silent_ns > silence_ns(&self.config, peer.handshake.endpoint)
             {
-                self.drain(now_ns);
-                self.lose_connection();
+                self.on_connection_ended(now_ns);
             }
         }
         let Some(connector) = &mut self.connector else { return };
@@ -324,6 +322,22 @@ impl<T: Transport> Link<T> {
         self.recorders.is_over_fallback = peer.handshake.endpoint == Endpoint::FallbackNode;
         (self.active, self.outage_ns) = (Some(peer), None);
         self.connections += 1;
+    }
+
+    /// Reads a connection that has ended or is silent, and gives it up. If the server has rejected it with a reason, a
+    /// first logon fails with that, unless there are other members to try.
+    #[cold]
+    fn on_connection_ended(&mut self, now_ns: i64) {
+        self.drain(now_ns);
+        self.transport.do_work(now_ns); // the reason may be on its way
+        let status = self.active.as_mut().map(|peer| peer.connection.status());
+        self.lose_connection();
+        let (Some(Status::Failed(reason)), false) = (status, self.config.is_cluster) else { return };
+        for slot in self.sessions.logging_on.clone() {
+            if self.session(slot).protocol.is_none() {
+                self.sessions.fail(slot, State::Closed, Error::Disconnected(reason.clone()));
+            }
+        }
     }
 
     /// Gives up the active connection. Its sessions log on again over the next one.

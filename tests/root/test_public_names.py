@@ -8,7 +8,7 @@ from pkgutil import iter_modules
 import pytest
 
 import seriatim
-from seriatim.client import Client, Link, administer
+from seriatim.client import AsyncClient, Client, Link, administer
 from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
 from seriatim.errors import SeriatimError
 from seriatim.recorder import Recorder
@@ -18,6 +18,7 @@ from seriatim.sequencer.node import Node
 from seriatim.sequencer.replica import Replica
 
 PUBLIC = {
+    "AsyncClient": AsyncClient,
     "Client": Client,
     "ClientConfig": ClientConfig,
     "EventLog": EventLog,
