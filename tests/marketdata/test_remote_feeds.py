@@ -96,13 +96,17 @@ def test_the_response_address_is_the_one_that_requests_leave_from(
 
 @pytest.mark.parametrize("host", HOSTS)
 def test_a_remote_receiver_recovers_every_missed_message(network: Machines, remote: Remote, host: str):
-    settings = {"requests": udp(host, REQUEST_PORT), "aeron_dir": remote.aeron_dir}
+    """Each receiver has its own driver. On a shared one, the second might find the messages in the first's image."""
+    requests = udp(host, REQUEST_PORT)
     with inside(network.desk):
-        with Receiver(FEED, **settings) as first:
+        with external_driver() as driver, Receiver(FEED, requests=requests, aeron_dir=driver) as first:
             remote.market.check(first)
         remote.market.trade(200)
         remote.market.next_number()
-        with Receiver(FEED, books=first.books, **settings) as second:
+        with (
+            external_driver() as driver,
+            Receiver(FEED, books=first.books, requests=requests, aeron_dir=driver) as second,
+        ):
             Listener(second).check_complete(remote.market)
             assert second.asked
 
