@@ -2,9 +2,7 @@
 
 import resource
 import socket
-from typing import Any
 
-from seriatim._native import ffi
 from seriatim.gateways.settings import Tls, open_listening_socket, read_pem
 
 
@@ -18,14 +16,6 @@ def nonblocking_listener(text: str) -> socket.socket:
 def tls_pems(tls: Tls) -> tuple[bytes, bytes, bytes | None]:
     """Read the certificate chain, the key, and the clients' authorities. Raises ConfigError."""
     return read_pem(tls.certificate), read_pem(tls.key), None if tls.authorities is None else read_pem(tls.authorities)
-
-
-def native_tls(tls: Tls | None) -> tuple[Any, list[Any]]:
-    """Return the native TLS settings, and the buffers that must outlive them. Raises ConfigError."""
-    if tls is None:
-        return ffi.NULL, []
-    pems = [ffi.NULL if pem is None else ffi.new("char[]", pem) for pem in tls_pems(tls)]
-    return ffi.new("seriatim_tls_t *", pems), pems
 
 
 def raise_open_file_limit() -> None:

@@ -19,13 +19,11 @@ from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, Self
-
-import numpy as np
+from typing import Self
 
 from seriatim._common.log import Log
-from seriatim._common.native_results import error_message
-from seriatim._native import ffi, lib
+from seriatim._core.fix import Request
+from seriatim._native import ffi
 from seriatim._transport.connection import Connection, refused_logon
 from seriatim._transport.connector import Connector, silence_s
 from seriatim._transport.recorder_connection import RecorderLines, recorder_channel
@@ -40,7 +38,7 @@ from seriatim.gateways.fix.admission import Admit, Logon, NotAdmitted, admission
 from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLookup
 from seriatim.gateways.fix.message_file import MessageFile
 from seriatim.gateways.fix.metrics import GatewayMetrics
-from seriatim.gateways.fix.native_gateway import RequestKind, create_gateway
+from seriatim.gateways.fix.native_gateway import Admission, create_gateway
 from seriatim.gateways.fix.settings import FixConfig
 from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REFUSED, Entry, Status, now
 from seriatim.gateways.market_feed import MarketFeed
@@ -109,7 +107,6 @@ class FixGateway:
         self._histories: dict[int, SessionHistory] = {}
         self._recorder_lines = RecorderLines()  # a pool of connections
         self._pending_logons: dict[int, tuple[float, Logon]] = {}
-        self._lookup = InstrumentLookup(self._recorder_config, self._recorder_lines, self._deliver_instruments)
         self._needs_connection = self._has_started = False
         self._next_status_at = 0.0
         self._stack = ExitStack()
@@ -126,12 +123,15 @@ class FixGateway:
             name = f"{address_of(self.config.listen[0])[0]}:{self.ports[0]}"
             counts = stack.enter_context(Counts("fix", name, self.config.venue.aeron_dir))
             self._metrics = GatewayMetrics(self._gateway, counts)
+            self._lookup = InstrumentLookup(
+                self._recorder_config, self._recorder_lines, self._gateway.deliver_instruments
+            )
             self._failure = ""
             self._market = MarketFeed(
                 self.config.market_channel,
                 self.config.venue.aeron_dir,
-                lambda books: lib.seriatim_fix_books(self._gateway, ffi.cast("seriatim_receiver_t *", books.address)),
-                partial(lib.seriatim_fix_books_changed, self._gateway),
+                self._gateway.set_books,
+                self._gateway.books_changed,
             )
             targets = [self._run_orders, self._run_market] if self.market_ports else [self._run_orders]
             self._loops = [threading.Thread(target=target, name="seriatim-fix", daemon=True) for target in targets]
@@ -143,23 +143,22 @@ class FixGateway:
         return self
 
     def _run_orders(self) -> None:
-        if lib.seriatim_fix_run(self._gateway) < 0:
-            self._failure = error_message()
+        try:
+            self._gateway.run_orders()
+        except SeriatimError as error:
+            self._failure = str(error)
 
     def _run_market(self) -> None:
         """Run the market data loop, and restart it after a failure. Order entry is unaffected."""
         _lower_priority()
-        while lib.seriatim_fix_run_market(self._gateway) < 0:
-            log.error("market data have failed, and begin anew; clients log on again", error=error_message())
-            time.sleep(MARKET_RESTART_DELAY_S)
+        self._gateway.run_market(_on_market_failure)
 
     def _shut_down(self) -> None:
         self._market.close()
-        lib.seriatim_fix_stop(self._gateway)
+        self._gateway.stop()
         for loop in self._loops:
             loop.join()
-        request = ffi.new("seriatim_fix_wish_t *")
-        while lib.seriatim_fix_wish(self._gateway, 0, request):  # flushes the message log
+        while request := self._gateway.next_request(0):  # flushes the message log
             self._handle(request)
         for history in self._histories.values():
             history.close()
@@ -167,7 +166,6 @@ class FixGateway:
         self._recorder_lines.close()
         if self._connection is not None:
             self._connection.close()
-        ffi.release(self._gateway)
 
     def _release_at_exit(self) -> bool:
         return not any(loop.is_alive() for loop in self._loops)
@@ -177,11 +175,10 @@ class FixGateway:
 
     def run(self, ended: Callable[[], bool]) -> None:
         """Serve the native loops' requests until `ended()` is true. Raises SeriatimError if a loop fails."""
-        request = ffi.new("seriatim_fix_wish_t *")  # the C ABI's name for a request
         while not ended():
             is_waiting = self._event_queries or self._pending_logons or self._lookup.is_pending
             timeout_s = BUSY_TIMEOUT_S if is_waiting else IDLE_TIMEOUT_S
-            if lib.seriatim_fix_wish(self._gateway, round(timeout_s * 1e9), request):
+            if request := self._gateway.next_request(round(timeout_s * 1e9)):
                 self._handle(request)
             elif not all(loop.is_alive() for loop in self._loops):
                 raise SeriatimError(f"the gateway's loop has ended: {self._failure}")
@@ -200,31 +197,29 @@ class FixGateway:
                 self._status.write()
                 self._metrics.write(self._status)
 
-    def _handle(self, request: Any) -> None:
-        client = request.client
-        match request.kind:
-            case RequestKind.CONNECT:
+    def _handle(self, request: Request) -> None:
+        match request:
+            case Request.Connect():
                 self._needs_connection = True
-            case RequestKind.ADMIT:
-                logon = Logon.read(_bytes(request), _text(request.text))
-                self._pending_logons[client] = time.monotonic() + RECONNECT_WAIT_S, logon
-            case RequestKind.ADMIT_SUBSCRIBER:
-                self._admit_subscriber(client, Logon.read(_bytes(request), _text(request.text), wants_market_data=True))
-            case RequestKind.RESUME if (admitted := self._clients.get(client)) is not None:
+            case Request.Resume(client, session) if (admitted := self._clients.get(client)) is not None:
                 claim = Claim(
-                    admitted.instance, request.session, resumes=True, on_behalf_of=admitted.user, tenant=admitted.tenant
+                    admitted.instance, session, resumes=True, on_behalf_of=admitted.user, tenant=admitted.tenant
                 )
                 self._log_on(client, claim)
-            case RequestKind.EVENTS:
-                self._event_queries.setdefault(client, deque()).append((request.session, request.first, request.last))
-            case RequestKind.INSTRUMENTS:
+            case Request.Admit(client, logon, address):
+                self._pending_logons[client] = time.monotonic() + RECONNECT_WAIT_S, Logon.read(logon, address)
+            case Request.AdmitSubscriber(client, logon, address):
+                self._admit_subscriber(client, Logon.read(logon, address, wants_market_data=True))
+            case Request.Events(client, session, first, last):
+                self._event_queries.setdefault(client, deque()).append((session, first, last))
+            case Request.Instruments():
                 self._lookup.request()
-            case RequestKind.LOGGED_ON if client in self._clients:
-                self._record_logon(client, request.session, is_accepted=bool(request.first))
-            case RequestKind.GONE:
-                self._on_disconnect(client, _text(request.text), _bytes(request).decode())
-            case RequestKind.LOG_MESSAGES if self._messages is not None:
-                self._messages.write(_bytes(request))
+            case Request.SessionOpen(client, session, is_accepted) if client in self._clients:
+                self._record_logon(client, session, is_accepted=is_accepted)
+            case Request.Closed(client, reason, unauthenticated):
+                self._on_disconnect(client, reason, unauthenticated)
+            case Request.LogLines(lines) if self._messages is not None:
+                self._messages.write(lines)
 
     def _connect(self) -> None:
         """Try briefly to connect to the node, so that other work continues while it is down."""
@@ -243,7 +238,7 @@ class FixGateway:
             log.warning("no venue yet", error=str(error))
             return
         self._needs_connection = False
-        lib.seriatim_fix_connected(self._gateway, streams, round(silence_s(self.config.venue) * 1e9))
+        self._gateway.connected(int(ffi.cast("uintptr_t", streams)), round(silence_s(self.config.venue) * 1e9))
         event = "the venue is back" if self._has_started else "gateway started"
         log.info(event, ports=self.ports, venue=self._connection.ingress)
         self._status.venue, self._has_started = CONNECTED, True
@@ -269,7 +264,7 @@ class FixGateway:
             self._subscribers.add(client)
             self._market.has_subscribers = True
             self._market.start()
-            lib.seriatim_fix_admit_subscriber(self._gateway, client, self._admission(client, logon.comp_id))
+            self._gateway.admit_subscriber(client, self._admission(client, logon.comp_id))
             self._record_logon(client, 0, is_accepted=True)
 
     def _authenticate(self, client: int, logon: Logon, name: str) -> Claim | None:
@@ -290,7 +285,7 @@ class FixGateway:
         except (NotAdmitted, ConfigError) as error:
             log.warning("a logon was refused", client=name, address=logon.address, why=str(error))
             self._status.record(name, Entry(REFUSED, now(), logon.address, why=str(error)))
-            self._refuse(client, str(error))
+            self._gateway.refuse(client, str(error))
             return None
         self._clients[client] = _Client(name, user, claim.tenant, logon.address, instance, day)
         return claim
@@ -300,19 +295,19 @@ class FixGateway:
             return  # the native loop repeats its request after the reconnect
         correlation_id = new_correlation_id()
         message, admission = self._connection.logon_message(correlation_id, claim), self._admission(client, comp_id)
-        lib.seriatim_fix_log_on(self._gateway, client, admission, message, len(message), correlation_id)
+        self._gateway.log_on(client, admission, message, correlation_id)
 
-    def _admission(self, client: int, comp_id: str) -> Any:
+    def _admission(self, client: int, comp_id: str) -> Admission:
         """Return an admitted client's settings for the native loop."""
         counterparty, day = self._counterparties.get(comp_id), self._clients[client].day
         resets = day is not None and self.config.hours is not None and self.config.hours.reset
         custom_comp_ids = self._custom_dictionary_comp_ids
-        admission = ffi.new("seriatim_fix_admission_t *")
-        admission.day_began_ns = round(day.timestamp()) * 1_000_000_000 if resets and day is not None else 0
-        admission.cancel_after_ns = 0 if counterparty is None else counterparty.cancel_after_ns
-        admission.messages_per_s = 0 if counterparty is None else counterparty.messages_per_second
-        admission.dictionary = 1 + custom_comp_ids.index(comp_id) if comp_id in custom_comp_ids else 0
-        return admission
+        return Admission(
+            day_began_ns=round(day.timestamp()) * 1_000_000_000 if resets and day is not None else 0,
+            cancel_after_ns=0 if counterparty is None else counterparty.cancel_after_ns,
+            messages_per_s=0 if counterparty is None else counterparty.messages_per_second,
+            dictionary=custom_comp_ids.index(comp_id) if comp_id in custom_comp_ids else None,
+        )
 
     def _record_logon(self, client: int, session: int, *, is_accepted: bool) -> None:
         admitted = self._clients[client]
@@ -328,13 +323,10 @@ class FixGateway:
         today = self.config.hours.day_of(datetime.now(UTC))
         for client_id, client in self._clients.items():
             if client.day != today:
-                lib.seriatim_fix_log_out(self._gateway, client_id, b"The trading day has ended")
+                self._gateway.log_out(client_id, "The trading day has ended")
                 client.day = today
 
-    def _refuse(self, client: int, reason: str) -> None:
-        lib.seriatim_fix_refuse(self._gateway, client, reason.encode())
-
-    def _on_disconnect(self, client: int, reason: str, peer_address: str) -> None:
+    def _on_disconnect(self, client: int, reason: str, peer_address: str | None) -> None:
         self._pending_logons.pop(client, None)
         self._cancel_queries(client)
         self._subscribers.discard(client)
@@ -360,14 +352,14 @@ class FixGateway:
         """Poll a client's oldest event query. A finished query frees its recorder connection for the next."""
         queries = self._event_queries[client]
         if (history := self._histories.get(client)) is None:
-            deliver = partial(self._deliver_events, client)
+            deliver = partial(self._gateway.deliver_events, client)
             history = SessionHistory(self._recorder_config, *queries[0], deliver, lines=self._recorder_lines)
             self._histories[client] = history
         try:
             if not history.poll():
                 return
         except SeriatimError as error:
-            self._refuse(client, f"the session's events cannot be read from a recorder: {error}")
+            self._gateway.refuse(client, f"the session's events cannot be read from a recorder: {error}")
             self._cancel_queries(client)
             return
         del self._histories[client], queries[0]
@@ -379,11 +371,6 @@ class FixGateway:
         if history := self._histories.pop(client, None):
             history.close()
 
-    def _deliver_events(self, client: int, first_event: int, rows: memoryview, commands: memoryview) -> None:
-        row_data, command_data = (ffi.from_buffer("uint8_t[]", data) for data in (rows, commands))
-        count = len(rows) // ffi.sizeof("seriatim_event_row_t")
-        lib.seriatim_fix_events(self._gateway, client, first_event, row_data, count, command_data, len(commands))
-
     def _load_instruments(self) -> None:
         """Load the instruments. This blocks, so that no client is served over a new connection without them."""
         try:
@@ -391,11 +378,12 @@ class FixGateway:
         except SeriatimError as error:
             log.warning("the instruments cannot be asked for", error=str(error))
             terms = NO_INSTRUMENTS
-        self._deliver_instruments(terms)
+        self._gateway.deliver_instruments(terms)
 
-    def _deliver_instruments(self, terms: np.ndarray) -> None:
-        rows = ffi.from_buffer("seriatim_instrument_t[]", terms) if len(terms) else ffi.NULL
-        lib.seriatim_fix_instruments(self._gateway, rows, len(terms))
+
+def _on_market_failure(error: str) -> None:
+    log.error("market data have failed, and begin anew; clients log on again", error=error)
+    time.sleep(MARKET_RESTART_DELAY_S)
 
 
 def _lower_priority() -> None:
@@ -411,11 +399,3 @@ def _describe_close(reason: str) -> str:
     if name == reason or code not in RefusalReason.__members__:
         return reason
     return f"{VENUE_REFUSES}{refused_logon(RefusalReason[code])}"
-
-
-def _bytes(request: Any) -> bytes:
-    return bytes(ffi.buffer(request.bytes, request.byte_count))
-
-
-def _text(text: Any) -> str:
-    return ffi.string(text).decode(errors="replace")

@@ -1,51 +1,45 @@
 """Creation of a gateway's native loops from its settings."""
 
 import socket
-from enum import IntEnum
-from typing import Any
+from typing import NamedTuple
 
 from seriatim._common.log import Log
-from seriatim._common.native_results import error_message
-from seriatim._native import ffi, lib
+from seriatim._core.fix import Gateway
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.quickfix_dictionary import dictionary_text
 from seriatim.gateways.fix.settings import LISTEN, MARKET_DATA, FixConfig
-from seriatim.gateways.sockets import native_tls, nonblocking_listener, raise_open_file_limit
+from seriatim.gateways.sockets import nonblocking_listener, raise_open_file_limit, tls_pems
 
 log = Log("seriatim.fix")
 
 
-class RequestKind(IntEnum):
-    """Kinds of request from the native loops to Python: the `kind` of a `seriatim_fix_wish_t`."""
+class Admission(NamedTuple):
+    """The settings with which a client is admitted."""
 
-    CONNECT = 1
-    ADMIT = 2
-    RESUME = 3
-    EVENTS = 4
-    INSTRUMENTS = 5
-    LOGGED_ON = 6
-    GONE = 7
-    LOG_MESSAGES = 8
-    ADMIT_SUBSCRIBER = 9
+    day_began_ns: int
+    """Time of today's sequence number reset; 0 without daily resets."""
+    cancel_after_ns: int
+    """Its orders are cancelled after this long without a connection; 0 for never."""
+    messages_per_s: int
+    """Rate limit, beyond which input waits; 0 for no limit."""
+    dictionary: int | None
+    """Index among the configured dictionaries; None for the standard one of its FIX version."""
 
 
-def create_gateway(config: FixConfig) -> tuple[Any, list[int], list[int]]:
-    """Return the native handle, which must be released, and the order and market data ports. Raises ConfigError."""
+def create_gateway(config: FixConfig) -> tuple[Gateway, list[int], list[int]]:
+    """Return the native gateway, and its order entry and market data ports. Raises ConfigError."""
     dictionaries = [
-        ffi.new("char[]", dictionary_text(counterparty.dictionary, counterparty.transport_dictionary).encode())
+        dictionary_text(counterparty.dictionary, counterparty.transport_dictionary)
         for counterparty in config.counterparties
         if counterparty.dictionary is not None
     ]
-    tls, _pems = native_tls(config.tls)
+    pems = None if config.tls is None else tls_pems(config.tls)
     raise_open_file_limit()
     sockets = [nonblocking_listener(text) for text in config.listen], _market_sockets(config)
     orders_ports, market_ports = ([listener.getsockname()[1] for listener in listeners] for listeners in sockets)
     order_fds, market_fds = ([listener.detach() for listener in listeners] for listeners in sockets)
-    gateway, logs_messages = ffi.new("seriatim_fix_t **"), config.messages is not None
-    listeners = order_fds, len(order_fds), market_fds, len(market_fds)
-    if lib.seriatim_fix_new(*listeners, tls, dictionaries, len(dictionaries), logs_messages, gateway) < 0:
-        raise ConfigError(error_message())
-    return ffi.gc(gateway[0], lib.seriatim_fix_free), orders_ports, market_ports
+    gateway = Gateway(order_fds, market_fds, pems, dictionaries, config.messages is not None)
+    return gateway, orders_ports, market_ports
 
 
 def _market_sockets(config: FixConfig) -> list[socket.socket]:

@@ -7,7 +7,6 @@
 mod aeron;
 mod engine;
 mod error;
-mod gateways;
 mod huge_pages;
 mod python;
 mod sequencer;

@@ -4,7 +4,6 @@ Both use the same native client. Every order rests, so it has exactly one report
 gateway has started, because in production it would have its own core.
 """
 
-import socket
 import subprocess
 import tempfile
 import time
@@ -16,8 +15,7 @@ from typing import Any
 import click
 import numpy as np
 
-from seriatim._native import ffi, lib
-from seriatim.errors import check
+from seriatim._core.fix import load_orders
 from seriatim.tools.bench import fix_crowd
 from seriatim.tools.bench.load import LoadResult, terms, wait_prepared
 from seriatim.tools.bench.machine import machine
@@ -34,7 +32,6 @@ from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 LATENCIES = 1 << 20
 QUICKFIX = "quickfix-tls==1.16.0.1rc1"
 ACCEPTOR = Path(__file__).parent / "peers" / "quickfix_acceptor.py"
-START_S = 20.0
 
 
 def measure(window: int, seconds: float, with_peer: bool, with_crowd: bool, folder: Path) -> dict[str, Any]:
@@ -74,12 +71,10 @@ def _results(port: int, window: int, seconds: float) -> dict[str, Any]:
 
 def load(port: int, window: int, seconds: float) -> LoadResult:
     """Send orders from one client for `seconds`, with up to `window` in flight."""
-    latencies_ns, result = np.zeros(LATENCIES, np.uint32), ffi.new("seriatim_load_result_t *")
-    connection = socket.create_connection(("127.0.0.1", port), START_S).detach()
-    latencies = ffi.from_buffer("uint32_t[]", latencies_ns)
-    names = b"BENCH", b"SERIATIM", b"BENCH1"  # SenderCompID, TargetCompID, symbol
-    check(lib.seriatim_fix_load(connection, *names, window, round(seconds * 1e9), latencies, LATENCIES, result))
-    return LoadResult(result.commands, result.fills, result.elapsed_ns / 1e9, latencies_ns[: result.latencies])
+    latencies_ns = np.zeros(LATENCIES, np.uint32)
+    totals = load_orders(port, ("BENCH", "SERIATIM"), "BENCH1", window, round(seconds * 1e9), latencies_ns)
+    commands, fills, elapsed_ns, measured = totals
+    return LoadResult(commands, fills, elapsed_ns / 1e9, latencies_ns[:measured])
 
 
 def _peer(window: int, seconds: float, own: dict[str, Any]) -> dict[str, Any]:

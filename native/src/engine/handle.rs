@@ -1,7 +1,6 @@
-//! The row of an instrument, and the arrays of a C caller.
+//! The row of an instrument.
 
 use engine::command::{Decimal, Instrument, TradingPhase};
-use std::slice;
 
 /// The terms of an instrument: `seriatim_instrument_t`.
 #[derive(Clone, Copy)]
@@ -49,12 +48,4 @@ impl From<&InstrumentRow> for Instrument {
             lot_size: Decimal { mantissa: row.lot_mantissa, exponent: row.lot_exponent },
         }
     }
-}
-
-/// Returns the caller's array as a slice. The pointer of an empty array may be null.
-///
-/// # Safety
-/// `first` points to `count` readable elements, or `count` is 0.
-pub(crate) unsafe fn elements<'a, T>(first: *const T, count: usize) -> &'a [T] {
-    if count == 0 { &[] } else { unsafe { slice::from_raw_parts(first, count) } }
 }

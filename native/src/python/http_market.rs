@@ -19,7 +19,7 @@ use std::time::Duration;
 use web::market::query::{MarketQuery, run_query};
 
 /// The certificate chain, the key, and the authorities that sign the clients' certificates, as PEM.
-type Tls = (Vec<u8>, Vec<u8>, Option<Vec<u8>>);
+pub(super) type Tls = (Vec<u8>, Vec<u8>, Option<Vec<u8>>);
 
 /// A query's JSON response, or `None` while market data are unavailable.
 type Response = PyResult<Option<Vec<u8>>>;

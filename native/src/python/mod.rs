@@ -9,6 +9,7 @@ mod client;
 mod crc;
 mod engine;
 pub mod error;
+mod fix;
 mod http_market;
 mod http_orders;
 mod journal;
@@ -36,6 +37,8 @@ mod seriatim_core {
     use super::crc::crc;
     #[pymodule_export]
     use super::engine::engine;
+    #[pymodule_export]
+    use super::fix::fix;
     #[pymodule_export]
     use super::http_market::http_market;
     #[pymodule_export]

@@ -39,9 +39,6 @@ class Books:
     """The native part of `seriatim.marketdata.Books`, which documents the methods that they share."""
 
     def __new__(cls) -> Self: ...
-    @property
-    def address(self) -> int:
-        """The `seriatim_receiver_t *` of these books."""
     def take(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray], source: int) -> None:
         """Apply `packets`: data, int64 offsets and int64 lengths. Raises ValueError unless all lie within the data."""
     def measure(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray]) -> int:

@@ -123,13 +123,10 @@ class Connection:
     def native(self) -> Any:
         """What the native session goes over."""
         with reaching():
-            streams = {
-                "client": self._aeron.pointer,
-                "publication": self._publication.pointer,
-                "subscription": self._subscription.pointer,
-                "asleep": ffi.cast("int64_t *", self._asleep.address),
-            }
-            return ffi.new("seriatim_streams_t *", streams)
+            asleep = ffi.cast("void *", self._asleep.address)
+            return ffi.new(
+                "void *[]", [self._aeron.pointer, self._publication.pointer, self._subscription.pointer, asleep]
+            )
 
     def log_on(self, claim: Claim) -> LoggedOn:
         """Logs a session on. Raises LogonRefused, NoAnswer or Disconnected."""

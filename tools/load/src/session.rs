@@ -25,7 +25,6 @@ pub struct Load<'a> {
 
 /// The result of a load.
 #[derive(Clone, Copy, Debug, Default)]
-#[repr(C)]
 pub struct LoadResult {
     /// Commands acknowledged.
     pub commands: u64,

@@ -2,8 +2,6 @@
 
 use sequencer_io::histogram::LatencyHistogram;
 use std::collections::VecDeque;
-use std::ffi::CString;
-use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 const STAGES: [&str; 2] = ["all", "venue"];
@@ -22,7 +20,7 @@ pub struct PublishedLatencies(Vec<AtomicU64>);
 
 impl Default for PublishedLatencies {
     fn default() -> Self {
-        Self(labels().iter().map(|_| AtomicU64::new(0)).collect())
+        Self(labels().map(|_| AtomicU64::new(0)).collect())
     }
 }
 
@@ -36,19 +34,14 @@ impl PublishedLatencies {
         }
     }
 
-    /// Returns the value for this index of [`labels`], or 0 after the last.
-    pub fn read(&self, index: usize) -> u64 {
-        self.0.get(index).map_or(0, |value| value.load(Ordering::Relaxed))
+    /// Returns each metric's label and value.
+    pub fn read(&self) -> impl Iterator<Item = (String, u64)> {
+        labels().zip(self.0.iter().map(|value| value.load(Ordering::Relaxed)))
     }
 }
 
-/// Returns the labels of the metrics.
-pub fn labels() -> &'static [CString] {
-    static ALL: LazyLock<Vec<CString>> = LazyLock::new(|| {
-        let all = STAGES.into_iter().flat_map(LatencyHistogram::labels);
-        all.map(|label| CString::new(label).unwrap_or_default()).collect()
-    });
-    &ALL
+fn labels() -> impl Iterator<Item = String> {
+    STAGES.into_iter().flat_map(LatencyHistogram::labels)
 }
 
 struct Sent {

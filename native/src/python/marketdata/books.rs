@@ -50,18 +50,6 @@ struct Day {
 /// A decimal's mantissa and exponent.
 type Decimal = (i64, i8);
 
-/// Returns another reference to the books at `Books.address`, for another thread.
-///
-/// # Safety
-/// The `Books` are alive.
-pub unsafe fn share(receiver: *const ReceiverHandle) -> Arc<ReceiverHandle> {
-    // SAFETY: `receiver` is a live `Arc`, and the increment accounts for the new reference.
-    unsafe {
-        Arc::increment_strong_count(receiver);
-        Arc::from_raw(receiver)
-    }
-}
-
 impl Books {
     /// Runs short `work` on the books. It releases the GIL only if it must wait for them.
     fn with<T: Send>(&self, py: Python<'_>, work: impl FnOnce(&mut FeedReceiver) -> T + Send) -> T {
@@ -81,11 +69,6 @@ impl Books {
     #[new]
     fn new() -> Self {
         Self::default()
-    }
-
-    #[getter]
-    fn address(&self) -> usize {
-        Arc::as_ptr(&self.0).expose_provenance()
     }
 
     fn take(&self, py: Python<'_>, packets: Packets<'_>, source: u32) -> PyResult<()> {

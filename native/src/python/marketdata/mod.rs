@@ -3,7 +3,7 @@
 mod books;
 mod market;
 
-pub use books::{Books, share};
+pub use books::Books;
 use pyo3::prelude::*;
 
 #[pymodule(submodule)]

@@ -1,4 +1,0 @@
-//! C ABI of the FIX and HTTP gateways.
-
-mod fix;
-mod sockets;

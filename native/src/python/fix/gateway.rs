@@ -1,0 +1,207 @@
+//! A gateway. One thread runs the order entry loop, one the market data loop, and a third serves their requests.
+
+use super::request::Request;
+use crate::engine::handle::InstrumentRow;
+use crate::python::buffer::Buffer;
+use crate::python::call::{catching, detached, lock};
+use crate::python::error::native_error;
+use crate::python::http_market::Tls;
+use crate::python::marketdata::Books;
+use engine::rows::EventRow;
+use fix::client::RecordedEvents;
+use fix::session::dictionary::Dictionary;
+use fix_io::conductor::{Admission, ClientId, ConductorRequest, OrderMessage, SentStreams};
+use fix_io::market_agent::{MarketAgent, MarketMessage};
+use fix_io::order_agent::OrderAgent;
+use fix_io::timing::PublishedLatencies;
+use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS, ORDER_ENTRY_IDS};
+use gateways_io::tls::server_config;
+use mio::Waker;
+use pyo3::prelude::*;
+use sequencer_io::error::{Code, Error};
+use std::net::TcpListener;
+use std::os::fd::{FromRawFd, RawFd};
+use std::rc::Rc;
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+/// The standard dictionaries, indexed by `Version`.
+const SHIPPED: [&str; 3] = [
+    include_str!("../../../../gateways/fix/dictionaries/fix42.txt"),
+    include_str!("../../../../gateways/fix/dictionaries/fix44.txt"),
+    include_str!("../../../../gateways/fix/dictionaries/fix50sp2.txt"),
+];
+
+/// Creates an agent. An agent cannot change threads, so this is called by the one that runs it.
+type Start<Agent> = Mutex<Option<Box<dyn FnOnce() -> Agent + Send>>>;
+
+#[pyclass(frozen, module = "seriatim._core.fix")]
+pub struct Gateway {
+    start_orders: Start<OrderAgent>,
+    start_market: Start<MarketAgent>,
+    orders: Sender<OrderMessage>,
+    market: Sender<MarketMessage>,
+    market_waker: Waker,
+    requests: Mutex<Receiver<ConductorRequest>>,
+    latencies: Arc<PublishedLatencies>,
+}
+
+/// The fields of `seriatim.gateways.fix.native_gateway.Admission`.
+#[derive(FromPyObject)]
+struct AdmissionFields {
+    day_began_ns: i64,
+    cancel_after_ns: i64,
+    messages_per_s: u32,
+    dictionary: Option<u32>,
+}
+
+impl From<AdmissionFields> for Admission {
+    fn from(AdmissionFields { day_began_ns, cancel_after_ns, messages_per_s, dictionary }: AdmissionFields) -> Self {
+        let dictionary = dictionary.map(|own| SHIPPED.len() + own as usize);
+        Self { dictionary, messages_per_s, cancel_after_ns, day_began_ns }
+    }
+}
+
+/// Parses the standard dictionaries, followed by `own`.
+fn read_dictionaries(own: &[String]) -> Result<Vec<Dictionary>, Error> {
+    let read = |text: &str| {
+        Dictionary::read(text).map_err(|bad| {
+            Error::new(Code::InvalidArgument, format!("line {} of a FIX dictionary: {}", bad.line, bad.reason_text))
+        })
+    };
+    SHIPPED.into_iter().chain(own.iter().map(String::as_str)).map(read).collect()
+}
+
+fn start<Agent>(start: &Start<Agent>) -> Result<Agent, Error> {
+    let create = lock(start).take();
+    create.map(|create| create()).ok_or_else(|| Error::new(Code::Closed, "this loop has run; create another gateway"))
+}
+
+impl Gateway {
+    fn send_to_orders(&self, message: OrderMessage) {
+        self.orders.send(message).ok(); // the loop has ended
+    }
+
+    fn send_to_market(&self, message: MarketMessage) {
+        self.market.send(message).ok(); // the loop has ended
+        self.books_changed();
+    }
+}
+
+#[pymethods]
+impl Gateway {
+    #[new]
+    fn new(
+        py: Python,
+        order_sockets: Vec<RawFd>,
+        market_sockets: Vec<RawFd>,
+        tls: Option<Tls>,
+        dictionaries: Vec<String>,
+        logs_messages: bool,
+    ) -> PyResult<Self> {
+        // SAFETY: the caller has detached these descriptors from its sockets.
+        let listeners = |fds: Vec<RawFd>| fds.into_iter().map(|fd| unsafe { TcpListener::from_raw_fd(fd) }).collect();
+        let (order_sockets, market_sockets) = (listeners(order_sockets), listeners(market_sockets));
+        detached(py, || {
+            let tls = tls.map(|(chain, key, authorities)| server_config(&chain, &key, authorities.as_deref()));
+            let tls = tls.transpose()?;
+            let ((sender, requests), (orders, inbox), (market, market_inbox)) = (channel(), channel(), channel());
+            let latencies = Arc::new(PublishedLatencies::default());
+            let shared = |dictionaries: Vec<Dictionary>| dictionaries.into_iter().map(Rc::new).collect();
+
+            let acceptor = Acceptor::new(market_sockets, tls.clone(), MARKET_DATA_IDS)?;
+            let (market_waker, market_port) = (acceptor.waker()?, acceptor.port());
+            let (parsed, market_sender) = (read_dictionaries(&dictionaries)?, sender.clone());
+            let start_market =
+                move || MarketAgent::new(acceptor, shared(parsed), logs_messages, market_sender, market_inbox);
+
+            let acceptor = Acceptor::new(order_sockets, tls, ORDER_ENTRY_IDS)?;
+            let (parsed, published) = (read_dictionaries(&dictionaries)?, Arc::clone(&latencies));
+            let start_orders =
+                move || OrderAgent::new(acceptor, market_port, shared(parsed), logs_messages, sender, inbox, published);
+            Ok(Self {
+                start_orders: Mutex::new(Some(Box::new(start_orders))),
+                start_market: Mutex::new(Some(Box::new(start_market))),
+                orders,
+                market,
+                market_waker,
+                requests: Mutex::new(requests),
+                latencies,
+            })
+        })
+    }
+
+    fn run_orders(&self, py: Python) -> PyResult<()> {
+        detached(py, || start(&self.start_orders)?.run())
+    }
+
+    fn run_market(&self, py: Python, on_failure: Py<PyAny>) -> PyResult<()> {
+        py.detach(|| {
+            let mut agent = start(&self.start_market).map_err(native_error)?;
+            while let Err(error) = catching(|| agent.run()) {
+                Python::attach(|py| on_failure.call1(py, (error.message,)).map(drop))?;
+            }
+            Ok(())
+        })
+    }
+
+    fn stop(&self) {
+        self.send_to_orders(OrderMessage::Stop);
+        self.send_to_market(MarketMessage::Stop);
+    }
+
+    fn next_request(&self, py: Python, timeout_ns: u64) -> Option<Request> {
+        py.detach(|| lock(&self.requests).recv_timeout(Duration::from_nanos(timeout_ns))).ok().map(Request::from)
+    }
+
+    fn latencies(&self) -> Vec<(String, u64)> {
+        self.latencies.read().collect()
+    }
+
+    fn connected(&self, streams: usize, silence_ns: i64) {
+        // SAFETY: the caller passes the address of four pointers to streams that it keeps open.
+        let streams = SentStreams(unsafe { *std::ptr::with_exposed_provenance(streams) });
+        self.send_to_orders(OrderMessage::Connected { streams, silence_ns });
+    }
+
+    fn log_on(&self, client: ClientId, admission: AdmissionFields, message: Vec<u8>, correlation_id: u64) {
+        self.send_to_orders(OrderMessage::LogOn { client, admission: admission.into(), message, correlation_id });
+    }
+
+    fn admit_subscriber(&self, client: ClientId, admission: AdmissionFields) {
+        self.send_to_market(MarketMessage::Admit { client, admission: admission.into() });
+    }
+
+    fn log_out(&self, client: ClientId, reason: &str) {
+        match MARKET_DATA_IDS.contains(&client) {
+            true => self.send_to_market(MarketMessage::LogOut { client, reason: reason.into() }),
+            false => self.send_to_orders(OrderMessage::LogOut { client, reason: reason.into() }),
+        }
+    }
+
+    fn refuse(&self, client: ClientId, reason: &str) {
+        match MARKET_DATA_IDS.contains(&client) {
+            true => self.send_to_market(MarketMessage::Refuse { client, reason: reason.into() }),
+            false => self.send_to_orders(OrderMessage::Refuse { client, reason: reason.into() }),
+        }
+    }
+
+    fn deliver_events(&self, client: ClientId, first_event: u64, rows: Buffer<EventRow>, commands: Buffer<u8>) {
+        let events = RecordedEvents::new(first_event, rows.to_vec(), commands.to_vec());
+        self.send_to_orders(OrderMessage::Events { client, events });
+    }
+
+    fn deliver_instruments(&self, terms: Buffer<InstrumentRow>) {
+        let instruments = terms.iter().map(|row| (row.into(), row.phase.into())).collect();
+        self.send_to_orders(OrderMessage::Instruments(instruments));
+    }
+
+    fn set_books(&self, books: &Books) {
+        self.send_to_market(MarketMessage::Books(Arc::clone(&books.0)));
+    }
+
+    fn books_changed(&self) {
+        self.market_waker.wake().ok(); // on failure the loop polls soon anyway
+    }
+}

@@ -1,0 +1,17 @@
+//! `seriatim._core.fix`: the FIX gateway's event loops, and the load generator of its benchmark.
+
+mod gateway;
+mod load;
+mod request;
+
+use pyo3::prelude::*;
+
+#[pymodule(submodule)]
+pub mod fix {
+    #[pymodule_export]
+    use super::gateway::Gateway;
+    #[pymodule_export]
+    use super::load::load_orders;
+    #[pymodule_export]
+    use super::request::Request;
+}

@@ -1,0 +1,40 @@
+//! The event loops' requests, as classes that Python can match on.
+
+use fix_io::conductor::{ClientId, ConductorRequest};
+use pyo3::prelude::*;
+
+/// A [`ConductorRequest`] with Python's types.
+#[pyclass(frozen, module = "seriatim._core.fix")]
+pub enum Request {
+    Connect {},
+    Resume { client: ClientId, session: u32 },
+    Admit { client: ClientId, logon: Vec<u8>, address: String },
+    AdmitSubscriber { client: ClientId, logon: Vec<u8>, address: String },
+    Events { client: ClientId, session: u32, first: u64, last: u64 },
+    Instruments {},
+    LogLines { lines: Vec<u8> },
+    SessionOpen { client: ClientId, session: u32, is_accepted: bool },
+    Closed { client: ClientId, reason: String, unauthenticated: Option<String> },
+}
+
+impl From<ConductorRequest> for Request {
+    fn from(request: ConductorRequest) -> Self {
+        use ConductorRequest::*;
+        match request {
+            Connect => Self::Connect {},
+            Resume { client, session } => Self::Resume { client, session },
+            Admit { client, logon, address } => Self::Admit { client, logon, address: address.to_string() },
+            AdmitSubscriber { client, logon, address } => {
+                Self::AdmitSubscriber { client, logon, address: address.to_string() }
+            }
+            Events { client, session, first, last } => Self::Events { client, session, first, last },
+            Instruments => Self::Instruments {},
+            LogLines(lines) => Self::LogLines { lines },
+            SessionOpen { client, session, is_accepted } => Self::SessionOpen { client, session, is_accepted },
+            Closed { client, reason, unauthenticated } => {
+                let unauthenticated = unauthenticated.map(|address| address.to_string());
+                Self::Closed { client, reason: reason.into(), unauthenticated }
+            }
+        }
+    }
+}

@@ -1,0 +1,131 @@
+from collections.abc import Callable, Sequence
+from typing import Any, Final, Self, final
+
+from typing_extensions import Buffer, disjoint_base
+
+from seriatim._core.marketdata import Books
+
+__all__ = ["Gateway", "Request", "load_orders"]
+
+@final
+class Gateway:
+    """One thread runs the order entry loop, one the market data loop, and a third serves their requests."""
+
+    def __new__(
+        cls,
+        order_sockets: Sequence[int],
+        market_sockets: Sequence[int],
+        tls: tuple[bytes, bytes, bytes | None] | None,
+        dictionaries: Sequence[str],
+        logs_messages: bool,
+    ) -> Self:
+        """Take over the descriptors of non-blocking listeners, even on failure.
+
+        `tls` is the certificate chain, the key and the clients' authorities, as PEM. `dictionaries` are in the format
+        of `gateways/fix/src/session/dictionary.rs`; the standard ones are built in.
+        """
+
+    def run_orders(self) -> None:
+        """Run in the calling thread until the gateway is stopped."""
+
+    def run_market(self, on_failure: Callable[[str], object]) -> None:
+        """Like `run_orders`. After a failure it calls `on_failure`, and then starts again."""
+
+    def stop(self) -> None: ...
+    def next_request(self, timeout_ns: int) -> Request | None: ...
+    def latencies(self) -> list[tuple[str, int]]:
+        """The labels and values of the latency histograms."""
+
+    def connected(self, streams: int, silence_ns: int) -> None: ...
+    def log_on(self, client: int, admission: Any, message: bytes, correlation_id: int) -> None: ...
+    def admit_subscriber(self, client: int, admission: Any) -> None: ...
+    def log_out(self, client: int, reason: str) -> None:
+        """Send the client a Logout with this text."""
+
+    def refuse(self, client: int, reason: str) -> None:
+        """Close the connection without a Logout. `reason` is for the gateway's log."""
+
+    def deliver_events(self, client: int, first_event: int, rows: Buffer, commands: Buffer) -> None:
+        """Supply a session's events and its own commands, both in a recorder's format."""
+
+    def deliver_instruments(self, terms: Buffer) -> None: ...
+    def set_books(self, books: Books) -> None:
+        """Replace the books that are served. Another thread feeds them, and leaves their updates to the gateway."""
+
+    def books_changed(self) -> None: ...
+
+@disjoint_base
+class Request:
+    """A request or notification from a loop; `gateways/fix/io/src/conductor.rs` describes each."""
+
+    @final
+    class Connect(Request):
+        __match_args__ = ()
+        def __new__(cls) -> Self: ...
+
+    @final
+    class Resume(Request):
+        __match_args__ = ('client', 'session')
+        def __new__(cls, client: int, session: int) -> Self: ...
+        client: Final[int]
+        session: Final[int]
+
+    @final
+    class Admit(Request):
+        __match_args__ = ('client', 'logon', 'address')
+        def __new__(cls, client: int, logon: bytes, address: str) -> Self: ...
+        client: Final[int]
+        logon: Final[bytes]
+        address: Final[str]
+
+    @final
+    class AdmitSubscriber(Request):
+        __match_args__ = ('client', 'logon', 'address')
+        def __new__(cls, client: int, logon: bytes, address: str) -> Self: ...
+        client: Final[int]
+        logon: Final[bytes]
+        address: Final[str]
+
+    @final
+    class Events(Request):
+        __match_args__ = ('client', 'session', 'first', 'last')
+        def __new__(cls, client: int, session: int, first: int, last: int) -> Self: ...
+        client: Final[int]
+        session: Final[int]
+        first: Final[int]
+        last: Final[int]
+
+    @final
+    class Instruments(Request):
+        __match_args__ = ()
+        def __new__(cls) -> Self: ...
+
+    @final
+    class LogLines(Request):
+        __match_args__ = ('lines',)
+        def __new__(cls, lines: bytes) -> Self: ...
+        lines: Final[bytes]
+
+    @final
+    class SessionOpen(Request):
+        __match_args__ = ('client', 'session', 'is_accepted')
+        def __new__(cls, client: int, session: int, is_accepted: bool) -> Self: ...
+        client: Final[int]
+        session: Final[int]
+        is_accepted: Final[bool]
+
+    @final
+    class Closed(Request):
+        __match_args__ = ('client', 'reason', 'unauthenticated')
+        def __new__(cls, client: int, reason: str, unauthenticated: str | None) -> Self: ...
+        client: Final[int]
+        reason: Final[str]
+        unauthenticated: Final[str | None]
+
+def load_orders(
+    port: int, comp_ids: tuple[str, str], symbol: str, window: int, duration_ns: int, latencies_ns: Buffer
+) -> tuple[int, int, int, int]:
+    """Log on to a local port with (SenderCompID, TargetCompID), and send orders that rest, up to `window` at once.
+
+    Returns the numbers of reports and of fills, the nanoseconds elapsed, and the number of latencies.
+    """
