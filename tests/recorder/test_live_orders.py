@@ -8,6 +8,7 @@ import pytest
 
 from seriatim.auth.users import User
 from seriatim.client import Client
+from seriatim.client._session_orders import live_orders
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import LIVE_ORDER, NO_PRICE, BustTrade, NewOrder, ReduceOrder, ReplaceOrder
 from seriatim.errors import FollowRefused, NoAnswer, NoRecorder
@@ -90,9 +91,9 @@ def test_a_user_cannot_query_another_users_orders(tmp_path: Path, aeron_dir: str
         Client(ClientConfig(aeron_dir=aeron_dir, user="desk", key=b"desk's")) as desk,
     ):
         assert len(desk.orders().orders) == 0
-        desk.config = ClientConfig(aeron_dir=aeron_dir, user="rival", key=b"rival's")
+        rival = ClientConfig(aeron_dir=aeron_dir, user="rival", key=b"rival's")
         with pytest.raises(FollowRefused) as refused:
-            desk.orders()
+            live_orders(rival, desk.session, desk.last_event)
         assert refused.value.reason is FollowEnd.NOT_ALLOWED
 
 

@@ -108,7 +108,7 @@ def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_r
         [pid] = [pid for pid in pids if f"--member\0{leader['id']}\0" in Path(f"/proc/{pid}/cmdline").read_text()]
         os.kill(int(pid), signal.SIGKILL)
         order("sell", 1)
-        assert activity.sample()["member"]["term"] > leader["term"]
+        wait_for(lambda: (activity.sample()["member"] or leader)["term"] > leader["term"], 90)
         wait_for(lambda: node_counts(cluster.members[leader["id"] - 1].aeron_dir).get("term", 0) > leader["term"], 90)
     assert not any(Path(member.aeron_dir).exists() for member in cluster.members)
     with pytest.raises(ConfigError, match="was created with --nodes 3"):
