@@ -1,0 +1,48 @@
+"""`examples/market_maker.py` runs against a node and its market data publisher."""
+
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+from seriatim.engine import NewOrder, Side
+from seriatim.marketdata import Receiver
+from tests.bus.bus_help import wait_for
+from tests.marketdata.market_help import market
+
+PROGRAM = Path(__file__).parents[2] / "examples" / "market_maker.py"
+
+
+def test_it_has_under_60_lines():
+    assert len(PROGRAM.read_text().splitlines()) < 60
+
+
+def test_it_quotes_requotes_and_leaves_no_order(tmp_path: Path, aeron_dir: str):
+    def wait_for_book(bids: list[tuple[int, int]], asks: list[tuple[int, int]]) -> None:
+        def book() -> list[list[tuple[int, int]]]:
+            receiver.poll()
+            return [receiver.levels(1, side)[["price", "quantity"]].tolist() for side in (Side.BUY, Side.SELL)]
+
+        wait_for(lambda: book() == [bids, asks], 60)
+
+    with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
+        environment = {**os.environ, "AERON_DIR": aeron_dir}
+        maker = subprocess.Popen(
+            [sys.executable, PROGRAM], env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+        )
+        try:
+            wait_for_book([(9_995, 10)], [(10_005, 10)])
+            # Short by one quote after a trade at 10,005, it quotes around 10,006.
+            venue.client.call(NewOrder(1, 1, Side.BUY, 10, 10_005))
+            wait_for_book([(10_001, 10)], [(10_011, 10)])
+            # Only market data shows it a trade within its spread.
+            venue.client.call(NewOrder(2, 1, Side.SELL, 1, 10_008))
+            venue.client.call(NewOrder(3, 1, Side.BUY, 1, 10_008))
+            wait_for_book([(10_004, 10)], [(10_014, 10)])
+            maker.send_signal(signal.SIGINT)
+            assert (maker.communicate(timeout=60)[0], maker.returncode) == ("", 0)
+            wait_for_book([], [])
+        finally:
+            maker.kill()
+            maker.communicate()
