@@ -45,6 +45,7 @@ nav:
   - Guides:
       - guides/python-client.md
       - guides/typed-events.md
+      - guides/rust-and-c.md
       - guides/fix.md
       - guides/http.md
       - guides/grpc-fallback.md

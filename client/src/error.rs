@@ -74,7 +74,7 @@ impl fmt::Display for Commands {
 impl fmt::Display for Error {
     fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
         match self {
-            Self::NotConnected => f.write_str("not connected; use the client as a context manager, or call connect()"),
+            Self::NotConnected => f.write_str("not connected; connect the client first, or again after close"),
             Self::Disconnected(text) | Self::NoResponse(text) | Self::InvalidArgument(text) | Self::System(text) => {
                 f.write_str(text)
             }

@@ -1,0 +1,130 @@
+//! Turns errors and panics into a status, and keeps their details for the calling thread.
+
+use seriatim_client::messages::refusal_reason::RefusalReason;
+use seriatim_client::{Commands, Error};
+use std::cell::Cell;
+use std::ffi::c_char;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+/// The result of a call. `seriatim_last_error` has the details of a failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(i32)]
+pub enum SeriatimStatus {
+    /// The call has succeeded.
+    Ok = 0,
+    /// An argument or a setting is invalid. Nothing was sent.
+    InvalidArgument = 1,
+    /// The client is closed.
+    Closed = 2,
+    /// The node or the media driver is unreachable, and no command is pending.
+    Disconnected = 3,
+    /// No node has responded in time to a connection or a first logon.
+    NoResponse = 4,
+    /// The node has refused the logon.
+    LogonRefused = 5,
+    /// Another client has logged on to the session.
+    TakenOver = 6,
+    /// The session has logged off.
+    SessionEnded = 7,
+    /// A command was refused before it entered the log.
+    CommandRefused = 8,
+    /// Commands got no response: each may have been executed or not. `seriatim_outcome` settles it.
+    OutcomeUnknown = 9,
+    /// A `relaxed` node has crashed and lost acknowledged commands.
+    LogLost = 10,
+    /// Too many commands await a response. Poll before sending more.
+    WindowFull = 11,
+    /// The client belongs to the parent of this forked process.
+    Forked = 12,
+    /// The operating system has refused a resource, or the library has a fault.
+    System = 13,
+}
+
+/// The details of a failure. Fields that do not apply are 0.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct SeriatimError {
+    /// The status that the call returned.
+    pub status: SeriatimStatus,
+    /// The `SeriatimRefusalReason` of a refused logon or command.
+    pub reason: u8,
+    /// The number of the first command that was refused or lost, or whose outcome is unknown.
+    pub first: u64,
+    /// The number of the last such command.
+    pub last: u64,
+    /// What has happened and what to do; UTF-8 that ends with NUL.
+    pub message: [c_char; 1024],
+}
+
+const NO_ERROR: SeriatimError =
+    SeriatimError { status: SeriatimStatus::Ok, reason: 0, first: 0, last: 0, message: [0; 1024] };
+
+thread_local! {
+    /// It has no destructor, so it is usable while its thread exits.
+    static LAST_ERROR: Cell<SeriatimError> = const { Cell::new(NO_ERROR) };
+}
+
+/// Returns the details of this thread's last failure. A successful call does not change them.
+#[unsafe(no_mangle)]
+pub extern "C" fn seriatim_last_error() -> SeriatimError {
+    LAST_ERROR.get()
+}
+
+/// Runs the body of a C function, which must not unwind.
+#[inline]
+pub(crate) fn guarded(body: impl FnOnce() -> Result<(), Error>) -> SeriatimStatus {
+    match catch_unwind(AssertUnwindSafe(body)) {
+        Ok(Ok(())) => SeriatimStatus::Ok,
+        Ok(Err(error)) => record(&error),
+        Err(panic) => {
+            let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref().copied());
+            record(&Error::System(format!("the library has a fault; please report it: {}", text.unwrap_or("a panic"))))
+        }
+    }
+}
+
+#[cold]
+fn record(error: &Error) -> SeriatimStatus {
+    use SeriatimStatus as Status;
+    let plain = |status| SeriatimError { status, ..NO_ERROR };
+    let about = |status, first, last| SeriatimError { first, last, ..plain(status) };
+    let refused = |reason: RefusalReason, details| SeriatimError { reason: reason.into(), ..details };
+    let mut details = match *error {
+        Error::InvalidArgument(_) => plain(Status::InvalidArgument),
+        Error::NotConnected => plain(Status::Closed),
+        Error::Disconnected(_) => plain(Status::Disconnected),
+        Error::NoResponse(_) => plain(Status::NoResponse),
+        Error::LogonRefused(reason) => refused(reason, plain(Status::LogonRefused)),
+        Error::SingleSessionNode => refused(RefusalReason::UnsupportedVersion, plain(Status::LogonRefused)),
+        Error::TakenOver(_) => plain(Status::TakenOver),
+        Error::SessionEnded { .. } => plain(Status::SessionEnded),
+        Error::CommandRefused { number, reason, .. } => refused(reason, about(Status::CommandRefused, number, number)),
+        Error::OutcomeUnknown { commands: Commands { first, last, .. }, .. } => {
+            about(Status::OutcomeUnknown, first, last)
+        }
+        Error::LogLost(Commands { first, last, .. }) => about(Status::LogLost, first, last),
+        Error::WindowFull(_) => plain(Status::WindowFull),
+        Error::Forked => plain(Status::Forked),
+        Error::System(_) => plain(Status::System),
+    };
+    let mut text = error.to_string();
+    while text.len() >= details.message.len() {
+        text.pop();
+    }
+    details.message.iter_mut().zip(text.bytes()).for_each(|(letter, byte)| *letter = byte as c_char);
+    LAST_ERROR.set(details);
+    details.status
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_panic_becomes_a_status_and_its_message_is_cut_between_characters() {
+        assert_eq!(guarded(|| panic!("{}", "é".repeat(600))), SeriatimStatus::System);
+        let bytes = seriatim_last_error().message.map(|letter| letter.to_ne_bytes()[0]);
+        let message = std::ffi::CStr::from_bytes_until_nul(&bytes).unwrap().to_str().unwrap();
+        assert!(message.starts_with("the library has a fault") && message.ends_with('é'), "{message}");
+    }
+}

@@ -1,0 +1,52 @@
+//! Converts C's pointers. Each must be null, which is an error, or else valid while the result is used.
+
+use seriatim_client::Error;
+use std::ffi::{CStr, c_char};
+use std::slice;
+
+fn check<T>(pointer: *const T, count: usize, name: &str) -> Result<(), Error> {
+    let fault = match pointer {
+        _ if pointer.is_null() => "is NULL",
+        _ if !pointer.is_aligned() => "is misaligned",
+        _ if count > isize::MAX as usize / size_of::<T>() => "has an impossible length",
+        _ => return Ok(()),
+    };
+    Err(Error::InvalidArgument(format!("the argument `{name}` {fault}")))
+}
+
+pub unsafe fn one<'a, T>(pointer: *const T, name: &str) -> Result<&'a T, Error> {
+    // SAFETY: it is not null, so it is valid.
+    check(pointer, 1, name).map(|()| unsafe { &*pointer })
+}
+
+pub unsafe fn one_mut<'a, T>(pointer: *mut T, name: &str) -> Result<&'a mut T, Error> {
+    // SAFETY: it is not null, so it is valid.
+    check(pointer, 1, name).map(|()| unsafe { &mut *pointer })
+}
+
+pub unsafe fn many<'a, T>(pointer: *const T, count: usize, name: &str) -> Result<&'a [T], Error> {
+    if count == 0 {
+        return Ok(&[]); // an empty C++ vector has no address
+    }
+    // SAFETY: it is not null, so it is valid for `count` elements.
+    check(pointer, count, name).map(|()| unsafe { slice::from_raw_parts(pointer, count) })
+}
+
+pub unsafe fn many_mut<'a, T>(pointer: *mut T, count: usize, name: &str) -> Result<&'a mut [T], Error> {
+    // SAFETY: it is not null, so it is valid for `count` elements.
+    check(pointer, count, name).map(|()| unsafe { slice::from_raw_parts_mut(pointer, count) })
+}
+
+/// Copies an optional string.
+pub unsafe fn text(pointer: *const c_char, name: &str) -> Result<Option<String>, Error> {
+    // SAFETY: a string that is not null ends with NUL.
+    let text = (!pointer.is_null()).then(|| unsafe { CStr::from_ptr(pointer) }.to_str().map(String::from));
+    text.transpose().map_err(|_| Error::InvalidArgument(format!("{name} is not UTF-8")))
+}
+
+/// Copies an optional list of strings that ends with null.
+pub unsafe fn texts(list: *const *const c_char, name: &str) -> Result<Option<Vec<String>>, Error> {
+    // SAFETY: the elements are valid up to the first null, at which reading stops.
+    let element = |index| unsafe { one(list.add(index), name).and_then(|element| text(*element, name)) }.transpose();
+    (!list.is_null()).then(|| (0..).map_while(element).collect()).transpose()
+}

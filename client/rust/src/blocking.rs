@@ -1,0 +1,192 @@
+//! The blocking client: each call is a wait of the state machine, and one step after it.
+
+use crate::command::Command;
+use crate::config::{Config, nanoseconds};
+use crate::event::Event;
+use client::error::Error;
+use client::event_queue::Reservation;
+use client::link::Slot;
+use client::transport::Transport;
+use client::wait::{Goal, Wait};
+use client_io::shared::{Guard, SharedLink};
+use engine::limits::COMMAND_BODY_BYTES_MAX;
+use sequencer::client::missed::LastEvent;
+use std::ops::Range;
+use std::time::Duration;
+
+/// One session on a venue: it sends commands and receives events. Any number of threads may use it.
+///
+/// It numbers its commands and resends the unanswered ones after a reconnect, so that each is executed exactly once.
+/// Events that it missed meanwhile come first, from a recorder. A thread of its own keeps the logon and sends the
+/// commands while the program does something else.
+///
+/// Dropping it is like [`Client::close`], but ignores the error.
+pub struct Client {
+    link: SharedLink,
+    slot: Slot,
+    session: u32,
+    timeout_ns: i64,
+}
+
+impl Client {
+    /// Connects and logs on. An invalid setting is an [`Error::InvalidArgument`] that names it.
+    pub fn connect(config: &Config) -> Result<Self, Error> {
+        let (settings, channels) = config.link().map_err(Error::InvalidArgument)?;
+        let (timeout_ns, link) = (settings.timeout_ns, SharedLink::new(settings, channels));
+        let claim = config.claim(link.lock()?.transport.random()).map_err(Error::InvalidArgument)?;
+        let slot = link.lock()?.add_session(claim, config.last_event);
+        let mut client = Self { link, slot, session: 0, timeout_ns };
+        client.link.open()?;
+        client.link.lock()?.log_on(slot, client.link.now_ns())?;
+        let session = client.after(Goal::LoggedOn(slot), timeout_ns)?.session(slot).logon()?.session;
+        client.session = session;
+        Ok(client)
+    }
+
+    /// Returns the session's id.
+    pub fn session(&self) -> u32 {
+        self.session
+    }
+
+    /// Returns the last event that the program was given, together with all before it. Pass it to the session's next
+    /// client to continue from there.
+    pub fn last_event(&self) -> Result<LastEvent, Error> {
+        Ok(self.link.lock()?.session(self.slot).events().last_taken())
+    }
+
+    /// Sends one command and returns its number, which its events carry. It waits only for a reconnect, or while the
+    /// window is full; polling makes room.
+    pub fn submit(&self, command: &(impl Command + ?Sized)) -> Result<u64, Error> {
+        self.push(command).map(|(_, number)| number)
+    }
+
+    /// Sends commands until the window is full, and returns the range of their numbers. Poll to make room for the rest.
+    /// It waits only for a reconnect. It stops before an invalid command, and fails if that is the first.
+    pub fn send(&self, commands: &[impl Command]) -> Result<Range<u64>, Error> {
+        let mut link = self.after(Goal::LoggedOn(self.slot), self.timeout_ns)?;
+        let (first, mut buffer) = (link.session(self.slot).next_number()?, [0; COMMAND_BODY_BYTES_MAX]);
+        let mut end = first;
+        for command in commands {
+            match command.encode(&mut buffer).and_then(|body| link.push_body(self.slot, body)) {
+                Ok(Some(_)) => end += 1,
+                Err(error) if end == first => return Err(error),
+                Ok(None) | Err(_) => break,
+            }
+        }
+        link.flush();
+        Ok(first..end)
+    }
+
+    /// Sends one command like [`Client::submit`], waits for its response, and returns its events in `buffer`. Those
+    /// that do not fit are kept for [`Client::poll`], like all other events. A reject is an event, not an error.
+    pub fn call<'a>(&self, command: &(impl Command + ?Sized), buffer: &'a mut [Event]) -> Result<&'a [Event], Error> {
+        check_capacity(buffer)?;
+        let reservation = self.push(command).map(|(mut link, number)| link.reserve(self.slot, number))?;
+        self.take_reserved(Goal::Response(self.slot, reservation), reservation, buffer)
+    }
+
+    /// Returns the events that have arrived, as many as fit into `buffer`. It never waits. When there are none, it
+    /// returns the error of a session that cannot go on.
+    pub fn poll<'a>(&self, buffer: &'a mut [Event]) -> Result<&'a [Event], Error> {
+        check_capacity(buffer)?;
+        let (mut link, mut count) = (self.link.lock()?, 0);
+        let available = link.poll(self.slot, buffer.len(), self.link.now_ns())?;
+        link.take(self.slot, available, |row, _| {
+            buffer[count] = Event(*row);
+            count += 1;
+        });
+        Ok(&buffer[..count])
+    }
+
+    /// Waits until [`Client::poll`] has events, but not longer than `timeout`, and returns true if it has.
+    pub fn wait(&self, timeout: Duration) -> Result<bool, Error> {
+        let link = self.after(Goal::Events(self.slot), nanoseconds(timeout))?;
+        Ok(link.session(self.slot).events().available(1) > 0)
+    }
+
+    /// Asks the log for the outcome of a command after [`Error::OutcomeUnknown`]; see [`Event::outcome`]. The result is
+    /// final: a command that is not executed by then never will be. Once a response was acknowledged, it is forgotten.
+    pub fn outcome(&self, number: u64) -> Result<Event, Error> {
+        let mut link = self.link.lock()?;
+        if !link.query(self.slot, number, self.link.now_ns())? {
+            let session = self.session;
+            return Err(Error::InvalidArgument(format!("no command of session {session} has had number {number}")));
+        }
+        let (reservation, mut outcome) = (link.reserve_outcome(self.slot, number), [Event::default()]);
+        drop(link);
+        Ok(self.take_reserved(Goal::Outcome(self.slot, reservation), reservation, &mut outcome)?[0])
+    }
+
+    /// Waits until the node has all commands, and disconnects. The session and its orders remain, and
+    /// [`Client::poll`] still returns the events that were read. Calls that wait in other threads fail.
+    ///
+    /// It fails with [`Error::OutcomeUnknown`], after disconnecting, if commands are unconfirmed after the timeout and
+    /// no earlier error has reported them. In a forked child it does nothing.
+    pub fn close(&self) -> Result<(), Error> {
+        if self.link.is_forked() {
+            return Ok(());
+        }
+        // Closing under the wait's lock keeps another thread from adding a command that nobody would wait for.
+        let delivered = self.after(Goal::Delivered(self.slot), self.timeout_ns).map(|mut link| link.close());
+        self.link.close().and(delivered)
+    }
+
+    /// Waits for a goal, and returns the lock under which it was found to hold.
+    #[inline]
+    fn after(&self, goal: Goal, timeout_ns: i64) -> Result<Guard<'_>, Error> {
+        let mut wait = Wait::new(goal, timeout_ns, self.link.now_ns());
+        loop {
+            let mut link = self.link.lock()?;
+            if wait.check(&mut link, self.link.now_ns())? {
+                return Ok(link);
+            }
+            drop(link);
+            self.link.wait(&mut wait, i64::MAX)?;
+        }
+    }
+
+    /// Sends a command once there is room. Returns its number, and the lock that keeps its response from being read.
+    #[inline]
+    fn push(&self, command: &(impl Command + ?Sized)) -> Result<(Guard<'_>, u64), Error> {
+        let mut buffer = [0; COMMAND_BODY_BYTES_MAX];
+        let body = command.encode(&mut buffer)?;
+        let mut link = self.after(Goal::Room(self.slot), self.timeout_ns)?;
+        let number = link.push_body(self.slot, body)?.expect("there is room");
+        link.flush();
+        Ok((link, number))
+    }
+
+    /// Waits for reserved events, moves those that fit into `buffer`, and ends the reservation.
+    #[inline]
+    fn take_reserved<'a>(
+        &self,
+        goal: Goal,
+        reservation: Reservation,
+        buffer: &'a mut [Event],
+    ) -> Result<&'a [Event], Error> {
+        let release = |_: &Error| _ = self.link.lock().map(|mut link| link.release(self.slot, reservation));
+        let mut link = self.after(goal, self.timeout_ns).inspect_err(release)?;
+        let (mut count, mut excess) = (0, Vec::new());
+        link.take_reserved(self.slot, reservation, |row, position| match buffer.get_mut(count) {
+            Some(event) => (*event, count) = (Event(*row), count + 1),
+            None => excess.push((*row, position)),
+        });
+        if !excess.is_empty() {
+            link.put_back(self.slot, excess.into_iter());
+        }
+        Ok(&buffer[..count])
+    }
+}
+
+impl Drop for Client {
+    fn drop(&mut self) {
+        _ = self.close();
+    }
+}
+
+fn check_capacity(buffer: &[Event]) -> Result<(), Error> {
+    match buffer {
+        [] => Err(Error::InvalidArgument("the buffer for events is empty; give it room for at least one".into())),
+        _ => Ok(()),
+    }
+}

@@ -1,0 +1,57 @@
+//! Reads a key file as the node does (`seriatim.auth.keys`), so that both find the same key in it.
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+const KEY_BYTES_MAX: usize = 4_096;
+
+/// Returns the key in a file, or the reason why there is none.
+pub fn read_key(path: &Path) -> Result<Vec<u8>, String> {
+    let (mut content, name) = (Vec::new(), path.display());
+    File::open(path)
+        .and_then(|file| file.take(KEY_BYTES_MAX as u64 + 1).read_to_end(&mut content))
+        .map_err(|error| format!("key_file {name} cannot be read: {error}"))?;
+    if content.len() > KEY_BYTES_MAX {
+        return Err(format!("key_file {name} is larger than any key ({KEY_BYTES_MAX} bytes); name the key's file"));
+    }
+    let key = parse_key(&content);
+    if key.is_empty() {
+        Err(format!("key_file {name} is blank; `seriatim keygen FILE` creates a key"))
+    } else {
+        Ok(key)
+    }
+}
+
+/// A text key loses surrounding whitespace, and a binary key only one final newline.
+fn parse_key(content: &[u8]) -> Vec<u8> {
+    let binary = || content.strip_suffix(b"\r\n").or(content.strip_suffix(b"\n")).unwrap_or(content).to_vec();
+    as_text(content).map_or_else(binary, |text| text.trim().into())
+}
+
+/// Decodes UTF-8 or UTF-16 text. Returns `None` for binary data.
+fn as_text(content: &[u8]) -> Option<String> {
+    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| match bytes.as_chunks() {
+        (pairs, []) => char::decode_utf16(pairs.iter().copied().map(unit)).collect::<Result<_, _>>().ok(),
+        _ => None,
+    };
+    let text = match content {
+        [1..=u8::MAX, 0, _, 0, ..] => utf16(content, u16::from_le_bytes),
+        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
+        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8(rest.into()).ok(),
+    };
+    text.filter(|text| text.chars().all(|letter| !letter.is_control() || letter.is_whitespace()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::parse_key;
+
+    #[test]
+    fn a_binary_key_keeps_its_whitespace() {
+        assert_eq!(parse_key(b" \x80key \n\r\n"), b" \x80key \n");
+        assert_eq!(parse_key(b" \x01key \n"), b" \x01key ");
+        assert_eq!(parse_key(b"\xfe\xff\0k\0\n"), b"k");
+    }
+}

@@ -1,0 +1,21 @@
+//! The blocking client for Rust programs. Start at [`Client`]; `examples/trade.rs` is a complete program.
+
+mod blocking;
+mod command;
+mod config;
+mod event;
+mod key_file;
+
+pub use blocking::Client;
+pub use client::error::{Commands, Error};
+pub use command::Command;
+pub use config::Config;
+pub use engine::command::{
+    Attributes, CancelOrder, ExecInst, ExtendedOrder, MassCancel, NewOrder, Optional, OptionalSide, OrdType,
+    ReduceOrder, ReplaceOrder, SelfTradePrevention, Side, TimeInForce,
+};
+pub use engine::rows::{ALL_INSTRUMENTS, CommandRow, EventRow, NO_PRICE};
+pub use event::{Event, EventKind};
+/// The SBE codecs and enums of all messages.
+pub use messages;
+pub use sequencer::client::missed::LastEvent;
