@@ -36,7 +36,7 @@ MAY_IMPORT = {
     "__main__": {"tools"},
 }
 """By subpackage or module of `seriatim`: the others that it may import."""
-PRODUCT = [path for path in written(".py") if not path.startswith(("tests/", "native/", "docs/"))]
+PRODUCT = [path for path in written(".py") if not path.startswith(("tests/", "native/", "docs/", "examples/"))]
 
 
 def part(path: str) -> str:
