@@ -29,11 +29,15 @@ pub struct Reservation {
     is_query: bool,
     /// Earlier events are not part of it.
     from_ordinal: u64,
+    /// A drop copy carries the command number of another session.
+    session: u32,
 }
 
 impl Reservation {
     fn covers(self, (row, position): &(EventRow, Position)) -> bool {
-        row.number == self.number && position.ordinal >= self.from_ordinal && (!self.is_query || row.kind == OUTCOME)
+        (row.number, row.session) == (self.number, self.session)
+            && position.ordinal >= self.from_ordinal
+            && (!self.is_query || row.kind == OUTCOME)
     }
 
     /// Returns the command number.
@@ -108,7 +112,7 @@ impl EventQueue {
     }
 
     fn is_reserved(&self, entry: &(EventRow, Position)) -> bool {
-        let first = Reservation { number: entry.0.number, is_query: false, from_ordinal: 0 };
+        let first = Reservation { number: entry.0.number, is_query: false, from_ordinal: 0, session: 0 };
         let same_number = self.reservations.range(first..).take_while(|(other, _)| other.number == first.number);
         same_number.map(|(reservation, _)| reservation).any(|reservation| reservation.covers(entry))
     }
@@ -129,8 +133,8 @@ impl EventQueue {
     }
 
     /// Reserves the events of command `number`, or only its outcome, that arrive from now on.
-    pub(crate) fn reserve(&mut self, number: u64, is_query: bool) -> Reservation {
-        let reservation = Reservation { number, is_query, from_ordinal: self.end.ordinal };
+    pub(crate) fn reserve(&mut self, session: u32, number: u64, is_query: bool) -> Reservation {
+        let reservation = Reservation { number, is_query, from_ordinal: self.end.ordinal, session };
         *self.reservations.entry(reservation).or_default() += 1;
         reservation
     }

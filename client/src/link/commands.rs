@@ -79,7 +79,8 @@ impl<T: Transport> Link<T> {
     /// Keeps the events of a command that was just pushed for [`Link::take_reserved`].
     #[inline]
     pub fn reserve(&mut self, slot: Slot, number: u64) -> Reservation {
-        self.sessions.get(slot).queue.reserve(number, false)
+        let session = self.sessions.get(slot);
+        session.queue.reserve(session.claim.session, number, false)
     }
 
     /// Asks for the outcome of a command, now or after the next logon. Returns false if the number is unused.
@@ -94,7 +95,8 @@ impl<T: Transport> Link<T> {
 
     /// Keeps the response to a query that was just sent for [`Link::take_reserved`].
     pub fn reserve_outcome(&mut self, slot: Slot, number: u64) -> Reservation {
-        self.sessions.get(slot).queue.reserve(number, true)
+        let session = self.sessions.get(slot);
+        session.queue.reserve(session.claim.session, number, true)
     }
 }
 
