@@ -18,7 +18,7 @@ impl<T: Transport> Link<T> {
     #[inline]
     pub fn poll(&mut self, slot: Slot, limit: usize, now_ns: i64) -> Result<usize, Error> {
         if self.session(slot).queue.available(1) == 0 {
-            let room = self.session(slot).queue.len() + limit;
+            let room = self.session(slot).queue.len().saturating_add(limit);
             self.receive(slot, room, now_ns);
         }
         match self.session(slot).queue.available(limit) {
@@ -30,7 +30,6 @@ impl<T: Transport> Link<T> {
     /// Moves a session's events into its queue, until that holds `room`.
     #[inline]
     pub(crate) fn receive(&mut self, slot: Slot, room: usize, now_ns: i64) {
-        self.read_ns = now_ns;
         if self.session(slot).is_catching_up() {
             self.catch_up(slot, room, now_ns);
         }
@@ -39,6 +38,7 @@ impl<T: Transport> Link<T> {
         session.decode_inbox(room, now_ns);
         // On a shared link this keeps a round of polls from flushing each session's next commands separately.
         if session.queue.received() == received || !self.config.is_shared {
+            self.read_ns = now_ns;
             self.read(Some((slot, room)), now_ns);
             self.do_work_if_overdue(now_ns);
             self.flush();
