@@ -54,6 +54,8 @@ pub struct Session<C> {
     pub(crate) catch_up: Option<CatchUp<C>>,
     /// Reported once, by the program's next call.
     pub(crate) error: Option<Error>,
+    /// The last error that was reported while it was not logged on, and the time. It ends the other waits too.
+    pub(crate) last_failure: Option<(i64, Error)>,
     /// As of the program's last read, so that it never runs ahead of the events.
     pub(crate) acked_through: u64,
     /// The program has been given an error about the commands up to this number.
@@ -74,7 +76,9 @@ pub struct Session<C> {
 impl<C: Connection> Session<C> {
     pub(crate) fn new(claim: Claim, last_event: Option<LastEvent>) -> Self {
         let mut queue = EventQueue::default();
-        queue.set_last_received(last_event.unwrap_or_default());
+        let last = last_event.unwrap_or_default();
+        // A missed-events row counts in an `i64`.
+        queue.set_last_received(LastEvent { number: last.number.min(i64::MAX as u64), ..last });
         Self {
             claim,
             state: State::Closed,
@@ -85,6 +89,7 @@ impl<C: Connection> Session<C> {
             queue,
             catch_up: None,
             error: None,
+            last_failure: None,
             acked_through: 0,
             reported_through: 0,
             outage_ns: None,
@@ -222,7 +227,7 @@ impl<C: Connection> Session<C> {
         protocol.resume(logon, out).map_err(|error| session_error(logon.session, error))?;
         self.path = (path, protocol.next_number());
         (self.claim.session, self.logon, self.state) = (logon.session, Some(logon), State::LoggedOn);
-        (self.outage_ns, self.is_resuming, self.logged_on_ns) = (None, false, now_ns);
+        (self.outage_ns, self.last_failure, self.is_resuming, self.logged_on_ns) = (None, None, false, now_ns);
         let has_history = std::mem::replace(&mut self.has_history, true);
         let has_missed_copies = has_history && opened.takes_copies;
         let missed = self.queue.last_received().missed(logon.next_event, logon.relaxed_epoch).filter(|_| has_history);

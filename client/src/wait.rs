@@ -34,6 +34,14 @@ pub enum Goal {
     Delivered(Slot),
 }
 
+impl Goal {
+    /// Returns true if it is for events, which another call may take first. It must then be checked again.
+    #[inline]
+    pub fn is_contested(self) -> bool {
+        matches!(self, Self::Events(_) | Self::NextEvents(_) | Self::Outcome(..))
+    }
+}
+
 /// A call that waits.
 #[derive(Clone, Copy, Debug)]
 pub struct Wait {
@@ -61,6 +69,9 @@ impl Wait {
     #[inline]
     pub fn check<T: Transport>(&mut self, link: &mut Link<T>, now_ns: i64) -> Result<bool, Error> {
         let is_late = self.remaining_ns(now_ns) == 0;
+        if let Some(error) = self.shared_failure(link) {
+            return Err(error);
+        }
         match self.goal {
             Goal::Response(slot, reservation) => self.check_responses(link, slot, reservation.number(), now_ns),
             Goal::Acknowledged(slot, number) => self.check_responses(link, slot, number, now_ns),
@@ -74,6 +85,32 @@ impl Wait {
             Goal::LoggedOn(slot) | Goal::Room(slot) => self.check_writable(link, slot, now_ns),
             Goal::Delivered(slot) => self.check_delivered(link, slot, now_ns),
         }
+    }
+
+    /// Returns the error that another call of the session has had during this wait, unless the wait is over anyway.
+    /// Otherwise each call would start the reconnect timeout anew, and they would fail one after the other.
+    #[inline]
+    fn shared_failure<T: Transport>(&self, link: &Link<T>) -> Option<Error> {
+        let (Goal::LoggedOn(slot)
+        | Goal::Room(slot)
+        | Goal::Events(slot)
+        | Goal::NextEvents(slot)
+        | Goal::Response(slot, _)
+        | Goal::Outcome(slot, _)
+        | Goal::Acknowledged(slot, _)) = self.goal
+        else {
+            return None;
+        };
+        let session = link.session(slot);
+        let (failed_ns, error) = session.last_failure.as_ref()?;
+        let is_over = match self.goal {
+            Goal::Events(_) | Goal::NextEvents(_) => session.queue.available(1) > 0,
+            Goal::Response(_, reservation) => session.acked_through >= reservation.number(),
+            Goal::Outcome(_, reservation) => session.queue.reserved(reservation) > 0,
+            Goal::Acknowledged(_, number) => session.acked_through >= number,
+            _ => false,
+        };
+        (*failed_ns > self.since_ns && !is_over).then(|| error.clone())
     }
 
     /// Each logon restarts the timeout, which does not run without one: the link's own limit applies then. A node that

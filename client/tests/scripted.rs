@@ -335,3 +335,47 @@ fn a_program_that_calls_but_never_polls_is_told_how_many_events_were_dropped() {
     assert_eq!(rows[0].quantity as usize + rows.len() - 1, EVENTS_KEPT_MAX + 15);
     assert!(rows.len() <= EVENTS_KEPT_MAX);
 }
+
+#[test]
+fn a_call_does_not_take_a_drop_copy_that_has_its_number() {
+    let mut script = Script::new(Config::default());
+    let wire = script.accept(NODE, None);
+    let slot = script.log_on(&wire, 1, 0, None);
+    let number = script.link.push_body(slot, &[0; 8]).unwrap().unwrap();
+    let reservation = script.link.reserve(slot, number);
+    wire.borrow_mut().responses.extend([cancelled(7, number), cancelled(1, number)]);
+    let mut wait = Wait::new(Goal::Response(slot, reservation), SECOND_NS, script.now_ns);
+    assert_eq!(wait.check(&mut script.link, script.now_ns), Ok(true));
+    script.link.take_reserved(slot, reservation, |row, _| assert_eq!(row.session, 1));
+    assert_eq!(script.poll(slot).unwrap().len(), 1);
+}
+
+#[test]
+fn a_program_that_works_through_a_backlog_does_not_make_its_link_miss_heartbeats() {
+    let mut script = Script::new(Config { is_shared: true, ..Config::default() });
+    let wire = script.accept(NODE, None);
+    let slot = script.log_on(&wire, 1, 0, None);
+    wire.borrow_mut().responses.push_back(cancelled(1, 0).repeat(6_000));
+    for _ in 0..6_000 {
+        heartbeat(&wire);
+        script.run(1);
+        assert_eq!(script.link.poll(slot, 1, script.now_ns + MS_NS / 2), Ok(1));
+        script.link.take(slot, 1, |_, _| {});
+    }
+    assert!(!wire.borrow().is_closed);
+}
+
+#[test]
+fn the_largest_last_event_and_poll_limit_do_not_overflow() {
+    let mut script = Script::new(Config::default());
+    let wire = script.accept(NODE, None);
+    let slot = script.link.add_session(Claim::new(1), Some(LastEvent { number: u64::MAX, epoch: 0 }));
+    script.link.log_on(slot, script.now_ns).unwrap();
+    open(&wire, 1, 1, None);
+    script.run(2);
+    assert_eq!(script.poll(slot).unwrap()[0].reason, MissedReason::TakenBack as u8);
+    let number = script.link.push_body(slot, &[0; 8]).unwrap().unwrap();
+    script.link.reserve(slot, number);
+    wire.borrow_mut().responses.push_back(cancelled(1, number));
+    (0..2).for_each(|_| assert_eq!(script.link.poll(slot, usize::MAX, script.now_ns), Ok(0)));
+}

@@ -28,7 +28,7 @@ impl<T: Transport> Link<T> {
                 "this client is connected, with session {id}; close it first, or create another"
             )));
         }
-        session.error = None;
+        (session.error, session.last_failure) = (None, None);
         self.sessions.set_state(slot, State::Waiting { retry_ns: 0 });
         self.send_logon(slot, now_ns);
         self.flush();
@@ -167,7 +167,12 @@ impl<T: Transport> Link<T> {
             None => self.check_outage(slot, now_ns),
             error => error,
         };
-        error.map_or(Ok(()), |error| Err(self.report(slot, error)))
+        let Some(error) = error else { return Ok(()) };
+        let session = self.sessions.get(slot);
+        if !session.is_logged_on() && error != Error::NotConnected {
+            session.last_failure = Some((now_ns, error.clone()));
+        }
+        Err(self.report(slot, error))
     }
 
     /// Notes that the program learns of an error, so that closing does not wait for the same commands again.
