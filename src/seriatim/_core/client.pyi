@@ -22,7 +22,7 @@ class Request:
     def number(self) -> int:
         """The number of its command, once that is sent."""
     def step(self) -> bool:
-        """Advance without blocking. Returns True once `finish` will not block."""
+        """Advance without blocking. Returns True if `finish` will not block now; call that before other requests."""
     def wait(self) -> bool:
         """Block until it is over, and return True if the session has events. It takes none."""
     def finish(self) -> bytearray | None:

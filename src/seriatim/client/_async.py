@@ -35,8 +35,8 @@ class AsyncClient(BaseClient):
             async for event in client:
                 ...
 
-    Any number of tasks of one event loop may use it at once. A cancelled call loses no event: they go to the next poll
-    or iteration. Its command may have been sent.
+    Any number of tasks of one event loop may use it at once, and their commands leave in the order of the calls. A
+    cancelled call loses no event: they go to the next poll or iteration. Its command may have been sent.
     """
 
     @cached_property
@@ -81,6 +81,8 @@ class AsyncClient(BaseClient):
 
     async def connect(self) -> None:
         """See `Client.connect`."""
+        if self._session.is_closed:  # perhaps by an error, which leaves the descriptor watched
+            self._disconnect()
         request = self._log_on()
         try:
             await self._waiters.wait(request)
@@ -107,7 +109,7 @@ class AsyncClient(BaseClient):
         check_rows(commands)
         rows = np.require(commands, requirements="CA")
         while True:
-            await self._waiters.wait(self._session.logged_on())
+            await self._waiters.wait(self._session.logged_on(), sends=True)
             if (count := self._session.send(rows)) is not None:
                 return count
 
@@ -121,7 +123,7 @@ class AsyncClient(BaseClient):
     ) -> int:
         """See `Client.submit`."""
         request = self._session.command(message, key, key_life_s, next_in, False)
-        await self._waiters.wait(request)
+        await self._waiters.wait(request, sends=True)
         return request.number
 
     async def call(
@@ -133,7 +135,9 @@ class AsyncClient(BaseClient):
         next_in: int | None = None,
     ) -> EventArray:
         """See `Client.call`."""
-        return await self._events(self._session.command(message, key, key_life_s, next_in, True))
+        request = self._session.command(message, key, key_life_s, next_in, True)
+        await self._waiters.wait(request, sends=True)
+        return events_of(request)
 
     async def wait(self, timeout_s: float) -> bool:
         """See `Client.wait`."""

@@ -1,6 +1,7 @@
 """Awaits the requests of a native link in an asyncio event loop."""
 
 import asyncio
+from collections import OrderedDict
 
 from seriatim._core import client as core
 
@@ -15,25 +16,55 @@ class Waiters:
         self._link = link
         self._futures: dict[core.Request, asyncio.Future[None]] = {}
         self._reader: tuple[asyncio.AbstractEventLoop, int] | None = None
+        self._unsent: OrderedDict[core.Request, None] = OrderedDict()
+        """The requests that wait to send, in the order of the calls. Only the first advances."""
         self._immediate = 0
+        self._scheduled_on: asyncio.AbstractEventLoop | None = None
 
-    async def wait(self, request: core.Request) -> None:
-        """Return when `request.finish()` will not block. If this raises, the request is cancelled."""
+    async def wait(self, request: core.Request, *, sends: bool = False) -> None:
+        """Return when `request.finish()` will not block. If this raises, the request is cancelled.
+
+        A request that `sends` does not overtake an earlier one. It has its turn until its command has a number, or else
+        until the caller yields again.
+        """
         try:
-            if not request.step():
-                self._immediate = 0
-                await self._suspend(request)
-            elif self._immediate < IMMEDIATE_MAX:
+            if sends:
+                self._unsent[request] = None
+            is_over = self._step(request)
+            if is_over and self._immediate < IMMEDIATE_MAX:
                 self._immediate += 1
-            else:
-                self._immediate = 0
+                return
+            self._immediate = 0
+            if is_over:
                 await asyncio.sleep(0)
+            else:
+                await self._suspend(request)
+            while not self._step(request):  # another task has taken the events meanwhile
+                await self._suspend(request)
         except BaseException:
             request.cancel()
             raise
         finally:
-            if self._futures:  # events that this request had reserved may have held up another
-                asyncio.get_running_loop().call_soon(self._check)
+            self._unsent.pop(request, None)
+            if self._futures:  # this request's turn, or events that it had reserved, may have held up another
+                self._schedule_check()
+
+    def _step(self, request: core.Request) -> bool:
+        if request not in self._unsent:
+            return request.step()
+        if request is not next(iter(self._unsent)):
+            return False
+        is_over = request.step()
+        if request.number:
+            del self._unsent[request]
+        return is_over
+
+    def _schedule_check(self) -> None:
+        """Check once for all tasks that end in this iteration of the loop."""
+        loop = asyncio.get_running_loop()
+        if self._scheduled_on is not loop:
+            self._scheduled_on = loop
+            loop.call_soon(self._check)
 
     async def _suspend(self, request: core.Request) -> None:
         loop = asyncio.get_running_loop()
@@ -42,7 +73,7 @@ class Waiters:
             self._reader = loop, self._link.fileno()
             loop.add_reader(self._reader[1], self._check)
         self._link.arm(True)
-        if request.step():
+        if self._step(request):
             return
         self._futures[request] = future = loop.create_future()
         try:
@@ -51,6 +82,7 @@ class Waiters:
             self._futures.pop(request, None)
 
     def _check(self) -> None:
+        self._scheduled_on = None
         self._link.clear()
         was_active = self.wake_finished()
         if self._futures:
@@ -62,10 +94,11 @@ class Waiters:
         count = len(self._futures)
         for request, future in list(self._futures.items()):
             try:
-                if not future.done() and request.step():
+                if not future.done() and self._step(request):
                     future.set_result(None)
             except Exception as error:
                 future.set_exception(error)
+                self._unsent.pop(request, None)
             if future.done():
                 del self._futures[request]
         return len(self._futures) < count

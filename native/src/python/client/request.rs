@@ -37,8 +37,10 @@ pub(super) enum Then {
 pub struct Request {
     handle: Arc<Handle>,
     session: Option<Arc<OwnedSlot>>,
-    /// `None` once it is over.
+    /// `None` once it is over for good. A wait for events stays, because another call may take them first.
     wait: Option<Wait>,
+    /// The result of the last step.
+    is_over: bool,
     then: Then,
     /// The number of its command, once that is sent.
     #[pyo3(get)]
@@ -49,7 +51,15 @@ pub struct Request {
 impl Request {
     pub(super) fn of_link(handle: &Arc<Handle>, goal: Goal, timeout_ns: i64) -> Self {
         let wait = Some(Wait::new(goal, timeout_ns, handle.link.now_ns()));
-        Self { handle: Arc::clone(handle), session: None, wait, then: Then::Nothing, number: 0, taken: None }
+        Self {
+            handle: Arc::clone(handle),
+            session: None,
+            wait,
+            is_over: false,
+            then: Then::Nothing,
+            number: 0,
+            taken: None,
+        }
     }
 
     #[inline]
@@ -89,6 +99,7 @@ impl Request {
             {
                 return Err(away());
             }
+            (_, goal) if goal.is_contested() => return Ok(is_over),
             _ if is_over => *wait = None,
             _ => {}
         }
@@ -102,8 +113,9 @@ impl Request {
         let (is_over, has_notices) = handle.with(|link, now_ns| {
             Ok((Self::advance(wait, then, number, handle, link, now_ns)?, !link.notices.is_empty()))
         })?;
+        self.is_over = is_over;
         if has_notices {
-            handle.log_notices(py)?;
+            self.handle.log_notices(py)?;
         }
         Ok(is_over)
     }
@@ -111,11 +123,11 @@ impl Request {
     /// Blocks until there is nothing to wait for.
     #[inline]
     pub(super) fn block(&mut self, py: Python) -> PyResult<()> {
-        while !self.try_step(py)? {
+        while !self.is_over && !self.try_step(py)? {
             let Self { handle, wait: Some(wait), then, .. } = self else { break };
             match py.detach(|| handle.link.wait(wait, SIGNAL_INTERVAL_NS)).map_err(raise)? {
-                // Another thread may take the room before the next step does.
-                true if matches!(then, Then::Send { .. }) => {}
+                // Another thread may take the room or the events before the next step does.
+                true if matches!(then, Then::Send { .. }) || wait.goal.is_contested() => {}
                 true => self.wait = None,
                 false => py.check_signals()?,
             }
@@ -144,7 +156,7 @@ impl Request {
         {
             self.wait = None;
         }
-        Ok(self.wait.is_none())
+        Ok(self.is_over || self.wait.is_none())
     }
 
     #[pyo3(name = "wait")]

@@ -1,0 +1,102 @@
+"""Many tasks share one `AsyncClient`: each gets its own result, in order, and for work that grows with their number."""
+
+import asyncio
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from seriatim.client import AsyncClient, Client
+from seriatim.client._waiters import Waiters
+from seriatim.errors import Disconnected, LogLost
+from seriatim.tools.supervisor.node import SupervisedNode
+from tests.bus.bus_help import flow, instrument, order, small_node, wait_for
+
+
+@pytest.fixture
+def node(journal: Path, aeron_dir: str) -> Iterator[SupervisedNode]:
+    with small_node(journal, aeron_dir) as node:
+        with Client(node.client_config()) as operator:
+            operator.call(instrument())
+        yield node
+
+
+def test_tasks_that_end_together_share_one_check_of_the_others(node: SupervisedNode, monkeypatch: pytest.MonkeyPatch):
+    checks, wake_finished = [], Waiters.wake_finished
+    monkeypatch.setattr(Waiters, "wake_finished", lambda waiters: checks.append(1) or wake_finished(waiters))
+
+    async def run() -> None:
+        async with AsyncClient(node.client_config(timeout_s=60.0)) as client:
+            tasks = [asyncio.ensure_future(client.wait(600.0)) for _ in range(500)]
+            await asyncio.sleep(0)
+            checks.clear()
+            for task in tasks:
+                task.cancel()
+            await asyncio.wait(tasks)
+            assert len(checks) < 20
+
+    asyncio.run(run())
+
+
+def test_a_reader_does_not_end_because_another_has_taken_the_events(node: SupervisedNode):
+    async def run() -> None:
+        async with AsyncClient(node.client_config(timeout_s=60.0)) as client:
+            readers = [asyncio.ensure_future(anext(client.events(), None)) for _ in range(2)]
+            await asyncio.sleep(0)
+            await client.submit(order(1))
+            await asyncio.wait(readers, return_when=asyncio.FIRST_COMPLETED)
+            await client.submit(order(2))
+            assert [batch is not None for batch in await asyncio.gather(*readers)] == [True, True]
+
+    asyncio.run(run())
+
+
+def test_commands_that_wait_for_a_reconnect_are_not_overtaken(node: SupervisedNode):
+    async def run() -> None:
+        async with AsyncClient(node.client_config(timeout_s=60.0, reconnect_s=600.0)) as client:
+            node.stop()
+            wait_for(lambda: not client._link.core.is_connected)
+            waiting = client.submit(order(1)), client.send(flow(1, 2, 10)), client.submit(order(2))
+            first, rows, second = (asyncio.ensure_future(work) for work in waiting)
+            await asyncio.sleep(0)
+            node.start()
+            wait_for(lambda: client.epoch == 2)  # the loop does not run meanwhile
+            last = await client.submit(order(3))
+            assert (await first, await rows, await second, last) == (1, 2, 4, 5)
+
+    asyncio.run(run())
+
+
+def test_all_waiting_tasks_learn_of_an_outage_together(node: SupervisedNode):
+    async def run() -> None:
+        async with AsyncClient(node.client_config(reconnect_s=0.3)) as client:
+            node.stop()
+            wait_for(lambda: not client._link.core.is_connected)
+            waiting = [work for _ in range(200) for work in (client.call(order(1)), client.wait(600.0))]
+            errors = await asyncio.wait_for(asyncio.gather(*waiting, return_exceptions=True), 20)
+            assert {type(error) for error in errors} == {Disconnected}
+
+    asyncio.run(run())
+
+
+def test_all_tasks_learn_of_a_lost_log_and_the_client_connects_again(node: SupervisedNode, tmp_path: Path):
+    async def run() -> None:
+        async with AsyncClient(node.client_config(timeout_s=60.0, reconnect_s=600.0, recorder="")) as client:
+            node.stop()
+            backup = shutil.copytree(node.journal, tmp_path / "backup")
+            node.start()
+            await client.call(order(1))
+            node.stop()
+            shutil.rmtree(node.journal)
+            shutil.move(backup, node.journal)
+            wait_for(lambda: not client._link.core.is_connected)
+            calls = asyncio.gather(client.call(order(2)), client.call(order(3)), return_exceptions=True)
+            await asyncio.sleep(0)
+            node.start()
+            errors = await calls
+            await asyncio.wait_for(client.connect(), 20)
+            assert (await client.call(order(2)))["number"].tolist() == [1]
+            assert [type(error) for error in errors] == [LogLost, LogLost]
+
+    asyncio.run(run())
