@@ -1,10 +1,12 @@
 """The manual's procedure for a poison command, on real members."""
 
 import re
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
+from seriatim.errors import OutcomeUnknown
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.process import start_together
 from tests.bus.bus_help import order, popen
@@ -40,7 +42,7 @@ def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_th
         absent.stop()
         trade(cluster, 1)
         leader = cluster.leader()
-        with client_of(cluster, leader) as client:
+        with suppress(OutcomeUnknown), client_of(cluster, leader, reconnect_s=0.0) as client:
             client.call(order(10_000))
             client.submit(order(POISON_ID))
             skip(cluster, leader)

@@ -81,7 +81,7 @@ def test_a_position_before_a_change_of_leader_is_not_taken_for_rewound(journals:
         recorder.catch_up()
     with follow(journal=journal) as commands:
         epochs = [epoch for batch in iter(commands.poll, None) for epoch in batch.rows["epoch"].tolist()]
-    next_seq = epochs.index(epochs[-1]) + 1
-    assert next_seq > 2_000
+    # Not the last epoch, which has no events if it began while the cluster was stopping.
+    next_seq = next(seq for seq, epoch in enumerate(epochs, 1) if epoch > epochs[2_000])
     with follow(next_seq, "events", log=log, epoch=epochs[next_seq - 2]) as events:
         assert wait_for(events.poll).rows["seq"][0] >= next_seq
