@@ -379,3 +379,21 @@ fn the_largest_last_event_and_poll_limit_do_not_overflow() {
     wire.borrow_mut().responses.push_back(cancelled(1, number));
     (0..2).for_each(|_| assert_eq!(script.link.poll(slot, usize::MAX, script.now_ns), Ok(0)));
 }
+
+#[test]
+fn a_restarted_node_s_denial_of_a_logon_to_its_predecessor_is_no_error() {
+    let mut script = Script::new(Config::default());
+    let wire = script.accept(NODE, None);
+    let slot = script.link.add_session(Claim::new(1), None);
+    script.link.log_on(slot, script.now_ns).unwrap();
+    // The new node reads the stream from its start, and responds to both requests in one message.
+    challenge(&wire, requests(&wire, connect_codec::SBE_TEMPLATE_ID)[0], None);
+    let logon = requests(&wire, logon_codec::SBE_TEMPLATE_ID)[0];
+    wire.borrow_mut().responses[0].extend(encoded(64, |buffer| {
+        message!(refused_codec::RefusedEncoder, buffer, |it| it.number(logon).reason(RefusalReason::LogonDenied))
+    }));
+    script.run(100);
+    assert_eq!(script.poll(slot), Ok(Vec::new()));
+    let wire = script.accept(NODE, None);
+    assert_eq!(requests(&wire, logon_codec::SBE_TEMPLATE_ID).len(), 1);
+}

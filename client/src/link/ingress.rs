@@ -71,8 +71,12 @@ impl<T: Transport> Link<T> {
                         sessions.deliver(logged_on.or_else(|| sessions.route(session)), bytes, reader, now_ns);
                     }
                     EgressFrame::Opened(_) => responses.push(frame),
-                    EgressFrame::Challenge => is_lost |= !handshake.on_challenge(bytes),
-                    EgressFrame::Other => {}
+                    // What follows concerns another node's state: it denies a logon that was meant for its predecessor.
+                    EgressFrame::Challenge if !handshake.on_challenge(bytes) => {
+                        is_lost = true;
+                        break;
+                    }
+                    EgressFrame::Challenge | EgressFrame::Other => {}
                 }
             }
             true
