@@ -1,12 +1,12 @@
 """Complete simulation runs of one seed, and shrinking of failed runs."""
 
-from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass, field, replace
-from functools import partial
-from typing import Any, ClassVar, SupportsIndex
+from collections.abc import Callable, Iterable
+from dataclasses import asdict, dataclass, field, replace
+from types import SimpleNamespace
+from typing import ClassVar, SupportsIndex
 
-from seriatim._native import ffi, lib
-from seriatim.errors import ConfigError, SeriatimError, check
+from seriatim._core import simulator as core
+from seriatim.errors import ConfigError, SeriatimError
 
 STEPS = 5_000
 CLUSTER_STEPS = 10_000
@@ -18,35 +18,17 @@ STEPS_MAX = 10**9
 SEEDS = 1 << 64
 STEPS_PER_CALL = 5_000
 """Steps per native call: well under a second, so that signals are handled promptly."""
-DURABILITIES = {"relaxed": 1, "fsync": 2, "quorum": 3}
 
-
-def _names(native: Any) -> Iterator[str]:
-    index = 0
-    while text := native(index):
-        name = ffi.string(text)
-        assert isinstance(name, bytes)
-        yield name.decode()
-        index += 1
-
-
-_FAULT_NAMES = tuple(_names(lib.seriatim_simulation_fault))
-
-
-def _faults(nodes: int) -> tuple[str, ...]:
-    return tuple(name for bit, name in enumerate(_FAULT_NAMES) if lib.seriatim_simulation_faults(nodes) >> bit & 1)
-
-
-FAULTS = _faults(1)
+FAULTS = tuple(core.fault_names(1))
 """Names of the faults that can be injected into a single node."""
 
-CLUSTER_FAULTS = _faults(3)
+CLUSTER_FAULTS = tuple(core.fault_names(3))
 """Names of the faults that can be injected into a cluster."""
 
-COUNTS = tuple(_names(partial(lib.seriatim_simulation_count, 1)))
+COUNTS = tuple(core.count_names(1, False))
 """Names of the statistics of a run."""
 
-CLUSTER_COUNTS = tuple(_names(partial(lib.seriatim_simulation_count, 3)))
+CLUSTER_COUNTS = tuple(core.count_names(3, False))
 """Names of the statistics of a cluster's run."""
 
 
@@ -78,6 +60,8 @@ class Simulation:
     """The `FAULTS` that may be injected."""
     durability: str = "fsync"
     """`fsync` or `relaxed`."""
+    real_clients: bool = field(default=False, kw_only=True)
+    """True if those clients run the production client, with recorders and a fallback that `cut` disturbs too."""
 
     _faults: ClassVar[tuple[str, ...]] = FAULTS
     _durabilities: ClassVar[tuple[str, ...]] = ("fsync", "relaxed")
@@ -90,21 +74,22 @@ class Simulation:
         _check_number("seed", self.seed, SEEDS - 1)
         _check_number("steps", self.steps, STEPS_MAX)
         _check_number("clients", self.clients, CLIENTS_MAX)
+        if not isinstance(self.real_clients, bool):
+            raise ConfigError(f"real_clients of a simulation must be True or False, not {self.real_clients!r}")
 
     def _nodes(self) -> int:
         return 1
 
-    def native(self) -> Any:
-        """Return the parameters as a native struct."""
-        mask = sum(1 << _FAULT_NAMES.index(name) for name in set(self.faults))
-        fields = {"seed": self.seed, "steps": self.steps, "faults": mask, "clients": self.clients}
-        fields |= {"durability": DURABILITIES[self.durability], "nodes": self._nodes()}
-        return ffi.new("seriatim_simulation_t *", fields)
+    def native(self) -> object:
+        """Return the parameters as the native simulator takes them."""
+        return SimpleNamespace(**asdict(self) | {"faults": tuple(self.faults), "nodes": self._nodes()})
 
     @property
     def command(self) -> str:
         """The command line that reproduces this run."""
         parts = [f"seriatim sim --seed {self.seed} --steps {self.steps}", f"--clients {self.clients}"]
+        if self.real_clients:
+            parts.append("--real-clients")
         if self._nodes() > 1:
             parts.append(f"--nodes {self._nodes()}")
         if set(self.faults) != set(self._faults):
@@ -147,23 +132,21 @@ class RunResult:
     trace: int
     """Hash of every step."""
     exercised: dict[str, int]
-    """The statistics of the run, by the names in `COUNTS` or `CLUSTER_COUNTS`."""
+    """The statistics of the run, by the names in `COUNTS` or `CLUSTER_COUNTS`; `real_clients` adds some."""
     violation: str | None
     """The first violated invariant."""
 
 
 def run(simulation: Simulation) -> RunResult:
     """Run a simulation. A panic in a core is reported as a violation too."""
-    counts = CLUSTER_COUNTS if isinstance(simulation, ClusterSimulation) else COUNTS
-    native, result = ffi.new("seriatim_run_t **"), ffi.new("seriatim_simulation_result_t *")
+    native = core.Run(simulation.native())
     try:
-        check(lib.seriatim_run_new(simulation.native(), native))
-        handle = ffi.gc(native[0], lib.seriatim_run_free)
-        while not check(lib.seriatim_run_advance(handle, STEPS_PER_CALL, result)):
+        while (outcome := native.advance(STEPS_PER_CALL)) is None:
             pass
     except SeriatimError as error:
+        counts = core.count_names(simulation._nodes(), simulation.real_clients)
         return RunResult(0, 0, dict.fromkeys(counts, 0), f"panic: {error}")
-    return read_outcome(result, counts)
+    return read_outcome(*outcome)
 
 
 def shrink(
@@ -195,12 +178,9 @@ def shrink(
     return smallest
 
 
-def read_outcome(native: Any, counts: tuple[str, ...] = COUNTS) -> RunResult:
-    """Convert the native result struct."""
-    text = ffi.string(native.violation)
-    assert isinstance(text, bytes)
-    exercised = dict(zip(counts, native.counts, strict=False))
-    return RunResult(native.steps, native.trace, exercised, text.decode(errors="replace") or None)
+def read_outcome(steps: int, trace: int, counts: list[tuple[str, int]], violation: str | None) -> RunResult:
+    """Convert a native result."""
+    return RunResult(steps, trace, dict(counts), violation)
 
 
 def add(totals: dict[str, int], outcomes: Iterable[RunResult]) -> dict[str, int]:

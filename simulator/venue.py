@@ -1,18 +1,20 @@
 """A simulated venue for testing gateways and strategies. The test drives its clients and advances time."""
 
-from typing import Any, Self, SupportsIndex
+from collections.abc import Callable, Iterable
+from typing import Self, SupportsIndex
 
-from seriatim._native import ffi, lib
-from seriatim._transport.session_claim import Claim
-from seriatim.errors import ConfigError, SeriatimError, check
+from seriatim._core import simulator as core
+from seriatim._transport.session_claim import NO_TAG
+from seriatim.errors import ConfigError, NoAnswer, SeriatimError
+from seriatim.marketdata import Books
 from seriatim.sequencer.replica import State, read_state
+from seriatim.simulator._timeline import timeline_lines
 from seriatim.simulator.client import STEPS_PER_POLL, TIMEOUT_S, SimulatedClient
-from seriatim.simulator.simulation import FAULTS, STEPS_PER_CALL, RunResult, Simulation, read_outcome
+from seriatim.simulator.receiver import SimulatedReceiver
+from seriatim.simulator.simulation import FAULTS, STEPS_MAX, STEPS_PER_CALL, RunResult, Simulation, read_outcome
 
 DEFAULT_FAULTS = tuple(name for name in FAULTS if name not in ("rival", "operator"))
 """All faults except those that a test's client cannot survive alone: a session takeover and a closed venue."""
-
-CRASH, RESTART, CLEAR_FAULTS, COMPARE = 1, 2, 3, 4
 
 
 class InvariantViolation(SeriatimError):
@@ -25,18 +27,30 @@ class SimulatedVenue:
 
     Only the test's clients trade, unless `clients` adds background clients, which send orders in instruments 1 and 2.
     Time passes only in `run` and while a client waits. Raises InvariantViolation as soon as an invariant is violated.
+
+    The seed's faults are numbered from 1. `only_faults` names those to inject; the others are left out.
     """
 
     def __init__(
-        self, seed: int = 0, *, faults: tuple[str, ...] = DEFAULT_FAULTS, clients: int = 0, durability: str = "fsync"
+        self,
+        seed: int = 0,
+        *,
+        faults: tuple[str, ...] = DEFAULT_FAULTS,
+        clients: int = 0,
+        durability: str = "fsync",
+        only_faults: Iterable[int] | None = None,
     ) -> None:
         self.simulation = Simulation(seed=seed, steps=0, clients=clients, faults=faults, durability=durability)
-        world = ffi.new("seriatim_world_t **")
-        check(lib.seriatim_world_new(self.simulation.native(), world))
-        self._world: Any = ffi.gc(world[0], lib.seriatim_world_free)
-        self._state = ffi.new("seriatim_state_t *")
-        self._result = ffi.new("seriatim_simulation_result_t *")
-        self._now_ns = ffi.new("int64_t *")
+        if only_faults is not None:
+            only_faults = list(only_faults)
+            if not all(isinstance(number, int) and 0 < number <= STEPS_MAX for number in only_faults):
+                raise ConfigError(f"only_faults is {only_faults!r}; the number of a fault is a whole number from 1")
+        self.native = core.Venue(self.simulation.native(), only_faults)
+        """The native venue, for its clients."""
+        self._start_ns = self.now_ns
+        self._has_ended = False
+        self._clients: list[SimulatedClient] = []
+        """Keeps them connected, so that a run does not depend on the garbage collector."""
 
     @property
     def seed(self) -> int:
@@ -46,86 +60,134 @@ class SimulatedVenue:
     @property
     def now_ns(self) -> int:
         """Virtual time, in nanoseconds since the Unix epoch."""
-        self._refresh()
-        return self._now_ns[0]
+        return self.native.now_ns()
 
     @property
     def order(self) -> State:
         """The position and hashes of the committed log."""
-        self._refresh()
-        return read_state(self._state)
+        return read_state(self.native.state())
 
     @property
     def outcome(self) -> RunResult:
         """The result of the run so far."""
-        self._refresh()
-        return read_outcome(self._result)
+        return read_outcome(*self.native.outcome())
+
+    @property
+    def injected_faults(self) -> dict[int, str]:
+        """The names of the faults that the seed has injected so far, by their numbers."""
+        return dict(self.native.injected())
 
     @property
     def has_ended(self) -> bool:
         """True once the venue has been closed and its memory freed."""
-        return self._world is None
+        return self._has_ended
 
-    @property
-    def native(self) -> Any:
-        """The native world, for the venue's clients. Raises SeriatimError once the venue has ended."""
-        if self._world is None:
-            raise SeriatimError("this venue has ended; use it and its clients only inside its `with` block")
-        return self._world
-
-    def client(self, *, name: str = "", on_behalf_of: str = "", yields: bool = False) -> SimulatedClient:
+    def client(
+        self,
+        *,
+        session: int = 0,
+        instance: int | None = None,
+        last_event: int | tuple[int, int] | None = None,
+        name: str = "",
+        on_behalf_of: str = "",
+        yields: bool = False,
+        tenant: str = "",
+        client_tag: bytes = NO_TAG,
+        fallback: bool = False,
+    ) -> SimulatedClient:
         """Return a logged-on client. The arguments select its session as in `seriatim.Client`; by default it is a new
-        one.
+        one. With `fallback` it changes to gRPC while UDP is blocked.
         """
-        claim = Claim(instance=0, name=name, on_behalf_of=on_behalf_of, yields=yields).encode()
-        client = SimulatedClient(self, check(lib.seriatim_world_add_client(self.native, claim, len(claim))))
-        try:
-            client.connect()
-        except SeriatimError:
-            client.close()
-            raise
+        client = SimulatedClient(
+            self,
+            self.native.add_client(fallback, TIMEOUT_S),
+            session=session,
+            instance=instance,
+            last_event=last_event,
+            name=name,
+            on_behalf_of=on_behalf_of,
+            yields=yields,
+            tenant=tenant,
+            client_tag=client_tag,
+        )
+        self._clients.append(client)
+        client.connect()
         return client
+
+    def receiver(self, *, books: Books | None = None) -> SimulatedReceiver:
+        """Return a receiver of the venue's market data. `books` is as in `seriatim.marketdata.Receiver`."""
+        return SimulatedReceiver(self, books)
 
     def run(self, steps: int = 1, *, faults: bool = True) -> None:
         """Advance the simulation. Each step takes up to 60 µs, runs one actor and may inject a fault."""
         if not isinstance(steps, SupportsIndex) or steps.__index__() < 0:
             raise ConfigError(f"steps must be a non-negative integer, not {steps!r}")
         for done in range(0, steps, STEPS_PER_CALL):
-            self._raise_on_violation(lib.seriatim_world_step(self.native, min(STEPS_PER_CALL, steps - done), faults))
+            self.native.step(min(STEPS_PER_CALL, steps - done), bool(faults))
+            self._raise_on_violation()
+
+    def run_until(self, condition: Callable[[], object], what: str = "the condition was not met") -> None:
+        """Advance the simulation until `condition()` is true. Raises NoAnswer with the text `what` on a timeout."""
+        until_ns = self.now_ns + TIMEOUT_S * 1e9
+        while not condition():
+            if self.now_ns > until_ns:
+                raise NoAnswer(f"seed {self.seed}: {what} within {TIMEOUT_S} virtual seconds")
+            self.run(STEPS_PER_POLL)
 
     def crash(self) -> None:
         """Kill the node as SIGKILL would. It restarts within milliseconds of virtual time."""
-        self._raise_on_violation(lib.seriatim_world_act(self.native, CRASH))
+        self.native.crash()
+        self._raise_on_violation()
 
     def restart(self) -> None:
         """Stop the node gracefully. It restarts by itself."""
-        self._raise_on_violation(lib.seriatim_world_act(self.native, RESTART))
+        self.native.restart()
+        self._raise_on_violation()
+
+    def stop_recorder(self) -> None:
+        """Stop the recorder. A client that has missed events waits for it, and then gets `EVENTS_MISSED`."""
+        self.native.set_recorder_absent(True)
+
+    def start_recorder(self) -> None:
+        """Start the recorder again."""
+        self.native.set_recorder_absent(False)
+
+    def block_udp(self) -> None:
+        """Block UDP for the test's clients. Only those with a fallback still reach the venue."""
+        self.native.set_udp_blocked(True)
+
+    def unblock_udp(self) -> None:
+        """Let UDP through again."""
+        self.native.set_udp_blocked(False)
 
     def check(self) -> State:
         """Clear all faults, wait until every command has its response, and compare the live node with a replay of its
         journal. Return the state of the log.
         """
-        self._raise_on_violation(lib.seriatim_world_act(self.native, CLEAR_FAULTS))
+        self.native.clear_faults()
         until_ns = self.now_ns + TIMEOUT_S * 1e9
-        while self.now_ns < until_ns:
+        self.run(STEPS_PER_POLL, faults=False)
+        while (unsettled := self.native.unsettled()) is not None:
+            if self.now_ns > until_ns:
+                raise InvariantViolation(f"seed {self.seed}: the venue did not settle: {unsettled}")
             self.run(STEPS_PER_POLL, faults=False)
-            if self._refresh():
-                self._raise_on_violation(lib.seriatim_world_act(self.native, COMPARE))
-                return self.order
-        raise InvariantViolation(f"seed {self.seed}: the venue did not settle")
+        self.native.check_end()
+        self._raise_on_violation()
+        return self.order
+
+    def timeline(self) -> list[str]:
+        """Return the last 1,000 faults, and logons, commands and events of the test's clients, as lines of text."""
+        return list(timeline_lines(self.native.timeline(), self._start_ns))
 
     def __enter__(self) -> Self:
-        _ = self.native  # raises if the venue has ended
+        _ = self.now_ns  # raises if the venue has ended
         return self
 
     def __exit__(self, *_: object) -> None:
-        if self._world is not None:
-            ffi.release(self._world)
-            self._world = None
+        self._has_ended = True
+        self.native.close()
+        self._clients.clear()
 
-    def _refresh(self) -> bool:
-        return bool(check(lib.seriatim_world_look(self.native, self._result, self._state, self._now_ns)))
-
-    def _raise_on_violation(self, outcome: int) -> None:
-        if check(outcome):
-            raise InvariantViolation(f"seed {self.seed}: {self.outcome.violation}")
+    def _raise_on_violation(self) -> None:
+        if (violation := self.native.violation()) is not None:
+            raise InvariantViolation(f"seed {self.seed}: {violation}")

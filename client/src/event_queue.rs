@@ -82,8 +82,14 @@ impl EventQueue {
     }
 
     /// Returns the number of events that have entered the queue.
-    pub(crate) fn received(&self) -> u64 {
+    pub fn received(&self) -> u64 {
         self.end.ordinal
+    }
+
+    /// Iterates over the events that have entered after the first `received`, and are still in the queue.
+    pub fn since(&self, received: u64) -> impl Iterator<Item = &EventRow> {
+        let start = self.entries.partition_point(|(_, position)| position.ordinal < received);
+        self.entries.range(start..).map(|(row, _)| row)
     }
 
     pub(crate) fn set_last_received(&mut self, last: LastEvent) {

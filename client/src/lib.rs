@@ -18,3 +18,5 @@ mod requests;
 pub mod session;
 pub mod transport;
 pub mod wait;
+
+pub use requests::proof;

@@ -157,7 +157,8 @@ impl<C: Connection> Session<C> {
         Ok(counts)
     }
 
-    pub(crate) fn is_logging_on(&self) -> bool {
+    /// Returns true if it is trying to log on.
+    pub fn is_logging_on(&self) -> bool {
         matches!(self.state, State::Waiting { .. } | State::Requested { .. } | State::Moving { .. })
     }
 

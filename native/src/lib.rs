@@ -10,4 +10,3 @@ mod error;
 mod huge_pages;
 mod python;
 mod sequencer;
-mod simulator;

@@ -1,13 +1,16 @@
 //! The simulated processes: the node, the members of a cluster, the clients and the commands that they generate.
 
+pub mod application;
 pub mod client;
 pub mod controls;
+pub mod link_client;
 pub mod logon;
 pub mod member;
 pub mod member_list;
 pub mod node;
 pub mod origins; // makes clients act like gateways
 pub mod outbound;
+pub mod recorder;
 pub mod session_log;
 pub mod users;
 pub mod workload;

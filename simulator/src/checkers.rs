@@ -1,6 +1,7 @@
 //! Invariant checkers. [`checker`] follows the committed log and drives most of the others; [`node`]
 //! watches a node that serves clients, and [`consensus`] the members of a cluster.
 
+pub mod application;
 pub mod cancel_on_disconnect;
 pub mod checker;
 pub mod consensus;

@@ -5,3 +5,5 @@ pub mod member_disk;
 pub mod network;
 pub mod peer_network;
 pub mod random;
+pub mod transport;
+pub mod wire;

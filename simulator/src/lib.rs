@@ -1,5 +1,5 @@
 //! Deterministic simulation of a venue: one thread, a virtual clock, and a network and disk whose faults follow from a
-//! seed. It runs the production cores (sequencer, ingress, egress, replica, engine, client session and cluster
+//! seed. It runs the production cores (sequencer, ingress, egress, replica, engine, client and cluster
 //! member), and checks invariants at every step.
 //!
 //! Read in this order: [`world`], [`servers`], [`actors`], [`checkers`], [`run`].
@@ -14,4 +14,5 @@ pub mod faults;
 pub mod report;
 pub mod run;
 pub mod servers;
+pub mod timeline;
 pub mod world;

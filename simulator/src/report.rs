@@ -1,7 +1,7 @@
 //! Statistics of a run, and its trace hash.
 
 /// Coverage counters, which show that a passing run actually exercised something. Those from `Elections` on need a
-/// cluster.
+/// cluster, and those from `Fallbacks` on need production clients instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(usize)]
 pub enum Count {
@@ -183,10 +183,22 @@ pub enum Count {
     DivergencesFound,
     /// Wiped members that stopped.
     WipesFound,
+    /// Changes from UDP to the fallback.
+    Fallbacks,
+    /// Changes from the fallback to UDP.
+    ReturnsToUdp,
+    /// Changes from one member to another.
+    LeadersFollowed,
+    /// Recorders that were absent, stalled or lagging.
+    RecorderOutages,
+    /// Events that were reported as missed.
+    EventsMissed,
+    /// Applications that restarted from their last event.
+    ClientRestarts,
 }
 
 /// Names, in the order of [`Count`].
-pub const COUNT_NAMES: [&str; 89] = [
+pub const COUNT_NAMES: [&str; 95] = [
     "commands",
     "executed",
     "fills",
@@ -276,13 +288,20 @@ pub const COUNT_NAMES: [&str; 89] = [
     "clock_skews",
     "divergences_found",
     "wipes_found",
+    "fallbacks",
+    "returns_to_udp",
+    "leaders_followed",
+    "recorder_outages",
+    "events_missed",
+    "client_restarts",
 ];
 
-const _: () = assert!(Count::WipesFound as usize + 1 == COUNT_NAMES.len());
+const _: () = assert!(Count::ClientRestarts as usize + 1 == COUNT_NAMES.len());
 
-/// Returns the names of the counters that a world with this number of nodes reports.
-pub fn count_names(nodes: usize) -> &'static [&'static str] {
-    if nodes == 1 { &COUNT_NAMES[..Count::Elections as usize] } else { &COUNT_NAMES }
+/// Returns the indexes of the counters that a world reports.
+pub fn reported_counts(nodes: usize, real_clients: bool) -> impl Iterator<Item = usize> {
+    let servers_end = if nodes == 1 { Count::Elections } else { Count::Fallbacks } as usize;
+    (0..servers_end).chain((Count::Fallbacks as usize..COUNT_NAMES.len()).filter(move |_| real_clients))
 }
 
 /// Statistics of a run.

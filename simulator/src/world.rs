@@ -2,6 +2,7 @@
 //! actor, and may inject a fault.
 
 use crate::actors::client::SimulatedClient;
+use crate::actors::link_client::LinkClient;
 use crate::actors::member_list::MemberList;
 use crate::actors::users::user;
 use crate::actors::workload::{AdminRole, Workload};
@@ -16,15 +17,21 @@ use crate::servers::cluster::Cluster;
 use crate::servers::profile::Profile;
 use crate::servers::single::SingleHost;
 use messages::durability::Durability;
+use sequencer::replica::LogPosition;
 use sequencer::sequencer::SequencerConfig;
 
-mod controlled;
+pub mod controlled;
 mod end;
 mod inject;
 
 use inject::Rival;
 
 const TICK_INTERVAL_NS: i64 = 10_000_000;
+/// Range of the duration of a lasting fault on a single node.
+const FAULT_DURATION_NS: (i64, i64) = (1_000_000, 60_000_000);
+/// With production clients, the seed keeps one in so many faults. Their slower decisions, such as a return to UDP, need
+/// a connection that lasts.
+const FAULTS_KEPT_ONE_IN: [u64; 3] = [1, 4, 32];
 
 /// [`WorldConfig::session_expiry_ns`] of complete runs. It exceeds most reconnects, so abandoned sessions expire, and
 /// occasionally a live one.
@@ -43,6 +50,8 @@ pub struct WorldConfig {
     pub session_expiry_ns: i64,
     /// Number of clients that generate their own commands.
     pub clients: usize,
+    /// True if those run the production client, instead of driving the session protocol by hand.
+    pub real_clients: bool,
     /// The faults that may be injected, a subset of [`Faults::all`].
     pub faults: Faults,
 }
@@ -55,7 +64,8 @@ impl WorldConfig {
             (1, _) => Durability::Fsync,
             _ => Durability::Quorum,
         };
-        Self { seed, nodes, durability, session_expiry_ns: SESSION_EXPIRY_NS, clients: 3, faults: Faults::all(nodes) }
+        let (session_expiry_ns, faults) = (SESSION_EXPIRY_NS, Faults::all(nodes));
+        Self { seed, nodes, durability, session_expiry_ns, clients: 3, real_clients: false, faults }
     }
 
     fn sequencer(&self) -> SequencerConfig {
@@ -71,6 +81,7 @@ pub struct World {
     context: Context,
     servers: Servers,
     clients: Vec<SimulatedClient>,
+    links: Vec<LinkClient>,
     rivals: Vec<Rival>,
 }
 
@@ -92,19 +103,24 @@ impl World {
     fn with_servers(config: WorldConfig, servers: Servers) -> Self {
         let mut random = Random::new(config.seed);
         let has_operator = config.faults.has(Fault::Operator);
-        let mut client = |index| {
+        let (mut clients, mut links) = (Vec::new(), Vec::new());
+        for index in 0..config.clients {
             let (mut random, user) = (Random::new(random.next_u64()), user(index));
-            let workload = Workload::new(&mut random, AdminRole::of(&user, has_operator));
-            let mut client = SimulatedClient::new(random, user, Some(workload));
+            let role = AdminRole::of(&user, has_operator);
+            if config.real_clients {
+                links.push(LinkClient::with_workload(random, user, role, config.nodes, config.durability));
+                continue;
+            }
+            let workload = Workload::new(&mut random, role);
+            let mut client = SimulatedClient::new(random, user, workload);
             if let Servers::Cluster(cluster) = &servers {
                 client.members = MemberList::new(config.nodes, cluster.profile.election_timeout_ns);
             }
-            client
-        };
-        let clients = (0..config.clients).map(&mut client).collect();
+            clients.push(client);
+        }
         let (network, checker, report) = (Network::default(), Checker::new(config.durability), RunReport::default());
         let context = Context { now_ns: START_NS, random, network, checker, report };
-        Self { config, context, servers, clients, rivals: Vec::new() }
+        Self { config, context, servers, clients, links, rivals: Vec::new() }
     }
 
     /// Returns virtual time, in nanoseconds since the Unix epoch.
@@ -127,6 +143,11 @@ impl World {
         self.context.checker.follower()
     }
 
+    /// Returns the end of the committed log.
+    pub fn log_position(&self) -> LogPosition {
+        LogPosition { index: self.servers.log().len() as u64, hash: self.context.checker.last_header_hash() }
+    }
+
     /// Returns the cluster, unless this world has a single node.
     pub fn cluster(&mut self) -> Option<&mut Cluster> {
         if let Servers::Cluster(cluster) = &mut self.servers { Some(cluster) } else { None }
@@ -134,7 +155,9 @@ impl World {
 
     /// Runs one step, which may inject a fault.
     pub fn step(&mut self) {
-        if let Some(fault) = self.servers.next_fault(&mut self.context) {
+        if let Some(fault) = self.servers.next_fault(&mut self.context)
+            && self.keeps_fault()
+        {
             self.inject((fault, None));
         }
         self.step_actor(true);
@@ -145,20 +168,33 @@ impl World {
         self.step_actor(false);
     }
 
+    fn keeps_fault(&mut self) -> bool {
+        !self.config.real_clients || self.context.random.one_in(FAULTS_KEPT_ONE_IN[(self.config.seed % 3) as usize])
+    }
+
     fn step_actor(&mut self, is_active: bool) {
         let (context, servers_weight) = (&mut self.context, NODE_WEIGHT * self.config.nodes as u64);
         context.report.steps += 1;
         context.now_ns += context.random.between(STEP_NS.0, STEP_NS.1);
-        let actor = context.random.below(servers_weight + self.clients.len() as u64);
+        let actor = context.random.below(servers_weight + (self.clients.len() + self.links.len()) as u64);
         context.report.mix_into_trace(context.now_ns as u64 ^ actor);
         if let Some(index) = actor.checked_sub(servers_weight) {
             let is_resting = match &self.servers {
                 Servers::Single(_) => false,
                 Servers::Cluster(cluster) => !context.random.one_in(cluster.profile.commands_one_in),
             };
-            self.clients[index as usize].step(context, is_active && !is_resting);
+            match (index as usize).checked_sub(self.clients.len()) {
+                None => self.clients[index as usize].step(context, is_active && !is_resting),
+                Some(index) => {
+                    if is_active && self.config.real_clients && self.config.faults.has(Fault::Cut) {
+                        self.links[index].disturb(context);
+                    }
+                    self.links[index].step(context, is_active && !is_resting);
+                }
+            }
         } else if let Some(aimed) = self.servers.step((actor / NODE_WEIGHT) as usize, context)
             && is_active
+            && self.keeps_fault()
         {
             self.inject(aimed);
         }

@@ -1,5 +1,6 @@
 """A simulated client has the interface and the behaviour of a real one."""
 
+import inspect
 import subprocess
 import sys
 from typing import Any
@@ -8,9 +9,27 @@ import pytest
 
 from seriatim import engine
 from seriatim.client import Client
-from seriatim.engine import NewOrder
-from seriatim.errors import ConfigError, Disconnected, NoAnswer, OutcomeForgotten, SeriatimError
-from seriatim.schemas import CancelOrder, Decimal, DefineInstrument, OrdType, RejectReason, Side, TimeInForce
+from seriatim.engine import EventKind, NewOrder
+from seriatim.errors import (
+    ConfigError,
+    Disconnected,
+    LogonRefused,
+    NoAnswer,
+    NoRecorder,
+    OutcomeForgotten,
+    SeriatimError,
+)
+from seriatim.marketdata import UpdateKind
+from seriatim.schemas import (
+    CancelOrder,
+    Decimal,
+    DefineInstrument,
+    MissedReason,
+    OrdType,
+    RejectReason,
+    Side,
+    TimeInForce,
+)
 from seriatim.simulator import SimulatedClient, SimulatedVenue
 
 ONE = Decimal(mantissa=1, exponent=0)
@@ -58,11 +77,9 @@ def test_a_client_may_be_closed_after_its_venue():
     client.venue.__exit__()
 
 
-def test_a_simulated_client_has_every_public_name_of_a_real_one():
-    network_only = {"config", "native_session", "path", "commands_by_path"}
-    real = {name for name in dir(Client) if not name.startswith("_")} - network_only
-    assert real <= set(dir(SimulatedClient))
-    assert {"__enter__", "__exit__"} <= set(dir(SimulatedClient))
+def test_a_venue_takes_every_argument_of_a_real_client():
+    real, simulated = inspect.signature(Client).parameters, inspect.signature(SimulatedVenue.client).parameters
+    assert [name for name in real if real[name] != simulated.get(name)] == ["config"]
 
 
 def trade(client: Any) -> list[tuple[Any, ...]]:
@@ -127,7 +144,7 @@ def test_a_simulated_client_lists_its_live_orders(seed: int):
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_a_client_closed_with_pending_commands_resumes_from_the_log(seed: int):
+def test_close_delivers_the_pending_commands(seed: int):
     with SimulatedVenue(seed, faults=("crash", "cut", "ghost", "twice"), clients=1) as venue:
         client = venue.client()
         client.call(TERMS)
@@ -139,6 +156,7 @@ def test_a_client_closed_with_pending_commands_resumes_from_the_log(seed: int):
             venue.run(10)
             client.connect()
         venue.check()
+        assert len(client.orders().orders) == 50
 
 
 def test_the_log_state_reports_its_last_block():
@@ -160,6 +178,7 @@ def test_the_log_state_reports_its_last_block():
         ({"seed": "x"}, "seed of a simulation must be a whole number"),
         ({"clients": 101}, "clients of a simulation must be a whole number from 0 to 100"),
         ({"clients": None}, "clients of a simulation must be a whole number"),
+        ({"only_faults": [0]}, "the number of a fault"),
         ({"durability": "quorum"}, "durability must be fsync or relaxed"),
     ],
 )
@@ -199,7 +218,7 @@ def test_a_named_session_survives_a_crash_and_a_yielding_logon_gets_it_only_when
         first = venue.client(name="Zürich", on_behalf_of="desk")
         assert first.call(order(1))["kind"].tolist() == [engine.EventKind.ACCEPTED]
         assert first.call(TERMS)["reason"].tolist() == [RejectReason.NOT_ALLOWED]
-        with pytest.raises(NoAnswer):
+        with pytest.raises(LogonRefused, match="this logon yields"):
             venue.client(name="Zürich", on_behalf_of="desk", yields=True)
         venue.crash()
         first.wait_all()
@@ -209,3 +228,75 @@ def test_a_named_session_survives_a_crash_and_a_yielding_logon_gets_it_only_when
         assert resumed.session == session
         assert venue.client(name="Zürich").session != session, "session names are scoped to their user"
         venue.check()
+
+
+def test_wait_takes_a_timeout_in_virtual_seconds_or_a_condition():
+    with quiet_venue() as venue, venue.client() as client:
+        start_ns = venue.now_ns
+        assert not client.wait(0.01)
+        assert 10_000_000 <= venue.now_ns - start_ns < 10_100_000
+        client.submit(TERMS)
+        assert client.wait(timeout_s=1.0)
+        client.submit(order(1))
+        client.wait(lambda: client.answered == 2, "no response")
+        assert client.poll()["number"].tolist() == [1, 2]
+        with pytest.raises(NoAnswer, match=r"seed 7: nothing happened within 12\.0 virtual seconds"):
+            client.wait(condition=lambda: False, what="nothing happened")
+
+
+def trade_while_away(venue: SimulatedVenue) -> dict[str, Any]:
+    """Fill three orders of a client that has closed, and return the arguments that restart it."""
+    with venue.client() as maker:
+        maker.call(TERMS)
+        for cl_ord_id in (1, 2, 3):
+            maker.call(order(cl_ord_id))
+        maker.poll()
+    venue.client().call(NewOrder(1, 9, Side.SELL, 15, 100))
+    return {"session": maker.session, "last_event": maker.last_event}
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_a_restarted_client_gets_the_fills_that_it_missed(seed: int):
+    with SimulatedVenue(seed) as venue:
+        client = venue.client(**trade_while_away(venue))
+        venue.check()
+        assert client.poll()[["kind", "cl_ord_id"]].tolist() == [(EventKind.FILLED, number) for number in (1, 2, 3)]
+        assert client.last_event.number == 7
+
+
+def test_without_a_recorder_missed_events_are_counted():
+    with quiet_venue() as venue:
+        restart = trade_while_away(venue)
+        venue.stop_recorder()
+        client = venue.client(**restart)
+        with pytest.raises(NoRecorder):
+            client.orders()
+        assert client.wait(20.0)
+        missed = [(EventKind.EVENTS_MISSED, 3, MissedReason.NO_RECORDER)]
+        assert client.poll()[["kind", "quantity", "reason"]].tolist() == missed
+        venue.start_recorder()
+        assert len(client.orders().orders) == 0
+
+
+def test_a_call_survives_the_change_to_the_fallback_and_the_client_returns():
+    with quiet_venue() as venue, venue.client(fallback=True) as client:
+        client.call(TERMS)
+        venue.block_udp()
+        assert client.call(order(1))["kind"].tolist() == [EventKind.ACCEPTED]
+        assert client.path == "grpc"
+        client.call(order(2))
+        venue.unblock_udp()
+        venue.run_until(lambda: client.path == "udp")
+        assert venue.check().live_orders == 2
+        assert client.commands_by_path == {"udp": 2, "grpc": 1}
+
+
+def test_a_receiver_has_the_books_and_the_trades_despite_faults():
+    with SimulatedVenue(seed=3) as venue, venue.receiver() as receiver, venue.client() as client:
+        for command in (TERMS, order(1), NewOrder(2, 9, Side.SELL, 2, 100, account=2)):
+            client.call(command)
+        updates = receiver.poll()
+        assert receiver.is_current
+        assert updates[updates["kind"] == UpdateKind.ORDER_EXECUTED]["quantity"].tolist() == [2]
+        assert receiver.levels(9, Side.BUY)[["price", "quantity"]].tolist() == [(100, 3)]
+        assert len(receiver.poll()) == 0

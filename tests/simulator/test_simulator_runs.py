@@ -40,8 +40,22 @@ def test_no_seed_violates_an_invariant_of_a_cluster_and_everything_is_exercised(
     assert {name for name, count in report["exercised"].items() if count == 0} - RARE_IN_A_CLUSTER == SINGLE_NODE_ONLY
 
 
+@pytest.mark.parametrize(
+    ("options", "changes"),
+    [("--steps 15000", ("fallbacks", "returns_to_udp", "events_taken_back")), ("--nodes 3", ("leaders_followed",))],
+)
+def test_the_production_client_delivers_every_event_across_changes_of_path_and_leader(options: str, changes: tuple):
+    result = CliRunner().invoke(cli, ["sim", "--real-clients", "--seeds", "40", "--json", *options.split()])
+    report = json.loads(result.stdout)
+    assert (result.exit_code, report["failed"]) == (0, [])
+    names = (*changes, "logons_moved", "events_caught_up", "events_missed", "recorder_outages", "client_restarts")
+    assert [name for name in names if report["exercised"][name] < 10] == []
+
+
 def test_the_printed_command_repeats_the_run_of_a_cluster():
-    simulation = ClusterSimulation(seed=11, steps=3_000, clients=2, faults=("crash", "partition"), nodes=5)
+    simulation = ClusterSimulation(
+        seed=11, steps=3_000, clients=2, faults=("crash", "partition"), nodes=5, real_clients=True
+    )
     report = json.loads(CliRunner().invoke(cli, [*simulation.command.split()[1:], "--json"]).stdout)
     outcome = run(simulation)
     assert (report["trace"], report["exercised"]) == (f"{outcome.trace:016x}", outcome.exercised)

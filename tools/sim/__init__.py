@@ -73,6 +73,7 @@ A cluster has these instead of clock-back and old-streams:
     help=f"Steps per seed before faults stop. [default: {STEPS}; {CLUSTER_STEPS} in a cluster]",
 )
 @option("--clients", type=Integer(0, CLIENTS_MAX), default=CLIENTS, help="Simulated clients.")
+@option("--real-clients", is_flag=True, help="The clients run the production client, with recorders and a fallback.")
 @option("--faults", default="all", help="Faults to inject: all, none, or a comma-separated list of those below.")
 @option(
     "--durability",
@@ -91,6 +92,7 @@ def command(
     nodes: int | None,
     steps: int | None,
     clients: int,
+    real_clients: bool,
     faults: str,
     durability: str | None,
     shrinks: bool,
@@ -113,9 +115,12 @@ def command(
     Examples:
       seriatim sim --seeds 1000
       seriatim sim --nodes 3 --seeds 1000
+      seriatim sim --real-clients --steps 20000 --seeds 100
       seriatim sim --seed 42 --faults crash,cut --shrink
       seriatim sim --mutants --seeds 200
     """
+    if mutants and real_clients:
+        raise click.UsageError("--mutants runs the standard seeds; leave out --real-clients")
     if mutants:
         report_mutants(seeds if seeds > 1 else 600, steps, nodes, as_json)
         return
@@ -125,7 +130,7 @@ def command(
         first = ClusterSimulation(seed, clients=clients, faults=faults_of(faults, CLUSTER_FAULTS), nodes=nodes)
     else:
         raise click.UsageError("--durability is for a single node; a cluster's is always quorum")
-    first = first if steps is None else replace(first, steps=steps)
+    first = replace(first, steps=first.steps if steps is None else steps, real_clients=real_clients)
     replace(first, seed=seed + seeds - 1)  # validate the last seed before the first one runs
     report_seeds(first, seeds, durability, shrinks=shrinks, as_json=as_json)
 

@@ -19,7 +19,7 @@ from seriatim.tools.output import progress
 
 ROOT = Path(__file__).resolve().parents[2]
 MUTATED_CRATES = ("sequencer", "journal", "cluster")
-CRATES = ("schemas/rust", "engine", *MUTATED_CRATES, "simulator")
+CRATES = ("schemas/rust", "engine", *MUTATED_CRATES, "client", "simulator")
 ALL_MUTANTS = MUTANTS + CONSENSUS_MUTANTS
 MEMBERS = re.compile(r"^members = \[.*?\]", re.MULTILINE | re.DOTALL)
 SWITCH = """

@@ -29,7 +29,7 @@ impl<T: Transport> Link<T> {
 
     /// Moves a session's events into its queue, until that holds `room`.
     #[inline]
-    pub(crate) fn receive(&mut self, slot: Slot, room: usize, now_ns: i64) {
+    pub fn receive(&mut self, slot: Slot, room: usize, now_ns: i64) {
         if self.session(slot).is_catching_up() {
             self.catch_up(slot, room, now_ns);
         }

@@ -1,8 +1,7 @@
 //! Rows of a session's live orders, in an engine or a replica.
 
+use engine::LiveOrder;
 use engine::rows::NO_PRICE;
-use engine::{Engine, LiveOrder};
-use sequencer::replica::Replica;
 
 /// `seriatim_live_order_t` of the header.
 #[derive(Clone, Copy)]
@@ -42,23 +41,4 @@ impl From<LiveOrder> for LiveOrderRow {
             reserved: [0; 5],
         }
     }
-}
-
-/// Writes as many of a session's live orders as fit, and returns how many there are.
-fn write(engine: &Engine, session: u32, rows: &mut [LiveOrderRow]) -> usize {
-    let mut places = rows.iter_mut();
-    let mut count = 0;
-    for order in engine.live_orders_of(session) {
-        if let Some(place) = places.next() {
-            *place = order.into();
-        }
-        count += 1;
-    }
-    count
-}
-
-/// Like `write`, and also returns the number of the session's last event.
-pub fn write_orders(replica: &Replica, session: u32, rows: &mut [LiveOrderRow]) -> (usize, u64) {
-    let told = replica.sessions().get(session).map_or(0, |session| session.event_count);
-    (write(replica.engine(), session, rows), told)
 }

@@ -20,6 +20,7 @@ mod node_config;
 mod recording;
 mod replica;
 mod route;
+mod simulator;
 mod timer;
 
 use pyo3::prelude::*;
@@ -57,6 +58,8 @@ mod seriatim_core {
     use super::replica::replica;
     #[pymodule_export]
     use super::route::route;
+    #[pymodule_export]
+    use super::simulator::simulator;
     #[pymodule_export]
     use super::timer::timer;
 }

@@ -10,10 +10,9 @@ use sequencer_io::error::Error;
 use sequencer_io::secret::secret;
 use std::ffi::c_int;
 
-/// A replica's position and hashes: `seriatim_state_t`.
+/// A replica's position and hashes.
 #[derive(Clone, Copy, Default)]
 #[pyclass(frozen, get_all, module = "seriatim._core.replica")]
-#[repr(C)]
 pub struct State {
     seq: u64,
     time_ns: i64,

@@ -1,35 +1,30 @@
-//! A simulated client: the production session core over unreliable connections. It logs on again, resends pending
-//! commands, and starts a new session if the log has lost acknowledged ones.
+//! A client that drives the session protocol by hand, to stress the node as the production client never would: it
+//! reconnects within microseconds, tries any member, and alternates between its own logon and a gateway's.
 
 use crate::actors::logon::{Handshake, Nonce, connect, frames, log_on};
 use crate::actors::member_list::MemberList;
 use crate::actors::outbound::{outbox, take};
 use crate::actors::users::gateway;
-use crate::actors::workload::Workload;
+use crate::actors::workload::{Workload, is_logoff, session_name};
 use crate::checkers::checker::Checker;
 use crate::checkers::event_stream::EventStreamChecker;
 use crate::checkers::responses::ResponseChecker;
 use crate::context::Context;
 use crate::environment::network::{ChannelId, Network};
 use crate::environment::random::Random;
+use crate::environment::wire::CLOSE_NOTICED_NS;
 use crate::report::Count;
 use engine::rows::EventRow;
 use messages::durability::Durability;
-use messages::logoff_codec;
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::rows::RowCallback;
 use sequencer::client::{ClientSession, Logon, SessionError};
 use sequencer::egress::outbox::Outbox;
-use sequencer::ingress::claim_fields::ClaimFields;
 use sequencer::ingress::intake::Claim;
-use sequencer::log::frame::MessageHeader;
 use sequencer::session::names::SessionName;
-use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::{OPERATOR, User};
 
 const LOGON_TIMEOUT_NS: i64 = 20_000_000;
-/// Delay until the node notices a closed connection. A client that reconnects sooner moves its logon.
-const CLOSE_NOTICED_NS: i64 = 5_000_000;
 const BURST_MAX: u64 = 6;
 const QUERY_ONE_IN: u64 = 40;
 
@@ -58,9 +53,7 @@ pub struct SimulatedClient {
     authenticates_as: User,
     /// Name of its session.
     name: Option<SessionName>,
-    yields: bool,
     tenant: Option<SessionName>,
-    tag: ClientTag,
     core: Option<ClientSession>,
     /// Session id for the next logon; 0 for a new session.
     session: u32,
@@ -72,45 +65,34 @@ pub struct SimulatedClient {
     is_logging_off: bool,
     /// Another client has taken its session over, and it wants it back.
     reclaims: bool,
-    /// Its controller has closed it.
-    closed: bool,
     /// Its last logon was refused because a user is disabled. It keeps trying, and the run does not wait for it.
     is_locked_out: bool,
-    logon: Option<Logon>,
     /// The nodes that it connects to.
     pub members: MemberList,
     state: ConnectionState,
     out: Outbox,
-    /// Generator of its commands; `None` for a client that the caller controls.
-    workload: Option<Workload>,
+    workload: Workload,
     /// Slow consumer fault: it reads nothing before this time.
     pub stalled_until_ns: i64,
     responses: ResponseChecker,
     event_stream: EventStreamChecker,
-    /// Unread events of a controlled client.
-    inbox: Vec<EventRow>,
-    error: Option<SessionError>,
 }
 
 impl SimulatedClient {
-    /// Creates a client of `user`. Without a workload, the caller controls it.
-    pub fn new(mut random: Random, user: User, workload: Option<Workload>) -> Self {
+    /// Creates a client of `user`.
+    pub fn new(mut random: Random, user: User, workload: Workload) -> Self {
         let instance = random.next_u64();
-        let name = workload.as_ref().filter(|_| random.one_in(2)).map(|_| name_of(instance));
+        let name = random.one_in(2).then(|| session_name(instance));
         Self {
             instance,
             user,
             authenticates_as: user,
             name,
-            yields: false,
             tenant: name.filter(|_| instance.is_multiple_of(2)),
-            tag: ClientTag::default(),
             workload,
             is_logging_off: false,
             reclaims: false,
-            closed: false,
             is_locked_out: false,
-            logon: None,
             random,
             core: None,
             session: 0,
@@ -121,16 +103,7 @@ impl SimulatedClient {
             stalled_until_ns: 0,
             responses: ResponseChecker::default(),
             event_stream: EventStreamChecker::default(),
-            inbox: Vec::new(),
-            error: None,
         }
-    }
-
-    /// Makes the client log on with this claim, authenticated as `authenticates_as`.
-    pub fn with_claim(mut self, fields: ClaimFields, authenticates_as: User) -> Self {
-        (self.name, self.yields, self.authenticates_as) = (fields.name, fields.yields, authenticates_as);
-        (self.tenant, self.tag) = (fields.tenant, fields.tag);
-        self
     }
 
     /// Returns its current connection.
@@ -139,11 +112,6 @@ impl SimulatedClient {
             ConnectionState::Down { .. } => None,
             ConnectionState::Opening { connection, .. } | ConnectionState::Open { connection, .. } => Some(connection),
         }
-    }
-
-    /// Returns its instance id.
-    pub fn instance(&self) -> u64 {
-        self.instance
     }
 
     /// Returns its user.
@@ -161,14 +129,9 @@ impl SimulatedClient {
         self.core.as_ref().map_or((1, 0), |core| (core.next_number(), core.acked_through()))
     }
 
-    /// Returns the parameters of its last logon, while it has a session.
-    pub fn logon(&self) -> Option<Logon> {
-        self.logon.filter(|_| self.core.is_some())
-    }
-
-    /// Returns true if it is logged on with no command pending, or is closed or locked out.
+    /// Returns true if it is logged on with no command pending, or is locked out.
     pub fn is_settled(&self) -> bool {
-        self.closed || self.is_locked_out || matches!(self.state, ConnectionState::Open { .. }) && !self.has_pending()
+        self.is_locked_out || matches!(self.state, ConnectionState::Open { .. }) && !self.has_pending()
     }
 
     fn has_pending(&self) -> bool {
@@ -181,19 +144,9 @@ impl SimulatedClient {
         self.is_locked_out
     }
 
-    /// Returns the record of its session events, unless it is closed or locked out.
+    /// Returns the record of its session events, unless it is locked out.
     pub fn event_stream(&self) -> Option<&EventStreamChecker> {
-        Some(&self.event_stream).filter(|_| !self.closed && !self.is_locked_out)
-    }
-
-    /// Takes up to `limit` unread events.
-    pub fn take_events(&mut self, limit: usize) -> Vec<EventRow> {
-        self.inbox.drain(..limit.min(self.inbox.len())).collect()
-    }
-
-    /// Takes the last error that resending could not repair.
-    pub fn take_error(&mut self) -> Option<SessionError> {
-        self.error.take()
+        Some(&self.event_stream).filter(|_| !self.is_locked_out)
     }
 
     /// Abandons its connection. Messages already sent stay in transit.
@@ -204,26 +157,8 @@ impl SimulatedClient {
         self.state = ConnectionState::Down { until_ns: now_ns + self.random.between(0, 2_000_000) };
     }
 
-    /// Closes the client until [`SimulatedClient::reopen`]. The session remains; pending commands are discarded.
-    pub fn close(&mut self, now_ns: i64, network: &mut Network) {
-        self.disconnect(now_ns, network);
-        self.event_stream.forget(&self.inbox);
-        self.inbox.clear();
-        (self.core, self.error, self.closed) = (None, None, true);
-    }
-
-    /// Logs on again after [`SimulatedClient::close`].
-    pub fn reopen(&mut self) {
-        self.closed = false;
-    }
-
-    /// Queries the outcome of a command. Returns false if the number has not been used.
-    pub fn query(&mut self, number: u64) -> bool {
-        self.core.as_mut().is_some_and(|core| core.query(number, &mut self.out))
-    }
-
     /// Numbers and sends a command, if it is logged on and its window is not full. Returns the number.
-    pub fn send(&mut self, body: &[u8], checker: &mut Checker) -> Option<u64> {
+    fn send(&mut self, body: &[u8], checker: &mut Checker) -> Option<u64> {
         let core = self.core.as_mut().filter(|core| core.window_remaining() > 0)?;
         let ConnectionState::Open { .. } = self.state else { return None };
         let number = core.next_number();
@@ -250,7 +185,7 @@ impl SimulatedClient {
     fn maintain_connection(&mut self, context: &mut Context) {
         let now_ns = context.now_ns;
         match self.state {
-            ConnectionState::Down { until_ns } if now_ns >= until_ns && !self.closed => self.connect(context),
+            ConnectionState::Down { until_ns } if now_ns >= until_ns => self.connect(context),
             ConnectionState::Opening { connection, .. } | ConnectionState::Open { connection, .. }
                 if context.network.get_mut(connection).is_none() =>
             {
@@ -287,16 +222,15 @@ impl SimulatedClient {
         *logon += 1;
         let correlation_id = *logon;
         let resumes = self.core.is_some() && !self.reclaims;
-        if self.workload.is_some() && self.user.name != OPERATOR {
+        if self.user.name != OPERATOR {
             self.authenticates_as = if self.random.one_in(3) { gateway() } else { self.user };
         }
         let logs_on_by_name = self.core.is_none() && self.name.is_some() && self.random.one_in(2);
         let session = if logs_on_by_name { 0 } else { self.session };
         self.requested = session;
-        let Self { instance, user, yields, .. } = *self;
-        let (name, authenticated, tenant, tag) =
-            (self.name.filter(|_| session == 0), self.authenticates_as.name, self.tenant, self.tag);
-        let claim = Claim { session, instance, resumes, name, yields, user, authenticated, tenant, tag };
+        let Self { instance, user, tenant, .. } = *self;
+        let (name, authenticated) = (self.name.filter(|_| session == 0), self.authenticates_as.name);
+        let claim = Claim { session, instance, resumes, name, user, authenticated, tenant, ..Claim::default() };
         self.transmit(log_on(&claim, self.authenticates_as, correlation_id, nonce), context);
     }
 
@@ -312,13 +246,7 @@ impl SimulatedClient {
         if !matches!(self.state, ConnectionState::Open { .. }) {
             return true;
         }
-        let inbox_len = self.inbox.len();
-        let is_caught_up =
-            self.event_stream.catch_up(context.checker.session_log(), &mut context.report, &mut self.inbox);
-        if self.workload.is_some() {
-            self.inbox.truncate(inbox_len);
-        }
-        is_caught_up
+        self.event_stream.catch_up(context.checker.session_log(), &mut context.report)
     }
 
     fn read(&mut self, context: &mut Context) {
@@ -355,7 +283,6 @@ impl SimulatedClient {
             context.report.count(Count::FoundByName);
         }
         self.session = logon.session;
-        self.logon = Some(logon);
         (self.reclaims, self.is_locked_out) = (false, false);
         match &mut self.core {
             None => self.core = Some(self.event_stream.session(logon)),
@@ -399,9 +326,8 @@ impl SimulatedClient {
 
     fn on_received(&mut self, message: &[u8], context: &mut Context) {
         let Some(core) = &mut self.core else { return };
-        let (session_id, is_controlled) = (core.id(), self.workload.is_none());
-        let (responses, event_stream, inbox, mut violation) =
-            (&mut self.responses, &mut self.event_stream, &mut self.inbox, None);
+        let session_id = core.id();
+        let (responses, event_stream, mut violation) = (&mut self.responses, &mut self.event_stream, None);
         let checker = &context.checker;
         let on_row = |row: &EventRow| {
             if row.session == session_id && row.number != 0 {
@@ -409,9 +335,6 @@ impl SimulatedClient {
                     violation.take().or(responses.event(row, checker.own_events((session_id, row.number))).err());
             }
             event_stream.on_received(row);
-            if is_controlled {
-                inbox.push(*row);
-            }
         };
         core.read(message, context.now_ns, &mut RowCallback::new(on_row));
         if let Some(description) = violation.or(self.responses.acked(core.acked_through()).err()) {
@@ -427,7 +350,7 @@ impl SimulatedClient {
                 });
                 self.start_new_session(error, context);
             }
-            _ if core.is_ended() && self.workload.is_some() => self.log_on_again(context),
+            _ if core.is_ended() => self.log_on_again(context),
             Some(_) => self.disconnect(context.now_ns, &mut context.network),
             None => {}
         }
@@ -454,31 +377,28 @@ impl SimulatedClient {
         self.core = None;
         self.is_logging_off = false;
         self.session = 0;
-        self.error = Some(error);
     }
 
     fn generate_commands(&mut self, context: &mut Context) {
-        let Some(mut workload) = self.workload.take() else { return };
         if self.random.one_in(QUERY_ONE_IN) && !self.is_logging_off {
             self.query_any();
         }
-        let burst = match workload.waits_for_responses() && !self.is_settled() {
+        let burst = match self.workload.waits_for_responses() && !self.is_settled() {
             true => 0,
-            false => self.random.below(if workload.is_bursty() { 2 * BURST_MAX } else { BURST_MAX }),
+            false => self.random.below(if self.workload.is_bursty() { 2 * BURST_MAX } else { BURST_MAX }),
         };
         for _ in 0..burst {
             if self.is_logging_off {
                 self.is_logging_off = self.has_pending() || !self.is_settled();
                 break;
             }
-            let body = workload.next(&mut self.random, context.now_ns);
+            let body = self.workload.next(&mut self.random, context.now_ns);
             if self.send(&body, &mut context.checker).is_none() {
                 break;
             }
             self.is_logging_off = is_logoff(&body);
             context.report.count(Count::Commands);
         }
-        self.workload = Some(workload);
     }
 
     /// Queries one of its recent commands, often one that is still pending.
@@ -493,15 +413,4 @@ impl SimulatedClient {
             take(&mut self.out).into_iter().for_each(|message| self.transmit(message, context));
         }
     }
-}
-
-/// Returns a session name unique to this client.
-fn name_of(instance: u64) -> SessionName {
-    let mut name = [0; 64];
-    name[..16].copy_from_slice(format!("{instance:016x}").as_bytes());
-    name
-}
-
-fn is_logoff(body: &[u8]) -> bool {
-    MessageHeader::read(body).is_some_and(|header| header.template == logoff_codec::SBE_TEMPLATE_ID)
 }

@@ -1,5 +1,5 @@
-//! The logon handshake, in the production wire format. Cryptography is not simulated: the proof is the challenge
-//! itself.
+//! The logon handshake, in the production wire format. All keys are empty, and the challenge itself is a valid
+//! proof too.
 
 use crate::actors::users::find_user;
 use crate::environment::network::ChannelId;
@@ -92,8 +92,10 @@ pub fn log_on(claim: &Claim, authenticated: User, correlation_id: u64, nonce: &N
 }
 
 /// Returns the user of a logon, if its proof matches the challenge.
-pub fn authenticate(nonce: &Nonce, logon: &logon_codec::LogonDecoder) -> Option<User> {
-    find_user(logon.user()).filter(|_| logon.proof() == *nonce)
+pub fn authenticate(nonce: &Nonce, logon: &logon_codec::LogonDecoder, claim: &[u8]) -> Option<User> {
+    let (session, instance) = (logon.session().to_le_bytes(), logon.instance().to_le_bytes());
+    let signed: [&[u8]; 6] = [nonce, &session, &instance, &[logon.resumes() as u8], &logon.user(), claim];
+    find_user(logon.user()).filter(|_| logon.proof() == *nonce || logon.proof() == client::proof(&[], &signed))
 }
 
 /// Iterates over the frames of an egress message. An event's frame includes its body.

@@ -11,7 +11,7 @@ use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::egress::outbox::Outbox;
 use sequencer::ingress::intake::ConnectionId;
 use sequencer::node::responses::Connect;
-use sequencer::node::responses::{FlushState, ResponseStreams, greet};
+use sequencer::node::responses::{FlushState, ResponseStreams, greet, redirect};
 use sequencer::session::users::{User, UserName};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -35,7 +35,7 @@ pub struct Outbound {
 
 enum StreamState {
     Unconnected,
-    Opening { until_ns: i64, channel_id: ChannelId, correlation_id: u64 },
+    Opening { until_ns: i64, channel_id: ChannelId, correlation_id: u64, leader: Option<u64> },
     Open { channel_id: ChannelId, nonce: Nonce, outbox: Outbox },
 }
 
@@ -68,10 +68,14 @@ impl Outbound {
     pub fn advance(&mut self, now_ns: i64) {
         self.now_ns = now_ns;
         for stream in self.streams.values_mut() {
-            let StreamState::Opening { until_ns, channel_id, correlation_id } = *stream else { continue };
+            let StreamState::Opening { until_ns, channel_id, correlation_id, leader } = *stream else { continue };
             if until_ns <= now_ns {
                 let (mut outbox, mut nonce) = (outbox(), Nonce::default());
                 nonce[..8].copy_from_slice(&self.random.next_u64().to_le_bytes());
+                // Only the production client has a correlation id here; the others learn of the leader at their logon.
+                if let Some(leader) = leader.filter(|_| correlation_id != 0) {
+                    redirect(&mut outbox, correlation_id, leader);
+                }
                 greet(&mut outbox, correlation_id, true, &nonce);
                 *stream = StreamState::Open { channel_id, nonce, outbox };
             }
@@ -94,14 +98,14 @@ impl ResponseStreams for Outbound {
     fn connect(&mut self, connection: ConnectionId, request: &Connect) -> bool {
         let Some(channel_id) = parse_channel(request.channel) else { return false };
         let until_ns = self.now_ns + self.random.between(SETUP_NS.0, SETUP_NS.1);
-        self.streams
-            .insert(connection, StreamState::Opening { until_ns, channel_id, correlation_id: request.correlation_id });
+        let (correlation_id, leader) = (request.correlation_id, request.redirect);
+        self.streams.insert(connection, StreamState::Opening { until_ns, channel_id, correlation_id, leader });
         true
     }
 
-    fn authenticate(&mut self, connection: ConnectionId, logon: &LogonDecoder, _: &[u8]) -> Option<User> {
+    fn authenticate(&mut self, connection: ConnectionId, logon: &LogonDecoder, claim: &[u8]) -> Option<User> {
         match self.streams.get(&connection)? {
-            StreamState::Open { nonce, .. } => authenticate(nonce, logon),
+            StreamState::Open { nonce, .. } => authenticate(nonce, logon, claim),
             _ => None,
         }
     }

@@ -7,9 +7,11 @@ use crate::environment::random::Random;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::message;
 use engine::rows::{ALL_INSTRUMENTS, CommandRow, NO_PRICE, encode_command};
-use messages::define_instrument_codec;
+use messages::{define_instrument_codec, logoff_codec};
 use messages::{exec_inst::ExecInst, optional_side::OptionalSide, self_trade_prevention::SelfTradePrevention};
 use messages::{ord_type::OrdType, side::Side, time_in_force::TimeInForce};
+use sequencer::log::frame::MessageHeader;
+use sequencer::session::names::SessionName;
 use sequencer::session::users::User;
 
 const PRICE: (i64, i64) = (95, 105);
@@ -236,4 +238,16 @@ fn garbage(random: &mut Random) -> Vec<u8> {
         bytes.splice(0..bytes.len().min(8), header);
     }
     bytes
+}
+
+/// Returns a session name that is unique to the client with this instance id.
+pub fn session_name(instance: u64) -> SessionName {
+    let mut name = [0; 64];
+    name[..16].copy_from_slice(format!("{instance:016x}").as_bytes());
+    name
+}
+
+/// Returns true if a command is a logoff.
+pub fn is_logoff(body: &[u8]) -> bool {
+    MessageHeader::read(body).is_some_and(|header| header.template == logoff_codec::SBE_TEMPLATE_ID)
 }

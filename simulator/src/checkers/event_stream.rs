@@ -49,9 +49,8 @@ impl EventStreamChecker {
         }
     }
 
-    /// Reads missed events from `log`, into `inbox` too, if the log reaches that far. Returns true once none is
-    /// missing.
-    pub fn catch_up(&mut self, log: &SessionLog, report: &mut RunReport, inbox: &mut Vec<EventRow>) -> bool {
+    /// Reads missed events from `log`, if that reaches so far. Returns true once none is missing.
+    pub fn catch_up(&mut self, log: &SessionLog, report: &mut RunReport) -> bool {
         let Some(missed) = self.missed else { return true };
         match log.read(self.session, missed) {
             MissedEventsResult::Pending => return false,
@@ -64,18 +63,11 @@ impl EventStreamChecker {
             }
             MissedEventsResult::Events(rows) => {
                 report.add(Count::EventsCaughtUp, rows.len() as u64);
-                inbox.extend(&rows);
                 self.recorded.extend(rows);
             }
         }
         (self.missed, self.epoch) = (None, self.relaxed_epoch);
         true
-    }
-
-    /// Drops the last events, which the application has not read and never will, so that they are recovered again.
-    pub fn forget(&mut self, unread: &[EventRow]) {
-        let count = unread.iter().filter(|row| self.has_number(row)).count();
-        self.recorded.truncate(self.recorded.len().saturating_sub(count));
     }
 
     /// Records a row read from the connection.

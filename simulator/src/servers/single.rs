@@ -11,7 +11,7 @@ use sequencer::node::Node;
 use sequencer::sequencer::SequencerConfig;
 
 /// A fault is injected in one of this many steps, on average.
-const FAULT_ONE_IN: u64 = 120;
+pub const FAULT_ONE_IN: u64 = 120;
 const DOWN_NS: (i64, i64) = (100_000, 10_000_000);
 const CLOCK_BACK_NS: (i64, i64) = (1, 2_000_000_000);
 const DRAIN_CYCLES_MAX: usize = 100_000;

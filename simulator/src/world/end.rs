@@ -11,6 +11,10 @@ impl World {
     pub fn clear_faults(&mut self) {
         self.servers.clear_faults();
         self.clients.iter_mut().for_each(|client| client.stalled_until_ns = 0);
+        for client in &mut self.links {
+            client.stall(0);
+            client.wire.clear_faults();
+        }
     }
 
     /// Returns true if no actor has anything left to do.
@@ -22,6 +26,12 @@ impl World {
             })
         };
         self.clients.iter().all(|client| client.is_settled() && has_all_events(client))
+            && self.unsettled_links().next().is_none()
+    }
+
+    fn unsettled_links(&self) -> impl Iterator<Item = String> {
+        let epoch = self.servers.node().map_or(0, |node| node.sequencer.epoch());
+        self.links.iter().filter_map(move |client| client.unsettled(&self.context.checker, epoch))
     }
 
     /// Describes the actors that have not settled.
@@ -32,6 +42,7 @@ impl World {
                 let (next, acked) = client.numbers();
                 format!("client {index} (session {:?}) has responses up to {acked} of {}", client.session(), next - 1)
             })
+            .chain(self.unsettled_links())
             .collect();
         let node = self.servers.describe();
         format!(
@@ -62,6 +73,7 @@ impl World {
         if let Err(violation) = snapshots::check(self.servers.log()) {
             self.context.checker.report_violation(|| format!("a replica loaded from a snapshot: {violation}"));
         }
+        self.links.iter().for_each(|client| client.check_end(&mut self.context.checker));
         for client in &self.clients {
             if let Some(Err(description)) =
                 client.event_stream().map(|event_stream| event_stream.check(self.context.checker.session_log()))

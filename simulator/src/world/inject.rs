@@ -1,16 +1,14 @@
 //! Injects the faults of clients and their connections, and passes the others to the servers.
 
-use super::World;
+use super::{FAULT_DURATION_NS, World};
 use crate::actors::logon::{Handshake, connect, frames, log_on};
-use crate::actors::users::intruder;
+use crate::actors::users::{find_user, intruder};
 use crate::environment::network::ChannelId;
 use crate::faults::Fault;
 use crate::report::Count;
 use crate::servers::{Injection, Servers};
 use sequencer::ingress::intake::Claim;
 use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFrame};
-
-const FAULT_DURATION_NS: (i64, i64) = (1_000_000, 60_000_000);
 
 /// A client that logs on to another client's session and disconnects immediately.
 pub(super) struct Rival {
@@ -40,7 +38,10 @@ impl World {
             Fault::Twice => self.send_twice(),
             Fault::Deaf => {
                 if let Some(index) = self.random_client() {
-                    self.clients[index].stalled_until_ns = end_ns;
+                    match self.clients.get_mut(index) {
+                        Some(client) => client.stalled_until_ns = end_ns,
+                        None => self.links[index - self.clients.len()].stall(end_ns),
+                    }
                     self.context.report.count(Count::Deaf);
                 }
             }
@@ -50,8 +51,9 @@ impl World {
         }
     }
 
+    /// Returns an index into `clients` followed by `links`.
     fn random_client(&mut self) -> Option<usize> {
-        let count = self.clients.len() as u64;
+        let count = (self.clients.len() + self.links.len()) as u64;
         (count > 0).then(|| self.context.random.below(count) as usize)
     }
 
@@ -66,7 +68,10 @@ impl World {
     /// With a `target`, the client connects to that node next.
     fn ghost(&mut self, target: Option<usize>) {
         let Some(index) = self.random_client() else { return };
-        if self.clients[index].connection().is_some() {
+        if let Some(index) = index.checked_sub(self.clients.len()) {
+            self.links[index].wire.abandon(&mut self.context);
+            self.context.report.count(Count::Ghosts);
+        } else if self.clients[index].connection().is_some() {
             self.clients[index].disconnect(self.context.now_ns, &mut self.context.network);
             self.clients[index].members.hint = target;
             self.context.report.count(Count::Ghosts);
@@ -97,8 +102,12 @@ impl World {
     }
 
     fn rival(&mut self, target: Option<usize>) {
-        let Some(client) = self.random_client().map(|index| &self.clients[index]) else { return };
-        let (Some(session), owner) = (client.session(), client.user()) else { return };
+        let Some(index) = self.random_client() else { return };
+        let victim = match index.checked_sub(self.clients.len()).map(|index| &self.links[index]) {
+            Some(client) => client.session().zip(find_user(client.link.config().user)),
+            None => self.clients[index].session().zip(Some(self.clients[index].user())),
+        };
+        let Some((session, owner)) = victim else { return };
         let (is_intruder, instance) = (self.context.random.one_in(2), self.context.random.next_u64());
         let user = if is_intruder { intruder() } else { owner };
         let claim = Claim { session, instance, user, ..Claim::default() };

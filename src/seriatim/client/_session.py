@@ -84,8 +84,9 @@ class BaseClient:
     ) -> None:
         self._link = self._link_for(config)
         self.config = self._link.config
+        instance_id = self._new_instance() if instance is None else instance
         self._claim = Claim(
-            instance=_instance_id(instance),
+            instance=whole_number(instance_id, "the instance of a client", 0, U64_MAX),
             session=whole_number(session, "a session's id (0: a new session)", 0, U32_MAX),
             resumes=session != 0 and instance is not None,
             name=name,
@@ -98,6 +99,9 @@ class BaseClient:
 
     def _link_for(self, config: ClientConfig | None) -> NativeLink:
         return NativeLink(config, is_shared=False)
+
+    def _new_instance(self) -> int:
+        return int.from_bytes(os.urandom(8), "little")
 
     @property
     def session(self) -> int:
@@ -222,12 +226,6 @@ class BaseClient:
             except OutcomeUnknown as error:
                 log.warning("a client was not closed before the program ended", error=str(error))
         return True
-
-
-def _instance_id(instance: int | None) -> int:
-    if instance is None:
-        return int.from_bytes(os.urandom(8), "little")
-    return whole_number(instance, "the instance of a client", 0, U64_MAX)
 
 
 def _last_event(last_event: int | tuple[int, int]) -> LastEvent:

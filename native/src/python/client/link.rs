@@ -42,7 +42,7 @@ struct Settings {
 
 /// The fields of `seriatim._transport.session_claim.Claim`.
 #[derive(FromPyObject)]
-struct ClaimFields {
+pub struct ClaimFields {
     instance: u64,
     session: u32,
     resumes: bool,
@@ -58,6 +58,14 @@ fn padded<const N: usize>(text: &str) -> PyResult<[u8; N]> {
     let too_long = || PyValueError::new_err(format!("{text:?} is longer than {N} bytes"));
     bytes.get_mut(..text.len()).ok_or_else(too_long)?.copy_from_slice(text.as_bytes());
     Ok(bytes)
+}
+
+impl ClaimFields {
+    pub fn claim(&self) -> PyResult<Claim> {
+        let Self { instance, session, resumes, yields, client_tag, .. } = *self;
+        let (name, on_behalf_of, tenant) = (padded(&self.name)?, padded(&self.on_behalf_of)?, padded(&self.tenant)?);
+        Ok(Claim { session, instance, resumes, name, on_behalf_of, yields, tenant, client_tag })
+    }
 }
 
 #[pymethods]
@@ -91,9 +99,7 @@ impl Link {
     }
 
     fn session(&self, claim: ClaimFields, last_event: Option<(u64, u32)>) -> PyResult<Session> {
-        let ClaimFields { instance, session, resumes, yields, client_tag, .. } = claim;
-        let (name, on_behalf_of, tenant) = (padded(&claim.name)?, padded(&claim.on_behalf_of)?, padded(&claim.tenant)?);
-        let claim = Claim { session, instance, resumes, name, on_behalf_of, yields, tenant, client_tag };
+        let claim = claim.claim()?;
         let last_event = last_event.map(|(number, epoch)| LastEvent { number, epoch });
         Ok(Session::new(&self.0, self.0.with(|link, _| Ok(link.add_session(claim, last_event)))?))
     }

@@ -1,14 +1,15 @@
 //! `seriatim._core.client`: the client's state machine. Python adds only types, argument checks and asyncio.
 
-mod link;
+pub(super) mod link;
 mod load;
-mod order;
+pub(super) mod order;
 mod request;
 mod session;
 
 use crate::python::error::exception;
 use ::client::error::{Commands, Error};
 use ::client::link::Notice;
+use client_io::connection::AeronConnection as Connection;
 use client_io::shared::{Guard, SharedLink};
 use messages::refusal_reason::RefusalReason;
 use pyo3::prelude::*;
@@ -69,17 +70,17 @@ impl Handle {
 }
 
 /// Converts seconds. The result is at least 0, and small enough for sums of a few.
-fn nanoseconds(seconds: f64) -> i64 {
+pub(super) fn nanoseconds(seconds: f64) -> i64 {
     ((seconds * 1e9) as i64).clamp(0, i64::MAX / 8)
 }
 
 /// Returns the error of a link that may not wait for its node.
-fn away() -> Error {
+pub(super) fn away() -> Error {
     Error::Disconnected("the node is away, and this link does not wait; Link.come_back does".into())
 }
 
 #[cold]
-fn raise(error: Error) -> PyErr {
+pub(super) fn raise(error: Error) -> PyErr {
     let text = error.to_string();
     let name = match error {
         Error::LogonRefused(reason) => return refused(text, reason),

@@ -21,14 +21,14 @@ const ORDER_BYTES_MAX: usize = 160;
 const KEY_BYTES: usize = 16;
 
 /// The SBE encoding of a command.
-pub(super) enum Body {
+pub enum Body {
     Order([u8; ORDER_BYTES_MAX], usize),
     Other(Vec<u8>),
 }
 
 /// The arguments of a call that become the command's `Origin`.
 #[derive(Clone, Copy)]
-pub(super) struct OriginArguments<'a, 'py> {
+pub struct OriginArguments<'a, 'py> {
     pub key: &'a Bound<'py, PyAny>,
     pub key_life_s: &'a Bound<'py, PyAny>,
     pub next_in: &'a Bound<'py, PyAny>,
@@ -48,7 +48,7 @@ impl Deref for Body {
 
 impl Body {
     #[inline]
-    pub(super) fn of(message: &Bound<PyAny>, origin: OriginArguments) -> PyResult<Self> {
+    pub fn of(message: &Bound<PyAny>, origin: OriginArguments) -> PyResult<Self> {
         static ENCODE: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
         if let Some(body) = Self::of_order(message, origin) {
             return Ok(body);

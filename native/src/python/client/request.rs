@@ -2,16 +2,17 @@
 //!
 //! Events stay in the session's queue until [`Request::finish`], which remembers them. If an exception such as
 //! `KeyboardInterrupt` strikes before the caller has the result, [`Request::cancel`] puts them back.
+//!
+//! The simulator compiles this file and `session.rs` too, with its own `Handle` and `Guard`.
 
 use super::order::Body;
 use super::session::OwnedSlot;
-use super::{Handle, away, raise};
+use super::{Guard, Handle, away, raise};
 use crate::python::buffer::bytes_of;
 use client::config::MS_NS;
 use client::error::Error;
 use client::event_queue::{Position, Reservation};
 use client::wait::{Goal, Wait};
-use client_io::shared::Guard;
 use engine::rows::EventRow;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;

@@ -2,7 +2,7 @@
 
 use super::order::{Body, OriginArguments};
 use super::request::{Request, Then};
-use super::{Handle, away, nanoseconds};
+use super::{Connection, Handle, away, nanoseconds};
 use crate::python::buffer::Buffer;
 use client::error::Error;
 use client::link::Slot;
@@ -40,7 +40,7 @@ struct LogonFields {
     logic_version: u32,
 }
 
-type State = client::session::Session<client_io::connection::AeronConnection>;
+type State = client::session::Session<Connection>;
 
 impl Session {
     pub(super) fn new(handle: &Arc<Handle>, slot: Slot) -> Self {

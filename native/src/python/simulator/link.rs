@@ -1,0 +1,187 @@
+//! The link of a simulated client. Its sessions and requests are the real client's, compiled here against a handle
+//! whose waits let virtual time pass.
+
+#![allow(clippy::duplicate_mod, reason = "a Python class cannot be generic over the transport")]
+
+#[path = "../client/request.rs"]
+mod request;
+#[path = "../client/session.rs"]
+mod session;
+
+use super::Owned;
+use super::venue::{SharedWorld, Venue, ended};
+use crate::python::call::{catching, lock};
+use crate::python::client::link::ClaimFields;
+use crate::python::client::{self as real, away, order};
+use client::error::Error;
+use client::transport::Endpoint;
+use client::wait::Wait;
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+use sequencer::client::missed::LastEvent;
+use session::Session;
+use simulator::environment::transport::{CLOCK_RATE, SimulatedConnection as Connection, SimulatedLink, clock_ns};
+use simulator::world::controlled::ControlledWorld;
+use std::ops::{Deref, DerefMut};
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, MutexGuard};
+
+/// Steps after which a wait returns for Python's signal handlers.
+const STEPS_PER_SLICE: usize = 1_000;
+
+/// Converts virtual seconds to a time on the client's clock.
+pub(super) fn nanoseconds(seconds: f64) -> i64 {
+    real::nanoseconds(seconds * CLOCK_RATE as f64)
+}
+
+struct Handle {
+    link: WorldLink,
+    timeout_ns: i64,
+}
+
+/// One client of a world.
+struct WorldLink {
+    world: SharedWorld,
+    client: usize,
+    /// The client's clock as of the last lock.
+    locked_ns: AtomicI64,
+}
+
+/// Exclusive access to a client's link, in a world that has not ended.
+struct Guard<'a>(MutexGuard<'a, Owned<Option<ControlledWorld>>>, usize);
+
+impl Handle {
+    fn with<T>(&self, work: impl FnOnce(&mut Guard, i64) -> Result<T, Error>) -> PyResult<T> {
+        self.link.with(work).map_err(raise)
+    }
+
+    fn waits(&self) -> bool {
+        true
+    }
+
+    /// The simulator counts the notices instead.
+    fn log_notices(&self, _: Python) -> PyResult<()> {
+        Ok(())
+    }
+}
+
+impl WorldLink {
+    fn lock(&self) -> Result<Guard<'_>, Error> {
+        let world = lock(&self.world);
+        self.locked_ns.store(clock_ns(world.0.as_ref().ok_or_else(ended)?.world.now_ns()), Ordering::Relaxed);
+        Ok(Guard(world, self.client))
+    }
+
+    fn now_ns(&self) -> i64 {
+        drop(self.lock());
+        self.locked_ns.load(Ordering::Relaxed)
+    }
+
+    fn with<T>(&self, work: impl FnOnce(&mut Guard, i64) -> Result<T, Error>) -> Result<T, Error> {
+        let mut link = self.lock()?;
+        let result = catching(|| Ok(work(&mut link, self.locked_ns.load(Ordering::Relaxed))));
+        link.venue().observe(self.client);
+        result.map_err(|panic| Error::System(panic.message))?
+    }
+
+    /// Steps the world until the wait is over, and returns true. Returns false if that takes long.
+    fn wait(&self, wait: &mut Wait, _slice_ns: i64) -> Result<bool, Error> {
+        self.with(|link, _| {
+            for _ in 0..STEPS_PER_SLICE {
+                let venue = link.venue();
+                if let Some(violation) = venue.world.violation() {
+                    return Err(Error::System(format!("{VIOLATED}{violation}")));
+                }
+                venue.step(true);
+                let now_ns = clock_ns(venue.world.now_ns());
+                if wait.check(link, now_ns)? {
+                    return Ok(true);
+                }
+            }
+            Ok(false)
+        })
+    }
+
+    fn wait_if_imminent(&self, _: &mut Wait) -> Result<bool, Error> {
+        Ok(false)
+    }
+}
+
+const VIOLATED: &str = "the venue has violated an invariant: ";
+
+fn raise(error: Error) -> PyErr {
+    match error {
+        Error::System(text) if text.starts_with(VIOLATED) => Python::attach(|py| {
+            let create = || py.import("seriatim.simulator")?.call_method1("InvariantViolation", (text,));
+            create().map_or_else(|error| error, PyErr::from_value)
+        }),
+        error => real::raise(error),
+    }
+}
+
+impl Guard<'_> {
+    fn venue(&mut self) -> &mut ControlledWorld {
+        self.0.0.as_mut().expect("the world has not ended")
+    }
+}
+
+impl Deref for Guard<'_> {
+    type Target = SimulatedLink;
+
+    fn deref(&self) -> &SimulatedLink {
+        self.0.0.as_ref().expect("the world has not ended").link(self.1)
+    }
+}
+
+impl DerefMut for Guard<'_> {
+    fn deref_mut(&mut self) -> &mut SimulatedLink {
+        let client = self.1;
+        self.venue().link_mut(client)
+    }
+}
+
+#[pyclass(frozen, module = "seriatim._core.simulator")]
+pub struct Link(Arc<Handle>);
+
+#[pymethods]
+impl Link {
+    #[new]
+    fn new(venue: &Venue, client: usize) -> PyResult<Self> {
+        let timeout_ns =
+            venue.with(|venue| (client < venue.clients()).then(|| venue.link(client).config().timeout_ns))?;
+        let timeout_ns = timeout_ns.ok_or_else(|| PyValueError::new_err("no such client; use venue.client()"))?;
+        let link = WorldLink { world: Arc::clone(&venue.world), client, locked_ns: AtomicI64::new(0) };
+        Ok(Self(Arc::new(Handle { link, timeout_ns })))
+    }
+
+    fn open(&self) -> PyResult<bool> {
+        self.0.with(|link, now_ns| Ok((!link.is_open()).then(|| link.open(now_ns)).is_some()))
+    }
+
+    fn close(&self) -> PyResult<()> {
+        self.0.with(|link, _| {
+            link.close();
+            Ok(())
+        })
+    }
+
+    fn session(&self, claim: ClaimFields, last_event: Option<(u64, u32)>) -> PyResult<Session> {
+        let (claim, last_event) = (claim.claim()?, last_event.map(|(number, epoch)| LastEvent { number, epoch }));
+        Ok(Session::new(&self.0, self.0.with(|link, _| Ok(link.add_session(claim, last_event)))?))
+    }
+
+    #[getter]
+    fn is_forked(&self) -> bool {
+        false // a child has its own copy of the whole venue
+    }
+
+    #[getter]
+    fn has_fallback(&self) -> PyResult<bool> {
+        self.0.with(|link, _| Ok(link.config().has_fallback))
+    }
+
+    #[getter]
+    fn is_on_fallback(&self) -> PyResult<bool> {
+        self.0.with(|link, _| Ok(link.endpoint() == Some(Endpoint::FallbackNode)))
+    }
+}

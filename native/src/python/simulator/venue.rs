@@ -1,0 +1,155 @@
+//! A simulated venue: its time, its faults and its log.
+
+use super::{Outcome, Owned, Simulation, outcome};
+use crate::engine::orders::LiveOrderRow;
+use crate::python::buffer::{bytes_of, row_bytes};
+use crate::python::call::{catching, lock};
+use crate::python::error::{exception, native_error};
+use crate::sequencer::replica::State;
+use client::error::Error;
+use pyo3::prelude::*;
+use pyo3::types::PyByteArray;
+use simulator::timeline::Entry;
+use simulator::world::WorldConfig;
+use simulator::world::controlled::ControlledWorld;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+
+/// The world, until the venue ends. Nothing runs Python code while it holds the mutex.
+pub(super) type SharedWorld = Arc<Mutex<Owned<Option<ControlledWorld>>>>;
+
+/// Virtual time, kind, client, number and data.
+type TimelineEntry = (i64, &'static str, usize, u64, Vec<u8>);
+
+#[pyclass(frozen, module = "seriatim._core.simulator")]
+pub struct Venue {
+    config: WorldConfig,
+    pub(super) world: SharedWorld,
+}
+
+pub(super) fn ended() -> Error {
+    Error::System("this venue has ended; use it and its clients only inside its `with` block".into())
+}
+
+impl Venue {
+    /// Runs `work` on the world, and turns its panic into an error.
+    pub(super) fn with<T>(&self, work: impl FnOnce(&mut ControlledWorld) -> T) -> PyResult<T> {
+        let result = catching(|| Ok(lock(&self.world).0.as_mut().map(work))).map_err(native_error)?;
+        result.ok_or_else(|| exception("SeriatimError", (ended().to_string(),)))
+    }
+}
+
+#[pymethods]
+impl Venue {
+    #[new]
+    fn new(simulation: Simulation, selection: Option<Vec<u64>>) -> PyResult<Self> {
+        let config = simulation.config()?;
+        let world = ControlledWorld::new(config, selection.map(BTreeSet::from_iter));
+        Ok(Self { config, world: Arc::new(Mutex::new(Owned(Some(world)))) })
+    }
+
+    fn close(&self) {
+        lock(&self.world).0 = None;
+    }
+
+    fn step(&self, py: Python, steps: u64, has_faults: bool) -> PyResult<()> {
+        py.detach(|| {
+            self.with(|venue| {
+                for _ in 0..steps {
+                    if venue.world.violation().is_none() {
+                        venue.step(has_faults);
+                    }
+                }
+            })
+        })
+    }
+
+    fn crash(&self) -> PyResult<()> {
+        self.with(ControlledWorld::crash)
+    }
+
+    fn restart(&self) -> PyResult<()> {
+        self.with(ControlledWorld::restart)
+    }
+
+    fn set_udp_blocked(&self, is_blocked: bool) -> PyResult<()> {
+        self.with(|venue| venue.set_udp_blocked(is_blocked))
+    }
+
+    fn set_recorder_absent(&self, is_absent: bool) -> PyResult<()> {
+        self.with(|venue| venue.set_recorder_absent(is_absent))
+    }
+
+    fn clear_faults(&self) -> PyResult<()> {
+        self.with(ControlledWorld::clear_faults)
+    }
+
+    fn check_end(&self) -> PyResult<()> {
+        self.with(|venue| venue.world.check_end())
+    }
+
+    fn random(&self) -> PyResult<u64> {
+        self.with(ControlledWorld::random)
+    }
+
+    fn add_client(&self, has_fallback: bool, timeout_s: f64) -> PyResult<usize> {
+        self.with(|venue| venue.add_client(has_fallback, super::link::nanoseconds(timeout_s)))
+    }
+
+    fn now_ns(&self) -> PyResult<i64> {
+        self.with(|venue| venue.world.now_ns())
+    }
+
+    fn violation(&self) -> PyResult<Option<String>> {
+        self.with(|venue| venue.world.violation().map(str::to_owned))
+    }
+
+    fn unsettled(&self) -> PyResult<Option<String>> {
+        self.with(|venue| (!venue.world.is_settled()).then(|| venue.world.unsettled()))
+    }
+
+    fn state(&self) -> PyResult<State> {
+        self.with(|venue| State::of(venue.world.committed(), venue.world.log_position()))
+    }
+
+    fn outcome(&self) -> PyResult<Outcome> {
+        self.with(|venue| outcome(&self.config, venue.world.report(), venue.world.violation().map(str::to_owned)))
+    }
+
+    fn blocks(&self, skipped: usize) -> PyResult<Vec<Vec<u8>>> {
+        self.with(|venue| venue.blocks().get(skipped..).unwrap_or_default().to_vec())
+    }
+
+    fn has_recorder(&self) -> PyResult<bool> {
+        self.with(|venue| venue.recorder().is_some())
+    }
+
+    fn orders<'py>(&self, py: Python<'py>, session: u32) -> PyResult<(Bound<'py, PyByteArray>, u64)> {
+        let (rows, last_event) = self.with(|venue| {
+            let replica = venue.world.committed();
+            let values = venue.recorder().map(|log| log.traded_values(session)).unwrap_or_default();
+            let mut rows = Vec::from_iter(replica.engine().live_orders_of(session).map(LiveOrderRow::from));
+            for order in rows.iter_mut().filter(|order| order.filled > 0) {
+                order.average_price = values.get(&order.order_id).copied().unwrap_or(0) as f64 / order.filled as f64;
+            }
+            (rows, replica.sessions().get(session).map_or(0, |session| session.event_count))
+        })?;
+        Ok((row_bytes(py, &rows), last_event))
+    }
+
+    fn injected(&self) -> PyResult<Vec<(u64, &'static str)>> {
+        self.with(|venue| venue.injected.iter().map(|(number, fault)| (*number, fault.name())).collect())
+    }
+
+    fn timeline(&self) -> PyResult<Vec<TimelineEntry>> {
+        let convert = |(time_ns, entry): &(i64, Entry)| match entry {
+            Entry::Fault(number, fault) => (*time_ns, "fault", 0, *number, fault.name().into()),
+            Entry::Action(text) => (*time_ns, "action", 0, 0, text.as_bytes().into()),
+            Entry::Command(client, number, body) => (*time_ns, "command", *client, *number, body.clone()),
+            Entry::Event(client, row) => (*time_ns, "event", *client, row.number, bytes_of(row).into()),
+            Entry::LoggedOn(client, session) => (*time_ns, "logon", *client, u64::from(*session), Vec::new()),
+            Entry::LoggedOff(client) => (*time_ns, "logoff", *client, 0, Vec::new()),
+        };
+        self.with(|venue| venue.timeline.entries().map(convert).collect())
+    }
+}

@@ -1,0 +1,65 @@
+//! Checks what the production client gives its application: every event once and in order, or a row that counts it as
+//! missed, and a response to each command that it counts as acknowledged.
+
+use crate::actors::session_log::SessionLog;
+use engine::rows::EventRow;
+use messages::event_flags::EventFlags;
+use messages::missed_reason::MissedReason;
+use messages::outcome_kind::OutcomeKind;
+use messages::{events_missed_codec, outcome_codec, session_closed_codec};
+use std::collections::BTreeSet;
+
+/// The events and responses that an application has of one session.
+#[derive(Default)]
+pub struct ApplicationChecker {
+    /// By event number, from 1; `None` for one that was reported as missed.
+    events: Vec<Option<EventRow>>,
+    /// The numbers of the commands without a response.
+    pub unanswered: BTreeSet<u64>,
+}
+
+/// Returns the reason and the count of a row of kind `EventsMissed`.
+pub fn missed(row: &EventRow) -> Option<(MissedReason, u64)> {
+    (u16::from(row.kind) == events_missed_codec::SBE_TEMPLATE_ID).then(|| (row.reason.into(), row.quantity as u64))
+}
+
+impl ApplicationChecker {
+    /// Records a row that the application of `session` has taken.
+    pub fn on_row(&mut self, session: u32, row: &EventRow) {
+        match (missed(row), u16::from(row.kind)) {
+            _ if row.session != session => return,
+            (Some((MissedReason::TakenBack, count)), _) => self.events.truncate(self.events.len() - count as usize),
+            (Some((_, count)), _) => self.events.resize(self.events.len() + count as usize, None),
+            (_, outcome_codec::SBE_TEMPLATE_ID | session_closed_codec::SBE_TEMPLATE_ID) => {}
+            _ => self.events.push(Some(EventRow { flags: 0, ..*row })),
+        }
+        if EventFlags(row.flags).get_last() && row.outcome != OutcomeKind::Forgotten as u8 {
+            self.unanswered.remove(&row.number);
+        }
+    }
+
+    /// Returns the number of the application's last event.
+    pub fn last_event(&self) -> u64 {
+        self.events.len() as u64
+    }
+
+    /// Checks that the commands up to `acked_through` have their responses.
+    pub fn check_responses(&self, session: u32, acked_through: u64) -> Result<(), String> {
+        match self.unanswered.first().filter(|number| **number <= acked_through) {
+            Some(number) => Err(format!("command {number} of session {session} is acknowledged without a response")),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that the events are the first ones of the session in the log.
+    pub fn check_events(&self, session: u32, log: &SessionLog) -> Result<(), String> {
+        let mut logged = log.events(session);
+        for (number, row) in (1..).zip(&self.events) {
+            let expected = logged.next();
+            if expected.is_none() || row.is_some() && row.as_ref() != expected {
+                return Err(format!("event {number} of session {session} was {row:?}, but the log has {expected:?}"));
+            }
+        }
+        Ok(())
+    }
+}

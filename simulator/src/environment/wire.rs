@@ -1,0 +1,189 @@
+//! Carries one client's sockets to the nodes and the recorders, and has the faults of its paths.
+
+use crate::actors::recorder::{Outage, Replay};
+use crate::context::Context;
+use crate::environment::network::ChannelId;
+use crate::environment::random::Random;
+use crate::environment::transport::{SimulatedTransport, Socket};
+use crate::report::Count;
+use client::transport::{Endpoint, Status};
+use messages::refusal_reason::RefusalReason;
+use sequencer::client::egress_frames::{EgressFrame, frames};
+use sequencer::log::frame::{CommandFrame, aligned};
+use std::cell::RefCell;
+use std::rc::Rc;
+
+/// Delay until the node notices a closed connection. A client that reconnects sooner moves its logon.
+pub const CLOSE_NOTICED_NS: i64 = 5_000_000;
+const DELAY_NS: (i64, i64) = (1_000, 300_000);
+/// A lossy path retransmits one in this many messages, which arrives so much later.
+const LOST_ONE_IN: u64 = 3;
+const RETRANSMISSION_NS: i64 = 400_000;
+
+/// The other end of a socket.
+enum Remote {
+    Unconnected,
+    Node(ChannelId),
+    Recorder(Replay),
+    Gone,
+}
+
+/// One client's paths. Each fault lasts until the time in its field.
+pub struct Wire {
+    random: Random,
+    sockets: Vec<(Rc<RefCell<Socket>>, Remote)>,
+    /// UDP carries nothing; the fallback is not affected.
+    pub blocked_until_ns: i64,
+    /// UDP needs many retransmissions.
+    pub lossy_until_ns: i64,
+    /// Nothing arrives from the nodes.
+    pub stalled_until_ns: i64,
+    /// The last outage of each recorder, and its end.
+    pub recorders: Vec<(Outage, i64)>,
+    /// True if a corrupted message breaks its connection, as with TLS.
+    pub detects_corruption: bool,
+}
+
+impl Wire {
+    /// Creates intact paths to the nodes, and to this number of recorders.
+    pub fn new(random: Random, recorders: usize) -> Self {
+        Self {
+            random,
+            sockets: Vec::new(),
+            blocked_until_ns: 0,
+            lossy_until_ns: 0,
+            stalled_until_ns: 0,
+            recorders: vec![(Outage::Absent, 0); recorders],
+            detects_corruption: false,
+        }
+    }
+
+    /// Blocks UDP, makes it lossy, or disturbs a recorder.
+    pub fn disturb(&mut self, end_ns: i64, context: &mut Context) {
+        let outage = match self.random.below(5) {
+            0 => return self.blocked_until_ns = end_ns,
+            1 => return self.lossy_until_ns = end_ns,
+            2 => Outage::Absent,
+            3 => Outage::Stalled,
+            _ => Outage::Lagging,
+        };
+        let index = self.random.below(self.recorders.len().max(1) as u64) as usize;
+        if let Some(recorder) = self.recorders.get_mut(index) {
+            *recorder = (outage, end_ns);
+            context.report.count(Count::RecorderOutages);
+        }
+    }
+
+    /// Ends all faults.
+    pub fn clear_faults(&mut self) {
+        (self.blocked_until_ns, self.lossy_until_ns, self.stalled_until_ns) = (0, 0, 0);
+        self.recorders.fill((Outage::Absent, 0));
+    }
+
+    /// Makes the client see all its connections fail. Messages already sent stay in transit.
+    pub fn abandon(&mut self, context: &mut Context) {
+        for (socket, remote) in &mut self.sockets {
+            hang_up(&mut socket.borrow_mut(), remote, context);
+        }
+    }
+
+    /// Moves the messages that are due. Passes each command that the client has sent to `on_command`.
+    pub fn carry(
+        &mut self,
+        transport: &mut SimulatedTransport,
+        context: &mut Context,
+        mut on_command: impl FnMut(&CommandFrame, &mut Context),
+    ) {
+        let mut sockets = std::mem::take(&mut self.sockets);
+        sockets.extend(transport.opened.drain(..).map(|socket| (socket, Remote::Unconnected)));
+        sockets.retain_mut(|(shared, remote)| {
+            let (socket, is_open) = (&mut *shared.borrow_mut(), Rc::strong_count(shared) > 1);
+            let is_udp = matches!(socket.endpoint, Endpoint::Member(_) | Endpoint::Recorder(_));
+            if !is_udp || context.now_ns >= self.blocked_until_ns {
+                socket.outbound.iter().flat_map(|message| commands(message)).for_each(|it| on_command(&it, context));
+                match socket.endpoint {
+                    Endpoint::Member(node) => self.carry_to_node(node, socket, remote, context),
+                    Endpoint::FallbackNode => self.carry_to_node(0, socket, remote, context),
+                    Endpoint::Recorder(index) => self.carry_to_recorder(index, socket, remote, context),
+                    Endpoint::FallbackRecorder => self.carry_to_recorder(0, socket, remote, context),
+                }
+            }
+            if !is_open {
+                hang_up(socket, remote, context);
+            }
+            is_open
+        });
+        self.sockets = sockets;
+    }
+
+    fn carry_to_node(&mut self, node: usize, socket: &mut Socket, remote: &mut Remote, context: &mut Context) {
+        if let Remote::Unconnected = remote {
+            let id = context.network.connect(node);
+            (socket.channel, socket.status, *remote) = (id.to_string(), Status::Sending, Remote::Node(id));
+        }
+        let now_ns = context.now_ns;
+        let channel = if let Remote::Node(id) = remote { context.network.get_mut(*id) } else { None };
+        let Some(channel) = channel.filter(|channel| !channel.has_ended()) else {
+            return hang_up(socket, remote, context);
+        };
+        let is_lossy = socket.endpoint != Endpoint::FallbackNode && now_ns < self.lossy_until_ns;
+        for message in socket.outbound.drain(..) {
+            let is_lost = is_lossy && self.random.one_in(LOST_ONE_IN);
+            socket.traffic.retransmissions += u64::from(is_lost);
+            socket.traffic.bytes += message.len() as u64;
+            let delay_ns = self.random.between(DELAY_NS.0, DELAY_NS.1) + i64::from(is_lost) * RETRANSMISSION_NS;
+            channel.up.send(now_ns + delay_ns, message);
+        }
+        while now_ns >= self.stalled_until_ns
+            && let Some(message) = channel.down.receive(now_ns)
+        {
+            if self.detects_corruption && frames(&message).any(|(frame, _)| reports_corruption(frame)) {
+                return hang_up(socket, remote, context);
+            }
+            socket.traffic.retransmissions += u64::from(is_lossy && self.random.one_in(LOST_ONE_IN));
+            socket.traffic.bytes += message.len() as u64;
+            socket.status = Status::Connected;
+            socket.inbound.push_back(message);
+        }
+    }
+
+    fn carry_to_recorder(&mut self, index: usize, socket: &mut Socket, remote: &mut Remote, context: &mut Context) {
+        let (outage, end_ns) = self.recorders[index];
+        match (Some(outage).filter(|_| context.now_ns < end_ns), &mut *remote) {
+            (Some(Outage::Absent), Remote::Unconnected) => {}
+            (Some(Outage::Absent), _) | (_, Remote::Gone | Remote::Node(_)) => hang_up(socket, remote, context),
+            (_, Remote::Unconnected) => {
+                (socket.status, *remote) = (Status::Sending, Remote::Recorder(Replay::default()))
+            }
+            (Some(Outage::Stalled), _) => {}
+            (outage, Remote::Recorder(replay)) => {
+                replay.serve(socket, outage.is_none().then(|| context.checker.session_log()))
+            }
+        }
+    }
+}
+
+fn hang_up(socket: &mut Socket, remote: &mut Remote, context: &mut Context) {
+    if let Remote::Node(id) = std::mem::replace(remote, Remote::Gone)
+        && let Some(channel) = context.network.get_mut(id)
+    {
+        channel.closed_ns = Some(context.now_ns + CLOSE_NOTICED_NS);
+    }
+    socket.outbound.clear();
+    socket.status = Status::Failed("the connection broke".into());
+}
+
+/// Returns true if the frame reports a message that did not arrive as it was sent.
+fn reports_corruption(frame: EgressFrame) -> bool {
+    matches!(frame, EgressFrame::Refused { reason: RefusalReason::BadCrc, .. })
+}
+
+/// Iterates over the numbered commands of a client's message.
+fn commands(mut rest: &[u8]) -> impl Iterator<Item = CommandFrame<'_>> {
+    let next = move || {
+        let command = CommandFrame::read(rest).ok()?;
+        rest = rest.get(aligned(command.bytes.len())..).unwrap_or_default();
+        Some(command)
+    };
+    std::iter::from_fn(next).filter(|command| command.number != 0)
+}

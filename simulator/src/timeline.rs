@@ -1,0 +1,44 @@
+//! The recent history of a venue whose clients the caller controls, for the report of a failed test.
+
+use crate::faults::Fault;
+use engine::rows::EventRow;
+use std::collections::VecDeque;
+
+/// Entries that are kept.
+const ENTRIES_MAX: usize = 1_000;
+
+/// Something that has happened. A `usize` is the index of a client.
+#[derive(Clone, Debug)]
+pub enum Entry {
+    /// The schedule's fault with this number was injected.
+    Fault(u64, Fault),
+    /// A client has sent or resent the command with this number and body.
+    Command(usize, u64, Vec<u8>),
+    /// A client has received an event.
+    Event(usize, EventRow),
+    /// A client has logged on to this session.
+    LoggedOn(usize, u32),
+    /// A client is no longer logged on.
+    LoggedOff(usize),
+    /// The caller has done this to the venue.
+    Action(&'static str),
+}
+
+/// The newest entries, each with its virtual time.
+#[derive(Default)]
+pub struct Timeline(VecDeque<(i64, Entry)>);
+
+impl Timeline {
+    /// Appends an entry.
+    pub fn push(&mut self, now_ns: i64, entry: Entry) {
+        if self.0.len() == ENTRIES_MAX {
+            self.0.pop_front();
+        }
+        self.0.push_back((now_ns, entry));
+    }
+
+    /// Iterates over the entries, oldest first.
+    pub fn entries(&self) -> impl Iterator<Item = &(i64, Entry)> {
+        self.0.iter()
+    }
+}
