@@ -1,11 +1,16 @@
 """The pytest plugin's marker: valid arguments take effect, and invalid ones fail the test."""
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from seriatim.tools.testing._shrinking import shrink_faults
 
 HEAD = "import pytest\nmark = pytest.mark.seriatim\n"
 UNUSED_PLUGINS = "anyio", "cacheprovider", "hypothesispytest", "timeout", "xdist", "xdist.looponfail"
@@ -119,3 +124,45 @@ def test_a_failing_test_prints_its_seed(tmp_path: Path):
         assert expected in output
     for expected in ("1 failed", "seed-77", "exit code 1"):
         assert expected in seeded_output
+
+
+FRAGILE = """
+from decimal import Decimal
+from seriatim.engine import Instrument
+
+@pytest.fixture
+def runs():
+    return []
+
+@mark(faults=("crash", "slow-disk", "twice"))
+def test_it(simulated_venue, runs):
+    runs.append(1)
+    if len(runs) > 1:
+        pytest.exit("a fixture was reused")
+    client = simulated_venue.client()
+    simulated_venue.run(3_000)
+    client.call(Instrument(1, "OAK", Decimal(1), Decimal(1)))
+    assert simulated_venue.order.epoch == 1
+
+def test_next():
+    pass
+"""
+
+
+def test_a_failure_is_reported_with_a_timeline_and_the_one_fault_that_it_needs(tmp_path: Path):
+    output = run_pytest(tmp_path, FRAGILE, "--seriatim-seed", "7", "--seriatim-shrink", "50")
+    assert "1 failed, 1 passed" in output
+    timeline, shrunk = output.split("seriatim timeline")[1].split("seriatim shrunk faults")
+    assert re.search(r"(?s)fault \d+ +crash.*sends command 1: DefineInstrument.*'OAK'.*client 1 +receives", timeline)
+    assert re.search(r"it fails with 1 of \d\d faults: \d+ \(crash\)", shrunk)
+    options = re.search(r"repeat it with (.*)", shrunk)
+    assert options is not None
+    repeated = run_pytest(tmp_path, FRAGILE, *options[1].split(), "--seriatim-shrink", "0")
+    assert "1 failed, 1 passed" in repeated
+    assert "shrunk" not in repeated.replace(str(tmp_path), "")
+    assert re.findall(r".* ms  .*", repeated) == re.findall(r".* ms  .*", shrunk)
+
+
+@given(st.sets(st.integers(1, 40)))
+def test_shrinking_keeps_exactly_the_needed_faults(needed: set[int]):
+    assert list(shrink_faults(range(1, 41), needed.issubset)) == sorted(needed)

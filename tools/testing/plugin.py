@@ -8,26 +8,67 @@
 
 `simulated_venue` is a SimulatedVenue. The marker is optional: `seeds` is the number of seeds to run, and its other
 arguments go to SimulatedVenue. Without `clients` there is no background trading. A test's marker overrides those of its
-class and module. A failing test reports its seed; repeat it with `pytest --seriatim-seed N`.
+class and module. A failing test reports its seed and a timeline. It is then run again with fewer faults, to find those
+that it needs; `--seriatim-shrink 0` turns that off.
 
 `node_process` is a NodeProcess: a real node with `kill()`, `pause()` and `fill_disk()`. It uses only the marker's
 `durability`.
 """
 
+import time
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Generator, Iterator, Sequence
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
+from _pytest.runner import runtestprotocol
+
+from seriatim.tools.testing._shrinking import shrink_faults
+
+if TYPE_CHECKING:
+    from seriatim.simulator.venue import SimulatedVenue
 
 OPTIONS = ("seeds", "faults", "clients", "durability")
 """The marker's keyword arguments."""
+TIMELINE_LINES = 60
+SHRINK_S = 5.0
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """The venue's history up to a test's failure."""
+
+    seed: int
+    error: type[BaseException]
+    faults: dict[int, str]
+    timeline: list[str]
+
+
+VENUE: "pytest.StashKey[SimulatedVenue]" = pytest.StashKey()
+FAILURE = pytest.StashKey[Failure]()
+ONLY_FAULTS = pytest.StashKey[Sequence[int]]()
+"""The faults of a repeated run."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("seriatim")
     group.addoption("--seriatim-seed", type=int, help="run every simulated venue with this seed only")
+    group.addoption(
+        "--seriatim-faults", type=fault_numbers, metavar="N,N", help="inject only these of the seed's faults, or none"
+    )
+    group.addoption(
+        "--seriatim-shrink",
+        type=float,
+        default=SHRINK_S,
+        metavar="SECONDS",
+        help="time for which a failing test is run again with fewer faults (default: %(default)s)",
+    )
+
+
+def fault_numbers(text: str) -> list[int]:
+    return [] if text == "none" else [int(number) for number in text.split(",")]
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -55,8 +96,74 @@ def simulated_venue(request: pytest.FixtureRequest) -> Iterator[Any]:
     options = getattr(request, "param", None) or dynamic_options(request.node)
     seed = options["seed"]
     request.node.add_report_section("setup", "seriatim", f"seed {seed}; repeat it with --seriatim-seed {seed}")
-    with SimulatedVenue(**options) as venue:
+    only_faults = request.node.stash.get(ONLY_FAULTS, request.config.getoption("--seriatim-faults"))
+    with SimulatedVenue(**options, only_faults=only_faults) as venue:
+        request.node.stash[VENUE] = venue
         yield venue
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport(
+    item: pytest.Item, call: pytest.CallInfo[None]
+) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Add the venue's timeline to the report of a failure."""
+    report = yield
+    venue = item.stash.get(VENUE, None)
+    if report.failed and call.excinfo is not None and venue is not None and not venue.has_ended:
+        failure = item.stash[FAILURE] = Failure(venue.seed, call.excinfo.type, venue.injected_faults, venue.timeline())
+        report.sections.append(("seriatim timeline", timeline_text(failure)))
+    return report
+
+
+def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
+    """Run a test of a simulated venue. If it fails, shrink its faults before it is reported."""
+    shrink_s = item.config.getoption("--seriatim-shrink")
+    if "simulated_venue" not in getattr(item, "fixturenames", ()) or not shrink_s or item.config.getoption("usepdb"):
+        return None
+    item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
+    reports = runtestprotocol(item, log=False, nextitem=nextitem)
+    failure, failed = item.stash.get(FAILURE, None), [report for report in reports if report.failed]
+    if failed and failure is not None and failure.faults:
+        failed[0].sections.append(("seriatim shrunk faults", shrunk_text(failure, shrink(item, nextitem, shrink_s))))
+    for report in reports:
+        item.ihook.pytest_runtest_logreport(report=report)
+    item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+    return True
+
+
+def shrink(item: pytest.Item, nextitem: pytest.Item | None, shrink_s: float) -> Failure:
+    """Run a failed test again, with new fixtures and fewer faults. Returns its last failure with the same exception."""
+    smallest, deadline = item.stash[FAILURE], time.monotonic() + shrink_s
+
+    def fails(faults: Sequence[int]) -> bool:
+        nonlocal smallest
+        if time.monotonic() > deadline:
+            return False
+        item.stash[ONLY_FAULTS], item.stash[FAILURE] = faults, smallest
+        runtestprotocol(item, log=False, nextitem=nextitem)
+        before, failure = smallest, item.stash[FAILURE]
+        smallest = failure if failure.error is before.error else before
+        return smallest is not before
+
+    shrink_faults(list(smallest.faults), fails)
+    return smallest
+
+
+def timeline_text(failure: Failure) -> str:
+    """The end of the timeline, after the last faults that precede it."""
+    earlier, last = failure.timeline[:-TIMELINE_LINES], failure.timeline[-TIMELINE_LINES:]
+    faults = [line for line in earlier if " ms  fault " in line][-TIMELINE_LINES // 4 :]
+    return "\n".join([*faults, *(["…"] if earlier else []), *last])
+
+
+def shrunk_text(original: Failure, smallest: Failure) -> str:
+    numbers = ",".join(map(str, smallest.faults)) or "none"
+    names = ", ".join(f"{number} ({name})" for number, name in smallest.faults.items()) or "none"
+    text = (
+        f"it fails with {len(smallest.faults)} of {len(original.faults)} faults: {names}\n"
+        f"repeat it with --seriatim-seed {smallest.seed} --seriatim-faults {numbers}"
+    )
+    return text if smallest is original else f"{text}\n{timeline_text(smallest)}"
 
 
 @pytest.fixture
