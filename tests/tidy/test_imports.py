@@ -28,7 +28,7 @@ MAY_IMPORT = {
     "cluster": SERVER | {"recorder"},
     "recorder": SERVER,
     "marketdata": SERVER | {"recorder"},
-    "simulator": SERVER,
+    "simulator": SERVER | {"marketdata"},
     "sinks": SERVER | {"recorder"},
     "gateways": CLIENT | {"cluster", "marketdata", "metrics", "sequencer"},
     "tools": SERVER | {"cluster", "gateways", "marketdata", "recorder", "simulator", "sinks"},
