@@ -114,7 +114,7 @@ impl fmt::Display for Error {
 impl std::error::Error for Error {}
 
 /// Explains why a logon was refused.
-pub fn refusal_text(reason: RefusalReason) -> String {
+fn refusal_text(reason: RefusalReason) -> String {
     use RefusalReason::*;
     String::from(match reason {
         UnsupportedVersion => "the node speaks another version; install the same release on both sides",

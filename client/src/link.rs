@@ -211,6 +211,14 @@ impl<T: Transport> Link<T> {
         slot
     }
 
+    /// Adds a closed session whose owner recovers missed events itself. After each logon the session is ready, but has
+    /// no events until [`Link::take_logon`].
+    pub fn add_session_without_catch_up(&mut self, claim: Claim) -> Slot {
+        let slot = self.add_session(claim, None);
+        self.sessions.get(slot).catches_up = false;
+        slot
+    }
+
     /// Closes a session and frees its slot.
     pub fn remove_session(&mut self, slot: Slot) {
         self.close_session(slot);

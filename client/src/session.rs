@@ -11,7 +11,7 @@ use crate::transport::Connection;
 use messages::missed_reason::MissedReason;
 use sequencer::client::egress_frames::Opened;
 use sequencer::client::inbox::Inbox;
-use sequencer::client::missed::LastEvent;
+use sequencer::client::missed::{LastEvent, Missed};
 use sequencer::client::{ClientSession, Logon, SessionError};
 
 /// The state of a session's logon.
@@ -52,6 +52,10 @@ pub struct Session<C> {
     pub(crate) inbox: Inbox,
     pub(crate) queue: EventQueue,
     pub(crate) catch_up: Option<CatchUp<C>>,
+    /// False if its owner recovers missed events itself.
+    pub(crate) catches_up: bool,
+    /// True from a logon until that owner has taken it.
+    has_new_logon: bool,
     /// Reported once, by the program's next call.
     pub(crate) error: Option<Error>,
     /// The last error that was reported while it was not logged on, and the time. It ends the other waits too.
@@ -88,6 +92,8 @@ impl<C: Connection> Session<C> {
             inbox: Inbox::default(),
             queue,
             catch_up: None,
+            catches_up: true,
+            has_new_logon: false,
             error: None,
             last_failure: None,
             acked_through: 0,
@@ -166,11 +172,14 @@ impl<C: Connection> Session<C> {
         self.protocol.as_ref().is_some_and(ClientSession::is_ended)
     }
 
-    /// Returns true if a poll would find an event or an error, as far as is known without decoding.
-    pub(crate) fn is_readable(&self) -> bool {
+    /// Returns true if a poll would find an event or an error, as far as is known without decoding, or if there is
+    /// a logon to take.
+    #[inline]
+    pub fn is_readable(&self) -> bool {
         let has_error = self.is_logged_on() && self.protocol.as_ref().is_some_and(ClientSession::has_error);
-        let has_frames = self.catch_up.is_none() && (!self.inbox.is_empty() || self.inbox.has_overflowed);
-        has_frames || has_error || self.error.is_some() || self.queue.available(1) > 0
+        let has_frames = !self.is_behind() && (!self.inbox.is_empty() || self.inbox.has_overflowed);
+        let has_logon = self.has_new_logon && self.is_logged_on();
+        has_frames || has_error || has_logon || self.error.is_some() || self.queue.available(1) > 0
     }
 
     /// Returns the commands that the node is not known to have received.
@@ -197,7 +206,7 @@ impl<C: Connection> Session<C> {
     /// Decodes the inbox until the queue holds `room` events.
     #[inline]
     pub(crate) fn decode_inbox(&mut self, room: usize, now_ns: i64) {
-        if self.inbox.is_empty() || self.catch_up.is_some() {
+        if self.inbox.is_empty() || self.is_behind() {
             return;
         }
         let mut inbox = std::mem::take(&mut self.inbox);
@@ -212,13 +221,37 @@ impl<C: Connection> Session<C> {
     /// Returns true if the next frame may be decoded at once.
     #[inline]
     pub(crate) fn is_current(&self) -> bool {
-        self.inbox.is_empty() && !self.inbox.has_overflowed && self.catch_up.is_none()
+        self.inbox.is_empty() && !self.inbox.has_overflowed && !self.is_behind()
+    }
+
+    /// Returns true while missed events may have to come before the frames of its logon.
+    #[inline]
+    fn is_behind(&self) -> bool {
+        self.catch_up.is_some() || self.has_new_logon
+    }
+
+    /// Saves the unread frames of the last logon, which the next would report as missed. An owner that recovers missed
+    /// events gets those frames in its range, so that nothing lies between its last poll and that range.
+    pub(crate) fn decode_before_logon(&mut self, now_ns: i64) {
+        if self.catches_up {
+            self.decode_inbox(usize::MAX, now_ns);
+        }
+    }
+
+    #[inline]
+    pub(crate) fn take_logon(&mut self) -> Option<(Logon, Option<Missed>)> {
+        if !(self.has_new_logon && self.is_logged_on()) {
+            return None;
+        }
+        self.has_new_logon = false;
+        self.end_catch_up();
+        Some((self.logon?, self.protocol.as_mut()?.take_missed()))
     }
 
     /// Completes a logon: resends the pending commands, and starts to recover the missed events.
     pub(crate) fn on_opened(&mut self, opened: &Opened, out: &mut C, path: usize, now_ns: i64) -> Result<(), Error> {
         let logon = opened.logon;
-        self.decode_inbox(usize::MAX, now_ns);
+        self.decode_before_logon(now_ns);
         self.inbox.clear(); // behind a catch-up, which now covers these frames too
         self.commands_by_path = self.commands_by_path().unwrap_or_default();
         if self.protocol.is_none() {
@@ -232,7 +265,9 @@ impl<C: Connection> Session<C> {
         let has_history = std::mem::replace(&mut self.has_history, true);
         let has_missed_copies = has_history && opened.takes_copies;
         let missed = self.queue.last_received().missed(logon.next_event, logon.relaxed_epoch).filter(|_| has_history);
-        if missed.is_some() || self.catch_up.is_some() {
+        if !self.catches_up {
+            self.has_new_logon = true;
+        } else if missed.is_some() || self.catch_up.is_some() {
             let catch_up = self.catch_up.get_or_insert_with(|| CatchUp::new(logon.session));
             catch_up.restart(logon.next_event.saturating_sub(1), has_missed_copies);
         } else {

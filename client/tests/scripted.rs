@@ -11,9 +11,9 @@ use messages::durability::Durability;
 use messages::event_flags::EventFlags;
 use messages::missed_reason::MissedReason;
 use messages::refusal_reason::RefusalReason;
-use messages::{connect_codec, event_codec, logon_codec};
+use messages::{connect_codec, disconnect_codec, event_codec, logon_codec};
 use sequencer::client::FrameOutput;
-use sequencer::client::missed::LastEvent;
+use sequencer::client::missed::{LastEvent, Missed};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use sequencer::node::responses::FlushState;
 use std::cell::RefCell;
@@ -396,4 +396,117 @@ fn a_restarted_node_s_denial_of_a_logon_to_its_predecessor_is_no_error() {
     assert_eq!(script.poll(slot), Ok(Vec::new()));
     let wire = script.accept(NODE, None);
     assert_eq!(requests(&wire, logon_codec::SBE_TEMPLATE_ID).len(), 1);
+}
+
+/// Returns a shared link, its connection, and the slots of sessions 1 and 2.
+fn two_sessions() -> (Script, Shared, [Slot; 2]) {
+    let mut script = Script::new(Config { is_shared: true, ..Config::default() });
+    let wire = script.accept(NODE, None);
+    let slots = [1, 2].map(|session| script.log_on(&wire, session, 0, None));
+    (script, wire, slots)
+}
+
+fn refuse(wire: &Shared, session: u32, number: u64, reason: RefusalReason) {
+    wire.borrow_mut().responses.push_back(encoded(64, |buffer| {
+        message!(refused_codec::RefusedEncoder, buffer, |fields| fields.session(session).number(number).reason(reason))
+    }));
+}
+
+#[test]
+fn each_session_reads_its_own_events_and_is_reported_ready_once() {
+    let (mut script, wire, [first, second]) = two_sessions();
+    wire.borrow_mut().responses.push_back([cancelled(2, 0), cancelled(1, 0), cancelled(2, 0)].concat());
+    assert_eq!(script.poll(first).unwrap().len(), 1);
+    assert_eq!((script.link.take_ready(), script.link.take_ready()), (Some(second), None));
+    assert_eq!(script.poll(second).unwrap().len(), 2);
+}
+
+#[test]
+fn a_drop_copy_goes_to_the_subscriber_and_takes_no_event_number() {
+    let (mut script, wire, [source, subscriber]) = two_sessions();
+    let copy_to = encoded(64, |buffer| message!(copy_to_codec::CopyToEncoder, buffer, |fields| fields.session(2)));
+    wire.borrow_mut().responses.push_back([cancelled(1, 0), copy_to, cancelled(1, 0)].concat());
+    for (slot, last_event) in [(source, 1), (subscriber, 0)] {
+        let [row] = script.poll(slot).unwrap()[..] else { panic!("not one row") };
+        assert_eq!((row.session, script.link.session(slot).events().last_taken().number), (1, last_event));
+    }
+}
+
+#[test]
+fn only_the_slow_consumer_is_cut_off_and_its_next_logon_reports_the_missed_events() {
+    let (mut script, wire, [slow, other]) = two_sessions();
+    let mut body = cancelled(1, 0).split_off(event(1, 0, &[]).len());
+    body.resize(60_000, 0);
+    wire.borrow_mut().responses.extend([event(1, 0, &body).repeat(1_200), cancelled(2, 0)]);
+    assert_eq!(script.poll(other).unwrap().len(), 1);
+    let kept = script.poll(slow).unwrap().len();
+    assert!((1..1_200).contains(&kept));
+    assert_eq!([slow, other].map(|slot| script.link.session(slot).is_logged_on()), [false, true]);
+    script.run(1);
+    open(&wire, 1, 1_201, None);
+    script.run(2);
+    assert_eq!(script.poll(slow).unwrap()[0].quantity as usize, 1_200 - kept);
+}
+
+#[test]
+fn refusals_go_to_the_logon_or_the_session_that_they_name() {
+    let (mut script, wire, [first, second]) = two_sessions();
+    let third = script.link.add_session(Claim::new(1), None);
+    script.link.log_on(third, script.now_ns).unwrap();
+    refuse(&wire, 0, *requests(&wire, logon_codec::SBE_TEMPLATE_ID).last().unwrap(), RefusalReason::LogonDenied);
+    refuse(&wire, 2, 0, RefusalReason::StaleEpoch);
+    script.run(2);
+    assert_eq!(script.poll(third), Err(Error::LogonRefused(RefusalReason::LogonDenied)));
+    assert_eq!((script.poll(first), script.poll(second)), (Ok(Vec::new()), Err(Error::TakenOver(2))));
+}
+
+#[test]
+fn the_later_of_two_logons_to_a_session_on_one_link_takes_it_over() {
+    let (mut script, wire, [earlier, _]) = two_sessions();
+    let later = script.log_on(&wire, 1, 0, None);
+    assert_eq!(script.poll(earlier), Err(Error::TakenOver(1)));
+    script.link.remove_session(earlier);
+    wire.borrow_mut().responses.push_back(cancelled(1, 0));
+    assert_eq!(script.poll(later).unwrap().len(), 1, "removing the old slot does not affect the new one");
+}
+
+#[test]
+fn the_logon_of_a_removed_session_is_ended_and_does_not_take_over_its_reused_slot() {
+    let (mut script, wire, _) = two_sessions();
+    let removed = script.link.add_session(Claim::new(1), None);
+    script.link.log_on(removed, script.now_ns).unwrap();
+    open(&wire, 3, 1, None);
+    wire.borrow_mut().responses.push_back(cancelled(3, 0));
+    script.link.remove_session(removed);
+    assert_eq!(script.log_on(&wire, 4, 0, None), removed, "the slot is reused");
+    script.run(1);
+    assert_eq!((script.poll(removed), script.link.session(removed).logon().unwrap().session), (Ok(Vec::new()), 4));
+    assert_eq!(requests(&wire, disconnect_codec::SBE_TEMPLATE_ID).len(), 1);
+}
+
+#[test]
+fn a_session_without_catch_up_gives_its_owner_the_missed_range_before_any_new_event() {
+    let mut script = Script::new(Config { is_shared: true, recorders: 1, ..Config::default() });
+    let old = script.accept(NODE, None);
+    let slot = script.link.add_session_without_catch_up(Claim::new(1));
+    script.link.log_on(slot, script.now_ns).unwrap();
+    open(&old, 1, 5, None);
+    script.run(1);
+    assert_eq!(script.link.take_ready(), Some(slot));
+    assert_eq!(script.link.take_logon(slot).map(|(logon, missed)| (logon.next_event, missed)), Some((5, None)));
+    old.borrow_mut().responses.push_back(cancelled(1, 0));
+    assert_eq!(script.poll(slot).unwrap().len(), 1);
+
+    old.borrow_mut().responses.push_back(cancelled(1, 0));
+    challenge(&old, 0, None);
+    script.run(100);
+    let new = script.accept(NODE, None);
+    open(&new, 1, 9, None);
+    new.borrow_mut().responses.push_back(cancelled(1, 0));
+    script.run(5);
+    assert_eq!((script.link.take_ready(), script.poll(slot)), (Some(slot), Ok(Vec::new())));
+    assert_eq!(script.link.take_logon(slot).unwrap().1, Some(Missed { first: 6, last: 8, epoch: 0 }));
+    assert_eq!((script.link.take_logon(slot), script.link.take_ready()), (None, Some(slot)));
+    assert_eq!((script.poll(slot).unwrap().len(), script.link.session(slot).events().last_taken().number), (1, 9));
+    assert_eq!(script.wires(Endpoint::Recorder(0)).count(), 0);
 }

@@ -1,7 +1,7 @@
 """The FIX gateway: an acceptor between standard FIX engines and the venue's log.
 
-    order entry thread    native: sockets, session layer, orders and reports; it never blocks
-    caller's thread       Python: connects to the node, admits clients, queries the recorder
+    order entry thread    native: sockets, session layer, orders, reports, the link to the venue; it never blocks
+    caller's thread       Python: admits clients, and queries the recorder
     market data threads   a native loop for subscribers, and one that maintains the books (`market_feed`)
 
 Every order entry message is in the log before it is sent. A gateway therefore has no state to lose, and another one can
@@ -9,13 +9,12 @@ take over.
 """
 
 import os
-import re
 import secrets
 import threading
 import time
 from collections import deque
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from functools import partial
@@ -23,17 +22,13 @@ from typing import Self
 
 from seriatim._common.log import Log
 from seriatim._core.fix import Request
-from seriatim._native import ffi
-from seriatim._transport.connection import Connection, refused_logon
-from seriatim._transport.connector import Connector, silence_s
+from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim._transport.recorder_connection import RecorderLines, recorder_channel
-from seriatim._transport.response_stream import new_correlation_id
 from seriatim._transport.session_claim import Claim
-from seriatim.aeron._gate import release_at_exit
 from seriatim.client._instruments import instruments
 from seriatim.client.history import SessionHistory
 from seriatim.config import IPC, check_settings
-from seriatim.errors import ConfigError, Disconnected, NoAnswer, SeriatimError
+from seriatim.errors import ConfigError, LogonRefused, SeriatimError
 from seriatim.gateways.fix.admission import Admit, Logon, NotAdmitted, admission
 from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLookup
 from seriatim.gateways.fix.message_file import MessageFile
@@ -44,7 +39,6 @@ from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REF
 from seriatim.gateways.market_feed import MarketFeed
 from seriatim.gateways.settings import address_of, check_user
 from seriatim.metrics.counters import Counts
-from seriatim.schemas import RefusalReason
 
 log = Log("seriatim.fix")
 
@@ -58,7 +52,6 @@ HISTORIES_MAX = 8
 """Number of clients that catch up at once. Each holds a connection to the recorder meanwhile."""
 RECONNECT_WAIT_S = 2.0
 """Time that a logon waits for the same client's previous connection to be detected as closed."""
-CONNECT_TIMEOUT_S = 1.0
 VENUE_REFUSES = "the venue refuses the session: "
 LOGON_REFUSED = "the logon was refused: "
 MARKET_RESTART_DELAY_S = 1.0
@@ -70,11 +63,7 @@ class _Client:
     """An admitted connection."""
 
     name: str
-    user: str
-    tenant: str
     address: str
-    instance: int
-    """A random id of this connection, by which the node distinguishes its session claims from others."""
     day: datetime | None
     """Start of the trading day in which it was admitted; None without [hours]."""
 
@@ -98,8 +87,6 @@ class FixGateway:
         self._custom_dictionary_comp_ids = [
             party.comp_id for party in config.counterparties if party.dictionary is not None
         ]
-        self._connector = Connector(config.venue)
-        self._connection: Connection | None = None
         self._clients: dict[int, _Client] = {}
         self._subscribers: set[int] = set()
         self._event_queries: dict[int, deque[tuple[int, int, int]]] = {}
@@ -107,7 +94,7 @@ class FixGateway:
         self._histories: dict[int, SessionHistory] = {}
         self._recorder_lines = RecorderLines()  # a pool of connections
         self._pending_logons: dict[int, tuple[float, Logon]] = {}
-        self._needs_connection = self._has_started = False
+        self._has_started = False
         self._next_status_at = 0.0
         self._stack = ExitStack()
 
@@ -138,7 +125,6 @@ class FixGateway:
             for loop in self._loops:
                 loop.start()
             stack.callback(self._shut_down)
-            release_at_exit(self)
             self._stack = stack.pop_all()
         return self
 
@@ -158,17 +144,14 @@ class FixGateway:
         self._gateway.stop()
         for loop in self._loops:
             loop.join()
-        while request := self._gateway.next_request(0):  # flushes the message log
-            self._handle(request)
+        with suppress(LogonRefused):
+            while request := self._gateway.next_request(0):  # flushes the message log
+                if not isinstance(request, Request.VenueConnected):
+                    self._handle(request)
         for history in self._histories.values():
             history.close()
         self._lookup.close()
         self._recorder_lines.close()
-        if self._connection is not None:
-            self._connection.close()
-
-    def _release_at_exit(self) -> bool:
-        return not any(loop.is_alive() for loop in self._loops)
 
     def __exit__(self, *_: object) -> None:
         self._stack.close()
@@ -182,8 +165,6 @@ class FixGateway:
                 self._handle(request)
             elif not all(loop.is_alive() for loop in self._loops):
                 raise SeriatimError(f"the gateway's loop has ended: {self._failure}")
-            if self._needs_connection:
-                self._connect()
             self._lookup.poll()
             for client in list(self._event_queries)[:HISTORIES_MAX]:
                 self._poll_query(client)
@@ -199,13 +180,6 @@ class FixGateway:
 
     def _handle(self, request: Request) -> None:
         match request:
-            case Request.Connect():
-                self._needs_connection = True
-            case Request.Resume(client, session) if (admitted := self._clients.get(client)) is not None:
-                claim = Claim(
-                    admitted.instance, session, resumes=True, on_behalf_of=admitted.user, tenant=admitted.tenant
-                )
-                self._log_on(client, claim)
             case Request.Admit(client, logon, address):
                 self._pending_logons[client] = time.monotonic() + RECONNECT_WAIT_S, Logon.read(logon, address)
             case Request.AdmitSubscriber(client, logon, address):
@@ -220,27 +194,28 @@ class FixGateway:
                 self._on_disconnect(client, reason, unauthenticated)
             case Request.LogLines(lines) if self._messages is not None:
                 self._messages.write(lines)
+            case _:
+                self._handle_venue(request)
 
-    def _connect(self) -> None:
-        """Try briefly to connect to the node, so that other work continues while it is down."""
-        if self._connection is not None:
-            self._connection.close()
-            self._connection = None
-            log.warning("the venue is gone; clients stay while it comes back")
-        try:
-            self._connection = self._connector.connect(time.monotonic() + CONNECT_TIMEOUT_S)
-            # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
-            if not (self._has_started and self.config.venue.members):
-                self._load_instruments()
-            streams = self._connection.native()  # the driver may have failed meanwhile
-        except (Disconnected, NoAnswer) as error:
-            self._status.venue = f"not reached: {error}"
-            log.warning("no venue yet", error=str(error))
-            return
-        self._needs_connection = False
-        self._gateway.connected(int(ffi.cast("uintptr_t", streams)), round(silence_s(self.config.venue) * 1e9))
+    def _handle_venue(self, request: Request) -> None:
+        match request:
+            case Request.VenueConnected(connection, member):
+                self._on_connected(connection, self.config.venue.ingress_channels[member])
+            case Request.VenueLost():
+                log.warning("the venue is gone; clients stay while it comes back")
+            case Request.VenueUnreachable(reason):
+                self._status.venue = f"not reached: {reason}"
+                log.warning("no venue yet", error=reason)
+                self._gateway.update_routes()
+
+    def _on_connected(self, connection: int, channel: str) -> None:
+        prefer_recorder_of(self.config.venue, channel)
+        # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
+        if not (self._has_started and self.config.venue.members):
+            self._load_instruments()
+        self._gateway.serve(connection)
         event = "the venue is back" if self._has_started else "gateway started"
-        log.info(event, ports=self.ports, venue=self._connection.ingress)
+        log.info(event, ports=self.ports, venue=channel)
         self._status.venue, self._has_started = CONNECTED, True
         self._status.write()
 
@@ -256,7 +231,7 @@ class FixGateway:
 
     def _admit_trader(self, client: int, logon: Logon) -> None:
         if claim := self._authenticate(client, logon, logon.name):
-            self._log_on(client, claim, logon.comp_id)
+            self._gateway.log_on(client, self._admission(client, logon.comp_id), claim)
 
     def _admit_subscriber(self, client: int, logon: Logon) -> None:
         """Admit a market data client, which needs no session on the node."""
@@ -276,8 +251,7 @@ class FixGateway:
                 raise NotAdmitted("the venue is closed: see [hours]")
             user = self._admit(logon)
             check_user(self.config.venue, user, f"client {logon.comp_id!r}")
-            admitted = self._clients.get(client)  # set if the node was lost during an earlier attempt
-            instance = secrets.randbits(63) | 1 if admitted is None else admitted.instance
+            instance = secrets.randbits(63) | 1
             # With `yields`, the logon is refused while another client holds the session.
             claim = Claim(
                 instance, name=logon.name, on_behalf_of=user, yields=True, tenant="" if user else logon.tenant
@@ -287,15 +261,8 @@ class FixGateway:
             self._status.record(name, Entry(REFUSED, now(), logon.address, why=str(error)))
             self._gateway.refuse(client, str(error))
             return None
-        self._clients[client] = _Client(name, user, claim.tenant, logon.address, instance, day)
+        self._clients[client] = _Client(name, logon.address, day)
         return claim
-
-    def _log_on(self, client: int, claim: Claim, comp_id: str = "") -> None:
-        if self._connection is None:
-            return  # the native loop repeats its request after the reconnect
-        correlation_id = new_correlation_id()
-        message, admission = self._connection.logon_message(correlation_id, claim), self._admission(client, comp_id)
-        self._gateway.log_on(client, admission, message, correlation_id)
 
     def _admission(self, client: int, comp_id: str) -> Admission:
         """Return an admitted client's settings for the native loop."""
@@ -332,7 +299,6 @@ class FixGateway:
         self._subscribers.discard(client)
         self._market.has_subscribers = bool(self._subscribers)
         if admitted := self._clients.pop(client, None):
-            reason = _describe_close(reason)
             state, reason = (
                 REFUSED if reason.startswith(LOGON_REFUSED) else DISCONNECTED,
                 reason.removeprefix(LOGON_REFUSED),
@@ -390,12 +356,3 @@ def _lower_priority() -> None:
     """Lower this thread's priority, so that the order entry loop goes first when processors are scarce."""
     thread = threading.get_native_id()
     os.setpriority(os.PRIO_PROCESS, thread, os.getpriority(os.PRIO_PROCESS, thread) + NICENESS)
-
-
-def _describe_close(reason: str) -> str:
-    """Replace a RefusalReason name in the native loop's close reason with its description."""
-    name = reason.removeprefix(VENUE_REFUSES)
-    code = re.sub("(?<=[a-z])(?=[A-Z])", "_", name).upper()
-    if name == reason or code not in RefusalReason.__members__:
-        return reason
-    return f"{VENUE_REFUSES}{refused_logon(RefusalReason[code])}"

@@ -5,6 +5,8 @@ from typing import NamedTuple
 
 from seriatim._common.log import Log
 from seriatim._core.fix import Gateway
+from seriatim.aeron.liveness import check_access
+from seriatim.client._native_link import link_settings
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.quickfix_dictionary import dictionary_text
 from seriatim.gateways.fix.settings import LISTEN, MARKET_DATA, FixConfig
@@ -34,11 +36,13 @@ def create_gateway(config: FixConfig) -> tuple[Gateway, list[int], list[int]]:
         if counterparty.dictionary is not None
     ]
     pems = None if config.tls is None else tls_pems(config.tls)
+    check_access(config.venue.aeron_dir)
     raise_open_file_limit()
     sockets = [nonblocking_listener(text) for text in config.listen], _market_sockets(config)
     orders_ports, market_ports = ([listener.getsockname()[1] for listener in listeners] for listeners in sockets)
     order_fds, market_fds = ([listener.detach() for listener in listeners] for listeners in sockets)
-    gateway = Gateway(order_fds, market_fds, pems, dictionaries, config.messages is not None)
+    venue = link_settings(config.venue, is_shared=True)
+    gateway = Gateway(venue, order_fds, market_fds, pems, dictionaries, config.messages is not None)
     return gateway, orders_ports, market_ports
 
 

@@ -3,7 +3,6 @@
 pub mod egress_frames;
 pub mod error;
 pub mod inbox;
-pub mod link;
 pub mod missed;
 mod pending_commands;
 mod response_rows;

@@ -1,16 +1,18 @@
 """A raw connection to a node's ingress, for sending arbitrary bytes and protocol violations."""
 
+import hmac
 from collections.abc import Iterator
 from contextlib import contextmanager
 from itertools import count
 from typing import Any, TypeVar
 
-from seriatim._transport.connection import PROTOCOL_VERSION, messages, prove
+from seriatim._transport.response_stream import PROTOCOL_VERSION
 from seriatim._transport.session_claim import Claim
 from seriatim.aeron import Aeron, OfferResult
+from seriatim.auth.users import NAME_BYTES_MAX
 from seriatim.config import INGRESS_STREAM, IPC
 from seriatim.journal.format.block import crc32c
-from seriatim.schemas import Boolean, Challenge, Command, Connect, Logon, Refused, SessionOpened
+from seriatim.schemas import Boolean, Challenge, Command, Connect, Event, Logon, Refused, SessionOpened, decode
 from tests.bus.bus_help import wait_for
 
 M = TypeVar("M")
@@ -20,10 +22,10 @@ _streams = count(500_000)
 class RawConnection:
     """A connection to a node that sends only what the test requests."""
 
-    def __init__(self, aeron: Aeron) -> None:
+    def __init__(self, aeron: Aeron, ingress: str = IPC, egress: str = IPC) -> None:
         self.stream = next(_streams)
-        self.publication = aeron.add_exclusive_publication(IPC, INGRESS_STREAM)
-        self._egress = aeron.add_subscription(IPC, self.stream)
+        self.publication = aeron.add_exclusive_publication(ingress, INGRESS_STREAM)
+        self._egress = aeron.add_subscription(egress, self.stream)
         self.inbox: list[Any] = []
         self.nonce = b""
         wait_for(lambda: self.publication.is_connected)
@@ -46,9 +48,9 @@ class RawConnection:
             correlation_id=7, response_stream=stream, protocol_version=version, response_channel=channel
         ).encode()
 
-    def connect(self) -> None:
+    def connect(self, egress: str = IPC) -> None:
         """Connect and store the challenge nonce."""
-        self.send(self.connect_message())
+        self.send(self.connect_message(egress))
         self.nonce = bytes(self.receive(Challenge).nonce)
 
     def logon_message(self, session: int = 0, key: bytes = b"", correlation_id: int = 9) -> bytes:
@@ -84,6 +86,26 @@ class RawConnection:
     def refusal(self) -> Refused:
         """Wait for the next `Refused` message."""
         return self.receive(Refused)
+
+
+def prove(key: bytes, nonce: bytes, claim: Claim, user: str) -> bytes:
+    """Compute a logon's proof of the key, as the protocol reference describes it."""
+    logon = claim.session.to_bytes(4, "little") + claim.instance.to_bytes(8, "little") + bytes((claim.resumes,))
+    return hmac.digest(key, nonce + logon + user.encode().ljust(NAME_BYTES_MAX, b"\0") + claim.encode(), "sha256")
+
+
+def messages(data: memoryview) -> Iterator[Any]:
+    """Decode the frames of a node's message. An event yields its body."""
+    offset, copy = 0, bytes(data)
+    while offset < len(copy):
+        message = decode(copy, offset)
+        offset += message.encoded_length
+        if isinstance(message, Event):
+            yield decode(copy, offset)
+            offset += message.body_length
+        else:
+            yield message
+        offset += -offset % 8  # frames are aligned
 
 
 def frame(opened: SessionOpened, number: int, body: bytes, **overrides: int) -> bytes:

@@ -7,9 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from seriatim._transport.connection import Connection
-from seriatim._transport.session_claim import Claim
-from seriatim.client import Client
+from seriatim.client import Client, Link
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
 from seriatim.tools.supervisor.helpers import freeze
@@ -25,13 +23,10 @@ def disposable_node(journal: Path):
 
 
 def test_a_node_that_dies_between_connect_and_logon_raises_a_bus_error(disposable_node: SupervisedNode):
-    connection = Connection(disposable_node.client_config(timeout_s=20))
-    disposable_node.kill()
-    try:
+    with Link(disposable_node.client_config(timeout_s=3.0)) as link:
+        disposable_node.kill()
         with pytest.raises((Disconnected, NoAnswer)):
-            connection.log_on(Claim(instance=1))
-    finally:
-        connection.close()
+            link.session()
 
 
 def test_a_client_reconnects_after_kills_and_a_pause_and_gives_up_in_time(disposable_node: SupervisedNode):

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
-from seriatim._transport.connection import PROTOCOL_VERSION
+from seriatim._transport.response_stream import PROTOCOL_VERSION
 from seriatim.aeron import CncFile
 from seriatim.client import Client
 from seriatim.engine import EventKind

@@ -4,11 +4,9 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from types import ModuleType
 
 import pytest
 
-from seriatim._transport import connection
 from seriatim.aeron import Aeron, Counter
 from seriatim.client import Client
 from seriatim.config import ClientConfig
@@ -70,14 +68,13 @@ def test_wait_returns_on_an_event_or_a_timeout(journal: Path, aeron_dir: str):
         assert not resting.wait(0)
 
 
-@pytest.mark.parametrize("outdated_side", [connection, node], ids=["client", "node"])
-def test_a_peer_without_wake_up_support_is_served_by_polling(
-    outdated_side: ModuleType, journal: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+def test_a_node_without_wake_up_support_is_served_by_polling(
+    journal: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
     def add_unknown_counter(aeron: Aeron) -> Counter:
         return aeron.add_counter(UNKNOWN_COUNTER_TYPE, "not known to the other side")
 
-    monkeypatch.setattr(outdated_side, "add_asleep_counter", add_unknown_counter)
+    monkeypatch.setattr(node, "add_asleep_counter", add_unknown_counter)
     with parking_node(journal, aeron_dir, park_max_s=0.001) as config, Client(config) as client:
         client.call(instrument())
         for number in range(1, 20):

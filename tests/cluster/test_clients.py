@@ -7,16 +7,15 @@ import time
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from threading import Event
 
 import pytest
 
 from seriatim._common.limits import NODE_SILENCE_S
-from seriatim._transport.connector import Connector
 from seriatim._transport.recorder_choice import RecorderChoice
-from seriatim._transport.session_claim import Claim
+from seriatim.aeron import Aeron
 from seriatim.client import Client, Link, administer
 from seriatim.client._instruments import instruments
 from seriatim.cluster.clients import client_config
@@ -29,12 +28,13 @@ from seriatim.marketdata import Receiver
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow
-from seriatim.schemas import Side
+from seriatim.schemas import Challenge, Side
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.process import READY_TIMEOUT_S
 from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
 from tests.bus.bus_help import free_udp_port, has_logged, instrument, order, suspended, wait_for
+from tests.bus.raw_connection import RawConnection
 from tests.cluster.cluster_help import BOUND_S, followers, new_cluster, wait_executed
 from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, LinkTrader, Trader
 from tests.gateways.deployment import order as fix_order
@@ -154,12 +154,14 @@ def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(v
 def test_a_leader_that_steps_down_challenges_its_clients_again(venue: ClusterVenue):
     """They take that for the end of their logon, and need not wait for silence."""
     leader, paused = venue.cluster.leader(), followers(venue.cluster)
-    config, term = replace(venue.config, members=(), ingress=leader.ingress[0]), leader.counters()["term"]
-    with closing(Connector(config).connect()) as connection:
+    egress, term = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}", leader.counters()["term"]
+    with Aeron(venue.config.aeron_dir) as aeron:
+        connection = RawConnection(aeron, leader.ingress[0], egress)
+        connection.connect(egress)
         for member in paused:
             member.pause()
-        with pytest.raises(NoAnswer, match="stepped down"):
-            connection.log_on(Claim(instance=1))
+        connection.send(connection.logon_message(key=venue.config.key))
+        assert connection.receive(Challenge).correlation_id == 0
     for member in paused:
         member.resume()
     venue.cluster.leader(after_term=term)

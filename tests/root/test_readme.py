@@ -9,9 +9,9 @@ import pytest
 from click.testing import CliRunner
 from page_reader import Reader, blocks, pages, parse
 
-from seriatim._transport.connection import prove
 from seriatim._transport.session_claim import Claim
 from seriatim.tools.main import cli
+from tests.bus.raw_connection import prove
 
 ROOT = Path(__file__).parents[2]
 TEXTS = [path.read_text() for path in pages().values()]

@@ -10,7 +10,7 @@ import time
 
 import numpy as np
 
-from seriatim._transport.connection import PROTOCOL_VERSION
+from seriatim._transport.response_stream import PROTOCOL_VERSION
 from seriatim.aeron import Aeron, ExclusivePublication
 from seriatim.client import Client
 from seriatim.config import INGRESS_STREAM, IPC, ClientConfig

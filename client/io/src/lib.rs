@@ -5,3 +5,4 @@ mod aeron_client;
 pub mod connection;
 pub mod shared;
 pub mod transport;
+mod wakeup;

@@ -4,13 +4,13 @@
 //! hundred times per second, so a program's call finds it free.
 
 use crate::transport::{AeronTransport, Channels};
+use crate::wakeup::WakeupFd;
 use aeron_io::parking::{announce_park, wait_for_sender};
 use client::config::{Config, MS_NS};
 use client::error::Error;
 use client::link::Link;
 use client::transport::Connection;
 use client::wait::{Goal, Wait};
-use sequencer_io::client::wakeup::WakeupFd;
 use std::mem::ManuallyDrop;
 use std::ops::{Deref, DerefMut};
 use std::os::fd::RawFd;
@@ -189,8 +189,7 @@ impl Guard<'_> {
 
     /// Returns a descriptor that becomes readable after [`Guard::arm`], when a wait may be over.
     pub fn fd(&mut self) -> Result<RawFd, Error> {
-        let wakeup =
-            self.0.wakeup.take().map_or_else(WakeupFd::new, Ok).map_err(|error| Error::System(error.message))?;
+        let wakeup = self.0.wakeup.take().map_or_else(WakeupFd::new, Ok)?;
         Ok(self.0.wakeup.insert(wakeup).fd())
     }
 

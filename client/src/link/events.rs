@@ -1,16 +1,13 @@
 //! The program's calls that read. Events leave a session's queue only through `take` and `take_reserved`.
 
 use super::{Link, Slot};
-use crate::config::EVENTS_PER_POLL;
+use crate::config::{EVENTS_PER_POLL, SHARED_QUEUE_CAPACITY};
 use crate::error::{Error, Seconds};
 use crate::event_queue::{Position, Reservation};
 use crate::session::{State, session_error};
 use crate::transport::Transport;
 use engine::rows::EventRow;
 use sequencer::client::SessionError;
-
-/// Capacity that the emptied queue of a shared link's session keeps.
-const SHARED_QUEUE_CAPACITY: usize = 16;
 
 impl<T: Transport> Link<T> {
     /// Returns how many events [`Link::take`] can give, up to `limit`. It reads more only if there are none, and fails

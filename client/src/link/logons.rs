@@ -8,7 +8,9 @@ use crate::requests;
 use crate::session::State;
 use crate::transport::{Connection, Endpoint, Transport};
 use messages::refusal_reason::RefusalReason;
+use sequencer::client::Logon;
 use sequencer::client::egress_frames::{EgressFrame, Opened};
+use sequencer::client::missed::Missed;
 
 /// Delay before a logon that the node had no capacity for is repeated.
 const RETRY_NS: i64 = 250 * MS_NS;
@@ -33,6 +35,15 @@ impl<T: Transport> Link<T> {
         self.send_logon(slot, now_ns);
         self.flush();
         Ok(())
+    }
+
+    /// Takes the new logon of a session without catch-up, and the events that it has missed since its last poll. The
+    /// events that were polled must have been taken.
+    #[inline]
+    pub fn take_logon(&mut self, slot: Slot) -> Option<(Logon, Option<Missed>)> {
+        let logon = self.sessions.get(slot).take_logon()?;
+        self.sessions.mark_ready(slot);
+        Some(logon)
     }
 
     /// Ends a session's logon without waiting for responses. Its decoded events remain.
@@ -80,7 +91,7 @@ impl<T: Transport> Link<T> {
         let Some(peer) = self.active.as_mut().filter(|_| !self.is_suspended) else { return };
         let Some(nonce) = peer.handshake.nonce else { return };
         let session = self.sessions.get(slot);
-        session.decode_inbox(usize::MAX, now_ns);
+        session.decode_before_logon(now_ns);
         if session.has_logged_off() {
             return self.sessions.set_state(slot, State::Refused);
         }
@@ -213,6 +224,12 @@ impl<T: Transport> Link<T> {
             Some(commands) => Error::OutcomeUnknown { commands, cause },
             None => Error::Disconnected(cause),
         })
+    }
+
+    /// Says why there has been no connection for `waited_ns`.
+    pub fn connect_error(&self, waited_ns: i64) -> Error {
+        let fatal = self.connector.as_ref().and_then(|connector| connector.fatal_error(&self.config));
+        fatal.unwrap_or_else(|| self.outage_error(waited_ns))
     }
 
     /// Says why a logon has not succeeded within `waited_ns`.

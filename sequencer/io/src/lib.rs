@@ -1,6 +1,5 @@
-//! The I/O around the pure [`sequencer`] core: the [`node`]'s agent and the [`client`]'s link, both over Aeron.
+//! The I/O around the pure [`sequencer`] core: the [`node`]'s agent, over Aeron.
 
-pub mod client;
 pub mod clock;
 pub mod error;
 pub mod histogram;

@@ -10,7 +10,6 @@ mod event_numbers;
 mod gateways;
 mod harness;
 mod in_flight;
-mod links;
 mod long_frames;
 mod moved_logons;
 mod names;

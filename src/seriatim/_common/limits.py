@@ -45,11 +45,6 @@ NODE_SILENCE_S = 5.0
 unless the node died in the middle of a message.
 """
 
-MEMBER_SILENCE_S = 1.5
-"""Silence after which a client looks for another leader. A leader sends five heartbeats per second, and with the
-default election timeout its successor is elected by then.
-"""
-
 RECORDER_LAG_S = 2.0
 """Time without a response after which a client asks the next of several recorders. A connection costs both drivers
 24 MiB of log buffers, so a shorter time would make a loaded machine slower still.

@@ -3,7 +3,7 @@ from typing import Any, Self, TypedDict, final, type_check_only
 
 from typing_extensions import Buffer
 
-__all__ = ["Link", "Request", "Session", "encode_order", "load_link", "load_session", "refusal_text"]
+__all__ = ["Link", "Request", "Session", "encode_order", "load_link", "load_session"]
 
 @type_check_only
 class Logon(TypedDict):
@@ -108,9 +108,6 @@ class Link:
 
 def encode_order(order: object, key: object, key_life_s: object, next_in: object) -> bytes | None:
     """The command that `Session.command` sends for a `NewOrder`; None if it leaves the encoding to Python."""
-
-def refusal_text(reason: int) -> str:
-    """The explanation of a logon's RefusalReason."""
 
 def load_session(
     session: Session, rows: Buffer, id_stride: int, window: int, seconds: float, latencies_ns: Buffer

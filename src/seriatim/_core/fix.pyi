@@ -13,6 +13,7 @@ class Gateway:
 
     def __new__(
         cls,
+        venue: Any,
         order_sockets: Sequence[int],
         market_sockets: Sequence[int],
         tls: tuple[bytes, bytes, bytes | None] | None,
@@ -32,12 +33,19 @@ class Gateway:
         """Like `run_orders`. After a failure it calls `on_failure`, and then starts again."""
 
     def stop(self) -> None: ...
-    def next_request(self, timeout_ns: int) -> Request | None: ...
+    def next_request(self, timeout_ns: int) -> Request | None:
+        """Raises LogonRefused if the node refuses the gateway's connection."""
+
     def latencies(self) -> list[tuple[str, int]]:
         """The labels and values of the latency histograms."""
 
-    def connected(self, streams: int, silence_ns: int) -> None: ...
-    def log_on(self, client: int, admission: Any, message: bytes, correlation_id: int) -> None: ...
+    def serve(self, connection: int) -> None:
+        """Serve clients over the connection of a `Request.VenueConnected`."""
+
+    def update_routes(self) -> None:
+        """Look the venue's host names up again."""
+
+    def log_on(self, client: int, admission: Any, claim: Any) -> None: ...
     def admit_subscriber(self, client: int, admission: Any) -> None: ...
     def log_out(self, client: int, reason: str) -> None:
         """Send the client a Logout with this text."""
@@ -59,16 +67,22 @@ class Request:
     """A request or notification from a loop; `gateways/fix/io/src/conductor.rs` describes each."""
 
     @final
-    class Connect(Request):
+    class VenueConnected(Request):
+        __match_args__ = ('connection', 'member')
+        def __new__(cls, connection: int, member: int) -> Self: ...
+        connection: Final[int]
+        member: Final[int]
+
+    @final
+    class VenueLost(Request):
         __match_args__ = ()
         def __new__(cls) -> Self: ...
 
     @final
-    class Resume(Request):
-        __match_args__ = ('client', 'session')
-        def __new__(cls, client: int, session: int) -> Self: ...
-        client: Final[int]
-        session: Final[int]
+    class VenueUnreachable(Request):
+        __match_args__ = ('reason',)
+        def __new__(cls, reason: str) -> Self: ...
+        reason: Final[str]
 
     @final
     class Admit(Request):

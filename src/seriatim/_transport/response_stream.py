@@ -45,6 +45,10 @@ def new_stream_id() -> int:
     return STREAM_IDS.start + int.from_bytes(os.urandom(4), "little") % len(STREAM_IDS)
 
 
+PROTOCOL_VERSION = 2
+"""The version that a `Connect` to a node names."""
+
+
 def new_correlation_id() -> int:
     """What nobody else draws."""
     return int.from_bytes(os.urandom(8), "little") >> 1

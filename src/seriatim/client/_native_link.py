@@ -36,6 +36,24 @@ class LinkSettings(NamedTuple):
     reconnect_s: float
 
 
+def link_settings(config: ClientConfig, *, is_shared: bool) -> LinkSettings:
+    """Convert a client's settings."""
+    return LinkSettings(
+        aeron_dir=config.aeron_dir,
+        members=config.ingress_channels,
+        recorders=config.recorders or tuple(filter(None, [recorder_channel(config)])),
+        egress=config.egress or None,
+        is_cluster=bool(config.members),
+        is_recorder_guessed=config.recorder is None and not config.recorders,
+        has_fallback=config.fallback is not None,
+        is_shared=is_shared,
+        user=config.user,
+        key=config.key,
+        timeout_s=config.timeout_s,
+        reconnect_s=config.reconnect_s,
+    )
+
+
 class NativeLink:
     """The native link, and the thread that provides its gRPC relay."""
 
@@ -46,21 +64,7 @@ class NativeLink:
             if is_shared:
                 raise ConfigError("a link has no fallback; leave it out, or use a Client for each session")
             load_grpc()
-        settings = LinkSettings(
-            aeron_dir=config.aeron_dir,
-            members=config.ingress_channels,
-            recorders=config.recorders or tuple(filter(None, [recorder_channel(config)])),
-            egress=config.egress or None,
-            is_cluster=bool(config.members),
-            is_recorder_guessed=config.recorder is None and not config.recorders,
-            has_fallback=config.fallback is not None,
-            is_shared=is_shared,
-            user=config.user,
-            key=config.key,
-            timeout_s=config.timeout_s,
-            reconnect_s=config.reconnect_s,
-        )
-        self.core = core.Link(settings)
+        self.core = core.Link(link_settings(config, is_shared=is_shared))
         self._relay_thread: tuple[threading.Thread, threading.Event] | None = None
 
     def open(self) -> bool:

@@ -1,13 +1,15 @@
 //! Messages between the event loops, which never block, and the conductor: the Python thread that does the blocking
 //! work.
 
+use client::config::Claim;
+use client::error::Error;
+use client_io::transport::Routes;
 use engine::command::{Instrument, TradingPhase};
 use fix::client::{Profile, RecordedEvents};
 use fix::session::dictionary::Dictionary;
 use fix::trading::execution::Version;
 use fix::wire::write::CompIds;
 pub use gateways_io::acceptor::ClientId;
-use sequencer_io::client::link::Streams;
 use std::net::SocketAddr;
 use std::rc::Rc;
 
@@ -56,8 +58,17 @@ impl Admission {
 
 /// A request or notification from an event loop to the conductor.
 pub enum ConductorRequest {
-    /// Requests new streams to the venue, initially or after a disconnect. The previous ones may be closed.
-    Connect,
+    /// Reports a new connection to the venue, and requests [`OrderMessage::Serve`] for it.
+    VenueConnected {
+        /// Its number.
+        connection: u64,
+        /// The index of the node's channel.
+        member: usize,
+    },
+    /// Reports that this connection has ended.
+    VenueLost,
+    /// Reports why there is no connection, once a second, and requests [`OrderMessage::Routes`].
+    VenueUnreachable(Error),
     /// Requests authentication of an order entry client's `Logon`.
     Admit {
         /// The connection.
@@ -75,13 +86,6 @@ pub enum ConductorRequest {
         logon: Vec<u8>,
         /// The peer's address.
         address: SocketAddr,
-    },
-    /// Requests a logon of a client's session over the new streams.
-    Resume {
-        /// The connection.
-        client: ClientId,
-        /// The session.
-        session: u32,
     },
     /// Requests a range of a session's events from the recorder.
     Events {
@@ -120,23 +124,18 @@ pub enum ConductorRequest {
 
 /// A message from the conductor to the order entry loop.
 pub enum OrderMessage {
-    /// Supplies a connection to the venue.
-    Connected {
-        /// Its streams.
-        streams: SentStreams,
-        /// Silence after which it counts as lost.
-        silence_ns: i64,
-    },
-    /// Logs a client's session on at the venue, for the first time or again.
+    /// Allows clients to be served over the connection with this number. The instruments have been supplied.
+    Serve(u64),
+    /// Supplies the current routes to the venue.
+    Routes(Routes),
+    /// Admits a client, and logs its session on at the venue.
     LogOn {
         /// The connection.
         client: ClientId,
-        /// The client's settings, used at its first logon.
+        /// The client's settings.
         admission: Admission,
-        /// The encoded logon for the venue.
-        message: Vec<u8>,
-        /// The correlation id in `message`.
-        correlation_id: u64,
+        /// The session.
+        claim: Box<Claim>,
     },
     /// Logs a client out.
     LogOut {
@@ -164,9 +163,3 @@ pub enum OrderMessage {
     /// Stops the gateway.
     Stop,
 }
-
-/// Streams in transit to the thread that will use them.
-pub struct SentStreams(pub Streams);
-
-// SAFETY: the sender keeps the streams open and does not use them again.
-unsafe impl Send for SentStreams {}

@@ -1,7 +1,7 @@
 //! The FIX gateway's event loops, around the pure [`fix`] core.
 //!
 //! [`order_agent`] connects order entry clients to the venue, and [`market_agent`] serves market data. Neither blocks:
-//! they delegate connecting, authentication and recorder queries to the [`conductor`], a Python thread.
+//! they delegate authentication and recorder queries to the [`conductor`], a Python thread.
 
 pub mod conductor;
 mod idle;
@@ -13,3 +13,4 @@ mod message_log;
 pub mod order_agent;
 mod order_connection;
 pub mod timing;
+mod venue;

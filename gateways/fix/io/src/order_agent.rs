@@ -6,27 +6,35 @@ use crate::lookups::Lookups;
 use crate::message_log::MessageLog;
 use crate::order_connection::{OrderConnection, SharedState};
 use crate::timing::{PublishedLatencies, StageLatencies};
-use engine::rows::EventRow;
+use crate::venue::VenueLink;
+use client::config::Config;
+use client::link::Slot;
+use client_io::transport::Channels;
 use fix::session::dictionary::Dictionary;
 use fix::trading::instruments::Instruments;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor};
 use gateways_io::connection::READ_BYTES;
-use sequencer_io::client::link::{Link, Streams};
 use sequencer_io::clock::Clock;
 use sequencer_io::error::Error;
-use std::cell::RefCell;
 use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender};
 
-/// Rows per poll: enough for a whole message from the node.
-const ROWS: usize = 4_096;
-const READY_PER_POLL: usize = 1_024;
 /// Interval of the clients' timers.
 const TICK_NS: i64 = 50_000_000;
-/// Duty cycles between two checks of the link.
-const CHECK_INTERVAL_CYCLES: u32 = 64;
+
+/// The settings of the order entry loop.
+pub struct OrderSettings {
+    /// The settings of its link.
+    pub link: Config,
+    /// The venue's channels.
+    pub channels: Channels,
+    /// The port for market data, or 0 if there is none.
+    pub market_port: u16,
+    /// True if it keeps a message log.
+    pub logs_messages: bool,
+}
 
 /// The order entry event loop.
 pub struct OrderAgent {
@@ -35,51 +43,39 @@ pub struct OrderAgent {
     accepted: Vec<AcceptedConnection>,
     connections: HashMap<ClientId, OrderConnection>,
     /// Clients by their session's slot in the link.
-    by_slot: HashMap<u32, ClientId>,
-    /// Clients whose logon awaits the venue's response.
-    logging_on: Vec<ClientId>,
+    by_slot: HashMap<Slot, ClientId>,
     ready_queue: VecDeque<ClientId>,
     shared: SharedState,
     inbox: Receiver<OrderMessage>,
-    ready_slots: Vec<u32>,
     last_tick_ns: i64,
-    /// Silence after which the venue counts as lost: a killed or paused leader closes no stream.
-    silence_ns: i64,
-    /// Time since the venue's last message. It grows by `TICK_NS` per timer run, so that a pause of this process does
-    /// not add to it.
-    silent_ns: i64,
     /// Time at which the loop ends at the latest, once it is stopping.
     stop_deadline_ns: Option<i64>,
-    cycles: u32,
     idle: SocketIdleStrategy,
     latencies: Arc<PublishedLatencies>,
 }
 
 impl OrderAgent {
-    /// Creates a loop for the clients of `acceptor`. `market_port` is the port for market data, or 0 if there is none.
+    /// Creates a loop for the clients of `acceptor`, and begins to connect to the venue.
     pub fn new(
         acceptor: Acceptor,
-        market_port: u16,
+        settings: OrderSettings,
         dictionaries: Vec<Rc<Dictionary>>,
-        logs_messages: bool,
         requests: Sender<ConductorRequest>,
         inbox: Receiver<OrderMessage>,
         latencies: Arc<PublishedLatencies>,
     ) -> Self {
+        let (OrderSettings { link, channels, market_port, logs_messages }, clock) = (settings, Clock::start(0));
         let shared = SharedState {
             instruments: Instruments::default(),
             lookups: Lookups::default(),
             requests,
-            link: None,
-            is_linked: false,
+            venue: VenueLink::open(link, &channels, clock.now_ns()),
             saved_states: HashMap::new(),
-            rows: vec![EventRow::default(); ROWS],
             buffer: vec![0; READ_BYTES],
             log: MessageLog::new(logs_messages),
-            abandoned: Vec::new(),
             dictionaries,
             market_port,
-            clock: Clock::start(0),
+            clock,
             stages: StageLatencies::default(),
         };
         Self {
@@ -88,16 +84,11 @@ impl OrderAgent {
             accepted: Vec::new(),
             connections: HashMap::new(),
             by_slot: HashMap::new(),
-            logging_on: Vec::new(),
             ready_queue: VecDeque::new(),
             shared,
             inbox,
-            ready_slots: vec![0; READY_PER_POLL],
             last_tick_ns: 0,
-            silence_ns: i64::MAX,
-            silent_ns: 0,
             stop_deadline_ns: None,
-            cycles: 0,
             idle: SocketIdleStrategy::default(),
             latencies,
         }
@@ -105,7 +96,6 @@ impl OrderAgent {
 
     /// Runs until stopped.
     pub fn run(&mut self) -> Result<(), Error> {
-        self.shared.send(ConductorRequest::Connect);
         loop {
             let now_ns = self.shared.clock.now_ns();
             let has_input = self.poll_sockets(now_ns)? | self.poll_venue(now_ns);
@@ -155,70 +145,37 @@ impl OrderAgent {
     }
 
     fn poll_venue(&mut self, now_ns: i64) -> bool {
-        let Some(link) = self.shared.link.clone().filter(|_| self.shared.is_linked) else { return false };
-        self.cycles = self.cycles.wrapping_add(1);
-        let ready_count = link.borrow_mut().ready_now(&mut self.ready_slots, now_ns);
-        let is_lost = self.cycles.is_multiple_of(CHECK_INTERVAL_CYCLES) && link.borrow().check_connected().is_err();
-        let Some(count) = ready_count.ok().filter(|_| !is_lost) else {
-            self.on_venue_lost(&mut link.borrow_mut());
-            return true;
-        };
-        for index in 0..count {
-            if let Some(id) = self.by_slot.get(&self.ready_slots[index]).copied() {
+        let is_ready = self.shared.venue.poll(&self.shared.requests, now_ns);
+        while let Some(slot) = self.shared.venue.link.take_ready() {
+            if let Some(id) = self.by_slot.get(&slot).copied() {
                 self.schedule(id);
             }
         }
-        self.shared.end_abandoned();
-        self.poll_logon_responses(now_ns) || count > 0
-    }
-
-    /// Collects the venue's responses to logons.
-    fn poll_logon_responses(&mut self, now_ns: i64) -> bool {
-        let pending_count = self.logging_on.len();
-        for index in (0..pending_count).rev() {
-            let id = self.logging_on[index];
-            let has_response = match self.connections.get_mut(&id) {
-                Some(connection) => connection.poll_logon_response(&mut self.shared, now_ns),
-                None => true,
-            };
-            if has_response {
-                self.logging_on.swap_remove(index);
-                if let Some(slot) = self.connections.get(&id).and_then(OrderConnection::slot) {
-                    self.by_slot.insert(slot as u32, id);
-                }
-                self.schedule(id);
-            }
-        }
-        self.logging_on.len() < pending_count
-    }
-
-    /// Drops the link and requests a new one. Clients stay connected, because the venue may be back before they time
-    /// out.
-    fn on_venue_lost(&mut self, link: &mut Link) {
-        link.disconnect();
-        self.shared.is_linked = false;
-        self.shared.abandoned.clear();
-        self.logging_on.clear();
-        self.shared.send(ConductorRequest::Connect);
+        is_ready
     }
 
     fn on_message(&mut self, message: OrderMessage, now_ns: i64) {
         match message {
-            OrderMessage::Connected { streams, silence_ns } => {
-                (self.silence_ns, self.silent_ns) = (silence_ns, 0);
-                self.connect(&streams.0);
+            OrderMessage::Serve(connection) => {
+                self.shared.venue.release(connection);
+                for (id, connection) in &mut self.connections {
+                    schedule(&mut self.ready_queue, *id, connection);
+                }
             }
-            OrderMessage::LogOn { client, admission, message, correlation_id } => {
-                let connection = self.connections.get_mut(&client);
-                if connection
-                    .is_some_and(|connection| connection.log_on(&self.shared, &admission, &message, correlation_id))
+            OrderMessage::Routes(routes) => self.shared.venue.link.transport.open_routes(routes),
+            OrderMessage::LogOn { client, admission, claim } => {
+                if let Some(connection) = self.connections.get_mut(&client)
+                    && let Some(slot) = connection.log_on(&mut self.shared, &admission, *claim, now_ns)
                 {
-                    self.logging_on.push(client);
+                    self.by_slot.insert(slot, client);
                 }
             }
             OrderMessage::LogOut { client, reason } => {
-                if let Some(client) = self.connections.get_mut(&client).and_then(OrderConnection::client) {
-                    client.log_out(&reason, &self.shared.instruments, now_ns);
+                if let Some(connection) = self.connections.get_mut(&client) {
+                    match connection.client() {
+                        Some(client) => client.log_out(&reason, &self.shared.instruments, now_ns),
+                        None => connection.close_with(reason), // its logon still waits for the venue
+                    }
                 }
                 self.schedule(client);
             }
@@ -261,21 +218,6 @@ impl OrderAgent {
         }
     }
 
-    fn connect(&mut self, streams: &Streams) {
-        match &self.shared.link {
-            Some(link) => link.borrow_mut().reconnect(streams),
-            None => match Link::shared(streams) {
-                Ok(link) => self.shared.link = Some(Rc::new(RefCell::new(link))),
-                Err(_) => return self.shared.send(ConductorRequest::Connect),
-            },
-        }
-        self.shared.is_linked = true;
-        for (id, connection) in &mut self.connections {
-            connection.restart_logon(&self.shared);
-            schedule(&mut self.ready_queue, *id, connection);
-        }
-    }
-
     /// Serves each client that has work once.
     fn serve(&mut self, now_ns: i64) -> bool {
         let count = self.ready_queue.len();
@@ -289,25 +231,13 @@ impl OrderAgent {
                 self.remove_client(id);
             }
         }
-        if count > 0
-            && let Some(link) = self.shared.link.as_ref().filter(|_| self.shared.is_linked)
-        {
-            link.borrow_mut().flush().ok(); // the next poll of the link detects the error
+        if count > 0 {
+            self.shared.venue.link.flush();
         }
         count > 0
     }
 
-    fn check_silence(&mut self) {
-        let Some(link) = self.shared.link.clone().filter(|_| self.shared.is_linked) else { return };
-        let link = &mut *link.borrow_mut();
-        self.silent_ns = if link.take_has_received() { 0 } else { self.silent_ns + TICK_NS };
-        if self.silent_ns > self.silence_ns {
-            self.on_venue_lost(link);
-        }
-    }
-
     fn tick(&mut self, now_ns: i64) {
-        self.check_silence();
         for (id, connection) in &mut self.connections {
             connection.tick(&mut self.shared, now_ns);
             schedule(&mut self.ready_queue, *id, connection);
@@ -331,7 +261,7 @@ impl OrderAgent {
         let Some(mut connection) = self.connections.remove(&id) else { return };
         self.acceptor.deregister(&mut connection.transport);
         if let Some(slot) = connection.slot() {
-            self.by_slot.remove(&(slot as u32));
+            self.by_slot.remove(&slot);
         }
         connection.close(&mut self.shared);
     }
@@ -340,9 +270,7 @@ impl OrderAgent {
         let ids: Vec<_> = self.connections.keys().copied().collect();
         ids.into_iter().for_each(|id| self.remove_client(id));
         self.write_log();
-        if let Some(link) = self.shared.link.as_ref().filter(|_| self.shared.is_linked) {
-            link.borrow_mut().flush().ok();
-        }
+        self.shared.venue.link.close();
     }
 }
 

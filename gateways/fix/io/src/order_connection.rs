@@ -5,7 +5,10 @@ use crate::logon::{ClientLogon, parse_logon};
 use crate::lookups::Lookups;
 use crate::message_log::MessageLog;
 use crate::timing::{InFlight, StageLatencies};
-use engine::rows::EventRow;
+use crate::venue::VenueLink;
+use client::config::{Claim, SHARED_QUEUE_CAPACITY};
+use client::error::{Commands, Error};
+use client::link::Slot;
 use fix::client::{Client, NodeLogon, Profile, Query, SessionState};
 use fix::session::dictionary::Dictionary;
 use fix::trading::execution::Version;
@@ -14,13 +17,11 @@ use fix::wire::frames::{ScanResult, find};
 use fix::wire::write::CompIds;
 use gateways_io::acceptor::AcceptedConnection;
 use gateways_io::connection::Connection;
-use sequencer::client::SessionError;
-use sequencer::client::link::{LogonResponse, SessionSlot};
-use sequencer_io::client::link::Link;
-use sequencer_io::client::session::Session;
+use messages::refusal_reason::RefusalReason;
+use sequencer::client::Logon;
+use sequencer::client::missed::Missed;
 use sequencer_io::clock::Clock;
 use sequencer_io::secret::secret;
-use std::cell::RefCell;
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -28,8 +29,10 @@ use std::sync::mpsc::Sender;
 
 /// Time allowed for sending a `Logon`, and for reading the remaining output of a closing connection.
 const TIMEOUT_NS: i64 = 10_000_000_000;
-/// Polls for one client's events before the other clients are served.
-const POLLS_PER_CYCLE: usize = 8;
+/// Events that are read for one client before the other clients are served.
+const EVENTS_PER_CYCLE: usize = 8 * EVENTS_PER_BATCH;
+/// Events that are read before they are converted to messages.
+const EVENTS_PER_BATCH: usize = 4_096;
 
 /// State shared by all order entry connections.
 pub struct SharedState {
@@ -37,17 +40,12 @@ pub struct SharedState {
     /// Clients that need the instruments looked up.
     pub lookups: Lookups,
     pub requests: Sender<ConductorRequest>,
-    pub link: Option<Rc<RefCell<Link>>>,
-    /// True while the link is connected to a venue.
-    pub is_linked: bool,
+    pub venue: VenueLink,
     /// The state of disconnected clients, by session.
     pub saved_states: HashMap<u32, SessionState>,
-    pub rows: Vec<EventRow>,
     /// Scratch buffer for socket reads.
     pub buffer: Vec<u8>,
     pub log: MessageLog,
-    /// Correlation ids of pending logons whose clients have disconnected.
-    pub abandoned: Vec<u64>,
     /// The standard dictionaries, followed by the configured ones.
     pub dictionaries: Vec<Rc<Dictionary>>,
     /// The port for market data, or 0 if there is none.
@@ -57,27 +55,23 @@ pub struct SharedState {
 }
 
 impl SharedState {
-    fn has_unread(&self, slot: SessionSlot) -> bool {
-        self.link.as_ref().is_some_and(|link| link.borrow().core.has_unread(slot))
-    }
-
     pub fn send(&self, request: ConductorRequest) {
         self.requests.send(request).ok(); // the conductor is gone when the gateway stops
     }
 
-    /// Ends abandoned logons as soon as the venue responds to them. Their sessions would otherwise stay in use forever.
-    pub fn end_abandoned(&mut self) {
-        if self.abandoned.is_empty() {
-            return;
-        }
-        let Some(link) = self.link.clone().filter(|_| self.is_linked) else { return self.abandoned.clear() };
-        self.abandoned.retain(|correlation_id| {
-            let response = link.borrow_mut().core.take_response(*correlation_id);
-            if let Some(LogonResponse::Opened(opened)) = response {
-                Session::on_link(&link, opened.logon, None).leave();
+    fn is_logged_on(&self, slot: Slot) -> bool {
+        self.venue.is_usable() && self.venue.link.session(slot).is_logged_on()
+    }
+
+    /// Takes a session's new logon, and the events that it has missed. An error is the reason for closing.
+    fn take_logon(&mut self, slot: Slot) -> Result<Option<(Logon, Option<Missed>)>, Box<str>> {
+        match self.venue.is_usable().then(|| self.venue.link.take_logon(slot)).flatten() {
+            Some((Logon { relaxed_epoch: 1.., .. }, _)) => {
+                Err("the node runs `relaxed`: a crash would reuse message sequence numbers".into())
             }
-            response.is_none()
-        });
+            Some((Logon { next_event: 0, .. }, _)) => Err("the journal's logic version does not number events".into()),
+            logon => Ok(logon),
+        }
     }
 }
 
@@ -86,18 +80,16 @@ enum Phase {
     New,
     /// The conductor is authenticating the `Logon`.
     Authenticating { comp_ids: CompIds, version: Version },
-    /// The session's logon has been sent to the venue.
-    LoggingOn { correlation_id: u64, profile: Profile },
+    /// The link is logging the session on.
+    LoggingOn { slot: Slot, profile: Profile },
     /// The session is open.
     Active(Box<ActiveSession>),
 }
 
 struct ActiveSession {
     client: Client,
-    session: Session,
+    slot: Slot,
     id: u32,
-    /// Set while the session logs on again over a new link: the correlation id of that logon, or 0 until it is sent.
-    resuming: Option<u64>,
     in_flight: InFlight,
     /// True once the acceptance of the `Logon` has been reported.
     is_announced: bool,
@@ -139,8 +131,12 @@ impl OrderConnection {
     }
 
     /// Returns its session's slot in the link.
-    pub fn slot(&self) -> Option<SessionSlot> {
-        if let Phase::Active(active) = &self.phase { Some(active.session.slot()) } else { None }
+    pub fn slot(&self) -> Option<Slot> {
+        match &self.phase {
+            Phase::New | Phase::Authenticating { .. } => None,
+            Phase::LoggingOn { slot, .. } => Some(*slot),
+            Phase::Active(active) => Some(active.slot),
+        }
     }
 
     /// Returns the client, once it has a session.
@@ -157,7 +153,11 @@ impl OrderConnection {
         let mut has_more = has_read;
         match &mut self.phase {
             Phase::New => self.request_admission(shared),
-            Phase::Authenticating { .. } | Phase::LoggingOn { .. } => {}
+            Phase::Authenticating { .. } => {}
+            Phase::LoggingOn { .. } => match self.complete_logon(shared, now_ns) {
+                Ok(is_complete) => has_more |= is_complete,
+                Err(reason) => self.close_with(reason),
+            },
             Phase::Active(active) => match active.serve(self.id, &mut self.transport, shared, now_ns) {
                 Ok(result) => {
                     if result.has_progress {
@@ -207,7 +207,7 @@ impl OrderConnection {
 
     /// Logs the client out for shutdown, or closes a connection that is not logged on.
     pub fn stop(&mut self, shared: &SharedState, now_ns: i64) {
-        match self.client().filter(|client| shared.is_linked && !client.is_new()) {
+        match self.client().filter(|client| shared.venue.is_usable() && !client.is_new()) {
             Some(client) => client.log_out(STOPPING, &shared.instruments, now_ns),
             None => self.close_with("the gateway is stopping"),
         }
@@ -225,126 +225,59 @@ impl OrderConnection {
         }
     }
 
-    /// Sends the session's logon to the venue, initially or over new streams. Returns true if a response is expected.
-    /// The conductor supplies two logons if it was asked both before and after a disconnect; the second must not be
-    /// sent.
-    pub fn log_on(&mut self, shared: &SharedState, admission: &Admission, message: &[u8], correlation_id: u64) -> bool {
-        let is_awaited = match &self.phase {
-            Phase::Authenticating { .. } => true,
-            Phase::Active(active) => active.resuming == Some(0),
-            Phase::New | Phase::LoggingOn { .. } => false,
-        };
-        if !is_awaited {
-            return false;
+    /// Begins to log the session of an authenticated client on. Returns its slot.
+    pub fn log_on(
+        &mut self,
+        shared: &mut SharedState,
+        admission: &Admission,
+        claim: Claim,
+        now_ns: i64,
+    ) -> Option<Slot> {
+        let Phase::Authenticating { comp_ids, version } = &self.phase else { return None };
+        let profile = admission.profile(comp_ids, *version, &shared.dictionaries, shared.market_port);
+        let slot = shared.venue.link.add_session_without_catch_up(claim);
+        self.phase = Phase::LoggingOn { slot, profile };
+        if let Err(error) = shared.venue.link.log_on(slot, now_ns) {
+            self.close_with(describe(error));
         }
-        let link = shared.link.as_ref().filter(|_| shared.is_linked);
-        let is_sent = link.map(|link| link.borrow_mut().log_on(message, correlation_id, self.slot()).is_ok());
-        if is_sent != Some(true) {
-            self.restart_logon(shared);
-            return false;
-        }
-        match &mut self.phase {
-            Phase::Authenticating { comp_ids, version } => {
-                let profile = admission.profile(comp_ids, *version, &shared.dictionaries, shared.market_port);
-                self.phase = Phase::LoggingOn { correlation_id, profile };
-            }
-            Phase::Active(active) => active.resuming = Some(correlation_id),
-            Phase::New | Phase::LoggingOn { .. } => {}
-        }
-        true
+        Some(slot)
     }
 
-    /// Restarts the logon after the link has got new streams.
-    pub fn restart_logon(&mut self, shared: &SharedState) {
-        match &mut self.phase {
-            Phase::New => {}
-            Phase::Authenticating { .. } | Phase::LoggingOn { .. } => self.phase = Phase::New,
-            Phase::Active(active) => {
-                active.resuming = Some(0);
-                shared.send(ConductorRequest::Resume { client: self.id, session: active.id });
-            }
+    /// Returns true if the venue has opened the session. An error is the reason for closing.
+    fn complete_logon(&mut self, shared: &mut SharedState, now_ns: i64) -> Result<bool, Box<str>> {
+        let Phase::LoggingOn { slot, ref profile } = self.phase else { return Ok(false) };
+        // Checking a session that has not failed would limit the time for which it waits for the venue.
+        if shared.venue.link.session(slot).has_failed() {
+            shared.venue.link.check_session(slot, now_ns).map_err(describe)?;
         }
-    }
-
-    /// Handles the venue's response to the logon. Returns false if it has not arrived.
-    pub fn poll_logon_response(&mut self, shared: &mut SharedState, now_ns: i64) -> bool {
-        let Some(link) = shared.link.clone() else { return false };
-        let correlation_id = match &self.phase {
-            Phase::LoggingOn { correlation_id, .. } => *correlation_id,
-            Phase::Active(active) => active.resuming.unwrap_or(0),
-            _ => 0,
+        let Some((logon, _)) = shared.take_logon(slot)? else { return Ok(false) };
+        let saved = shared.saved_states.remove(&logon.session);
+        let state = saved.filter(|state| state.next_event() <= logon.next_event);
+        let node_logon = NodeLogon {
+            session: logon.session,
+            next_command: logon.next_number,
+            next_event: logon.next_event,
+            next_in: logon.numbers.next_in,
+            counts_from: logon.numbers.counts_from,
         };
-        let response = if correlation_id == 0 { None } else { link.borrow_mut().core.take_response(correlation_id) };
-        match response {
-            None => return false,
-            Some(LogonResponse::Refused(reason)) => {
-                self.close_with(format!("the venue refuses the session: {reason:?}"))
-            }
-            Some(LogonResponse::Opened(opened)) => {
-                let logon = opened.logon;
-                if logon.relaxed_epoch != 0 {
-                    self.close_with("the node runs `relaxed`: a crash would reuse message sequence numbers");
-                } else if logon.next_event == 0 {
-                    self.close_with("the journal's logic version does not number events");
-                } else if let Phase::Active(active) = &mut self.phase {
-                    active.resuming = None;
-                    active.client.set_logic_version(logon.logic_version);
-                    active.client.resume();
-                    match active.session.resume(None, logon) {
-                        Err(error) => self.close_with(describe(error)),
-                        Ok(()) => active.session.take_missed().into_iter().for_each(|missed| {
-                            active.client.on_missed_events(missed.last);
-                        }),
-                    }
-                } else if let Phase::LoggingOn { profile, .. } = &self.phase {
-                    let saved = shared.saved_states.remove(&logon.session);
-                    let state = saved.filter(|state| state.next_event() <= logon.next_event);
-                    let node_logon = NodeLogon {
-                        session: logon.session,
-                        next_command: logon.next_number,
-                        next_event: logon.next_event,
-                        next_in: logon.numbers.next_in,
-                        counts_from: logon.numbers.counts_from,
-                    };
-                    let state = state.unwrap_or_else(|| SessionState::new(secret()));
-                    let mut client = Client::new(profile, node_logon, state, now_ns);
-                    client.record_logon_wait(self.progress_ns, now_ns);
-                    client.set_logic_version(logon.logic_version);
-                    let session = Session::on_link(&link, logon, None);
-                    let (id, in_flight) = (logon.session, InFlight::default());
-                    self.phase = Phase::Active(Box::new(ActiveSession {
-                        client,
-                        session,
-                        id,
-                        resuming: None,
-                        in_flight,
-                        is_announced: false,
-                    }));
-                    shared.send(ConductorRequest::SessionOpen {
-                        client: self.id,
-                        session: logon.session,
-                        is_accepted: false,
-                    });
-                }
-            }
-        }
-        true
+        let mut client = Client::new(profile, node_logon, state.unwrap_or_else(|| SessionState::new(secret())), now_ns);
+        client.record_logon_wait(self.progress_ns, now_ns);
+        client.set_logic_version(logon.logic_version);
+        let (id, in_flight) = (logon.session, InFlight::default());
+        self.phase = Phase::Active(Box::new(ActiveSession { client, slot, id, in_flight, is_announced: false }));
+        shared.send(ConductorRequest::SessionOpen { client: self.id, session: id, is_accepted: false });
+        Ok(true)
     }
 
     /// Ends the session's logon, and saves the state for the client's next connection.
     pub fn close(mut self, shared: &mut SharedState) {
         let reason = self.client().and_then(|client| client.logout_reason().map(Box::from));
         let unauthenticated = matches!(self.phase, Phase::New).then_some(self.address);
-        match self.phase {
-            Phase::Active(mut active) => {
-                if shared.is_linked {
-                    active.session.leave();
-                    shared.abandoned.extend(active.resuming.filter(|correlation_id| *correlation_id > 0));
-                }
-                shared.saved_states.insert(active.id, active.client.into_state());
-            }
-            Phase::LoggingOn { correlation_id, .. } if shared.is_linked => shared.abandoned.push(correlation_id),
-            _ => {}
+        if let Some(slot) = self.slot() {
+            shared.venue.link.remove_session(slot);
+        }
+        if let Phase::Active(active) = self.phase {
+            shared.saved_states.insert(active.id, active.client.into_state());
         }
         let reason = reason.or(self.close_reason).unwrap_or_else(|| "the gateway is stopping".into());
         shared.send(ConductorRequest::Closed { client: self.id, reason, unauthenticated });
@@ -381,8 +314,7 @@ impl ActiveSession {
         if is_disconnected {
             self.client.disconnect();
         }
-        let is_deferred =
-            shared.is_linked && self.resuming.is_none() && self.exchange_with_venue(id, shared, now_ns)?;
+        let is_deferred = self.exchange_with_venue(shared, now_ns)?;
         let has_backlog = self.client.poll(&shared.instruments, now_ns);
         if shared.log.is_enabled {
             shared.log.sent(self.client.take_unlogged(), now_ns);
@@ -404,7 +336,7 @@ impl ActiveSession {
         let has_pending_output = !self.client.output().is_empty() || connection.has_pending_output();
         let has_progress =
             !is_disconnected && (written > 0 || (!has_pending_output && self.client.close_reason().is_none()));
-        let has_command = self.client.command().is_some() && shared.is_linked && self.resuming.is_none();
+        let has_command = self.client.command().is_some() && shared.is_logged_on(self.slot);
         let has_more =
             is_deferred || has_backlog || consumed > 0 || has_command || self.client.can_resume_input(now_ns);
         Ok(ServeResult { has_progress, has_more })
@@ -412,45 +344,68 @@ impl ActiveSession {
 
     /// Reads the session's events and sends the client's commands. Returns true if some must wait for the next duty
     /// cycle.
-    fn exchange_with_venue(&mut self, id: ClientId, shared: &mut SharedState, now_ns: i64) -> Result<bool, Box<str>> {
-        let mut polls = 0;
-        while self.client.is_caught_up() && polls < POLLS_PER_CYCLE && shared.has_unread(self.session.slot()) {
-            let count = self.session.poll(&mut shared.rows, now_ns).map_err(|error| error.message)?;
-            self.in_flight.on_ack(self.session.acked_through(), shared.clock.now_ns(), &mut shared.stages);
-            shared.rows[..count].iter().for_each(|event| self.client.on_event(event));
+    fn exchange_with_venue(&mut self, shared: &mut SharedState, now_ns: i64) -> Result<bool, Box<str>> {
+        if !shared.venue.link.session(self.slot).is_logged_on() {
+            shared.venue.link.check_session(self.slot, now_ns).map_err(|error| match error {
+                Error::TakenOver(_) => describe(Error::LogonRefused(RefusalReason::StaleEpoch)),
+                error => describe(error),
+            })?;
+        } else if let Some((logon, missed)) = shared.take_logon(self.slot)? {
+            self.client.set_logic_version(logon.logic_version);
+            self.client.resume();
+            missed.inspect(|missed| self.client.on_missed_events(missed.last));
+        }
+        let has_more_events = self.read_events(shared, now_ns).map_err(describe)?;
+        let has_more_commands = shared.is_logged_on(self.slot) && self.send_commands(shared).map_err(describe)?;
+        Ok(has_more_events || has_more_commands)
+    }
+
+    /// Returns true if there may be more.
+    fn read_events(&mut self, shared: &mut SharedState, now_ns: i64) -> Result<bool, Error> {
+        let (link, mut total) = (&mut shared.venue.link, 0);
+        while self.client.is_caught_up() && total < EVENTS_PER_CYCLE && link.session(self.slot).is_readable() {
+            let total_before = total;
+            while total - total_before < EVENTS_PER_BATCH
+                && link.session(self.slot).is_readable()
+                && let count @ 1.. = link.poll(self.slot, SHARED_QUEUE_CAPACITY, now_ns)?
+            {
+                link.take(self.slot, count, |event, _| self.client.on_event(event));
+                total += count;
+            }
+            if total == total_before {
+                break;
+            }
+            self.in_flight.on_ack(link.session(self.slot).acked_through()?, shared.clock.now_ns(), &mut shared.stages);
             self.client.poll(&shared.instruments, now_ns);
-            polls += 1;
         }
-        match self.session.take_error() {
-            None => {}
-            Some(SessionError::LoggedOff) => {
-                self.resuming = Some(0);
-                shared.send(ConductorRequest::Resume { client: id, session: self.id });
-                return Ok(false);
-            }
-            Some(error) => return Err(describe(error).into()),
-        }
-        let sent_ns = if self.client.command().is_some() { shared.clock.now_ns() } else { now_ns };
+        link.check_session(self.slot, now_ns).map(|()| total >= EVENTS_PER_CYCLE)
+    }
+
+    /// Returns true if the session's window or its share of the link is full.
+    fn send_commands(&mut self, shared: &mut SharedState) -> Result<bool, Error> {
+        let mut sent_ns = None;
         while let Some(command) = self.client.command() {
-            let number = self.session.next_number();
-            if !self.session.push_body(command).map_err(|error| error.message)? {
-                return Ok(true);
-            }
+            let sent_ns = *sent_ns.get_or_insert_with(|| shared.clock.now_ns());
+            let Some(number) = shared.venue.link.push_body(self.slot, command)? else { return Ok(true) };
             if let Some(received_ns) = self.client.command_received_ns() {
                 self.in_flight.send(number, received_ns, sent_ns);
             }
             self.client.command_sent();
         }
-        Ok(polls == POLLS_PER_CYCLE)
+        Ok(false)
     }
 }
 
-fn describe(error: SessionError) -> String {
-    match error {
-        SessionError::LoggedOff => "the venue has ended the session's logon".into(),
-        SessionError::TakenOver => "the session was logged on elsewhere".into(),
-        SessionError::Refused { number, reason } => format!("the venue refuses command {number}: {reason:?}"),
-        SessionError::Unknown { first, last } => format!("the venue does not acknowledge commands {first} to {last}"),
-        SessionError::Lost { first, last } => format!("the venue has lost commands {first} to {last}"),
-    }
+/// Returns the reason for closing a connection, for the gateway's log.
+fn describe(error: Error) -> Box<str> {
+    Box::from(match error {
+        Error::LogonRefused(_) => format!("the venue refuses the session: {error}"),
+        Error::TakenOver(_) => "the session was logged on elsewhere".into(),
+        Error::CommandRefused { number, reason, .. } => format!("the venue refuses command {number}: {reason:?}"),
+        Error::OutcomeUnknown { commands: Commands { first, last, .. }, .. } => {
+            format!("the venue does not acknowledge commands {first} to {last}")
+        }
+        Error::LogLost(Commands { first, last, .. }) => format!("the venue has lost commands {first} to {last}"),
+        _ => error.to_string(),
+    })
 }

@@ -25,7 +25,7 @@ pub struct Link(pub(super) Arc<Handle>);
 
 /// The fields of `seriatim.client._native_link.LinkSettings`.
 #[derive(FromPyObject)]
-struct Settings {
+pub struct Settings {
     aeron_dir: PathBuf,
     members: Vec<String>,
     recorders: Vec<String>,
@@ -53,6 +53,35 @@ pub struct ClaimFields {
     client_tag: [u8; 16],
 }
 
+impl Settings {
+    pub fn split(self) -> PyResult<(Config, Channels)> {
+        let Settings { aeron_dir, members, recorders, egress, is_cluster, is_recorder_guessed, .. } = self;
+        let config = Config {
+            members: members.clone(),
+            is_cluster,
+            recorders: recorders.len(),
+            is_recorder_guessed,
+            has_fallback: self.has_fallback,
+            is_shared: self.is_shared,
+            user: padded(&self.user)?,
+            key: self.key,
+            timeout_ns: nanoseconds(self.timeout_s),
+            reconnect_ns: nanoseconds(self.reconnect_s),
+        };
+        Ok((config, Channels { aeron_dir, members, recorders, egress }))
+    }
+}
+
+impl TryFrom<ClaimFields> for Claim {
+    type Error = PyErr;
+
+    fn try_from(claim: ClaimFields) -> PyResult<Self> {
+        let ClaimFields { instance, session, resumes, yields, client_tag, .. } = claim;
+        let (name, on_behalf_of, tenant) = (padded(&claim.name)?, padded(&claim.on_behalf_of)?, padded(&claim.tenant)?);
+        Ok(Self { session, instance, resumes, name, on_behalf_of, yields, tenant, client_tag })
+    }
+}
+
 fn padded<const N: usize>(text: &str) -> PyResult<[u8; N]> {
     let mut bytes = [0; N];
     let too_long = || PyValueError::new_err(format!("{text:?} is longer than {N} bytes"));
@@ -60,33 +89,13 @@ fn padded<const N: usize>(text: &str) -> PyResult<[u8; N]> {
     Ok(bytes)
 }
 
-impl ClaimFields {
-    pub fn claim(&self) -> PyResult<Claim> {
-        let Self { instance, session, resumes, yields, client_tag, .. } = *self;
-        let (name, on_behalf_of, tenant) = (padded(&self.name)?, padded(&self.on_behalf_of)?, padded(&self.tenant)?);
-        Ok(Claim { session, instance, resumes, name, on_behalf_of, yields, tenant, client_tag })
-    }
-}
-
 #[pymethods]
 impl Link {
     #[new]
     fn new(settings: Settings) -> PyResult<Self> {
-        let Settings { aeron_dir, members, recorders, egress, is_cluster, is_recorder_guessed, .. } = settings;
-        let timeout_ns = nanoseconds(settings.timeout_s);
-        let config = Config {
-            members: members.clone(),
-            is_cluster,
-            recorders: recorders.len(),
-            is_recorder_guessed,
-            has_fallback: settings.has_fallback,
-            is_shared: settings.is_shared,
-            user: padded(&settings.user)?,
-            key: settings.key,
-            timeout_ns,
-            reconnect_ns: nanoseconds(settings.reconnect_s),
-        };
-        let link = SharedLink::new(config, Channels { aeron_dir, members, recorders, egress });
+        let (config, channels) = settings.split()?;
+        let timeout_ns = config.timeout_ns;
+        let link = SharedLink::new(config, channels);
         Ok(Self(Arc::new(Handle { link, timeout_ns, waits: true.into() })))
     }
 
@@ -99,7 +108,7 @@ impl Link {
     }
 
     fn session(&self, claim: ClaimFields, last_event: Option<(u64, u32)>) -> PyResult<Session> {
-        let claim = claim.claim()?;
+        let claim = claim.try_into()?;
         let last_event = last_event.map(|(number, epoch)| LastEvent { number, epoch });
         Ok(Session::new(&self.0, self.0.with(|link, _| Ok(link.add_session(claim, last_event)))?))
     }

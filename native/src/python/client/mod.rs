@@ -1,6 +1,6 @@
 //! `seriatim._core.client`: the client's state machine. Python adds only types, argument checks and asyncio.
 
-pub(super) mod link;
+pub mod link;
 mod load;
 pub(super) mod order;
 mod request;
@@ -27,12 +27,6 @@ pub mod client {
     use super::request::Request;
     #[pymodule_export]
     use super::session::Session;
-    use pyo3::prelude::*;
-
-    #[pyfunction]
-    fn refusal_text(reason: u8) -> String {
-        ::client::error::refusal_text(reason.into())
-    }
 }
 
 /// The state that a link, its sessions and their requests share.
@@ -80,7 +74,7 @@ pub(super) fn away() -> Error {
 }
 
 #[cold]
-pub(super) fn raise(error: Error) -> PyErr {
+pub fn raise(error: Error) -> PyErr {
     let text = error.to_string();
     let name = match error {
         Error::LogonRefused(reason) => return refused(text, reason),

@@ -4,15 +4,19 @@ use super::request::Request;
 use crate::engine::handle::InstrumentRow;
 use crate::python::buffer::Buffer;
 use crate::python::call::{catching, detached, lock};
+use crate::python::client::link::{ClaimFields, Settings};
+use crate::python::client::raise;
 use crate::python::error::native_error;
 use crate::python::http_market::Tls;
 use crate::python::marketdata::Books;
+use client::error::Error as LinkError;
+use client_io::transport::Channels;
 use engine::rows::EventRow;
 use fix::client::RecordedEvents;
 use fix::session::dictionary::Dictionary;
-use fix_io::conductor::{Admission, ClientId, ConductorRequest, OrderMessage, SentStreams};
+use fix_io::conductor::{Admission, ClientId, ConductorRequest, OrderMessage};
 use fix_io::market_agent::{MarketAgent, MarketMessage};
-use fix_io::order_agent::OrderAgent;
+use fix_io::order_agent::{OrderAgent, OrderSettings};
 use fix_io::timing::PublishedLatencies;
 use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS, ORDER_ENTRY_IDS};
 use gateways_io::tls::server_config;
@@ -45,6 +49,7 @@ pub struct Gateway {
     market_waker: Waker,
     requests: Mutex<Receiver<ConductorRequest>>,
     latencies: Arc<PublishedLatencies>,
+    channels: Channels,
 }
 
 /// The fields of `seriatim.gateways.fix.native_gateway.Admission`.
@@ -94,6 +99,7 @@ impl Gateway {
     #[new]
     fn new(
         py: Python,
+        venue: Settings,
         order_sockets: Vec<RawFd>,
         market_sockets: Vec<RawFd>,
         tls: Option<Tls>,
@@ -103,6 +109,7 @@ impl Gateway {
         // SAFETY: the caller has detached these descriptors from its sockets.
         let listeners = |fds: Vec<RawFd>| fds.into_iter().map(|fd| unsafe { TcpListener::from_raw_fd(fd) }).collect();
         let (order_sockets, market_sockets) = (listeners(order_sockets), listeners(market_sockets));
+        let (link, channels) = venue.split()?;
         detached(py, || {
             let tls = tls.map(|(chain, key, authorities)| server_config(&chain, &key, authorities.as_deref()));
             let tls = tls.transpose()?;
@@ -118,8 +125,8 @@ impl Gateway {
 
             let acceptor = Acceptor::new(order_sockets, tls, ORDER_ENTRY_IDS)?;
             let (parsed, published) = (read_dictionaries(&dictionaries)?, Arc::clone(&latencies));
-            let start_orders =
-                move || OrderAgent::new(acceptor, market_port, shared(parsed), logs_messages, sender, inbox, published);
+            let settings = OrderSettings { link, channels: channels.clone(), market_port, logs_messages };
+            let start_orders = move || OrderAgent::new(acceptor, settings, shared(parsed), sender, inbox, published);
             Ok(Self {
                 start_orders: Mutex::new(Some(Box::new(start_orders))),
                 start_market: Mutex::new(Some(Box::new(start_market))),
@@ -128,6 +135,7 @@ impl Gateway {
                 market_waker,
                 requests: Mutex::new(requests),
                 latencies,
+                channels,
             })
         })
     }
@@ -151,22 +159,29 @@ impl Gateway {
         self.send_to_market(MarketMessage::Stop);
     }
 
-    fn next_request(&self, py: Python, timeout_ns: u64) -> Option<Request> {
-        py.detach(|| lock(&self.requests).recv_timeout(Duration::from_nanos(timeout_ns))).ok().map(Request::from)
+    fn next_request(&self, py: Python, timeout_ns: u64) -> PyResult<Option<Request>> {
+        match py.detach(|| lock(&self.requests).recv_timeout(Duration::from_nanos(timeout_ns))) {
+            Ok(ConductorRequest::VenueUnreachable(error @ LinkError::LogonRefused(_))) => Err(raise(error)),
+            request => Ok(request.ok().map(Request::from)),
+        }
     }
 
     fn latencies(&self) -> Vec<(String, u64)> {
         self.latencies.read().collect()
     }
 
-    fn connected(&self, streams: usize, silence_ns: i64) {
-        // SAFETY: the caller passes the address of four pointers to streams that it keeps open.
-        let streams = SentStreams(unsafe { *std::ptr::with_exposed_provenance(streams) });
-        self.send_to_orders(OrderMessage::Connected { streams, silence_ns });
+    fn serve(&self, connection: u64) {
+        self.send_to_orders(OrderMessage::Serve(connection));
     }
 
-    fn log_on(&self, client: ClientId, admission: AdmissionFields, message: Vec<u8>, correlation_id: u64) {
-        self.send_to_orders(OrderMessage::LogOn { client, admission: admission.into(), message, correlation_id });
+    fn update_routes(&self, py: Python) {
+        self.send_to_orders(OrderMessage::Routes(py.detach(|| self.channels.routes())));
+    }
+
+    fn log_on(&self, client: ClientId, admission: AdmissionFields, claim: ClaimFields) -> PyResult<()> {
+        let (admission, claim) = (admission.into(), Box::new(claim.try_into()?));
+        self.send_to_orders(OrderMessage::LogOn { client, admission, claim });
+        Ok(())
     }
 
     fn admit_subscriber(&self, client: ClientId, admission: AdmissionFields) {

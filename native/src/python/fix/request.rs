@@ -6,8 +6,9 @@ use pyo3::prelude::*;
 /// A [`ConductorRequest`] with Python's types.
 #[pyclass(frozen, module = "seriatim._core.fix")]
 pub enum Request {
-    Connect {},
-    Resume { client: ClientId, session: u32 },
+    VenueConnected { connection: u64, member: usize },
+    VenueLost {},
+    VenueUnreachable { reason: String },
     Admit { client: ClientId, logon: Vec<u8>, address: String },
     AdmitSubscriber { client: ClientId, logon: Vec<u8>, address: String },
     Events { client: ClientId, session: u32, first: u64, last: u64 },
@@ -21,8 +22,9 @@ impl From<ConductorRequest> for Request {
     fn from(request: ConductorRequest) -> Self {
         use ConductorRequest::*;
         match request {
-            Connect => Self::Connect {},
-            Resume { client, session } => Self::Resume { client, session },
+            VenueConnected { connection, member } => Self::VenueConnected { connection, member },
+            VenueLost => Self::VenueLost {},
+            VenueUnreachable(error) => Self::VenueUnreachable { reason: error.to_string() },
             Admit { client, logon, address } => Self::Admit { client, logon, address: address.to_string() },
             AdmitSubscriber { client, logon, address } => {
                 Self::AdmitSubscriber { client, logon, address: address.to_string() }

@@ -166,7 +166,7 @@ impl Link {
     }
 
     fn session(&self, claim: ClaimFields, last_event: Option<(u64, u32)>) -> PyResult<Session> {
-        let (claim, last_event) = (claim.claim()?, last_event.map(|(number, epoch)| LastEvent { number, epoch }));
+        let (claim, last_event) = (claim.try_into()?, last_event.map(|(number, epoch)| LastEvent { number, epoch }));
         Ok(Session::new(&self.0, self.0.with(|link, _| Ok(link.add_session(claim, last_event)))?))
     }
 

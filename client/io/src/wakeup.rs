@@ -3,8 +3,8 @@
 //! Senders wake a futex word ([`aeron_io::parking`]), but an event loop waits on descriptors. A helper thread waits on
 //! the word and signals an eventfd.
 
-use crate::error::{Code, Error};
 use aeron_io::parking::{announce_park, futex_wake, wait_for_sender};
+use client::error::Error;
 use std::fs::File;
 use std::io::{Read, Write};
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
@@ -36,7 +36,7 @@ struct Shared {
     file: File,
     /// True from `arm` until the eventfd is signalled.
     is_armed: AtomicBool,
-    /// The thread holds this lock while it waits, so acquiring it proves that the word is no longer in use.
+    /// The thread holds this lock while it waits.
     task: Mutex<Task>,
     changed: Condvar,
 }
@@ -47,15 +47,13 @@ enum Task {
     End,
 }
 
-// SAFETY: the word outlives the wait, because `WakeupFd::disarm` blocks until the wait has ended.
+// SAFETY: only the kernel accesses the word through this pointer, and it tolerates one that is unmapped.
 unsafe impl Send for Task {}
 
 impl WakeupFd {
     /// Creates the descriptor, unarmed, and starts its thread.
     pub fn new() -> Result<Self, Error> {
-        let eventfd_error = |error: std::io::Error| {
-            Error::new(Code::InvalidArgument, format!("cannot create a link's eventfd: {error}"))
-        };
+        let eventfd_error = |error: std::io::Error| Error::System(format!("cannot create a link's eventfd: {error}"));
         // SAFETY: `eventfd` takes no pointers.
         let fd = unsafe { libc::eventfd(0, libc::EFD_CLOEXEC | libc::EFD_NONBLOCK) };
         if fd < 0 {
@@ -94,7 +92,7 @@ impl WakeupFd {
             return;
         }
         let word = if word.is_null() { &raw const PRIVATE_WORD } else { word };
-        // SAFETY: the word is a static, or a counter that stays open until `disarm`.
+        // SAFETY: the word is a static, or a counter that is open during this call.
         announce_park(unsafe { &*word });
         self.shared.is_armed.store(true, Ordering::Relaxed);
         *self.shared.task() = Task::Wait(word, self.timeout);
@@ -102,22 +100,13 @@ impl WakeupFd {
         self.word = word;
         self.timeout = (self.timeout * 2).min(TIMEOUT_MAX);
     }
-
-    /// Stops waiting on the word. Call this before its counter is closed.
-    pub fn disarm(&mut self) {
-        self.interrupt(Task::None);
-    }
-
-    fn interrupt(&mut self, next: Task) {
-        futex_wake(self.word, 1);
-        *self.shared.task() = next;
-        self.shared.changed.notify_one();
-    }
 }
 
 impl Drop for WakeupFd {
     fn drop(&mut self) {
-        self.interrupt(Task::End);
+        futex_wake(self.word, 1);
+        *self.shared.task() = Task::End;
+        self.shared.changed.notify_one();
         if let Some(thread) = self.thread.take() {
             thread.join().ok();
         }

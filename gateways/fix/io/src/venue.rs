@@ -1,0 +1,79 @@
+//! The link to the venue. The crate `client` keeps it connected; this reports its state to the conductor.
+
+use crate::conductor::ConductorRequest;
+use client::config::{Config, SECOND_NS};
+use client::link::Link;
+use client::transport::Endpoint;
+use client_io::transport::{AeronTransport, Channels};
+use std::sync::mpsc::Sender;
+
+/// Interval at which the conductor is told why there is no connection.
+const REPORT_INTERVAL_NS: i64 = SECOND_NS;
+
+/// The order entry loop's link, which no other thread uses.
+pub struct VenueLink {
+    /// The state machine.
+    pub link: Link<AeronTransport>,
+    /// The number of the connection that the conductor knows of.
+    reported: Option<u64>,
+    /// The number of the last connection for which the conductor has supplied the instruments.
+    released: u64,
+    next_work_ns: i64,
+    next_report_ns: i64,
+}
+
+impl VenueLink {
+    /// Begins to connect. It may block, because it looks host names up.
+    pub fn open(config: Config, channels: &Channels, now_ns: i64) -> Self {
+        // FIX clients have their own timeouts, and stay for as long as they like.
+        let config = Config { is_shared: true, has_fallback: false, reconnect_ns: i64::MAX, ..config };
+        let mut link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
+        link.transport.open_routes(channels.routes());
+        link.open(now_ns);
+        Self { link, reported: None, released: 0, next_work_ns: now_ns, next_report_ns: now_ns + REPORT_INTERVAL_NS }
+    }
+
+    /// Returns true if clients may be served over the current connection.
+    #[inline]
+    pub fn is_usable(&self) -> bool {
+        self.connection() == Some(self.released)
+    }
+
+    /// Allows clients to be served over the connection with this number.
+    pub fn release(&mut self, connection: u64) {
+        self.released = connection;
+    }
+
+    /// Reads from the venue, and does the link's periodic work if it is due. Returns true if a session is ready.
+    #[inline]
+    pub fn poll(&mut self, requests: &Sender<ConductorRequest>, now_ns: i64) -> bool {
+        if now_ns >= self.next_work_ns {
+            self.next_work_ns = now_ns + self.link.do_work(now_ns);
+        }
+        let is_ready = self.link.poll_ready(now_ns) == Ok(true);
+        if self.reported.is_none() || self.reported != self.connection() {
+            self.report(&mut |request| drop(requests.send(request)), now_ns);
+        }
+        is_ready
+    }
+
+    #[inline]
+    fn connection(&self) -> Option<u64> {
+        self.link.connection().map(|_| self.link.connections)
+    }
+
+    #[cold]
+    fn report(&mut self, send: &mut dyn FnMut(ConductorRequest), now_ns: i64) {
+        let current = self.connection();
+        if std::mem::replace(&mut self.reported, current).is_some() {
+            self.next_report_ns = now_ns + REPORT_INTERVAL_NS;
+            send(ConductorRequest::VenueLost);
+        }
+        if let (Some(connection), Some(Endpoint::Member(member))) = (current, self.link.endpoint()) {
+            send(ConductorRequest::VenueConnected { connection, member });
+        } else if now_ns >= self.next_report_ns {
+            self.next_report_ns = now_ns + REPORT_INTERVAL_NS;
+            send(ConductorRequest::VenueUnreachable(self.link.connect_error(REPORT_INTERVAL_NS)));
+        }
+    }
+}
