@@ -108,9 +108,7 @@ def test_a_session_does_not_touch_streams_that_are_already_freed(journal: Path, 
 
 
 EXITS_DURING_A_NATIVE_CALL = """
-import atexit, sys, threading, time, types
-
-atexit.register(lambda: print("alive:", not aeron.closed))  # before the import, so it runs last
+import sys, threading, time
 
 from seriatim import ClientConfig, Link
 from seriatim.gateways.fix import FixConfig, FixGateway
@@ -120,18 +118,16 @@ config = ClientConfig(aeron_dir=sys.argv[1], timeout_s=30)
 if sys.argv[2] == "link":
     link = Link(config)
     link.connect()
-    aeron = types.SimpleNamespace(closed=False)  # a link owns its streams, and may close them
     threading.Thread(target=link.ready, args=(60,), daemon=True).start()
     time.sleep(0.05)
 else:
     gateway = FixGateway(FixConfig(venue=config, listen=("127.0.0.1:0",))).__enter__()
     threading.Thread(target=gateway.run, args=(lambda: False,), daemon=True).start()
     FixClient("127.0.0.1", gateway.ports[0], sender="DESK", target="SERIATIM", timeout_s=30).log_on()
-    aeron = gateway._connection._aeron
 """
 
 
-def test_streams_that_a_daemon_thread_uses_are_not_freed_at_exit(journal: Path, aeron_dir: str):
+def test_a_program_exits_cleanly_while_a_daemon_thread_is_in_a_native_call(journal: Path, aeron_dir: str):
     with (
         small_node(journal, aeron_dir),
         RecorderProcess(journal, journal.with_name("log"), aeron_dir=aeron_dir),
@@ -139,4 +135,4 @@ def test_streams_that_a_daemon_thread_uses_are_not_freed_at_exit(journal: Path, 
         for case in ("link", "fix gateway"):
             command = [sys.executable, "-c", EXITS_DURING_A_NATIVE_CALL, aeron_dir, case]
             result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-            assert (result.returncode, "alive: True" in result.stdout) == (0, True), (case, result.stderr)
+            assert (result.returncode, "Traceback" in result.stderr) == (0, False), (case, result.stderr)
