@@ -48,7 +48,7 @@ class Wal:
 
     def __init__(self, folder: Path, checkpointed: int) -> None:
         _allocate_index(folder)
-        self._native = native.Wal(folder, checkpointed)
+        self._native = native.Wal(os.fspath(folder), checkpointed)
         self.keys = {folder / name: file_key((folder / name).stat()) for name in (WAL_NAME, WAL_INDEX_NAME)}
         """The `file_key` of both files."""
 
@@ -79,7 +79,7 @@ class Appender:
             write_zeros(unfinished, 0, size_bytes)  # so that a flush writes no file system metadata
             unfinished.chmod(file_mode(folder))
             salt = int.from_bytes(os.urandom(8))
-            self.native = native.Appender(folder, salt, end)
+            self.native = native.Appender(os.fspath(folder), salt, end)
             """The object through which a node appends blocks without Python."""
         except BaseException:
             unfinished.unlink(missing_ok=True)
@@ -128,7 +128,7 @@ def read_wal(folder: Path, first: int, last: int, bytes_max: int) -> tuple[bytes
     valid index file. For the blocks see `recent.read_recent`. Raises `NotReadable`, `JournalDamaged`.
     """
     with _reading(folder):
-        blocks, last_index, is_overwritten = native.read_published(folder, first, last, bytes_max)
+        blocks, last_index, is_overwritten = native.read_published(os.fspath(folder), first, last, bytes_max)
     if last_index is None:
         return None
     if blocks or first > min(last, last_index):
@@ -139,7 +139,7 @@ def read_wal(folder: Path, first: int, last: int, bytes_max: int) -> tuple[bytes
 def recoverable_wal(folder: Path, end: Position) -> StoredBlocks:
     """The committed blocks after `end` in a WAL that has no writer. Raises `WalDamaged`, `NotReadable`."""
     with _reading(folder):
-        stored, problem = native.recover(folder, end)
+        stored, problem = native.recover(os.fspath(folder), end)
     blocks = StoredBlocks(list(map(memoryview, stored)))
     if problem:
         error = WalDamaged(f"the write-ahead log is damaged: {problem}", folder / WAL_NAME, end.index + len(blocks) + 1)

@@ -1,10 +1,11 @@
 //! Native calls that release the GIL, and the objects that they share.
 
-use super::error::native_error;
+use super::error::{exception, native_error};
 use pyo3::prelude::*;
 use sequencer_io::error::{Code, Error, panic_text};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
 
 /// Runs `body`, and turns its panic into an error.
 pub fn catching<T>(body: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
@@ -40,6 +41,33 @@ impl<T> Shared<T> {
     /// Refuses further calls. Returns the object, unless it was closed already or a call is in progress.
     pub fn close(&self, _: Python<'_>) -> Option<T> {
         lock(&self.0).take().and_then(Arc::into_inner)
+    }
+}
+
+/// A mutex that is held without the GIL. A forked child may use it, unless another thread held it at the fork: that
+/// thread does not exist in the child, and has left the value half updated.
+pub struct ForkAwareMutex<T> {
+    mutex: Mutex<T>,
+    /// The process whose threads lock the mutex.
+    pid: AtomicU32,
+}
+
+impl<T> ForkAwareMutex<T> {
+    pub fn new(value: T) -> Self {
+        Self { mutex: Mutex::new(value), pid: std::process::id().into() }
+    }
+
+    /// Returns the mutex, or raises `UsedAfterFork` if it will never be unlocked.
+    pub fn get(&self, _: Python<'_>) -> PyResult<&Mutex<T>> {
+        let pid = std::process::id();
+        if self.pid.load(Ordering::Relaxed) != pid {
+            if matches!(self.mutex.try_lock(), Err(TryLockError::WouldBlock)) {
+                let message = "another thread was using this object when the process forked; create a new one";
+                return Err(exception("UsedAfterFork", (message,)));
+            }
+            self.pid.store(pid, Ordering::Relaxed);
+        }
+        Ok(&self.mutex)
     }
 }
 

@@ -1,15 +1,13 @@
 //! Turns native errors into the exceptions of `seriatim.errors`.
 
+use super::callback::call_in_module;
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
-use pyo3::{BoundObject, IntoPyObjectExt};
 
 /// Returns the exception that `seriatim.errors.NAME(*arguments)` creates.
 pub fn exception(name: &str, arguments: impl for<'py> IntoPyObject<'py, Target = PyTuple>) -> PyErr {
     Python::attach(|py| {
-        let create =
-            || py.import("seriatim.errors")?.call_method1(name, arguments.into_pyobject_or_pyerr(py)?.into_bound());
-        create().map_or_else(|error| error, PyErr::from_value)
+        call_in_module(py, "seriatim.errors", name, arguments).map_or_else(|error| error, PyErr::from_value)
     })
 }
 

@@ -1,4 +1,6 @@
 //! `seriatim._core.journal`: the journal's write-ahead log.
+//!
+//! Folders are passed as `str`, because converting a `Path` runs Python code; see [`super::callback`].
 
 use super::blocks::{PositionFields, log_end, position_fields};
 use super::buffer::Buffer;
@@ -8,8 +10,8 @@ use journal_io::{Appender, WalFiles};
 use pyo3::exceptions::PyOSError;
 use pyo3::prelude::*;
 use sequencer::log::end::LogEnd;
+use std::ffi::OsString;
 use std::io;
-use std::path::PathBuf;
 use std::time::Duration;
 
 /// Runs `body` without the GIL. Its failure is raised as `OSError`, with `EIO` unless a system call has failed.
@@ -30,9 +32,9 @@ pub struct WalHandle(Shared<WalFiles>);
 #[pymethods]
 impl WalHandle {
     #[new]
-    fn new(py: Python<'_>, folder: PathBuf, checkpointed: u64) -> PyResult<Self> {
+    fn new(py: Python<'_>, folder: OsString, checkpointed: u64) -> PyResult<Self> {
         file_call(py, || {
-            let files = WalFiles::open(&folder)?;
+            let files = WalFiles::open(folder.as_ref())?;
             files.reset_index(checkpointed)?;
             Ok(Self(Shared::new(files)))
         })
@@ -70,8 +72,8 @@ impl AppenderHandle {
 #[pymethods]
 impl AppenderHandle {
     #[new]
-    fn new(py: Python<'_>, folder: PathBuf, salt: u64, #[pyo3(from_py_with = log_end)] end: LogEnd) -> PyResult<Self> {
-        file_call(py, || Ok(Self(Shared::new(Appender::create(&folder, salt, end)?))))
+    fn new(py: Python<'_>, folder: OsString, salt: u64, #[pyo3(from_py_with = log_end)] end: LogEnd) -> PyResult<Self> {
+        file_call(py, || Ok(Self(Shared::new(Appender::create(folder.as_ref(), salt, end)?))))
     }
 
     fn append(&self, py: Python<'_>, stored: Buffer<'_, u8>, block_bytes: usize) -> PyResult<bool> {
@@ -125,23 +127,23 @@ pub mod journal {
     #[pyfunction]
     fn read_published(
         py: Python<'_>,
-        folder: PathBuf,
+        folder: OsString,
         first: u64,
         last: u64,
         bytes_max: usize,
     ) -> PyResult<(Vec<u8>, Option<u64>, bool)> {
-        let read = file_call(py, || published_blocks(&folder, first..=last, bytes_max))?;
+        let read = file_call(py, || published_blocks(folder.as_ref(), first..=last, bytes_max))?;
         Ok((read.blocks, read.last_index, read.is_overwritten))
     }
 
     #[pyfunction]
     fn recover(
         py: Python<'_>,
-        folder: PathBuf,
+        folder: OsString,
         #[pyo3(from_py_with = log_end)] end: LogEnd,
     ) -> PyResult<(Vec<Vec<u8>>, Option<String>)> {
         let mut blocks = Vec::new();
-        let damage = file_call(py, || committed_blocks(&folder, end, |block| blocks.push(block.to_vec())))?;
+        let damage = file_call(py, || committed_blocks(folder.as_ref(), end, |block| blocks.push(block.to_vec())))?;
         Ok((blocks, damage.map(|damage| damage.to_string())))
     }
 }

@@ -4,6 +4,7 @@
 mod blocks;
 pub mod buffer;
 pub mod call;
+mod callback;
 mod certificates;
 mod client;
 mod crc;

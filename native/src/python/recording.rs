@@ -1,7 +1,7 @@
 //! `seriatim._core.recording`: the events of blocks as rows, and one session's share of them.
 
 use super::buffer::{Buffer, row_bytes};
-use super::call::{detached, lock};
+use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::Rows;
 use super::replica::ReplicaHandle;
 use crate::sequencer::recording::Recording;
@@ -43,7 +43,7 @@ impl Drop for EventRows {
 
 #[pyclass(frozen, name = "Recording", module = "seriatim._core.recording")]
 pub struct RecordingHandle {
-    recording: Mutex<Recording>,
+    recording: ForkAwareMutex<Recording>,
     spare: Spare,
 }
 
@@ -51,7 +51,7 @@ pub struct RecordingHandle {
 impl RecordingHandle {
     #[new]
     fn new() -> Self {
-        Self { recording: Mutex::new(Recording::new()), spare: Spare::default() }
+        Self { recording: ForkAwareMutex::new(Recording::new()), spare: Spare::default() }
     }
 
     fn record<'py>(
@@ -60,14 +60,16 @@ impl RecordingHandle {
         replica: &ReplicaHandle,
         blocks: Buffer<'_, u8>,
     ) -> PyResult<Bound<'py, PyTuple>> {
+        let recording = self.recording.get(py)?;
         let (blocks, events) = (&*blocks, std::mem::take(&mut *lock(&self.spare)));
-        let (commands, out) = replica.call(py, |replica| lock(&self.recording).record(replica, blocks, events))?;
+        let (commands, out) = replica.call(py, |replica| lock(recording).record(replica, blocks, events))?;
         let (events, terms) = (EventRows { rows: out.events, spare: self.spare.clone() }, row_bytes(py, &out.terms));
         (commands, events, terms, out.sessions, out.first_events, out.eventless, out.gateway_commands).into_pyobject(py)
     }
 
-    fn hash_at(&self, py: Python<'_>, seq: u64) -> Option<u64> {
-        py.detach(|| lock(&self.recording).hash(seq))
+    fn hash_at(&self, py: Python<'_>, seq: u64) -> PyResult<Option<u64>> {
+        let recording = self.recording.get(py)?;
+        Ok(py.detach(|| lock(recording).hash(seq)))
     }
 }
 

@@ -1,7 +1,7 @@
 //! `seriatim._core.replica`: the sessions and the engine, to which replays, followers and a starting node apply blocks.
 
 use super::buffer::{Buffer, Plain, row_bytes};
-use super::call::{detached, lock};
+use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::{Rows, flag, level_rows};
 use crate::engine::handle::InstrumentRow;
 use crate::engine::orders::LiveOrderRow;
@@ -15,7 +15,6 @@ use sequencer::session::names::SessionName;
 use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::{ALL_ROLES, OPERATOR, User, UserName};
 use sequencer_io::error::{Code, Error};
-use std::sync::Mutex;
 
 /// A `NAMED_SESSION` row: `seriatim_named_session_t`.
 #[derive(Clone, Copy)]
@@ -30,13 +29,13 @@ struct NamedSessionRow {
 // SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for NamedSessionRow {}
 
-/// Holds a replica until it is closed, or a node takes it. The mutex is locked only without the GIL.
+/// Holds a replica until it is closed, or a node takes it.
 #[pyclass(frozen, name = "Replica", module = "seriatim._core.replica")]
-pub struct ReplicaHandle(Mutex<Option<Box<Replica>>>);
+pub struct ReplicaHandle(ForkAwareMutex<Option<Box<Replica>>>);
 
 impl ReplicaHandle {
     pub fn of(replica: Replica) -> Self {
-        Self(Mutex::new(Some(Box::new(replica))))
+        Self(ForkAwareMutex::new(Some(Box::new(replica))))
     }
 
     /// Runs `call` without the GIL.
@@ -45,12 +44,14 @@ impl ReplicaHandle {
         py: Python<'_>,
         call: impl FnOnce(&mut Replica) -> Result<T, Error> + Send,
     ) -> PyResult<T> {
-        detached(py, || call(lock(&self.0).as_deref_mut().ok_or_else(closed)?))
+        let replica = self.0.get(py)?;
+        detached(py, || call(lock(replica).as_deref_mut().ok_or_else(closed)?))
     }
 
     /// Moves the replica out.
     pub fn take(&self, py: Python<'_>) -> PyResult<Box<Replica>> {
-        detached(py, || lock(&self.0).take().ok_or_else(closed))
+        let replica = self.0.get(py)?;
+        detached(py, || lock(replica).take().ok_or_else(closed))
     }
 
     fn read<T: Send>(&self, py: Python<'_>, read: impl FnOnce(&Replica) -> T + Send) -> PyResult<T> {
@@ -169,7 +170,9 @@ impl ReplicaHandle {
     }
 
     fn close(&self, py: Python<'_>) {
-        py.detach(|| *lock(&self.0) = None);
+        if let Ok(replica) = self.0.get(py) {
+            py.detach(|| *lock(replica) = None);
+        }
     }
 }
 

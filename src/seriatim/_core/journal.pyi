@@ -1,4 +1,3 @@
-from pathlib import Path
 from typing import Self, final
 
 from typing_extensions import Buffer
@@ -11,7 +10,7 @@ __all__ = ["Appender", "Wal", "read_published", "recover"]
 class Wal:
     """The files behind `seriatim.journal.storage.wal.Wal`."""
 
-    def __new__(cls, folder: Path, checkpointed: int) -> Self: ...
+    def __new__(cls, folder: str, checkpointed: int) -> Self: ...
     def batch(self, end: Position, bytes_max: int) -> tuple[list[bytes], int]:
         """The next batch of stored blocks, and the index of the last published block."""
 
@@ -21,7 +20,7 @@ class Wal:
 class Appender:
     """The appender behind `seriatim.journal.storage.wal.Appender`. Any thread may call it."""
 
-    def __new__(cls, folder: Path, salt: int, end: Position) -> Self:
+    def __new__(cls, folder: str, salt: int, end: Position) -> Self:
         """Turn the zero-filled file `wal.new` into an empty log after `end`. `salt` must be random and secret."""
 
     def append(self, stored: Buffer, block_bytes: int) -> bool: ...
@@ -33,12 +32,12 @@ class Appender:
     def await_checkpoint_request(self, timeout_ms: int) -> bool: ...
     def close(self) -> None: ...
 
-def read_published(folder: Path, first: int, last: int, bytes_max: int) -> tuple[bytes, int | None, bool]:
+def read_published(folder: str, first: int, last: int, bytes_max: int) -> tuple[bytes, int | None, bool]:
     """Read published blocks from `first` to at most `last`: as many as fit into `bytes_max`, but at least one.
 
     Return them unpacked and concatenated; the last published index, or None without a valid index file; and whether the
     next block is in a segment by now, or corrupt. Raises OSError.
     """
 
-def recover(folder: Path, end: Position) -> tuple[list[bytes], str | None]:
+def recover(folder: str, end: Position) -> tuple[list[bytes], str | None]:
     """The committed stored blocks after `end` in a log without a writer, and any damage after them. Raises OSError."""

@@ -6,6 +6,7 @@ pub(super) mod order;
 mod request;
 mod session;
 
+use super::callback::call_in_module;
 use crate::python::error::exception;
 use ::client::error::{Commands, Error};
 use ::client::link::Notice;
@@ -52,11 +53,13 @@ impl Handle {
     #[cold]
     fn log_notices(&self, py: Python) -> PyResult<()> {
         for notice in self.with(|link, _| Ok(std::mem::take(&mut link.notices)))? {
-            let log = py.import("seriatim.client._notices")?;
+            let module = "seriatim.client._notices";
             match notice {
-                Notice::FellBack(hold_ns) => log.call_method1("fell_back", (hold_ns as f64 / 1e9,)),
-                Notice::Returned => log.call_method0("returned"),
-                Notice::RecorderRefused(session, reason) => log.call_method1("recorder_refused", (session, reason)),
+                Notice::FellBack(hold_ns) => call_in_module(py, module, "fell_back", (hold_ns as f64 / 1e9,)),
+                Notice::Returned => call_in_module(py, module, "returned", ()),
+                Notice::RecorderRefused(session, reason) => {
+                    call_in_module(py, module, "recorder_refused", (session, reason))
+                }
             }?;
         }
         Ok(())
@@ -97,6 +100,6 @@ pub fn raise(error: Error) -> PyErr {
 fn refused(text: String, reason: RefusalReason) -> PyErr {
     let name = if reason == RefusalReason::SessionExpired { "SessionExpired" } else { "LogonRefused" };
     let member =
-        |py: Python| Ok(py.import("seriatim.schemas")?.call_method1("RefusalReason", (u8::from(reason),))?.unbind());
+        |py: Python| Ok(call_in_module(py, "seriatim.schemas", "RefusalReason", (u8::from(reason),))?.unbind());
     Python::attach(member).map_or_else(|error| error, |reason| exception(name, (text, reason)))
 }

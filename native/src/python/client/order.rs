@@ -2,6 +2,7 @@
 //! cold, Python's encoder takes longer than the node does. Anything unusual goes to that encoder, which explains
 //! mistakes.
 
+use crate::python::callback::call_python;
 use engine::message;
 use engine::rows::{CommandRow, NO_PRICE, encode_command};
 use messages::exec_inst::ExecInst;
@@ -54,7 +55,7 @@ impl Body {
             return Ok(body);
         }
         let encode = ENCODE.import(message.py(), "seriatim.client._origin", "encode")?;
-        let bytes = encode.call1((message, origin.key, origin.key_life_s, origin.next_in))?;
+        let bytes = call_python(encode, (message, origin.key, origin.key_life_s, origin.next_in))?;
         Ok(Self::Other(bytes.cast::<PyBytes>()?.as_bytes().into()))
     }
 
