@@ -92,12 +92,14 @@ class ClusterMember(NodeLifecycle):
     def stop(self) -> State:
         """Hand over if it leads, stop, and return the final state. Raises the member's failure, if it had one."""
         self._check_not_forked()
-        if self._supervisor is None:
-            raise NodeFailed("this member is not running; start it first")
-        self._stopping.set()
-        self._supervisor.join()
-        self._supervisor = None
-        self._stack.close()
+        with self._stop_lock:
+            if (supervisor := self._supervisor) is None:
+                raise NodeFailed("this member is not running; start it first")
+            self._stopping.set()
+            self._ended.wait()  # before Python 3.13, an interrupted `join` marks a running thread as ended
+            supervisor.join()
+            self._supervisor = None
+            self._stack.close()
         if self._failure is not None:
             failure, self._failure = self._failure, None
             raise failure

@@ -12,6 +12,7 @@ No other Python code should run in this process: a busy thread would make those 
 import os
 import sys
 import threading
+import traceback
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from functools import partial
@@ -138,15 +139,16 @@ class Node(NodeLifecycle):
     def _shut_down(self) -> State | None:
         """Stop the threads and free all resources. Return the final state, or None if the node was not running."""
         state = None
-        if self._native is not None:
-            self._stopping = True
-            self._native.stop()
-            for thread in self._threads:
-                thread.join()
-            state = read_state(self._native.state())
-            self._native.close()
-            self._native = None
-        self._stack.close()
+        with self._stop_lock:
+            if (native := self._native) is not None:
+                self._stopping = True
+                native.stop()
+                for thread in self._threads:
+                    thread.join()
+                state = read_state(native.state())
+                native.close()
+                self._native = None
+            self._stack.close()
         return state
 
     def stop(self) -> State:
@@ -190,6 +192,7 @@ class Node(NodeLifecycle):
         try:
             run()
         except Exception as error:
+            _clear_locals(error)
             try:
                 self._fail(error)
             finally:  # even if logging fails because the log's reader is gone
@@ -247,6 +250,13 @@ class Node(NodeLifecycle):
         if self._failure is None:
             self._failure = error
             log.error("node failed", error=str(error), kind=type(error).__name__)
+
+
+def _clear_locals(error: BaseException | None) -> None:
+    """Clear the frames of an error and its causes: they hold views of the node's blocks, which `stop` frees."""
+    while error is not None:
+        traceback.clear_frames(error.__traceback__)
+        error = error.__context__
 
 
 def log_logic_upgrade(previous_version: int, new_version: int) -> None:

@@ -22,6 +22,8 @@ class NodeLifecycle(ABC):
     def __init__(self) -> None:
         self._pid = os.getpid()
         self._ended = threading.Event()
+        self._stop_lock = threading.RLock()
+        """Keeps one `stop` from closing Aeron while another frees the native node. A signal handler may re-enter it."""
         _nodes.add(self)
 
     @abstractmethod

@@ -2,16 +2,21 @@
 
 import os
 import shutil
+import signal
+import sys
+import threading
 from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
 from seriatim._transport.drivers import start_driver
+from seriatim.cluster.member import ClusterMember
 from seriatim.cluster.member_run import MemberRun
 from seriatim.config import NodeConfig
 from seriatim.errors import NodeFailed, OutcomeUnknown
 from seriatim.journal import Meta
+from seriatim.sequencer.replica import State
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.process import start_together
 from tests.bus.bus_help import order, wait_for
@@ -54,6 +59,35 @@ def test_a_member_can_report_before_its_agent_has_run(tmp_path: Path):
     config = NodeConfig(journal=member.journal, aeron_dir=member.aeron_dir, segment_bytes=2 << 20)
     with start_driver(member.aeron_dir), MemberRun(config, cluster.config, member.id) as run:
         assert run._reports.publish(run._native)["role"] == "follower"
+
+
+def test_a_stop_waits_for_the_agent_after_an_interrupted_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """Otherwise Aeron is closed under the running agent: at the exit after Ctrl-C, for example."""
+    cluster = new_cluster(tmp_path)
+    files, final_state, interrupted = cluster.members[0], MemberRun.state, threading.Event()
+
+    def interrupt_the_stop(run: MemberRun) -> State:
+        main = threading.main_thread().ident or 0
+        wait_for(lambda: sys._current_frames()[main].f_code.co_name in ("wait", "_wait_for_tstate_lock", "join"))
+        signal.pthread_kill(main, signal.SIGINT)
+        interrupted.wait(BOUND_S)
+        return final_state(run)
+
+    monkeypatch.setattr(MemberRun, "state", interrupt_the_stop)
+    config = NodeConfig(journal=files.journal, aeron_dir=files.aeron_dir, segment_bytes=2 << 20)
+    member = ClusterMember(config, cluster.config, files.id)
+    member.start()
+    had_ended: list[bool] = []
+    previous_handler = signal.signal(signal.SIGINT, signal.default_int_handler)
+    try:
+        with pytest.raises(KeyboardInterrupt):
+            member.stop()
+    finally:
+        signal.signal(signal.SIGINT, previous_handler)
+        member._stack.callback(lambda: had_ended.append(member.wait(0)))  # runs before the driver is closed
+        interrupted.set()
+    member.stop()
+    assert had_ended == [True]
 
 
 def test_five_members_continue_without_two_but_acknowledge_nothing_without_three(tmp_path: Path):

@@ -1,0 +1,49 @@
+"""Stopping a node of this process never uses or exposes freed memory."""
+
+import threading
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from seriatim.errors import NodeFailed
+from seriatim.journal import JournalFailed, JournalWriter
+from seriatim.sequencer.node import Node
+from tests.bus.bus_help import small_config
+
+THREADS = 4
+
+
+def test_one_of_several_threads_stops_a_node(journal: Path, aeron_dir: str):
+    node, start = Node(small_config(journal, aeron_dir)), threading.Barrier(THREADS)
+    node.start()
+
+    def stop(_: int) -> str:
+        start.wait(30)
+        try:
+            node.stop()
+        except NodeFailed as error:
+            return str(error)
+        return "stopped"
+
+    with ThreadPoolExecutor(THREADS) as pool:
+        results = sorted(pool.map(stop, range(THREADS)))
+    assert results == ["stopped"] + ["this node is not running; start it first"] * (THREADS - 1)
+
+
+def test_the_failure_of_a_stopped_node_holds_no_view_of_its_blocks(
+    journal: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    """Debuggers and error reporters read the variables of a traceback."""
+
+    def fail(*_: object) -> None:
+        raise JournalFailed("the disk has failed")
+
+    monkeypatch.setattr(JournalWriter, "_create_wal", lambda _: None)  # so that Python stores the blocks
+    monkeypatch.setattr(JournalWriter, "_store", fail)
+    with pytest.raises(JournalFailed) as raised, Node(small_config(journal, aeron_dir)) as node:
+        assert node.wait(30)
+    frames = [frame for frame, _ in traceback.walk_tb(raised.tb)]
+    assert "_commit_blocks" in [frame.f_code.co_name for frame in frames]
+    assert not [name for frame in frames for name, value in frame.f_locals.items() if isinstance(value, memoryview)]
