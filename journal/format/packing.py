@@ -45,9 +45,10 @@ def stored_value(block: Block, format_version: int, packed: Any = None) -> memor
         return block.data
     if packed is not None and format_version >= TIGHT_FORMAT:
         return memoryview(packed)
-    value = bytearray(len(block) - 1)
-    length = pack(block.data, value, format_version)
-    return memoryview(value)[:length] if length else block.data
+    if (result := pack(block.data, format_version)) is None:
+        return block.data
+    value, length = result
+    return memoryview(value)[:length]
 
 
 def restored(value: Any) -> Any:
@@ -63,8 +64,7 @@ def unpacked(data: Any) -> tuple[Any, int]:
     failure.
     """
     size_bytes = block_bytes(data)
-    if size_bytes > GROWTH_MAX * len(data):
+    if size_bytes > GROWTH_MAX * len(data) or (result := unpack(data, size_bytes)) is None:
         return b"", 0
-    block = bytearray(size_bytes)
-    consumed_bytes = unpack(data, block)
-    return (memoryview(block).toreadonly(), consumed_bytes) if consumed_bytes else (b"", 0)
+    block, consumed_bytes = result
+    return memoryview(block).toreadonly(), consumed_bytes

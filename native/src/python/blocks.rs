@@ -1,6 +1,7 @@
 //! `seriatim._core.blocks`: validating the chain of blocks, locating their commands, and packing their frames.
 
-use super::buffer::Plain;
+use super::buffer::{Buffer, BufferMut, Plain, uncleared_bytes};
+use super::call::{catching, detached};
 use pyo3::prelude::*;
 use sequencer::limits::BLOCK_HEADER_BYTES;
 use sequencer::log::block::{HeaderHash, SealedBlock, split};
@@ -69,26 +70,37 @@ fn locate(blocks: &[u8], rows: &mut [LocationRow]) -> Option<()> {
     rows.next().is_none().then_some(())
 }
 
-/// Copies a block's header to `output`, and converts its frames after it.
-fn convert(block: &[u8], output: &mut [u8], frames: fn(&[u8], &mut [u8]) -> Option<usize>) -> Option<usize> {
-    let (header, input) = block.split_at_checked(BLOCK_HEADER_BYTES)?;
-    let (output_header, output) = output.split_at_mut_checked(BLOCK_HEADER_BYTES)?;
-    output_header.copy_from_slice(header);
-    frames(input, output).filter(|&length| length > 0).map(|length| BLOCK_HEADER_BYTES + length)
+/// Packs or unpacks frames, and returns the length of their packed form.
+type ConvertFrames = fn(&[u8], &mut [u8]) -> Option<usize>;
+
+/// A new buffer with a converted block, and the length of the packed block. `None` if the conversion failed.
+type Converted<'py> = PyResult<Option<(Bound<'py, PyAny>, usize)>>;
+
+/// Copies a block's header to a new buffer, and converts its frames after it.
+fn convert<'py>(py: Python<'py>, block: &[u8], output_bytes: usize, frames: ConvertFrames) -> Converted<'py> {
+    let buffer = uncleared_bytes(py, output_bytes)?;
+    let output = &mut *buffer.extract::<BufferMut<'_, u8>>()?;
+    let mut write = || {
+        let (header, input) = block.split_at_checked(BLOCK_HEADER_BYTES)?;
+        let (output_header, output) = output.split_at_mut_checked(BLOCK_HEADER_BYTES)?;
+        output_header.copy_from_slice(header);
+        frames(input, output).filter(|&length| length > 0)
+    };
+    Ok(detached(py, || Ok(write()))?.map(|length| (buffer, BLOCK_HEADER_BYTES + length)))
 }
 
 fn find_starts(frames: &[u8], starts: &mut [i64]) -> bool {
-    let end = starts.iter_mut().try_fold(0, |start: usize, range| {
-        *range = start as i64;
+    let end = starts.iter_mut().try_fold(0, |start: usize, slot| {
+        *slot = start as i64;
         Some(start + aligned(sequenced_length(frames.get(start..)?).ok()?))
     });
     end == Some(frames.len())
 }
 
 fn are_consecutive(frames: &[u8], first_seq: u64, count: u32, last_ns: i64) -> bool {
-    let end = (0..count).try_fold((frames, i64::MIN), |(rest, before_ns), place| {
+    let end = (0..count).try_fold((frames, i64::MIN), |(rest, before_ns), index| {
         let frame = SequencedFrame::read(rest).ok()?;
-        let follows = frame.seq == first_seq.checked_add(place.into())? && frame.time_ns >= before_ns;
+        let follows = frame.seq == first_seq.checked_add(index.into())? && frame.time_ns >= before_ns;
         follows.then_some((rest.get(aligned(frame.length)..)?, frame.time_ns))
     });
     end == Some((&[], last_ns))
@@ -97,8 +109,6 @@ fn are_consecutive(frames: &[u8], first_seq: u64, count: u32, last_ns: i64) -> b
 #[pymodule(submodule)]
 pub mod blocks {
     use super::*;
-    use crate::python::buffer::{Buffer, BufferMut};
-    use crate::python::call::{catching, detached};
     use sequencer::log::packing;
 
     #[pyfunction]
@@ -119,21 +129,14 @@ pub mod blocks {
     }
 
     #[pyfunction]
-    fn pack(
-        py: Python<'_>,
-        block: Buffer<'_, u8>,
-        mut output: BufferMut<'_, u8>,
-        format_version: u32,
-    ) -> PyResult<Option<usize>> {
-        let (block, output) = (&*block, &mut *output);
+    fn pack<'py>(py: Python<'py>, block: Buffer<'_, u8>, format_version: u32) -> Converted<'py> {
         let pack = if format_version == 2 { packing::format2::pack } else { packing::pack };
-        detached(py, || Ok(convert(block, output, pack)))
+        convert(py, &block, block.len().saturating_sub(1), pack)
     }
 
     #[pyfunction]
-    fn unpack(py: Python<'_>, data: Buffer<'_, u8>, mut block: BufferMut<'_, u8>) -> PyResult<Option<usize>> {
-        let (data, block) = (&*data, &mut *block);
-        detached(py, || Ok(convert(data, block, packing::unpack)))
+    fn unpack<'py>(py: Python<'py>, data: Buffer<'_, u8>, block_bytes: usize) -> Converted<'py> {
+        convert(py, &data, block_bytes, packing::unpack)
     }
 
     #[pyfunction]

@@ -94,6 +94,13 @@ pub fn row_bytes<'py, T: Plain>(py: Python<'py>, rows: &[T]) -> Bound<'py, PyByt
     PyByteArray::new(py, unsafe { std::slice::from_raw_parts(rows.as_ptr().cast(), size_of_val(rows)) })
 }
 
+/// Allocates a `bytearray` without clearing it, for a caller that exposes only the bytes that it has written.
+pub fn uncleared_bytes(py: Python<'_>, length: usize) -> PyResult<Bound<'_, PyAny>> {
+    let length = length.try_into()?;
+    // SAFETY: the thread is attached, a null source only allocates, and the result is a new reference or null.
+    unsafe { Bound::from_owned_ptr_or_err(py, ffi::PyByteArray_FromStringAndSize(std::ptr::null(), length)) }
+}
+
 /// Returns the bytes of a value.
 pub fn bytes_of<T: Plain>(value: &T) -> &[u8] {
     // SAFETY: a plain type has no padding.

@@ -88,7 +88,8 @@ struct Progress {
 /// Whether it is a warning, text, detail, term and leader of a line for the member's log.
 type EventFields = (bool, &'static str, String, u64, MemberId);
 
-// SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use.
+// SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use. It holds
+// every clone of its reference-counted frames, so they change threads together.
 unsafe impl Send for Exclusive<Agent> {}
 
 struct Member {

@@ -20,7 +20,8 @@ use sequencer_io::node::notices::Notice;
 use std::mem::ManuallyDrop;
 use std::time::Duration;
 
-// SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use.
+// SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use. It holds
+// every clone of its reference-counted frames, so they change threads together.
 unsafe impl Send for Exclusive<Agent> {}
 
 struct Node {

@@ -13,11 +13,11 @@ def valid_prefix(data: Buffer, after: Position) -> tuple[int, tuple[int, bytes, 
 def locate_commands(data: Buffer, rows: NDArray[Any]) -> bool:
     """Fill a `COMMAND_ROW` array. False unless the blocks are valid and hold exactly that many commands."""
 
-def pack(block: Buffer, output: bytearray, format_version: int) -> int | None:
-    """Write a block's stored form, and return its length; None if the block is invalid or may not fit."""
+def pack(block: Buffer, format_version: int) -> tuple[bytearray, int] | None:
+    """A buffer that starts with the packed block, and that block's length; None if it is invalid or may not shrink."""
 
-def unpack(data: Buffer, block: bytearray) -> int | None:
-    """Fill `block` from the packed block at the start of `data`. Return the bytes consumed, or None if it is invalid."""
+def unpack(data: Buffer, block_bytes: int) -> tuple[bytearray, int] | None:
+    """Unpack the block at the start of `data`. Return it and the bytes consumed, or None if it is invalid."""
 
 def frame_starts(frames: Buffer, starts: NDArray[Any]) -> bool:
     """Fill an int64 array with the offsets of one block's frames. False unless there are exactly that many."""

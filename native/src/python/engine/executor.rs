@@ -26,10 +26,10 @@ impl Executor {
     }
 
     /// Moves pending rows to the caller's buffer. Returns how many.
-    fn drain(&mut self, room: &mut [EventRow]) -> usize {
+    fn drain(&mut self, output: &mut [EventRow]) -> usize {
         let waiting = &self.rows[self.taken..];
-        let count = waiting.len().min(room.len());
-        room[..count].copy_from_slice(&waiting[..count]);
+        let count = waiting.len().min(output.len());
+        output[..count].copy_from_slice(&waiting[..count]);
         self.taken += count;
         if self.taken == self.rows.len() {
             self.rows.clear();
@@ -38,21 +38,21 @@ impl Executor {
         count
     }
 
-    /// Writes pending events, then executes commands, numbered from `first`, while `room` has space. Returns the
+    /// Writes pending events, then executes commands, numbered from `first`, while `output` has space. Returns the
     /// numbers of commands executed and of events written.
-    pub fn apply(&mut self, commands: &[CommandRow], first: u64, room: &mut [EventRow]) -> (usize, usize) {
-        let mut written = self.drain(room);
+    pub fn apply(&mut self, commands: &[CommandRow], first: u64, output: &mut [EventRow]) -> (usize, usize) {
+        let mut written = self.drain(output);
         let mut executed = 0;
         for run in commands.chunks(RUN) {
-            if !self.rows.is_empty() || written == room.len() {
+            if !self.rows.is_empty() || written == output.len() {
                 break;
             }
             let rows = &mut self.rows;
             let number = first + executed as u64;
-            self.engine.apply_rows(run, &mut self.events, |place, events| {
+            self.engine.apply_rows(run, &mut self.events, |offset, events| {
                 for (index, event) in (0..).zip(events) {
-                    let number = number + place as u64;
-                    match room.get_mut(written) {
+                    let number = number + offset as u64;
+                    match output.get_mut(written) {
                         Some(free) => {
                             free.set_from_event(event, number, index);
                             written += 1;
@@ -80,12 +80,12 @@ impl Executor {
         commands: &[CommandRow],
         times_ns: &[i64],
         first: u64,
-        room: &mut [EventRow],
+        output: &mut [EventRow],
     ) -> (usize, usize) {
-        let mut written = self.drain(room);
+        let mut written = self.drain(output);
         let mut executed = 0;
         for (row, &time_ns) in commands.iter().zip(times_ns) {
-            if !self.rows.is_empty() || written == room.len() {
+            if !self.rows.is_empty() || written == output.len() {
                 break;
             }
             let (number, mut index) = (first + executed as u64, 0);
@@ -93,11 +93,11 @@ impl Executor {
                 self.engine.set_time(due_ns);
                 self.events.clear();
                 self.engine.tick(&mut self.events);
-                self.write_stamped(number, &mut index, room, &mut written);
+                self.write_stamped(number, &mut index, output, &mut written);
             }
             self.engine.set_time(time_ns);
             self.engine.apply_rows(slice::from_ref(row), &mut self.events, |_, _| ());
-            self.write_stamped(number, &mut index, room, &mut written);
+            self.write_stamped(number, &mut index, output, &mut written);
             executed += 1;
         }
         (executed, written)
@@ -109,11 +109,11 @@ impl Executor {
     }
 
     /// Writes the new events to the caller's buffer, and keeps those that do not fit.
-    fn write_stamped(&mut self, number: u64, index: &mut u32, room: &mut [EventRow], written: &mut usize) {
+    fn write_stamped(&mut self, number: u64, index: &mut u32, output: &mut [EventRow], written: &mut usize) {
         for event in &self.events {
             let row = EventRow { time_ns: self.engine.time_ns(), ..EventRow::from_event(event, number, *index) };
             *index += 1;
-            match room.get_mut(*written) {
+            match output.get_mut(*written) {
                 Some(free) => {
                     *free = row;
                     *written += 1;
@@ -136,12 +136,12 @@ impl Executor {
     }
 
     /// Returns the nanoseconds that `apply` takes for the commands in arrays of `array_length`.
-    pub fn measure_arrays(&mut self, commands: &[CommandRow], array_length: usize, room: &mut [EventRow]) -> u64 {
+    pub fn measure_arrays(&mut self, commands: &[CommandRow], array_length: usize, output: &mut [EventRow]) -> u64 {
         let start = Instant::now();
         for array in commands.chunks(array_length) {
             let mut done = 0;
             while done < array.len() {
-                done += self.apply(&array[done..], done as u64, room).0;
+                done += self.apply(&array[done..], done as u64, output).0;
             }
         }
         start.elapsed().as_nanos() as u64

@@ -125,7 +125,9 @@ impl Market {
 #[pyfunction]
 pub fn find_packets<'py>(py: Python<'py>, data: Buffer<'_, u8>, from_number: u64, to_number: u64) -> Bounds<'py> {
     let is_wanted = |packet: &Packet| packet.next_number() > from_number && packet.first_number < to_number;
-    let found: Vec<_> = Packet::split(&data).filter(|found| is_wanted(&found.1)).map(|found| found.0).collect();
+    let data = &*data;
+    let found: Vec<_> =
+        py.detach(|| Packet::split(data).filter(|found| is_wanted(&found.1)).map(|found| found.0).collect());
     bounds(py, &found)
 }
 
