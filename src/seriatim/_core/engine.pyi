@@ -24,13 +24,17 @@ class Engine:
     def assign(self, kind: int, first: int, last: int, user: bytes) -> bool: ...
     def set_tenant(self, session: int, tenant: bytes, inherits: bool) -> bool: ...
     def set_listed(self, user: bytes, listed: bool) -> bool: ...
-    def apply(self, commands: NDArray[Any], times_ns: NDArray[Any] | None, first: int, events: NDArray[Any]) -> tuple[int, int]:
+    def apply(
+        self, commands: NDArray[Any], times_ns: NDArray[Any] | None, first: int, events: NDArray[Any]
+    ) -> tuple[int, int]:
         """Write pending events, then execute commands, numbered from `first`, while `events` has space. Return the
         numbers of commands executed and of events written. Call again until all are executed and space is left.
         """
 
     def execute(self, session: int, body: Buffer) -> bytearray: ...
-    def define(self, session: int, instrument: int, symbol: bytes, tick_size: tuple[int, int], lot_size: tuple[int, int]) -> bytearray:
+    def define(
+        self, session: int, instrument: int, symbol: bytes, tick_size: tuple[int, int], lot_size: tuple[int, int]
+    ) -> bytearray:
         """A size is a mantissa and an exponent."""
 
     def tick(self) -> bytearray: ...

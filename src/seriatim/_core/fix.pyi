@@ -68,7 +68,7 @@ class Request:
 
     @final
     class VenueConnected(Request):
-        __match_args__ = ('connection', 'member')
+        __match_args__ = ("connection", "member")
         def __new__(cls, connection: int, member: int) -> Self: ...
         connection: Final[int]
         member: Final[int]
@@ -80,13 +80,13 @@ class Request:
 
     @final
     class VenueUnreachable(Request):
-        __match_args__ = ('reason',)
+        __match_args__ = ("reason",)
         def __new__(cls, reason: str) -> Self: ...
         reason: Final[str]
 
     @final
     class Admit(Request):
-        __match_args__ = ('client', 'logon', 'address')
+        __match_args__ = ("client", "logon", "address")
         def __new__(cls, client: int, logon: bytes, address: str) -> Self: ...
         client: Final[int]
         logon: Final[bytes]
@@ -94,7 +94,7 @@ class Request:
 
     @final
     class AdmitSubscriber(Request):
-        __match_args__ = ('client', 'logon', 'address')
+        __match_args__ = ("client", "logon", "address")
         def __new__(cls, client: int, logon: bytes, address: str) -> Self: ...
         client: Final[int]
         logon: Final[bytes]
@@ -102,7 +102,7 @@ class Request:
 
     @final
     class Events(Request):
-        __match_args__ = ('client', 'session', 'first', 'last')
+        __match_args__ = ("client", "session", "first", "last")
         def __new__(cls, client: int, session: int, first: int, last: int) -> Self: ...
         client: Final[int]
         session: Final[int]
@@ -116,13 +116,13 @@ class Request:
 
     @final
     class LogLines(Request):
-        __match_args__ = ('lines',)
+        __match_args__ = ("lines",)
         def __new__(cls, lines: bytes) -> Self: ...
         lines: Final[bytes]
 
     @final
     class SessionOpen(Request):
-        __match_args__ = ('client', 'session', 'is_accepted')
+        __match_args__ = ("client", "session", "is_accepted")
         def __new__(cls, client: int, session: int, is_accepted: bool) -> Self: ...
         client: Final[int]
         session: Final[int]
@@ -130,7 +130,7 @@ class Request:
 
     @final
     class Closed(Request):
-        __match_args__ = ('client', 'reason', 'unauthenticated')
+        __match_args__ = ("client", "reason", "unauthenticated")
         def __new__(cls, client: int, reason: str, unauthenticated: str | None) -> Self: ...
         client: Final[int]
         reason: Final[str]

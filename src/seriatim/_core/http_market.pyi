@@ -12,7 +12,13 @@ class MarketGateway:
     A query returns JSON, or None while market data are unavailable. It raises KeyError for an unknown symbol.
     """
 
-    def __new__(cls, listener: int | None, tls: tuple[bytes, bytes, bytes | None] | None, key_hashes: Sequence[bytes], per_second: int) -> Self:
+    def __new__(
+        cls,
+        listener: int | None,
+        tls: tuple[bytes, bytes, bytes | None] | None,
+        key_hashes: Sequence[bytes],
+        per_second: int,
+    ) -> Self:
         """Take over the descriptor of a non-blocking listening socket, even on failure. Raises ConfigError.
 
         `tls` is the certificate chain, the key, and the clients' authorities, as PEM. A client is sent `per_second`

@@ -15,7 +15,9 @@ class Node:
     def run(self) -> None:
         """Run in the calling thread until the node is stopped."""
 
-    def next_block(self, timeout_ms: int, appender: Appender | None) -> tuple[bool, tuple[int, memoryview, memoryview] | None]:
+    def next_block(
+        self, timeout_ms: int, appender: Appender | None
+    ) -> tuple[bool, tuple[int, memoryview, memoryview] | None]:
         """Commit blocks through `appender` until one does not fit, a notice is pending, or the time is up.
 
         Return whether the node has ended, and that block's index, bytes and stored form. Both views are invalid after

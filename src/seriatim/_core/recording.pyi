@@ -13,7 +13,9 @@ class Recording:
     """The recording behind `seriatim.recorder.replica.RecordingReplica`."""
 
     def __new__(cls) -> Self: ...
-    def record(self, replica: Replica, blocks: Buffer) -> tuple[int, Any, bytearray, list[tuple[int, int]], list[tuple[int, int]], list[tuple[int, int, int]], bytes]:
+    def record(
+        self, replica: Replica, blocks: Buffer
+    ) -> tuple[int, Any, bytearray, list[tuple[int, int]], list[tuple[int, int]], list[tuple[int, int, int]], bytes]:
         """Execute blocks. Return the fields of `Recorded`, with `EVENT` and `TERMS` rows for its events."""
 
     def hash_at(self, seq: int) -> int | None: ...
