@@ -18,7 +18,7 @@ TERMS = np.dtype(
     ],
     align=True,
 )
-"""Instrument definition row, 40 bytes: `seriatim_instrument_t` of the native header."""
+"""Instrument definition row, 40 bytes."""
 
 
 def without_gaps(terms: np.ndarray) -> np.ndarray:

@@ -159,6 +159,8 @@ class Replica(Closeable):
         """Up to `depth` levels of a book as a LEVEL array, best first; `side` is 1 for bids, 2 for asks."""
         from seriatim.engine import LEVEL  # noqa: PLC0415 - deferred, so that a node does not import the engine
 
+        if depth < 0:
+            raise ValueError(f"depth must not be negative, got {depth}")
         return np.frombuffer(self._native.levels(instrument, side, depth), LEVEL)
 
     def release(self) -> NativeReplica:

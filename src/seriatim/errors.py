@@ -5,7 +5,6 @@
 
 from seriatim._aliases import add_aliases
 from seriatim._common.base_error import SeriatimError as SeriatimError  # noqa: PLC0414 - re-exported
-from seriatim._common.native_results import error_message
 from seriatim._native import lib
 
 
@@ -226,7 +225,7 @@ def native_error(code: int, message: str, seq: int) -> SeriatimError:
 def check(code: int) -> int:
     """Return the result code of a native call, or raise the matching error if it is negative."""
     if code < 0:
-        raise native_error(code, error_message(), lib.seriatim_error_seq())
+        raise native_error(code, f"a native call failed with code {code}", 0)
     return code
 
 

@@ -41,7 +41,7 @@ def test_every_native_function_is_declared_once():
         "seriatim_driver_outlast_steps",
         "seriatim_client_outlast_steps",
     }
-    assert "seriatim_error_message" in exported
+    assert "seriatim_inbox_new" in exported
     assert sorted(declared) == sorted([*exported, *defined_in_c])
 
 

@@ -1,5 +1,5 @@
 /* Native support for the bindings in aeron/: safe handles, and many messages per call (native/src/aeron/). The message
- * of an error from Aeron is in `aeron_errmsg`, not `seriatim_error_message`. */
+ * of an error from Aeron is in `aeron_errmsg`. */
 #pragma once
 
 #include <aeronc.h>

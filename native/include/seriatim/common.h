@@ -1,8 +1,8 @@
-/* Conventions of the C ABI between Python and the native cores. Each part has its own header beside this one. cffi
- * reads them all, so they hold declarations only.
+/* Conventions of the C ABI that Aeron's bindings call, and the error codes of all native code. cffi reads the
+ * headers, so they hold declarations only.
  *
  * Results:   0 or more is success, and the function documents what the number means. A negative result is one of the
- *            codes below, and `seriatim_error_message` describes it.
+ *            codes below.
  * Ownership: the caller owns the result of a `_new` or a `_load` until its `_free`. Arguments are borrowed for the
  *            call, and memory that a result points to is borrowed until the next call on the same object. Exceptions
  *            are documented at the function.
@@ -30,7 +30,7 @@
 
 /* Readers of the log. */
 #define SERIATIM_BAD_BLOCK -20
-#define SERIATIM_POISON -21 /* a panic while a command was executed: `seriatim_error_seq` */
+#define SERIATIM_POISON -21 /* a panic while a command was executed */
 #define SERIATIM_SKIP_REFUSED -22
 #define SERIATIM_UNKNOWN_LOGIC -23
 #define SERIATIM_BAD_SNAPSHOT -24
@@ -48,8 +48,3 @@
 #define SERIATIM_BUSY -41       /* another call is polling this subscription */
 #define SERIATIM_TOO_LONG -42   /* a message does not fit into the empty batch */
 #define SERIATIM_CLAIM_LOST -43 /* the driver unblocked the claim before it was committed */
-
-/* Returns the message of this thread's last error, valid until its next error. */
-const char *seriatim_error_message(void);
-/* Returns the seq of the command that this thread's last error concerns, or 0. */
-uint64_t seriatim_error_seq(void);

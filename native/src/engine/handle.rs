@@ -2,7 +2,7 @@
 
 use engine::command::{Decimal, Instrument, TradingPhase};
 
-/// The terms of an instrument: `seriatim_instrument_t`.
+/// The terms of an instrument.
 #[derive(Clone, Copy)]
 #[repr(C)]
 pub struct InstrumentRow {

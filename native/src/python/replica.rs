@@ -16,7 +16,7 @@ use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::{ALL_ROLES, OPERATOR, User, UserName};
 use sequencer_io::error::{Code, Error};
 
-/// A `NAMED_SESSION` row: `seriatim_named_session_t`.
+/// A `NAMED_SESSION` row.
 #[derive(Clone, Copy)]
 #[repr(C)]
 struct NamedSessionRow {

@@ -1,7 +1,7 @@
 from collections.abc import Sequence
 from typing import Any, Self, TypedDict, final, type_check_only
 
-from typing_extensions import Buffer
+from numpy.typing import NDArray
 
 __all__ = ["Link", "Request", "Session", "encode_order", "load_link", "load_session"]
 
@@ -52,7 +52,7 @@ class Session:
     def logon(self) -> Logon: ...
     def log_on(self) -> Request: ...
     def logged_on(self) -> Request: ...
-    def send(self, rows: Buffer) -> int | None:
+    def send(self, rows: NDArray[Any]) -> int | None:
         """Send COMMAND rows and return how many; None while it is not logged on."""
     def command(
         self, message: object, key: str | bytes | None, key_life_s: float, next_in: int | None, awaits_response: bool, /
@@ -110,11 +110,11 @@ def encode_order(order: object, key: object, key_life_s: object, next_in: object
     """The command that `Session.command` sends for a `NewOrder`; None if it leaves the encoding to Python."""
 
 def load_session(
-    session: Session, rows: Buffer, id_stride: int, window: int, seconds: float, latencies_ns: Buffer
+    session: Session, rows: NDArray[Any], id_stride: int, window: int, seconds: float, latencies_ns: NDArray[Any]
 ) -> tuple[int, int, int]:
     """Send the rows repeatedly, and time each response. Returns commands, fills and nanoseconds."""
 
 def load_link(
-    sessions: Sequence[Session], rows: Buffer, id_stride: int, window: int, seconds: float, latencies_ns: Buffer
+    sessions: Sequence[Session], rows: NDArray[Any], id_stride: int, window: int, seconds: float, latencies_ns: NDArray[Any]
 ) -> tuple[int, int, int]:
     """The same on several sessions of one link, which share `latencies_ns` equally."""

@@ -1,6 +1,7 @@
 from collections.abc import Callable, Sequence
 from typing import Any, Final, Self, final
 
+from numpy.typing import NDArray
 from typing_extensions import Buffer, disjoint_base
 
 from seriatim._core.marketdata import Books
@@ -56,7 +57,7 @@ class Gateway:
     def deliver_events(self, client: int, first_event: int, rows: Buffer, commands: Buffer) -> None:
         """Supply a session's events and its own commands, both in a recorder's format."""
 
-    def deliver_instruments(self, terms: Buffer) -> None: ...
+    def deliver_instruments(self, terms: NDArray[Any]) -> None: ...
     def set_books(self, books: Books) -> None:
         """Replace the books that are served. Another thread feeds them, and leaves their updates to the gateway."""
 
@@ -137,7 +138,7 @@ class Request:
         unauthenticated: Final[str | None]
 
 def load_orders(
-    port: int, comp_ids: tuple[str, str], symbol: str, window: int, duration_ns: int, latencies_ns: Buffer
+    port: int, comp_ids: tuple[str, str], symbol: str, window: int, duration_ns: int, latencies_ns: NDArray[Any]
 ) -> tuple[int, int, int, int]:
     """Log on to a local port with (SenderCompID, TargetCompID), and send orders that rest, up to `window` at once.
 

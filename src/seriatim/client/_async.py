@@ -107,7 +107,7 @@ class AsyncClient(BaseClient):
     async def send(self, commands: np.ndarray) -> int:
         """See `Client.send`."""
         check_rows(commands)
-        rows = np.require(commands, requirements="CA")
+        rows = np.require(commands, requirements=["C", "A"])
         while True:
             await self._waiters.wait(self._session.logged_on(), sends=True)
             if (count := self._session.send(rows)) is not None:

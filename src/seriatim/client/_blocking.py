@@ -93,7 +93,7 @@ class Client(BaseClient):
         TypeError for another kind of array, and ValueError for a row that is not a trader's command.
         """
         check_rows(commands)
-        rows = np.require(commands, requirements="CA")
+        rows = np.require(commands, requirements=["C", "A"])
         while (count := self._session.send(rows)) is None:
             self._session.logged_on().finish()
         return count

@@ -9,7 +9,7 @@ from seriatim.config import ClientConfig
 from seriatim.schemas import NamedSessionsRequest
 
 NAMED_SESSION = np.dtype([("session", "<u4"), ("has_orders", "<u4"), ("name", "S64"), ("tag", "V16")])
-"""A row of the recorder's reply: `seriatim_named_session_t`."""
+"""A row of the recorder's reply."""
 
 
 class NamedSession(NamedTuple):

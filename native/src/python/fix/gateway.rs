@@ -4,6 +4,7 @@ use super::request::Request;
 use crate::engine::handle::InstrumentRow;
 use crate::python::buffer::Buffer;
 use crate::python::call::{catching, detached, lock};
+use crate::python::callback::call_python;
 use crate::python::client::link::{ClaimFields, Settings};
 use crate::python::client::raise;
 use crate::python::error::native_error;
@@ -148,7 +149,7 @@ impl Gateway {
         py.detach(|| {
             let mut agent = start(&self.start_market).map_err(native_error)?;
             while let Err(error) = catching(|| agent.run()) {
-                Python::attach(|py| on_failure.call1(py, (error.message,)).map(drop))?;
+                Python::attach(|py| call_python(on_failure.bind(py), (error.message,)).map(drop))?;
             }
             Ok(())
         })

@@ -11,6 +11,7 @@ mod session;
 use super::Owned;
 use super::venue::{SharedWorld, Venue, ended};
 use crate::python::call::{catching, lock};
+use crate::python::callback::call_in_module;
 use crate::python::client::link::ClaimFields;
 use crate::python::client::{self as real, away, order};
 use client::error::Error;
@@ -112,8 +113,8 @@ const VIOLATED: &str = "the venue has violated an invariant: ";
 fn raise(error: Error) -> PyErr {
     match error {
         Error::System(text) if text.starts_with(VIOLATED) => Python::attach(|py| {
-            let create = || py.import("seriatim.simulator")?.call_method1("InvariantViolation", (text,));
-            create().map_or_else(|error| error, PyErr::from_value)
+            call_in_module(py, "seriatim.simulator", "InvariantViolation", (text,))
+                .map_or_else(|error| error, PyErr::from_value)
         }),
         error => real::raise(error),
     }
