@@ -69,6 +69,7 @@ nav:
       - reference/reject-reasons.md
       - reference/engine-limits.md
       - reference/protocol.md
+      - reference/rows.md
       - reference/cluster.md
       - reference/performance.md
   - Internals:

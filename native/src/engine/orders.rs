@@ -3,7 +3,7 @@
 use engine::LiveOrder;
 use engine::rows::NO_PRICE;
 
-/// `seriatim_live_order_t` of the header.
+/// A `LIVE_ORDER` row.
 #[derive(Clone, Copy)]
 #[repr(C)]
 pub struct LiveOrderRow {
