@@ -12,9 +12,9 @@ import numpy as np
 import pytest
 
 from seriatim.client import Link, LinkSession
-from seriatim.errors import Disconnected, NoAnswer
+from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import instrument, order, small_node, wait_for
+from tests.bus.bus_help import instrument, order, small_node, suspended, wait_for
 
 NON_BLOCKING_S = 0.2
 """Time limit for a non-blocking call: too short to wait for a node, but long enough for a busy machine."""
@@ -79,6 +79,21 @@ def test_no_call_blocks_while_the_node_is_down_and_all_sessions_reconnect(journa
         assert link.come_back() == []
         sessions[2].submit(order(1, price=1))
         assert wait_for(lambda: sessions[2] in link.ready())
+
+
+def test_a_call_ends_when_its_node_is_lost(journal: Path, aeron_dir: str):
+    with small_node(journal, aeron_dir) as venue, Link(venue.client_config(timeout_s=30.0), waits=False) as link:
+        [session] = open_sessions(link, 1)
+        with suspended(venue):  # until the link gives the silent node up
+            with pytest.raises(OutcomeUnknown, match=r"commands 1 to 1 .* does not wait"):
+                session.call(instrument())
+            for call in (session.wait_all, lambda: session.outcome(1), lambda: next(session.events()), link.session):
+                with pytest.raises(Disconnected, match="does not wait"):
+                    call()
+        venue.kill()
+        venue.start()
+        assert link.come_back() == []
+        assert len(session.wait_all()) > 0
 
 
 def test_a_full_window_raises_at_once(venue: SupervisedNode):

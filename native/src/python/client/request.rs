@@ -10,7 +10,7 @@ use super::session::OwnedSlot;
 use super::{Guard, Handle, away, raise};
 use crate::python::buffer::bytes_of;
 use client::config::MS_NS;
-use client::error::Error;
+use client::error::{Commands, Error};
 use client::event_queue::{Position, Reservation};
 use client::wait::{Goal, Wait};
 use engine::rows::EventRow;
@@ -100,6 +100,16 @@ impl Request {
             {
                 return Err(away());
             }
+            (_, Goal::Response(slot, _)) if !is_over && !handle.waits() && !link.session(slot).is_logged_on() => {
+                let commands = Commands { session: link.session(slot).logon()?.session, first: *number, last: *number };
+                return Err(Error::OutcomeUnknown { commands, cause: away().to_string() });
+            }
+            (_, Goal::Acknowledged(slot, _) | Goal::Outcome(slot, _) | Goal::NextEvents(slot))
+                if !is_over && !handle.waits() && !link.session(slot).is_logged_on() =>
+            {
+                return Err(away());
+            }
+            (_, Goal::LoggedOn(_)) if !handle.waits() && link.connection().is_none() => return Err(away()),
             (_, goal) if goal.is_contested() => return Ok(is_over),
             _ if is_over => *wait = None,
             _ => {}
