@@ -11,7 +11,7 @@ from seriatim.client import AsyncClient, Client
 from seriatim.client._waiters import Waiters
 from seriatim.errors import Disconnected, LogLost
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import flow, instrument, order, small_node, wait_for
+from tests.bus.bus_help import flow, instrument, order, small_node, suspended, wait_for
 
 
 @pytest.fixture
@@ -98,5 +98,19 @@ def test_all_tasks_learn_of_a_lost_log_and_the_client_connects_again(node: Super
             await asyncio.wait_for(client.connect(), 20)
             assert (await client.call(order(2)))["number"].tolist() == [1]
             assert [type(error) for error in errors] == [LogLost, LogLost]
+
+    asyncio.run(run())
+
+
+def test_a_connect_that_was_closed_leaves_the_next_one_alone(node: SupervisedNode):
+    async def run() -> None:
+        client = AsyncClient(node.client_config())
+        with suspended(node):
+            first = asyncio.create_task(client.connect())
+            await asyncio.sleep(0)
+            await client.close()
+        async with client:
+            assert len(await client.call(order(1))) == 1
+        assert isinstance(first.exception(), Disconnected)
 
     asyncio.run(run())

@@ -39,6 +39,9 @@ class AsyncClient(BaseClient):
     cancelled call loses no event: they go to the next poll or iteration. Its command may have been sent.
     """
 
+    _disconnects = 0
+    """Counted so that a task that resumes late does not close a newer connection."""
+
     @cached_property
     def _waiters(self) -> Waiters:
         return Waiters(self._link.core)
@@ -82,24 +85,28 @@ class AsyncClient(BaseClient):
     async def connect(self) -> None:
         """See `Client.connect`."""
         if self._session.is_closed:  # perhaps by an error, which leaves the descriptor watched
-            self._disconnect()
-        request = self._log_on()
+            self._disconnect(self._disconnects)
+        request, disconnects = self._log_on(), self._disconnects
         try:
             await self._waiters.wait(request)
         except BaseException:
-            self._disconnect()
+            self._disconnect(disconnects)
             raise
         self._link.recorder_config()
 
     async def close(self) -> None:
         """See `Client.close`. Calls that still wait raise Disconnected."""
         if not self._link.core.is_forked:
+            disconnects = self._disconnects
             try:
                 await self._waiters.wait(self._session.delivered(self.config.timeout_s))
             finally:
-                self._disconnect()
+                self._disconnect(disconnects)
 
-    def _disconnect(self) -> None:
+    def _disconnect(self, disconnects: int) -> None:
+        if disconnects != self._disconnects:
+            return
+        self._disconnects += 1
         self._waiters.unwatch()
         self._link.close(waits=False)
         self._waiters.wake_finished()
