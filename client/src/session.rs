@@ -183,7 +183,7 @@ impl<C: Connection> Session<C> {
     }
 
     /// Returns the commands that the node is not known to have received.
-    pub(crate) fn unconfirmed(&self) -> Option<Commands> {
+    pub fn unconfirmed(&self) -> Option<Commands> {
         let protocol = self.protocol.as_ref()?;
         let first = (protocol.acked_through() + 1).max(self.logon?.next_number);
         self.pending().filter(|pending| pending.last >= first.max(self.reported_through + 1))

@@ -1,5 +1,6 @@
 """While its node is away a client blocks only where it was asked to, and it never drops a command silently."""
 
+import gc
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -66,6 +67,17 @@ def test_commands_leave_without_another_call_and_close_waits_for_the_rest(node: 
     assert max(command.number for command in stamped(node.journal)) == 60_001
     assert client.last_event.number == 1
     assert client.poll(1)["kind"].tolist() == [EventKind.ACCEPTED], "what close has read is still there"
+
+
+def test_the_commands_of_a_client_that_is_dropped_without_close_are_delivered(node: SupervisedNode):
+    client = Client(node.client_config(timeout_s=60.0))
+    client.connect()
+    client.call(instrument())
+    with suspended(node):
+        assert client.send(flow(1, 60_000)) == 60_000
+        del client
+        gc.collect()
+    wait_for(lambda: counters(node.aeron_dir)["commands"] == 60_001)
 
 
 def test_close_reports_unconfirmed_commands_once_and_hides_no_other_exception(node: SupervisedNode):

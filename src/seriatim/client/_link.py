@@ -9,7 +9,7 @@ from seriatim._core import client as core
 from seriatim.aeron._gate import release_at_exit
 from seriatim.client._blocking import Client
 from seriatim.client._native_link import NativeLink
-from seriatim.client._session import check_delivered, log
+from seriatim.client._session import check_delivered, close_dropped, log
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, OutcomeUnknown
 
@@ -164,6 +164,10 @@ class Link:
                 log.warning("a link was not closed before the program ended", error=str(error))
         return True
 
+    def __del__(self) -> None:
+        if "_sessions" in vars(self):
+            close_dropped(self._release_at_exit, [session._session for session in self._sessions.values()])
+
 
 class LinkSession(Client):
     """A `Client` over the connection of a `Link`. `Link.session` creates it."""
@@ -171,6 +175,9 @@ class LinkSession(Client):
     def __init__(self, link: Link, **named: Any) -> None:
         self._owner = link
         super().__init__(link.config, **named)
+
+    def __del__(self) -> None:
+        """An open session is dropped only with its link, which closes it."""
 
     def _link_for(self, config: ClientConfig | None) -> NativeLink:
         del config

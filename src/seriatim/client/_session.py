@@ -1,6 +1,8 @@
 """The part of a client that never waits, and so is the same for `Client` and `AsyncClient`."""
 
 import os
+import threading
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -16,7 +18,7 @@ from seriatim.client._native_link import NativeLink
 from seriatim.client._outcome import Outcome, read_outcome
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import EVENT, EventArray
-from seriatim.errors import ConfigError, OutcomeForgotten, OutcomeUnknown
+from seriatim.errors import ConfigError, OutcomeForgotten, OutcomeUnknown, UsedAfterFork
 from seriatim.schemas import OutcomeKind
 
 log = Log("seriatim.client")
@@ -226,6 +228,17 @@ class BaseClient:
             except OutcomeUnknown as error:
                 log.warning("a client was not closed before the program ended", error=str(error))
         return True
+
+    def __del__(self) -> None:
+        if "_session" in vars(self):
+            close_dropped(self._release_at_exit, [self._session])
+
+
+def close_dropped(close: Callable[[], object], sessions: Iterable[core.Session]) -> None:
+    """Run `close` in a thread if a dropped client or link has unconfirmed commands, which would be lost with it."""
+    with suppress(UsedAfterFork):
+        if any(session.has_unconfirmed for session in sessions):
+            threading.Thread(target=close, name="seriatim-close", daemon=False).start()
 
 
 def _last_event(last_event: int | tuple[int, int]) -> LastEvent:

@@ -174,6 +174,11 @@ impl Session {
     }
 
     #[getter]
+    fn has_unconfirmed(&self) -> PyResult<bool> {
+        self.read(|session| Ok(session.unconfirmed().is_some()))
+    }
+
+    #[getter]
     fn is_closed(&self) -> PyResult<bool> {
         self.read(|session| Ok(session.is_closed()))
     }
