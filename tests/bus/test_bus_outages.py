@@ -1,6 +1,7 @@
 """While its node is away a client blocks only where it was asked to, and it never drops a command silently."""
 
 import gc
+import threading
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -78,6 +79,7 @@ def test_the_commands_of_a_client_that_is_dropped_without_close_are_delivered(no
         del client
         gc.collect()
     wait_for(lambda: counters(node.aeron_dir)["commands"] == 60_001)
+    wait_for(lambda: "seriatim-close" not in [thread.name for thread in threading.enumerate()])
 
 
 def test_close_reports_unconfirmed_commands_once_and_hides_no_other_exception(node: SupervisedNode):
