@@ -135,4 +135,4 @@ def test_a_program_exits_cleanly_while_a_daemon_thread_is_in_a_native_call(journ
         for case in ("link", "fix gateway"):
             command = [sys.executable, "-c", EXITS_DURING_A_NATIVE_CALL, aeron_dir, case]
             result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
-            assert (result.returncode, "Traceback" in result.stderr) == (0, False), (case, result.stderr)
+            assert (result.returncode, "panicked" in result.stderr) == (0, False), (case, result.stderr)
