@@ -46,6 +46,9 @@ class SimulatedClient(Client):
         self._index = place
         super().__init__(**claim)
 
+    def __del__(self) -> None:
+        """A dropped client delivers nothing, because a thread that advanced virtual time would make the run random."""
+
     def _new_instance(self) -> int:
         return self.venue.native.random()
 

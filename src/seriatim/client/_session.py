@@ -1,6 +1,7 @@
 """The part of a client that never waits, and so is the same for `Client` and `AsyncClient`."""
 
 import os
+import sys
 import threading
 from collections.abc import Callable, Iterable
 from contextlib import suppress
@@ -237,7 +238,7 @@ class BaseClient:
 def close_dropped(close: Callable[[], object], sessions: Iterable[core.Session]) -> None:
     """Run `close` in a thread if a dropped client or link has unconfirmed commands, which would be lost with it."""
     with suppress(UsedAfterFork):
-        if any(session.has_unconfirmed for session in sessions):
+        if not sys.is_finalizing() and any(session.has_unconfirmed for session in sessions):
             threading.Thread(target=close, name="seriatim-close", daemon=False).start()
 
 
