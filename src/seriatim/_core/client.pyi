@@ -117,6 +117,11 @@ def load_session(
     """Send the rows repeatedly, and time each response. Returns commands, fills and nanoseconds."""
 
 def load_link(
-    sessions: Sequence[Session], rows: NDArray[Any], id_stride: int, window: int, seconds: float, latencies_ns: NDArray[Any]
+    sessions: Sequence[Session],
+    rows: NDArray[Any],
+    id_stride: int,
+    window: int,
+    seconds: float,
+    latencies_ns: NDArray[Any],
 ) -> tuple[int, int, int]:
     """The same on several sessions of one link, which share `latencies_ns` equally."""
