@@ -151,6 +151,14 @@ class Engine:
         with self._lock:
             return self._engine.assign(kind_code, first, last, name)
 
+    def skip_ids(self, last: int) -> bool:
+        """Make all later order and trade ids greater than `last`, as a restore does. Return False if an id has reached
+        `last`, if that exceeds 2**61, or below logic version 7.
+        """
+        last = checked_int("last", last, U64)
+        with self._lock:
+            return self._engine.skip_ids(last)
+
     def define_instrument(
         self, instrument: int, symbol: str, *, tick_size: Decimal, lot_size: Decimal, session: int = 0
     ) -> list[Event]:

@@ -289,6 +289,7 @@ class RefusalReason(IntEnum):
     USER_DISABLED = 20  # the user is disabled or was removed from the user list
     USER_NOT_LISTED = 21  # the node accepts only users in its user list
     NOT_LEADER = 22  # this member of the cluster is not the leader
+    RESTORED = 23  # the journal was restored from a backup that ends before the client's position
 
 
 class OutcomeKind(IntEnum):
@@ -909,7 +910,8 @@ class Refused(Message, schema=SCHEMA, template_id=24, block_length=21):
     __slots__ = ()
 
     number = Field(UINT64, at=0, id=34)  # of the command, or the correlation id of a logon
-    # the next command number that the session must send; with NotLeader, the id of the leader or 0
+    # the next command number that the session must send; with NotLeader, the id of the leader or 0; with Restored,
+    # the last event that the session still has
     expected = Field(UINT64, at=8, id=10024)
     session = Field(UINT32, at=16, id=10002)  # Never reused; 0 is the sequencer itself.
     reason = Field(Enumeration(RefusalReason, UINT8), at=20, id=10025)
@@ -947,7 +949,7 @@ class Disconnect(Message, schema=SCHEMA, template_id=26, block_length=8):
         self._build(session, session_epoch)
 
 
-class Claim(Message, schema=SCHEMA, template_id=27, block_length=161):
+class Claim(Message, schema=SCHEMA, template_id=27, block_length=169):
     """Optional trailer of a Logon: the requested session and its owner. The proof covers it too."""
 
     __slots__ = ()
@@ -960,11 +962,20 @@ class Claim(Message, schema=SCHEMA, template_id=27, block_length=161):
     # label of the gateway's client that owns the session within its user; empty for no change
     tenant = Field(Text(64, "utf-8"), at=81, id=10120, since=6)
     client_tag = Field(Bytes(16), at=145, id=10121, since=6)  # zeros for no change
+    # the last event that the client has; refuse the logon if a restore has lost it
+    last_event = Field(Optional(UINT64, null=18446744073709551615), at=161, id=10136, since=6)
 
     def __init__(
-        self, *, name: str, on_behalf_of: str, yields: Boolean, tenant: str = "", client_tag: bytes = bytes(16)
+        self,
+        *,
+        name: str,
+        on_behalf_of: str,
+        yields: Boolean,
+        tenant: str = "",
+        client_tag: bytes = bytes(16),
+        last_event: int | None = None,
     ) -> None:
-        self._build(name, on_behalf_of, yields, tenant, client_tag)
+        self._build(name, on_behalf_of, yields, tenant, client_tag, last_event)
 
 
 class OpenSession(Message, schema=SCHEMA, template_id=30, block_length=177):
@@ -1017,7 +1028,7 @@ class OpenEpoch(Message, schema=SCHEMA, template_id=32, block_length=21):
 
     __slots__ = ()
 
-    epoch = Field(UINT32, at=0, id=10006)  # Incremented at each restart (log epoch) or logon (session epoch).
+    epoch = Field(UINT32, at=0, id=10006)  # the previous one plus 1; any higher one opens a generation, after a restore
     logic_version = Field(UINT32, at=4, id=10029)  # the engine's logic version from here on
     durability = Field(Enumeration(Durability, UINT8), at=8, id=10009)
     first_session = Field(UINT32, at=9, id=10034)  # lowest session id that this epoch may assign
@@ -1247,7 +1258,7 @@ class MassCancelled(Message, schema=SCHEMA, template_id=46, block_length=5):
         self._build(affected, response)
 
 
-class SessionOpened(Message, schema=SCHEMA, template_id=47, block_length=57):
+class SessionOpened(Message, schema=SCHEMA, template_id=47, block_length=62):
     """SessionOpened."""
 
     __slots__ = ()
@@ -1265,6 +1276,9 @@ class SessionOpened(Message, schema=SCHEMA, template_id=47, block_length=57):
     # first event since SetNumbers last restarted the sequence; initially 1
     counts_from = Field(UINT64, at=45, id=10111, since=5)
     logic_version = Field(UINT32, at=53, id=10029, since=6)  # under which this logon's commands are executed
+    generation = Field(UINT32, at=57, id=10137, since=6)  # 1 until the journal is restored from a backup
+    # SetNumbers has not restarted the sequence since a restore
+    numbers_stale = Field(Enumeration(Boolean, UINT8), at=61, id=10138, since=6)
 
     def __init__(
         self,
@@ -1279,6 +1293,8 @@ class SessionOpened(Message, schema=SCHEMA, template_id=47, block_length=57):
         next_in: int = 0,
         counts_from: int = 0,
         logic_version: int = 0,
+        generation: int = 0,
+        numbers_stale: Boolean = Boolean.FALSE,
     ) -> None:
         self._build(
             next_number,
@@ -1291,6 +1307,8 @@ class SessionOpened(Message, schema=SCHEMA, template_id=47, block_length=57):
             next_in,
             counts_from,
             logic_version,
+            generation,
+            numbers_stale,
         )
 
 

@@ -173,7 +173,7 @@
     </sbe:message>
     <sbe:message name="Refused" id="24" description="Refusal of a logon, or of a command that did not enter the log.">
         <field name="number" id="34" type="CommandNumber" description="of the command, or the correlation id of a logon"/>
-        <field name="expected" id="10024" type="CommandNumber" description="the next command number that the session must send; with NotLeader, the id of the leader or 0"/>
+        <field name="expected" id="10024" type="CommandNumber" description="the next command number that the session must send; with NotLeader, the id of the leader or 0; with Restored, the last event that the session still has"/>
         <field name="session" id="10002" type="SessionId"/>
         <field name="reason" id="10025" type="RefusalReason"/>
     </sbe:message>
@@ -194,6 +194,7 @@
         <field name="yields" id="10109" type="Boolean" description="refuse the logon if another client is logged on to the session"/>
         <field name="tenant" id="10120" type="SessionName" sinceVersion="6" description="label of the gateway's client that owns the session within its user; empty for no change"/>
         <field name="clientTag" id="10121" type="ClientTag" sinceVersion="6" description="zeros for no change"/>
+        <field name="lastEvent" id="10136" type="OptionalNumber" sinceVersion="6" description="the last event that the client has; refuse the logon if a restore has lost it"/>
     </sbe:message>
 
     <!-- Commands that the node itself appends to the log (session 0), except Logoff and QueryOutcome, which clients send. -->
@@ -214,7 +215,7 @@
         <field name="end" id="10028" type="SessionEnd"/>
     </sbe:message>
     <sbe:message name="OpenEpoch" id="32" description="Marks a start of the node and the beginning of a new epoch.">
-        <field name="epoch" id="10006" type="Epoch"/>
+        <field name="epoch" id="10006" type="Epoch" description="the previous one plus 1; any higher one opens a generation, after a restore"/>
         <field name="logicVersion" id="10029" type="uint32" description="the engine's logic version from here on"/>
         <field name="durability" id="10009" type="Durability"/>
         <field name="firstSession" id="10034" type="SessionId" description="lowest session id that this epoch may assign"/>
@@ -312,6 +313,8 @@
         <field name="nextIn" id="10110" type="CommandNumber" sinceVersion="5" description="from the last Origin or SetNumbers; initially 1"/>
         <field name="countsFrom" id="10111" type="EventNumber" sinceVersion="5" description="first event since SetNumbers last restarted the sequence; initially 1"/>
         <field name="logicVersion" id="10029" type="uint32" sinceVersion="6" description="under which this logon's commands are executed"/>
+        <field name="generation" id="10137" type="Epoch" sinceVersion="6" description="1 until the journal is restored from a backup"/>
+        <field name="numbersStale" id="10138" type="Boolean" sinceVersion="6" description="SetNumbers has not restarted the sequence since a restore"/>
     </sbe:message>
     <sbe:message name="SessionClosed" id="48">
         <field name="session" id="10002" type="SessionId"/>

@@ -228,6 +228,7 @@
         <validValue name="UserDisabled" description="the user is disabled or was removed from the user list">20</validValue>
         <validValue name="UserNotListed" description="the node accepts only users in its user list">21</validValue>
         <validValue name="NotLeader" description="this member of the cluster is not the leader">22</validValue>
+        <validValue name="Restored" description="the journal was restored from a backup that ends before the client's position">23</validValue>
     </enum>
     <enum name="OutcomeKind" encodingType="uint8" description="Final outcome of a command.">
         <validValue name="Accepted">1</validValue>

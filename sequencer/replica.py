@@ -23,7 +23,7 @@ class State:
     index: int
     """The index of the last block."""
     epoch: int
-    """The epoch of the log; grows by one at each start of the node."""
+    """The epoch of the log; grows at each start of the node."""
     outcome_hash: int
     """Running hash of all outcomes, excluding time and seq."""
     state_hash: int
@@ -35,9 +35,11 @@ class State:
     live_orders: int
     """Live orders in all books."""
     last_order_id: int
-    """The last order id, which is the number of orders ever accepted."""
+    """The last order id. Unless the journal was restored, it is the number of orders ever accepted."""
     header_hash: bytes
     """SHA-256 of the last block's header."""
+    generation: int = 1
+    """1, or higher after each restore from a backup: the epoch with which the last restore began."""
 
     def as_dict(self) -> dict[str, Any]:
         """The state for JSON: hashes in hexadecimal."""
@@ -80,6 +82,10 @@ class Replica(Closeable):
         """Reject these commands instead of executing them."""
         for skip in skips:
             self._native.skip(skip.seq, skip.crc)
+
+    def plan_generation(self, created_ns: int, now_ns: int) -> int | None:
+        """Make a node that continues this replica open a new generation. Return that, or None if no ids are left."""
+        return self._native.plan_generation(created_ns, now_ns)
 
     @classmethod
     def load(cls, snapshot: bytes | memoryview, cluster_id: bytes, skips: Iterable[Skip] = ()) -> Self:

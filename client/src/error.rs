@@ -15,6 +15,13 @@ pub enum Error {
     NoResponse(String),
     /// The node has refused the logon.
     LogonRefused(RefusalReason),
+    /// The venue was restored from a backup that ends before this client's position.
+    Restored {
+        /// The session's id; 0 if the logon gave only its name.
+        session: u32,
+        /// The last of the client's events that still holds; 0 if none does.
+        last_event: u64,
+    },
     /// The node is of a release that supports one session per connection.
     SingleSessionNode,
     /// Another client has logged on to this session.
@@ -79,6 +86,15 @@ impl fmt::Display for Error {
                 f.write_str(text)
             }
             Self::LogonRefused(reason) => f.write_str(&refusal_text(*reason)),
+            Self::Restored { last_event: 0, .. } => f.write_str(
+                "the venue was restored from a backup, and nothing that this session did has happened. Discard its \
+                 orders and trades, and create a client without session and last_event",
+            ),
+            Self::Restored { last_event, .. } => write!(
+                f,
+                "the venue was restored from a backup, and this session's events after number {last_event} have not \
+                 happened. Undo them, create a client with last_event={last_event}, and query its live orders"
+            ),
             Self::SingleSessionNode => f.write_str(
                 "the node is of an earlier release, to which a link carries one session; use a Client for each",
             ),

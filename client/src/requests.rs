@@ -40,8 +40,8 @@ pub fn connect(correlation_id: u64, protocol_version: u16, (channel, stream_id):
     [&root, &(channel.len() as u16).to_le_bytes()[..], channel.as_bytes()].concat()
 }
 
-pub fn logon(correlation_id: u64, claim: &Claim, config: &Config, nonce: &Nonce) -> Vec<u8> {
-    let (Claim { session, instance, resumes, .. }, trailer) = (*claim, claim_message(claim));
+pub fn logon(correlation_id: u64, claim: &Claim, last_event: Option<u64>, config: &Config, nonce: &Nonce) -> Vec<u8> {
+    let (Claim { session, instance, resumes, .. }, trailer) = (*claim, claim_message(claim, last_event));
     let signed: [&[u8]; 6] =
         [nonce, &session.to_le_bytes(), &instance.to_le_bytes(), &[resumes.into()], &config.user, &trailer];
     let root = encoded(|buffer| {
@@ -54,16 +54,16 @@ pub fn logon(correlation_id: u64, claim: &Claim, config: &Config, nonce: &Nonce)
 }
 
 /// Returns the `Claim` that follows a logon, or nothing if it would be empty: early releases do not know it.
-fn claim_message(claim: &Claim) -> Vec<u8> {
+fn claim_message(claim: &Claim, last_event: Option<u64>) -> Vec<u8> {
     let empty = Claim::new(0);
     let name = if claim.session == 0 { claim.name } else { empty.name };
-    if (Claim { session: 0, instance: 0, resumes: false, name, ..*claim }) == empty {
+    if (Claim { session: 0, instance: 0, resumes: false, name, ..*claim }) == empty && last_event.is_none() {
         return Vec::new();
     }
     encoded(|buffer| {
         message!(claim_codec::ClaimEncoder, buffer, |fields| {
             fields.name(&name).on_behalf_of(&claim.on_behalf_of).yields(boolean(claim.yields));
-            fields.tenant(&claim.tenant).client_tag(&claim.client_tag)
+            fields.tenant(&claim.tenant).client_tag(&claim.client_tag).last_event_opt(last_event)
         })
     })
 }

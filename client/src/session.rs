@@ -135,6 +135,13 @@ impl<C: Connection> Session<C> {
         self.protocol.as_ref().map_or(self.queue.last_received(), ClientSession::last_event)
     }
 
+    /// Returns the last event for a logon to name, so that the node can tell whether a restore has lost it. A node that
+    /// does not number events may not know that field's message.
+    pub(crate) fn position(&self) -> Option<u64> {
+        let last_event = self.last_known_event().number;
+        (self.has_history && self.logon.map_or(last_event != 0, |logon| logon.next_event != 0)).then_some(last_event)
+    }
+
     /// Returns true if it is logged on, as far as is known.
     #[inline]
     pub fn is_logged_on(&self) -> bool {

@@ -5,6 +5,7 @@ from seriatim.engine.events import Administered, BustedParty, InstrumentDefined,
 from seriatim.engine.reference.risk import move_positions
 from seriatim.engine.state.engine_state import Book, EngineState
 from seriatim.engine.state.limits import (
+    COUNT_MAX,
     TRADES_RETAINED,
 )
 from seriatim.engine.state.rejection import check
@@ -30,6 +31,16 @@ def set_rules(state: EngineState, session: int, rules: SetInstrumentRules) -> No
     check(is_valid_rules(rules), RejectReason.INVALID_RULES)
     book.rules = rules
     state.emit(Administered(61, rules.instrument, session))  # template id of SetInstrumentRules
+
+
+def skip_ids(state: EngineState, last: int) -> bool:
+    """Continue order ids after `last`, and skip whole multiples of `TRADES_RETAINED` trade ids to get past it too."""
+    if state.logic_version < 7 or not max(state.last_order_id, state.last_trade_id) < last <= COUNT_MAX // 2:
+        return False
+    count = -((state.last_trade_id - last) // TRADES_RETAINED) * TRADES_RETAINED
+    state.skipped_trade_ids.append(range(state.last_trade_id + 1, state.last_trade_id + 1 + count))
+    state.last_order_id, state.last_trade_id = last, state.last_trade_id + count
+    return True
 
 
 def bust(state: EngineState, command: BustTrade) -> None:

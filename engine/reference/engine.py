@@ -75,7 +75,9 @@ class ReferenceEngine:
 
     def follow_logic(self, version: int) -> None:
         state = self._state
-        if (version < 5 and state.users) or (version < 7 and (state.tenants or state.statuses)):
+        if (version < 5 and state.users) or (
+            version < 7 and (state.tenants or state.statuses or state.skipped_trade_ids)
+        ):
             raise FieldOutOfRangeError(
                 "logic_version", version, "a version that supports the existing users and tenants"
             )
@@ -93,6 +95,9 @@ class ReferenceEngine:
 
     def assign(self, user: str, kind: int, first: int, last: int) -> bool:
         return ownership.assign(self._state, user, AssignedKind(kind), first, last)
+
+    def skip_ids(self, last: int) -> bool:
+        return administration.skip_ids(self._state, last)
 
     @property
     def live_orders(self) -> int:

@@ -100,7 +100,7 @@ def fill(state: EngineState, parties: tuple[Order, Order], price: int, quantity:
         if not order.leaves:
             state.remove(order)
     own, contra = (Party(order.order_id, order.cl_ord_id, order.leaves, order.session) for order in parties)
-    state.trade_count = trade_id = state.trade_count + 1
+    state.last_trade_id = trade_id = state.last_trade_id + 1
     state.emit(Filled(own, contra, price, quantity, taker.instrument, taker.side, liquidity, trade_id))
     executed = Trade(
         trade_id,

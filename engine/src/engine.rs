@@ -3,8 +3,8 @@
 use crate::book::books::Books;
 use crate::book::prefetcher::Prefetcher;
 use crate::collections::NONE;
-use crate::limits::ORDERS_MAX;
-use crate::logic::LOGIC_VERSION;
+use crate::limits::{COUNT_MAX, ORDERS_MAX, TRADES_KEPT};
+use crate::logic::{GENERATIONS, LOGIC_VERSION};
 use crate::protocol::command::{Instrument, Side, TradingPhase};
 use crate::protocol::event::Event;
 use crate::protocol::event_sink::EventSink;
@@ -120,9 +120,28 @@ impl Engine {
         self.books.oldest_of(session) != NONE
     }
 
-    /// Returns the id of the last accepted order, which equals the number of accepted orders.
+    /// Returns the last order id that was assigned or skipped.
     pub fn last_order_id(&self) -> u64 {
         self.last_order_id
+    }
+
+    /// Returns the last trade id that was assigned or skipped.
+    pub fn last_trade_id(&self) -> u64 {
+        self.trades.last_id
+    }
+
+    /// Makes all later order and trade ids greater than `last`, as a restore must. Returns false, with no change, if an
+    /// id has reached `last`, if that is too large, or if the logic version has no generations.
+    pub fn skip_ids(&mut self, last: u64) -> bool {
+        let trade_id = self.trades.last_id;
+        let is_in_range = (self.last_order_id.max(trade_id) + 1..=COUNT_MAX / 2).contains(&last);
+        let is_allowed = is_in_range && self.logic_version >= GENERATIONS;
+        if is_allowed {
+            self.last_order_id = last;
+            self.trades.last_id += (last - trade_id).next_multiple_of(TRADES_KEPT as u64);
+            self.trades.skipped.push(trade_id + 1..=self.trades.last_id);
+        }
+        is_allowed
     }
 
     /// Returns the best `depth` levels of one side: price in ticks, quantity in lots, number of orders. Empty for an

@@ -4,7 +4,8 @@
 use crate::book::prefetcher::LOOKAHEAD;
 use crate::engine::Engine;
 use crate::logic::{
-    GRACE_PERIODS, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING, OWNERSHIP, USER_STATUS, VENUE_CONTROLS,
+    GENERATIONS, GRACE_PERIODS, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING, OWNERSHIP, USER_STATUS,
+    VENUE_CONTROLS,
 };
 use crate::protocol::command::{CancelOrder, Command, PrefetchHint};
 use crate::protocol::decode::{Rejection, decode, decode_cancel};
@@ -16,11 +17,12 @@ use crate::venue::grace_periods::GracePeriods;
 
 impl Engine {
     /// Starts an epoch under logic `version`, which clears all account and group assignments. Returns false, with no
-    /// change, if the version is unknown or too old for the engine's users, tenants or user statuses.
+    /// change, if the version is unknown or too old for the engine's users, tenants, user statuses or skipped ids.
     pub fn set_logic_version(&mut self, version: u32) -> bool {
         let is_known = (LOGIC_VERSION_MIN..=LOGIC_VERSION).contains(&version);
         let supports_statuses = version >= USER_STATUS || self.statuses.is_empty() && !self.users.has_tenants();
-        let is_allowed = is_known && supports_statuses && (version >= OWNERSHIP || self.users.sessions().is_empty());
+        let supports_state = supports_statuses && (version >= GENERATIONS || self.trades.skipped.is_empty());
+        let is_allowed = is_known && supports_state && (version >= OWNERSHIP || self.users.sessions().is_empty());
         if is_allowed {
             self.reset_ownership(version);
             if version < GRACE_PERIODS {

@@ -66,6 +66,9 @@ pub const GRACE_MAX_NS: i64 = 86_400_000_000_000;
 /// Largest absolute position that can be set: a thousand of the largest orders, far from overflowing an i64.
 pub const POSITION_MAX_LOTS: i64 = 1_000_000_000_000_000;
 
+/// Upper bound of order and trade ids: unreachable in practice, and far from overflow.
+pub const COUNT_MAX: u64 = 1 << 62;
+
 const _: () = assert!(PRICE_MAX_TICKS < 1 << PRICE_BITS, "a mirrored price fits in PRICE_BITS");
 const _: () = assert!(
     QUANTITY_MAX_LOTS <= i64::MAX / ORDERS_MAX as i64,

@@ -70,6 +70,9 @@ pub const TENANTS: u32 = 7;
 /// A session with a name, a position or a kill switch does not expire.
 pub const PERSISTENT_SESSIONS: u32 = 7;
 
+/// A restore opens a generation, whose order and trade ids skip ahead.
+pub const GENERATIONS: u32 = 7;
+
 /// The schema version that introduced keys. From [`KEYS_ACROSS_SCHEMAS`] on, a keyed command is checksummed as if its
 /// header had this version. A sender that must also be recognised under older logic versions puts it in the header.
 pub const SCHEMA_VERSION_OF_KEYS: u16 = 5;

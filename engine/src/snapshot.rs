@@ -24,14 +24,11 @@ pub use reader::{Reader, Sections};
 pub use writer::Writer;
 
 use crate::engine::Engine;
-use crate::limits::ORDERS_MAX;
-use crate::logic::{LOGIC_VERSION, LOGIC_VERSION_MIN, OWNERSHIP, USER_STATUS};
+use crate::limits::{COUNT_MAX, ORDERS_MAX, TRADES_KEPT};
+use crate::logic::{GENERATIONS, LOGIC_VERSION, LOGIC_VERSION_MIN, OWNERSHIP, USER_STATUS};
 
 /// Magic bytes of an engine snapshot.
 pub const MAGIC: [u8; 8] = *b"SRTMENGN";
-
-/// Upper bound of order and trade counts: unreachable in practice, and far from overflow.
-const COUNT_MAX: u64 = 1 << 62;
 
 /// Section names, in file order.
 const VENUE: [u8; 4] = *b"VENU";
@@ -97,7 +94,11 @@ impl Engine {
         out.i64(self.time_ns);
         out.u64(self.outcome_hash);
         out.u64(self.last_order_id);
-        out.u64(self.trades.count());
+        out.u64(self.trades.last_id);
+        for ids in &self.trades.skipped {
+            out.u64(*ids.start());
+            out.u64(*ids.end());
+        }
     }
 
     fn load_venue(reader: &mut Reader) -> Result<Self, SnapshotError> {
@@ -112,9 +113,16 @@ impl Engine {
         engine.outcome_hash = reader.u64()?;
         engine.last_order_id = reader.u64()?;
         reader.check(engine.last_order_id <= COUNT_MAX, "order count out of range")?;
-        let trades = reader.u64()?;
-        reader.check(trades <= COUNT_MAX, "trade count out of range")?;
-        engine.trades.set_count(trades);
+        engine.trades.last_id = reader.u64()?;
+        reader.check(engine.trades.last_id <= COUNT_MAX, "trade count out of range")?;
+        while logic_version >= GENERATIONS && !reader.is_empty() {
+            let previous = engine.trades.skipped.last().map_or(0, |ids| *ids.end());
+            let (first, last) = (reader.u64()?, reader.u64()?);
+            let is_ordered = previous < first && first < last && last <= engine.trades.last_id;
+            let is_valid = is_ordered && (last - first + 1).is_multiple_of(TRADES_KEPT as u64);
+            reader.check(is_valid, "invalid range of skipped trade ids")?;
+            engine.trades.skipped.push(first..=last);
+        }
         Ok(engine)
     }
 }

@@ -158,8 +158,9 @@ class EngineState:
     """The last time priority that was assigned."""
     entries: int = 0
     """Number of schedule entries ever created."""
-    trade_count: int = 0
-    """Total number of trades; `trades` needs to hold only those that can be busted."""
+    last_trade_id: int = 0
+    """The last trade id, assigned or skipped; `trades` needs to hold only the trades that can be busted."""
+    skipped_trade_ids: list[range] = field(default_factory=list)
     books: dict[int, Book] = field(default_factory=dict)
     live: dict[tuple[int, int], Order] = field(default_factory=dict)
     """Live orders by session and client order id."""

@@ -14,6 +14,8 @@
     wal_bytes           u64: the size of the write-ahead log, which must exist; 0 or absent if none is expected
     tail                u64: equal to `newest` while an older release's writer has a tail, which must exist; else 0
     tail_bytes          u64: the size of that tail; 0 or absent if unknown
+    created             u64: time of creation in ns since 1970; absent in members' and older releases' journals
+    backup              u64: a start opens a generation if the log ends at or before this index; only in copies
     unfit               UTF-8: the reason for which this member must never rejoin; usually absent
     schema/NNNNN        the IR of that schema version, as written by sbe-tool
     skip/N              an operator's override for that seq (20 digits): u32 CRC-32C of its command frame, 32 bytes HMAC
@@ -24,6 +26,7 @@ Every write is a separate transaction and is durable on return, so a vote may be
 import os
 import shutil
 import struct
+import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -50,6 +53,8 @@ from seriatim.journal.system.write_back import write_back
 MAP_BYTES = 4 << 20
 
 _U32, _U64, _VOTE = struct.Struct("<I"), struct.Struct("<Q"), struct.Struct("<QQ")
+_ANY_INDEX = (1 << 64) - 1
+_DEFAULT_CREATED_NS = 1_767_225_600 * 10**9  # 2026-01-01, before the first release
 _NOT_COPIED = (b"member", b"unfit", b"wal_bytes")
 
 
@@ -145,6 +150,20 @@ class Meta:
 
     def mark_unfit(self, reason: str) -> None:
         self._put(b"unfit", reason.encode())
+
+    @property
+    def created_ns(self) -> int:
+        """The origin of the clock from which generations are drawn. It is the same in all copies of a journal."""
+        return self._optional(b"created", _DEFAULT_CREATED_NS)
+
+    def is_backup(self, last_index: int) -> bool:
+        """True for a copy, ending with this block, to which no node has added a block yet."""
+        limit = self._optional(b"backup", -1)
+        return last_index <= limit
+
+    def end_backup(self, last_index: int) -> None:
+        """Record that the next block is a node's, so that a crash before it leaves the journal a backup."""
+        self._put(b"backup", _U64.pack(last_index))
 
     def committed(self) -> Committed:
         """The commit position and whether it limits readers, read in one transaction."""
@@ -294,7 +313,7 @@ def create_meta(
     """Create `meta.lmdb` for a new journal. `randomness(n)` returns n random bytes."""
     node_id = _random_node_id(randomness)
     entries = _new_entries(FORMAT_VERSION, randomness(16), segment_bytes, {schema_version: schema_ir})
-    _write_meta(folder, entries | _identity(node_id, [node_id]))
+    _write_meta(folder, entries | _identity(node_id, [node_id]) | {b"created": _U64.pack(time.time_ns())})
 
 
 def create_member_meta(
@@ -314,11 +333,11 @@ def create_member_meta(
 
 def copy_meta(meta: Meta, target: Path, *, first_segment: int, newest_segment: int, committed_index: int) -> None:
     """Create `meta.lmdb` for a copy of a journal with these segments and this commit position. The copy is a single
-    node with an id of its own, so that it can never vote in the original's place.
+    node with an id of its own, so that it can never vote in the original's place, and it is marked as a backup.
     """
     overrides = {b"first": first_segment, b"newest": newest_segment, b"commit": committed_index, b"tail": 0}
     entries = {key: value for key, value in meta.entries().items() if key not in _NOT_COPIED}
-    entries |= {key: _U64.pack(value) for key, value in overrides.items()}
+    entries |= {key: _U64.pack(value) for key, value in overrides.items()} | {b"backup": _U64.pack(_ANY_INDEX)}
     node_id = _random_node_id(os.urandom)
     if (target / META_NAME).exists():
         with Meta(target) as target_meta:  # the copy may hold packed blocks where this journal has none

@@ -36,6 +36,7 @@ from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from seriatim.sequencer.node.notices import log_notices
 from seriatim.sequencer.node.resources import NodeResources, check_driver, start_own_driver
 from seriatim.sequencer.node.retention import start_retention
+from seriatim.sequencer.recovery.generation import open_generation_if_backup
 from seriatim.sequencer.recovery.overrides import check_overrides_reached
 from seriatim.sequencer.recovery.replay import Replayed, remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
@@ -91,6 +92,7 @@ class Node(NodeLifecycle):
                 log.warning("the last node did not stop in order: if it was relaxed, what it answered last may be gone")
             replica, self.replayed = recover_replica(self.config, self._on_replay)
             previous_version = replica.state.logic_version
+            open_generation_if_backup(self._writer.meta, replica, self.config.logic_version, log)
             self._native = self._build(replica)
             self._upgrade_format()
             if self._writer.meta.format_version >= TIGHT_FORMAT:

@@ -39,4 +39,6 @@ pub struct Logon {
     pub relaxed_epoch: u32,
     /// The logic version under which its commands are executed; 0 from a node too old to report it.
     pub logic_version: u32,
+    /// The generation of the log, which a restore raises; 0 from a node too old to report it.
+    pub generation: u32,
 }

@@ -310,7 +310,9 @@ impl<O: Outboxes> Egress<O> {
 
     /// Routes the session to the connection of its logon, and sends the logon response.
     fn open_route(&mut self, envelope: Envelope, opened: Applied, copies: &DropCopies) {
-        let Applied::SessionOpened { session, epoch, next_number, next_event, numbers, logic_version } = opened else {
+        let Applied::SessionOpened { session, epoch, next_number, next_event, numbers, logic_version, generation } =
+            opened
+        else {
             return;
         };
         let index = self.logons.iter().position(|logon| (logon.session, logon.epoch) == (session, epoch));
@@ -324,7 +326,12 @@ impl<O: Outboxes> Egress<O> {
             message!(session_opened_codec::SessionOpenedEncoder, body, |opened| {
                 opened.next_number(next_number).session(session).session_epoch(epoch).window(SESSION_WINDOW as u32);
                 opened.next_event(next_event).takes_copies(takes_copies).correlation_id(correlation_id);
-                opened.next_in(numbers.next_in).counts_from(numbers.counts_from).logic_version(logic_version)
+                opened.next_in(numbers.next_in).counts_from(numbers.counts_from).logic_version(logic_version);
+                opened.generation(generation).numbers_stale(if numbers.is_stale {
+                    Boolean::True
+                } else {
+                    Boolean::False
+                })
             })
         });
         // The client reads the response before it hands the stream to its hot path, so the message must end here.

@@ -4,6 +4,7 @@
 pub mod drop_copy;
 mod epoch_settings;
 mod gateway;
+pub mod generation;
 pub(crate) mod prefetcher;
 pub mod recipients;
 pub mod snapshot;
@@ -72,6 +73,8 @@ pub enum Applied {
         numbers: GatewayNumbers,
         /// The logic version under which its commands are executed.
         logic_version: u32,
+        /// The generation of the log.
+        generation: u32,
     },
     /// A logon ended.
     SessionClosed {
@@ -116,6 +119,10 @@ pub struct Replica {
     pub(crate) log: LogPosition,
     pub(crate) logic_version: u32,
     pub(crate) epoch_settings: EpochSettings,
+    /// 0 until the first restore.
+    generation: u32,
+    /// The generation that the next epoch is to open. Not replicated.
+    pub(crate) planned_generation: Option<u32>,
     pub(crate) state_hash: u64,
     pub(crate) events: Vec<Event>,
     /// CRC of each command frame that an operator wants skipped, by seq.
@@ -177,6 +184,7 @@ impl Replica {
             next_event,
             numbers,
             logic_version: self.logic_version,
+            generation: self.generation(),
         })
     }
 
@@ -422,6 +430,7 @@ impl Replica {
             (open_epoch_codec::SBE_TEMPLATE_ID, 21..) => {
                 let fields = open_epoch_codec::OpenEpochDecoder::default().wrap(buffer, offset, 0, 0);
                 self.switch_logic_version(fields.logic_version())?;
+                self.open_generation_if_skipped(frame.epoch)?;
                 self.epoch_settings = EpochSettings {
                     durability: fields.durability(),
                     first_session: fields.first_session(),
@@ -475,7 +484,9 @@ impl Replica {
         if replaces {
             self.engine.session_closed(session, SessionEnd::Replaced, &mut self.events);
         }
-        let opened = self.sessions.get(session).ok_or(BlockError::Frame)?;
+        let opened = self.sessions.get_mut(session).ok_or(BlockError::Frame)?;
+        // The lost end of the log may have had a session of the same name.
+        opened.numbers.is_stale |= self.generation != 0 && opened.epoch == 1;
         self.engine.session_opened(session, opened.owner);
         if self.logic_version >= TENANTS {
             self.set_tenant(session, body)?;

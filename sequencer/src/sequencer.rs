@@ -7,6 +7,7 @@ mod config;
 mod execute;
 mod last_tick;
 mod node_commands;
+mod restore;
 mod stamp;
 mod timers;
 
@@ -24,7 +25,7 @@ use crate::session::tenants::ClientTag;
 use crate::session::users::Assigned;
 use access::Access;
 use engine::event::Event;
-use engine::logic::{GATEWAYS, QUOTAS, TENANTS};
+use engine::logic::{GATEWAYS, GENERATIONS, QUOTAS, TENANTS};
 use messages::durability::Durability;
 use messages::refusal_reason::RefusalReason;
 use messages::session_end::SessionEnd;
@@ -92,6 +93,8 @@ pub struct Sequencer {
     blocks: BlockRing,
     positions: LogProgress,
     epoch: u32,
+    /// The generation, once the epoch's `OpenEpoch` is executed.
+    generation: u32,
     /// Seq of the epoch's `OpenEpoch`.
     epoch_seq: u64,
     last_tick: LastTick,
@@ -118,10 +121,11 @@ impl Sequencer {
     }
 
     /// Like [`Sequencer::new`], with blocks of this Raft term.
-    pub fn in_term(config: SequencerConfig, replica: Replica, now_ns: i64, term: u64) -> Self {
+    pub fn in_term(config: SequencerConfig, mut replica: Replica, now_ns: i64, term: u64) -> Self {
         let position = replica.position();
         let seq = position.seq;
-        let first_session = replica.first_session_after();
+        let generation = replica.planned_generation.take();
+        let first_session = generation.unwrap_or(replica.first_session_after());
         let ids = match config.durability {
             Durability::Relaxed => SESSIONS_PER_RELAXED_EPOCH,
             _ => u32::MAX,
@@ -136,7 +140,8 @@ impl Sequencer {
             access: Access::default(),
             blocks: BlockRing::after(replica.log_position(), term),
             positions: LogProgress { stamped: seq, released: seq, persisted: seq, executed: seq },
-            epoch: position.epoch + 1,
+            epoch: generation.unwrap_or(position.epoch + 1),
+            generation: generation.filter(|_| config.logic_version >= GENERATIONS).unwrap_or(replica.generation()),
             epoch_seq: seq + 1,
             last_tick: LastTick::default(),
             grant: None,

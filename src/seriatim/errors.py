@@ -96,6 +96,18 @@ class SessionExpired(LogonRefused):
     """The session has expired because it had no logon for too long. Its id is never reused."""
 
 
+class VenueRestored(LogonRefused):
+    """The venue was restored from a backup that ends before this client's position.
+
+    The session's events after `last_event` have not happened. If that is 0, the session itself may be gone.
+    """
+
+    def __init__(self, message: str, reason: int, session: int, last_event: int) -> None:
+        super().__init__(message, reason)
+        self.session = session
+        self.last_event = last_event
+
+
 class FixLogonRefused(Disconnected):
     """The FIX acceptor refused the logon and closed the connection; `text` is its Text (58), if any."""
 

@@ -45,7 +45,7 @@ class ReferenceReplica:
     def __init__(self, skipped: set[int]) -> None:
         self.engine = ReferenceEngine()
         self._skipped = skipped
-        self._logic_version = 0
+        self._logic_version = self._epoch = 0
         self._logons: dict[int, int] = {}
         """Session epoch of each logged-on session."""
         self._users: dict[int, str] = {}
@@ -138,6 +138,9 @@ class ReferenceReplica:
         replays_users = self._logic_version < 5
         self._logic_version = opened.logic_version
         self.engine.follow_logic(opened.logic_version)
+        if opened.logic_version >= 7 and opened.epoch > self._epoch + 1:
+            assert self.engine.skip_ids(opened.epoch << 21)
+        self._epoch = opened.epoch
         for session, user in self._users.items() if replays_users else ():
             self.engine.session_opened(session, user)
         return [event for session in sorted(self._logons) for event in self._closed(session, SessionEnd.DISCONNECTED)]

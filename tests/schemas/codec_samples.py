@@ -112,7 +112,7 @@ SAMPLES: list[Message] = [
     bus.Refused(number=50, expected=44, session=9, reason=bus.RefusalReason.GAP),
     bus.Outcome(cl_ord_id=11, order_id=0, events=1, kind=bus.OutcomeKind.REJECTED, reason=bus.RejectReason.BOOK_FULL),
     bus.Disconnect(session=9, session_epoch=2),
-    bus.Claim(name=NAME, on_behalf_of="desk", yields=bus.Boolean.TRUE, tenant=NAME, client_tag=CLUSTER),
+    bus.Claim(name=NAME, on_behalf_of="desk", yields=bus.Boolean.TRUE, tenant=NAME, client_tag=CLUSTER, last_event=12),
     bus.OpenSession(
         session=9,
         session_epoch=2,
@@ -186,6 +186,8 @@ SAMPLES: list[Message] = [
         next_in=12,
         counts_from=5,
         logic_version=7,
+        generation=2_000_000,
+        numbers_stale=bus.Boolean.TRUE,
     ),
     bus.SessionClosed(session=9, session_epoch=2, end=bus.SessionEnd.DISCONNECTED),
     bus.InstrumentDefined(**_INSTRUMENT),

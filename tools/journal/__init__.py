@@ -12,6 +12,7 @@ from seriatim.sequencer.recovery.poison import skip_poison
 from seriatim.tools.journal.dump import dump_command
 from seriatim.tools.journal.inspect import journal_info, show_info
 from seriatim.tools.journal.options import FROM, JOURNAL, KEY_FILE
+from seriatim.tools.journal.restore import restore_command
 from seriatim.tools.journal.retention import backup_command, truncate_command
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
@@ -24,7 +25,7 @@ from seriatim.tools.output.tables import console
 
 @click.group("journal")
 def command() -> None:
-    """Inspect, verify, back up and truncate a journal.
+    """Inspect, verify, back up, restore and truncate a journal.
 
     A journal can be read while a node is writing it. Reading stops at the commit position.
 
@@ -165,4 +166,5 @@ def skip_command(seq: int, folder: Path, key_file: Path | None, as_json: bool) -
 
 command.add_command(dump_command)
 command.add_command(backup_command)
+command.add_command(restore_command)
 command.add_command(truncate_command)

@@ -95,6 +95,9 @@ fn record(error: &Error) -> SeriatimStatus {
         Error::Disconnected(_) => plain(Status::Disconnected),
         Error::NoResponse(_) => plain(Status::NoResponse),
         Error::LogonRefused(reason) => refused(reason, plain(Status::LogonRefused)),
+        Error::Restored { last_event, .. } => {
+            refused(RefusalReason::Restored, about(Status::LogonRefused, last_event, last_event))
+        }
         Error::SingleSessionNode => refused(RefusalReason::UnsupportedVersion, plain(Status::LogonRefused)),
         Error::TakenOver(_) => plain(Status::TakenOver),
         Error::SessionEnded { .. } => plain(Status::SessionEnded),

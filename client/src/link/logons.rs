@@ -97,7 +97,8 @@ impl<T: Transport> Link<T> {
         }
         let claim = Claim { resumes: session.claim.resumes || session.protocol.is_some(), ..session.claim };
         let correlation_id = correlation_id(&mut self.transport);
-        peer.connection.push_message(&requests::logon(correlation_id, &claim, &self.config, &nonce));
+        let request = requests::logon(correlation_id, &claim, session.position(), &self.config, &nonce);
+        peer.connection.push_message(&request);
         self.sessions.set_state(slot, State::Requested { correlation_id, sent_ns: now_ns });
         self.sessions.requests.insert(correlation_id, slot);
     }
@@ -106,7 +107,7 @@ impl<T: Transport> Link<T> {
     pub(super) fn on_logon_response(&mut self, response: EgressFrame, now_ns: i64) {
         match response {
             EgressFrame::Opened(opened) => self.on_opened(opened, now_ns),
-            EgressFrame::Refused { number, reason, .. } => self.on_refused(number, reason, now_ns),
+            EgressFrame::Refused { number, reason, expected, .. } => self.on_refused(number, reason, expected, now_ns),
             _ => {}
         }
     }
@@ -153,12 +154,15 @@ impl<T: Transport> Link<T> {
         self.sessions.mark_ready(slot);
     }
 
-    fn on_refused(&mut self, correlation_id: u64, reason: RefusalReason, now_ns: i64) {
+    fn on_refused(&mut self, correlation_id: u64, reason: RefusalReason, expected: u64, now_ns: i64) {
         let Some(&slot) = self.sessions.requests.get(&correlation_id) else { return };
         let session = self.sessions.get(slot);
         let (id, is_first) = (session.claim.session, session.protocol.is_none());
         match reason {
             RefusalReason::NotLeader => self.lose_connection(),
+            RefusalReason::Restored => {
+                self.sessions.fail(slot, State::Closed, Error::Restored { session: id, last_event: expected });
+            }
             _ if is_first => self.sessions.fail(slot, State::Closed, Error::LogonRefused(reason)),
             RefusalReason::IntakeStopped => {
                 self.sessions.set_state(slot, State::Waiting { retry_ns: now_ns + RETRY_NS })

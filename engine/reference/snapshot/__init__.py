@@ -51,8 +51,9 @@ def sections_of(state: EngineState) -> SectionCodecs:
 
 def save(state: EngineState, outcome_hash: int) -> bytes:
     """Serialise the header and all sections."""
-    remaining_fields = state.now_ns, outcome_hash, state.last_order_id, state.trade_count
-    sections = _section(b"VENU", pack(VENUE_LAYOUT, state.logic_version, state.orders_max, *remaining_fields))
+    remaining_fields = state.now_ns, outcome_hash, state.last_order_id, state.last_trade_id
+    skipped = b"".join(pack("QQ", ids[0], ids[-1]) for ids in state.skipped_trade_ids)
+    sections = _section(b"VENU", pack(VENUE_LAYOUT, state.logic_version, state.orders_max, *remaining_fields) + skipped)
     for name, (write, _) in sections_of(state).items():
         sections += _section(name, write(state))
     return pack(HEADER, MAGIC, format_of(state.logic_version), 0, size_of(HEADER) + len(sections)) + sections

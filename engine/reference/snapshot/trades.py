@@ -1,5 +1,8 @@
 """The `FILL` section: the most recent trades, which can still be busted."""
 
+from collections.abc import Iterator
+from itertools import islice
+
 from seriatim.engine.state.engine_state import EngineState, Trade
 from seriatim.engine.state.limits import PRICE_MAX, QUANTITY_MAX, TRADES_RETAINED
 from seriatim.engine.state.snapshot.packing import SectionReader, pack
@@ -20,7 +23,7 @@ def _trade(trade: Trade) -> bytes:
 
 
 def read(reader: SectionReader, state: EngineState) -> None:
-    """Read the trades. Their ids follow from the total trade count."""
+    """Read the trades. Their ids follow from the last one and the skipped ones."""
     while reader.more:
         *parties, price, quantity, instrument, side, busted = reader.take(TRADE)
         order_ids, cl_ord_ids, sessions, accounts = zip(parties[:4], parties[4:], strict=True)
@@ -29,7 +32,15 @@ def read(reader: SectionReader, state: EngineState) -> None:
         reader.check(instrument in state.books, "an undefined instrument")
         terms = instrument, price, quantity, reader.to_enum(Side, side)
         state.trades.append(Trade(0, *terms, order_ids, cl_ord_ids, sessions, accounts, busted))
-    retained = min(TRADES_RETAINED, state.trade_count)
-    reader.check(len(state.trades) == retained, "the wrong number of retained trades")
-    for number, trade in enumerate(state.trades, start=state.trade_count - retained + 1):
-        trade.trade_id = number
+    trade_ids = list(islice(_trade_ids_descending(state), TRADES_RETAINED))
+    reader.check(len(state.trades) == len(trade_ids), "the wrong number of retained trades")
+    for trade, trade_id in zip(reversed(state.trades), trade_ids, strict=True):
+        trade.trade_id = trade_id
+
+
+def _trade_ids_descending(state: EngineState) -> Iterator[int]:
+    last = state.last_trade_id
+    for skipped in reversed(state.skipped_trade_ids):
+        yield from range(last, skipped[-1], -1)
+        last = skipped[0] - 1
+    yield from range(last, 0, -1)

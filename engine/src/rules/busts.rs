@@ -7,7 +7,8 @@ use crate::protocol::event::{Event, RejectReason, TradeBusted};
 
 impl Engine {
     pub(crate) fn bust_trade(&mut self, _session: u32, bust: &BustTrade, events: &mut Vec<Event>) -> CommandResult {
-        let trade = self.busts.bust(bust.trade_id, self.trades.count()).ok_or(RejectReason::UnknownTrade)?;
+        let later_trades = self.trades.count_after(bust.trade_id).ok_or(RejectReason::UnknownTrade)?;
+        let trade = self.busts.bust(bust.trade_id, later_trades).ok_or(RejectReason::UnknownTrade)?;
         let book = self.books.find(trade.instrument).expect("an instrument stays once it is defined");
         self.risk.on_bust(&trade, book, &self.users);
         self.sink(events).emit(Event::TradeBusted(TradeBusted {

@@ -21,11 +21,11 @@ impl Engine {
     /// Matches the taker up to its limit. Returns true if it traded.
     #[inline(always)]
     pub(super) fn trade(&mut self, taker: &mut Taker, events: &mut Vec<Event>) -> bool {
-        let initial_count = self.trades.count;
+        let last_trade_id = self.trades.last_id;
         let now_ns = self.time_ns;
         let (books, mut reporter) = self.books_and_reporter(events);
         books.trade(taker, now_ns, &mut reporter);
-        let traded = self.trades.count != initial_count;
+        let traded = self.trades.last_id != last_trade_id;
         if traded {
             self.trades.set_last_price(book_of(taker.ladder), self.trades.price);
         }

@@ -10,8 +10,8 @@ use crate::venue::busts::{Trade, TradeSide};
 impl Engine {
     pub(super) fn save_fills(&self, out: &mut Writer) {
         let count = self.trades.count();
-        for id in count.saturating_sub(TRADES_KEPT as u64) + 1..=count {
-            let trade = self.busts.trade(id);
+        for number in count.saturating_sub(TRADES_KEPT as u64) + 1..=count {
+            let trade = self.busts.trade(number);
             for party in [&trade.taker, &trade.maker] {
                 out.u64(party.order_id);
                 out.u64(party.cl_ord_id);

@@ -96,9 +96,9 @@ impl Busts {
         Ok(())
     }
 
-    /// Returns a trade that is still in the ring.
-    pub(crate) fn trade(&self, trade_id: u64) -> &Trade {
-        &self.ring[index_of(trade_id)]
+    /// Returns the trade with this ordinal number, from 1, which must still be in the ring.
+    pub(crate) fn trade(&self, number: u64) -> &Trade {
+        &self.ring[index_of(number)]
     }
 
     /// Appends a trade from a snapshot, oldest first.
@@ -113,10 +113,9 @@ impl Busts {
         }
     }
 
-    /// Marks a trade as busted and returns it, unless it is unknown, too old or already busted. `count` is the total
-    /// number of trades.
-    pub(crate) fn bust(&mut self, trade_id: u64, count: u64) -> Option<Trade> {
-        let is_in_ring = (1..=count).contains(&trade_id) && count - trade_id < TRADES_KEPT as u64;
+    /// Marks a trade as busted and returns it, unless it is too old or already busted.
+    pub(crate) fn bust(&mut self, trade_id: u64, later_trades: u64) -> Option<Trade> {
+        let is_in_ring = later_trades < TRADES_KEPT as u64;
         let trade = self.ring.get_mut(index_of(trade_id)).filter(|trade| is_in_ring && !trade.busted)?;
         trade.busted = true;
         Some(*trade)

@@ -1,9 +1,14 @@
-//! The trade count and the last price of each book.
+//! Trade ids, and the last price of each book.
+
+use std::ops::RangeInclusive;
 
 #[derive(Debug, Default)]
 pub(crate) struct Trades {
-    /// Number of trades, which is also the last trade id.
-    pub(crate) count: u64,
+    /// The last trade id. Only a restore makes it differ from the number of trades.
+    pub(crate) last_id: u64,
+    /// The ids that restores have skipped, ascending. Each length is a multiple of `TRADES_KEPT`, so that consecutive
+    /// trades stay neighbours in the ring of bustable trades.
+    pub(crate) skipped: Vec<RangeInclusive<u64>>,
     /// Price of the last trade in any book, in ticks.
     pub(crate) price: i64,
     /// By book: the price of the latest trade, 0 before the first.
@@ -15,17 +20,24 @@ impl Trades {
     #[inline]
     pub(crate) fn next_id(&mut self, price: i64) -> u64 {
         self.price = price;
-        self.count += 1;
-        self.count
+        self.last_id += 1;
+        self.last_id
     }
 
+    /// Returns the number of trades.
     pub(crate) fn count(&self) -> u64 {
-        self.count
+        self.count_through(self.last_id)
     }
 
-    /// Restores the count from a snapshot.
-    pub(crate) fn set_count(&mut self, count: u64) {
-        self.count = count;
+    /// Returns the number of trades after this one, or `None` if no trade has this id.
+    pub(crate) fn count_after(&self, id: u64) -> Option<u64> {
+        let exists = (1..=self.last_id).contains(&id) && !self.skipped.iter().any(|ids| ids.contains(&id));
+        exists.then(|| self.count() - self.count_through(id))
+    }
+
+    fn count_through(&self, id: u64) -> u64 {
+        let earlier = self.skipped.iter().filter(|ids| *ids.end() <= id);
+        id - earlier.map(|ids| ids.end() - ids.start() + 1).sum::<u64>()
     }
 
     /// Returns the price of the latest trade in a book, in ticks.

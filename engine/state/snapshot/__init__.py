@@ -4,7 +4,7 @@ The reference engine adds the sections for orders, trades and unfinished tasks.
 """
 
 from seriatim.engine.state.engine_state import EngineState
-from seriatim.engine.state.limits import COUNT_MAX, ORDERS_MAX
+from seriatim.engine.state.limits import COUNT_MAX, ORDERS_MAX, TRADES_RETAINED
 from seriatim.engine.state.snapshot.packing import SectionReader
 
 MAGIC = b"SRTMENGN"
@@ -16,10 +16,18 @@ VENUE_LAYOUT = "IIqQQQ"
 
 def read_venue(reader: SectionReader) -> tuple[EngineState, int]:
     """Read the `VENU` section: a state without instruments, and its outcome hash."""
-    logic_version, orders_max, now_ns, outcome_hash, last_order_id, trade_count = reader.take(VENUE_LAYOUT)
+    logic_version, orders_max, now_ns, outcome_hash, last_order_id, last_trade_id = reader.take(VENUE_LAYOUT)
     reader.check(logic_version in LOGIC_VERSIONS, "an unsupported logic version")
     reader.check(orders_max <= ORDERS_MAX, "a limit of live orders out of range")
     reader.check(now_ns >= 0, "a negative time")
-    reader.check(max(last_order_id, trade_count) <= COUNT_MAX, "an order or trade count out of range")
+    reader.check(max(last_order_id, last_trade_id) <= COUNT_MAX, "an order or trade count out of range")
+    state = EngineState(logic_version, orders_max, now_ns, last_order_id, last_trade_id=last_trade_id)
+    previous = 0
+    while logic_version >= 7 and reader.more:
+        first, last = reader.take("QQ")
+        is_valid = previous < first < last <= last_trade_id and (last - first + 1) % TRADES_RETAINED == 0
+        reader.check(is_valid, "an invalid range of skipped trade ids")
+        state.skipped_trade_ids.append(range(first, last + 1))
+        previous = last
     reader.finish()
-    return EngineState(logic_version, orders_max, now_ns, last_order_id, trade_count=trade_count), outcome_hash
+    return state, outcome_hash

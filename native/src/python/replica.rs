@@ -88,6 +88,10 @@ impl ReplicaHandle {
         self.read(py, |replica| replica.save(&cluster_id))
     }
 
+    fn plan_generation(&self, py: Python<'_>, created_ns: i64, now_ns: i64) -> PyResult<Option<u32>> {
+        self.call(py, |replica| Ok(replica.plan_generation(created_ns, now_ns)))
+    }
+
     fn skip(&self, py: Python<'_>, seq: u64, crc: u32) -> PyResult<()> {
         self.call(py, |replica| {
             replica.skip(seq, crc);

@@ -25,6 +25,7 @@ pub struct State {
     sessions: u32,
     logic_version: u32,
     header_hash: [u8; 32],
+    generation: u32,
 }
 
 impl State {
@@ -43,6 +44,7 @@ impl State {
             sessions: replica.sessions().count(),
             logic_version: replica.logic_version(),
             header_hash: log.hash,
+            generation: replica.generation(),
         }
     }
 }

@@ -212,7 +212,7 @@ fn sessions() -> Vec<Vector> {
         vector!(disconnect_codec::Disconnect, DisconnectEncoder, DisconnectDecoder, { session: 9, session_epoch: 2 }),
         vector!(claim_codec::Claim, ClaimEncoder, ClaimDecoder, {
             name: &NAME, on_behalf_of: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", yields: Boolean::True, tenant: &NAME,
-            client_tag: &CLUSTER,
+            client_tag: &CLUSTER, last_event: 12_u64,
         }),
         vector!(open_session_codec::OpenSession, OpenSessionEncoder, OpenSessionDecoder, {
             session: 9, session_epoch: 2, instance: 77_u64, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", roles: seriatim::roles::Roles(5),
@@ -268,7 +268,8 @@ fn events() -> Vec<Vector> {
         vector!(session_opened_codec::SessionOpened, SessionOpenedEncoder, SessionOpenedDecoder, {
             next_number: 1, session: 9, session_epoch: 2, window: 65_536, next_event: 8,
             takes_copies: Boolean::True, correlation_id: 7_u64,
-            next_in: 12_u64, counts_from: 5_u64, logic_version: 7_u32,
+            next_in: 12_u64, counts_from: 5_u64, logic_version: 7_u32, generation: 2_000_000_u32,
+            numbers_stale: Boolean::True,
         }),
         vector!(session_closed_codec::SessionClosed, SessionClosedEncoder, SessionClosedDecoder, {
             session: 9, session_epoch: 2, end: SessionEnd::Disconnected,

@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 161;
+pub const SBE_BLOCK_LENGTH: u16 = 169;
 pub const SBE_TEMPLATE_ID: u16 = 27;
 
 pub mod encoder {
@@ -38,6 +38,13 @@ pub mod encoder {
         #[inline]
         fn set_limit(&mut self, limit: usize) {
             self.limit = limit;
+        }
+
+        /// Set all optional fields to their 'null' values.
+        #[inline]
+        fn nullify_optional_fields(&mut self) -> &mut Self {
+            self.last_event_opt(None);
+            self
         }
     }
 
@@ -332,6 +339,41 @@ pub mod encoder {
             self.client_tag_from_iter(iter);
             self
         }
+
+        /// primitive field 'lastEvent'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 161
+        /// - encodedLength: 8
+        /// - version: 6
+        #[inline]
+        pub fn last_event(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 161;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// optional primitive field 'lastEvent'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 161
+        /// - encodedLength: 8
+        /// - version: 6
+        /// Set to `None` to encode the field null value.
+        #[inline]
+        pub fn last_event_opt(&mut self, value: Option<u64>) -> &mut Self {
+            match value {
+                Some(value) => self.last_event(value),
+                None => self.last_event(0xffffffffffffffff_u64),
+            };
+            self
+        }
     }
 } // end encoder
 
@@ -447,6 +489,21 @@ pub mod decoder {
 
             let buf = self.get_buf();
             ReadBuf::get_bytes_at(buf.data, self.offset + 145)
+        }
+
+        /// primitive field - 'OPTIONAL' { null_value: '0xffffffffffffffff_u64' }
+        #[inline]
+        pub fn last_event(&self) -> Option<u64> {
+            if self.acting_version() < 6 {
+                return None;
+            }
+
+            let value = self.get_buf().get_u64_at(self.offset + 161);
+            if value == 0xffffffffffffffff_u64 {
+                None
+            } else {
+                Some(value)
+            }
         }
     }
 } // end decoder

@@ -23,6 +23,7 @@ pub enum RefusalReason {
     UserDisabled = 0x14_u8,
     UserNotListed = 0x15_u8,
     NotLeader = 0x16_u8,
+    Restored = 0x17_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -52,6 +53,7 @@ impl From<u8> for RefusalReason {
             0x14_u8 => Self::UserDisabled,
             0x15_u8 => Self::UserNotListed,
             0x16_u8 => Self::NotLeader,
+            0x17_u8 => Self::Restored,
             _ => Self::NullVal,
         }
     }
@@ -82,6 +84,7 @@ impl From<RefusalReason> for u8 {
             RefusalReason::UserDisabled => 0x14_u8,
             RefusalReason::UserNotListed => 0x15_u8,
             RefusalReason::NotLeader => 0x16_u8,
+            RefusalReason::Restored => 0x17_u8,
             RefusalReason::NullVal => 0xff_u8,
         }
     }
@@ -114,6 +117,7 @@ impl core::str::FromStr for RefusalReason {
             "UserDisabled" => Ok(Self::UserDisabled),
             "UserNotListed" => Ok(Self::UserNotListed),
             "NotLeader" => Ok(Self::NotLeader),
+            "Restored" => Ok(Self::Restored),
             _ => Ok(Self::NullVal),
         }
     }
@@ -144,6 +148,7 @@ impl core::fmt::Display for RefusalReason {
             Self::UserDisabled => write!(f, "UserDisabled"),
             Self::UserNotListed => write!(f, "UserNotListed"),
             Self::NotLeader => write!(f, "NotLeader"),
+            Self::Restored => write!(f, "Restored"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

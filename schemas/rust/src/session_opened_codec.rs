@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 57;
+pub const SBE_BLOCK_LENGTH: u16 = 62;
 pub const SBE_TEMPLATE_ID: u16 = 47;
 
 pub mod encoder {
@@ -216,6 +216,30 @@ pub mod encoder {
             self.get_buf_mut().put_u32_at(offset, value);
             self
         }
+
+        /// primitive field 'generation'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 57
+        /// - encodedLength: 4
+        /// - version: 6
+        #[inline]
+        pub fn generation(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 57;
+            self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn numbers_stale(&mut self, value: boolean::Boolean) -> &mut Self {
+            let offset = self.offset + 61;
+            self.get_buf_mut().put_u8_at(offset, value as u8);
+            self
+        }
     }
 } // end encoder
 
@@ -377,6 +401,26 @@ pub mod decoder {
             }
 
             self.get_buf().get_u32_at(self.offset + 53)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn generation(&self) -> u32 {
+            if self.acting_version() < 6 {
+                return 0xffffffff_u32;
+            }
+
+            self.get_buf().get_u32_at(self.offset + 57)
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn numbers_stale(&self) -> boolean::Boolean {
+            if self.acting_version() < 6 {
+                return boolean::Boolean::default();
+            }
+
+            self.get_buf().get_u8_at(self.offset + 61).into()
         }
     }
 } // end decoder

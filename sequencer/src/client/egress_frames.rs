@@ -42,6 +42,8 @@ pub enum EgressFrame {
         session: u32,
         /// Reason for the refusal.
         reason: RefusalReason,
+        /// The number that goes with the reason.
+        expected: u64,
     },
     /// A new challenge: the node has no state for this connection.
     Challenge,
@@ -65,7 +67,8 @@ impl EgressFrame {
             }
             refused_codec::SBE_TEMPLATE_ID => {
                 let fields = refused_codec::RefusedDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
-                Self::Refused { number: fields.number(), session: fields.session(), reason: fields.reason() }
+                let (number, expected) = (fields.number(), fields.expected());
+                Self::Refused { number, session: fields.session(), reason: fields.reason(), expected }
             }
             challenge_codec::SBE_TEMPLATE_ID => Self::Challenge,
             _ => Self::Other,
@@ -95,8 +98,9 @@ fn opened(body: &[u8], header: &MessageHeader, relaxed_epoch: u32) -> Option<Ope
     let fields = session_opened_codec::SessionOpenedDecoder::default();
     let fields = fields.wrap(ReadBuf::new(body), MESSAGE_HEADER_BYTES, header.block_length, version);
     let has_schema_5_fields = header.block_length >= SCHEMA_5_SESSION_OPENED_BLOCK_BYTES;
-    let has_logic_version = header.block_length >= session_opened_codec::SBE_BLOCK_LENGTH;
-    let numbers = || GatewayNumbers { next_in: fields.next_in(), counts_from: fields.counts_from() };
+    let has_schema_6_fields = header.block_length >= session_opened_codec::SBE_BLOCK_LENGTH;
+    let is_stale = has_schema_6_fields && fields.numbers_stale() == Boolean::True;
+    let numbers = || GatewayNumbers { next_in: fields.next_in(), counts_from: fields.counts_from(), is_stale };
     Some(Opened {
         logon: Logon {
             session: fields.session(),
@@ -106,7 +110,8 @@ fn opened(body: &[u8], header: &MessageHeader, relaxed_epoch: u32) -> Option<Ope
             next_event: if has_schema_5_fields { fields.next_event() } else { 0 },
             numbers: if has_schema_5_fields { numbers() } else { GatewayNumbers::default() },
             relaxed_epoch,
-            logic_version: if has_logic_version { fields.logic_version() } else { 0 },
+            logic_version: if has_schema_6_fields { fields.logic_version() } else { 0 },
+            generation: if has_schema_6_fields { fields.generation() } else { 0 },
         },
         takes_copies: has_schema_5_fields && fields.takes_copies() == Boolean::True,
         correlation_id: has_schema_5_fields.then(|| fields.correlation_id()),

@@ -11,7 +11,7 @@ use messages::{ReadBuf, SBE_SCHEMA_VERSION, claim_codec};
 /// Length of the encoded message.
 pub const CLAIM_BYTES: usize = MESSAGE_HEADER_BYTES + claim_codec::SBE_BLOCK_LENGTH as usize;
 
-/// Length in schema version 5, which has no tenant and client tag.
+/// Length in schema version 5, which has no tenant, client tag and last event.
 const CLAIM_BYTES_MIN: usize = MESSAGE_HEADER_BYTES + 81;
 
 /// Fields of a `Claim` message. The default stands for a logon without one.
@@ -27,11 +27,20 @@ pub struct ClaimFields {
     pub tenant: Option<SessionName>,
     /// Client tag to store with the session, unless it is all zeros.
     pub tag: ClientTag,
+    /// The last event that the client has, if it continues from one.
+    pub last_event: Option<u64>,
 }
 
 impl Default for ClaimFields {
     fn default() -> Self {
-        Self { name: None, yields: false, on_behalf_of: OPERATOR, tenant: None, tag: ClientTag::default() }
+        Self {
+            name: None,
+            yields: false,
+            on_behalf_of: OPERATOR,
+            tenant: None,
+            tag: ClientTag::default(),
+            last_event: None,
+        }
     }
 }
 
@@ -55,10 +64,10 @@ impl ClaimFields {
         }
         let fields = claim_codec::ClaimDecoder::default();
         let fields = fields.wrap(ReadBuf::new(bytes), MESSAGE_HEADER_BYTES, 0, SBE_SCHEMA_VERSION);
-        let (tenant, tag) = if length >= CLAIM_BYTES {
-            (fields.tenant(), fields.client_tag())
+        let (tenant, tag, last_event) = if length >= CLAIM_BYTES {
+            (fields.tenant(), fields.client_tag(), fields.last_event())
         } else {
-            (NO_NAME, ClientTag::default())
+            (NO_NAME, ClientTag::default(), None)
         };
         let name = fields.name();
         let (yields, on_behalf_of) = (fields.yields() == Boolean::True, fields.on_behalf_of());
@@ -69,6 +78,7 @@ impl ClaimFields {
             on_behalf_of,
             tenant: names::non_empty(tenant),
             tag,
+            last_event,
         })
     }
 
@@ -80,7 +90,7 @@ impl ClaimFields {
         let yields = if self.yields { Boolean::True } else { Boolean::False };
         message!(claim_codec::ClaimEncoder, bytes, |claim| {
             claim.name(&self.name.unwrap_or(NO_NAME)).on_behalf_of(&self.on_behalf_of).yields(yields);
-            claim.tenant(&self.tenant.unwrap_or(NO_NAME)).client_tag(&self.tag)
+            claim.tenant(&self.tenant.unwrap_or(NO_NAME)).client_tag(&self.tag).last_event_opt(self.last_event)
         })
     }
 }

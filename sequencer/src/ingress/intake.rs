@@ -59,6 +59,8 @@ pub struct Claim {
     pub tenant: Option<SessionName>,
     /// Stored with the session, unless it is all zeros.
     pub tag: ClientTag,
+    /// The last event that the client has, if it continues from one.
+    pub last_event: Option<u64>,
 }
 
 impl Claim {
@@ -302,7 +304,8 @@ impl Intake {
         self.ids.1 = end;
     }
 
-    fn find_by_name(&self, claim: &Claim) -> Option<u32> {
+    /// Returns the id of the claim's user's session with the claim's name.
+    pub fn find_by_name(&self, claim: &Claim) -> Option<u32> {
         self.names.get(&(claim.user.name, claim.name?)).copied()
     }
 

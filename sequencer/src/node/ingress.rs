@@ -218,7 +218,7 @@ impl<A: ResponseStreams> Node<A> {
             return Err(RefusalReason::LogonDenied);
         };
         self.streams.set_user(connection, authenticated.name);
-        let ClaimFields { name, yields, on_behalf_of, tenant, tag } =
+        let ClaimFields { name, yields, on_behalf_of, tenant, tag, last_event } =
             ClaimFields::read(trailer).ok_or(RefusalReason::BadFrame)?;
         let user = match on_behalf_of {
             OPERATOR => authenticated,
@@ -228,8 +228,8 @@ impl<A: ResponseStreams> Node<A> {
             }
         };
         let (session, instance, resumes) = (logon.session(), logon.instance(), logon.resumes() == Boolean::True);
-        let name = name.filter(|_| session == 0);
-        Ok(Claim { session, instance, resumes, name, yields, user, authenticated: authenticated.name, tenant, tag })
+        let (name, authenticated) = (name.filter(|_| session == 0), authenticated.name);
+        Ok(Claim { session, instance, resumes, name, yields, user, authenticated, tenant, tag, last_event })
     }
 
     #[cold]
@@ -239,6 +239,9 @@ impl<A: ResponseStreams> Node<A> {
         let Some(fields) = read_logon(message) else { return self.bad_frame(connection, FrameError::Short) };
         let (number, session) = (fields.correlation_id(), fields.session());
         let claimed = self.claim(connection, &fields, ClaimFields::find_in(&message[root_end..]));
+        if let Some(expected) = claimed.ok().and_then(|claim| self.sequencer.lost_position(&claim)) {
+            return self.refuse(connection, Refusal { number, expected, session, reason: RefusalReason::Restored });
+        }
         let opened = match claimed {
             Ok(_) if poll.is_stopped => Err(RefusalReason::IntakeStopped),
             Ok(claim) => self.sequencer.open_session(claim, connection),

@@ -3,6 +3,7 @@
 //! format.
 
 use crate::limits;
+use crate::replica::generation::FIRST_GENERATION;
 use crate::replica::{EpochSettings, LogPosition, Position, Replica};
 use crate::session::gateway_numbers::GatewayNumbers;
 use crate::session::idempotency::{IdempotencyKeys, KeyedOutcome};
@@ -14,7 +15,7 @@ use crate::session::tenants::{QuotaHolder, Tenant};
 use crate::session::users::OPERATOR;
 use engine::Engine;
 use engine::event::RejectReason;
-use engine::logic::{EVENT_NUMBERS, GATEWAYS, OWNERSHIP, TENANTS};
+use engine::logic::{EVENT_NUMBERS, GATEWAYS, GENERATIONS, OWNERSHIP, TENANTS};
 use engine::snapshot::{Reader, Sections, SnapshotError, Writer, format_version};
 use messages::durability::Durability;
 use messages::outcome_kind::OutcomeKind;
@@ -29,6 +30,7 @@ pub type ClusterId = [u8; 16];
 const POSITION: [u8; 4] = *b"PLAC";
 const SESSIONS: [u8; 4] = *b"SESS";
 const COPIES: [u8; 4] = *b"COPY";
+const GENERATION: [u8; 4] = *b"GENR";
 const KEYS: [u8; 4] = *b"KEYS";
 const ENGINE: [u8; 4] = *b"ENGN";
 
@@ -49,8 +51,14 @@ impl Replica {
             out.u32(self.epoch_settings.first_session);
             out.i64(self.epoch_settings.session_expiry_ns);
             out.u64(self.state_hash);
+            if self.generation != 0 {
+                out.u32(self.generation);
+            }
         });
         writer.section(SESSIONS, |out| save_sessions(&self.sessions, self.logic_version, out));
+        if self.generation != 0 {
+            writer.section(GENERATION, |out| save_restore_marks(&self.sessions, out));
+        }
         writer.section(COPIES, |out| {
             for (subscriber, source) in self.sessions.copies().iter() {
                 out.u32(subscriber);
@@ -70,6 +78,9 @@ impl Replica {
         let mut sections = Sections::open(bytes, MAGIC)?;
         let mut replica = sections.read(POSITION, |reader| load_position(reader, cluster))?;
         replica.sessions = sections.read(SESSIONS, |reader| load_sessions(reader, replica.logic_version))?;
+        if replica.generation != 0 {
+            sections.read(GENERATION, |reader| load_restore_marks(&mut replica.sessions, reader))?;
+        }
         sections.read(COPIES, |reader| load_copies(&mut replica.sessions, reader))?;
         if replica.logic_version >= GATEWAYS {
             replica.keys = sections.read(KEYS, |reader| load_keys(&replica.sessions, replica.logic_version, reader))?;
@@ -112,13 +123,17 @@ fn load_position(reader: &mut Reader, cluster: &ClusterId) -> Result<Replica, Sn
     let logic_version = reader.u32()?;
     let durability = Durability::from(reader.u8()?);
     reader.check(durability != Durability::NullVal, "unknown durability")?;
-    let (first_session, session_expiry_ns) = (reader.u32()?, reader.i64()?);
+    let (first_session, session_expiry_ns, state_hash) = (reader.u32()?, reader.i64()?, reader.u64()?);
+    let is_restored = logic_version >= GENERATIONS && !reader.is_empty();
+    let generation = if is_restored { reader.u32()? } else { 0 };
+    reader.check(!is_restored || (FIRST_GENERATION + 1..=epoch).contains(&generation), "invalid generation")?;
     Ok(Replica {
         log: LogPosition { index, hash },
         position: Position { seq, time_ns, epoch },
         logic_version,
         epoch_settings: EpochSettings { durability, first_session, session_expiry_ns },
-        state_hash: reader.u64()?,
+        generation,
+        state_hash,
         ..Replica::default()
     })
 }
@@ -236,7 +251,7 @@ fn load_session(reader: &mut Reader, logic_version: u32) -> Result<Session, Snap
 }
 
 fn load_numbers(reader: &mut Reader, event_count: u64) -> Result<GatewayNumbers, SnapshotError> {
-    let numbers = GatewayNumbers { next_in: reader.u64()?, counts_from: reader.u64()? };
+    let numbers = GatewayNumbers { next_in: reader.u64()?, counts_from: reader.u64()?, is_stale: false };
     reader.check(numbers.next_in > 0, "the next inbound sequence number is 0")?;
     reader.check(
         (1..=event_count.max(1)).contains(&numbers.counts_from),
@@ -288,6 +303,24 @@ fn load_outcome(reader: &mut Reader) -> Result<Outcome, SnapshotError> {
         "the reject reason does not match the outcome kind",
     )?;
     Ok(Outcome { seq, time_ns, order_id, cl_ord_id, crc, events, kind, reason })
+}
+
+fn save_restore_marks(sessions: &Sessions, out: &mut Writer) {
+    for (_, session) in sessions.iter() {
+        out.flag(session.numbers.is_stale);
+        out.flag(session.restored_after.is_some());
+        out.u64(session.restored_after.unwrap_or(0));
+    }
+}
+
+fn load_restore_marks(sessions: &mut Sessions, reader: &mut Reader) -> Result<(), SnapshotError> {
+    for session in sessions.values_mut() {
+        session.numbers.is_stale = reader.flag()?;
+        let (is_marked, event) = (reader.flag()?, reader.u64()?);
+        reader.check(event <= if is_marked { session.event_count } else { 0 }, "a restore follows an unknown event")?;
+        session.restored_after = is_marked.then_some(event);
+    }
+    Ok(())
 }
 
 fn load_copies(sessions: &mut Sessions, reader: &mut Reader) -> Result<(), SnapshotError> {

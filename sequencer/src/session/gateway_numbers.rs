@@ -13,11 +13,13 @@ pub struct GatewayNumbers {
     pub next_in: u64,
     /// Number of the session event at which the gateway's outbound numbering began.
     pub counts_from: u64,
+    /// True if the numbering has not restarted since a restore, so that the gateway's client may be ahead of it.
+    pub is_stale: bool,
 }
 
 impl Default for GatewayNumbers {
     fn default() -> Self {
-        Self { next_in: 1, counts_from: 1 }
+        Self { next_in: 1, counts_from: 1, is_stale: false }
     }
 }
 
@@ -33,14 +35,14 @@ impl GatewayNumbers {
         }
         let fields = set_numbers_codec::SetNumbersDecoder::default();
         let fields = fields.wrap(ReadBuf::new(bytes), MESSAGE_HEADER_BYTES, 0, 0);
-        let counts_from = match fields.restarts() {
-            Boolean::True => response_event,
-            Boolean::False => self.counts_from,
+        let (counts_from, is_stale) = match fields.restarts() {
+            Boolean::True => (response_event, false),
+            Boolean::False => (self.counts_from, self.is_stale),
             Boolean::NullVal => return Err(RejectReason::Malformed),
         };
         match fields.next_in().unwrap_or(self.next_in) {
             0 => Err(RejectReason::Malformed),
-            next_in => Ok(Self { next_in, counts_from }),
+            next_in => Ok(Self { next_in, counts_from, is_stale }),
         }
     }
 }

@@ -43,6 +43,8 @@ pub struct Session {
     pub event_count: u64,
     /// The gateway's sequence numbers.
     pub numbers: GatewayNumbers,
+    /// Its last event before a restore, until its next logon. A client with a later event has it from the lost log.
+    pub restored_after: Option<u64>,
     /// Time at which the last logon ended.
     pub(crate) detached_ns: i64,
     pub(crate) outcomes: VecDeque<Outcome>,
@@ -197,6 +199,11 @@ impl Sessions {
         self.by_id.iter()
     }
 
+    /// Iterates over the sessions by ascending id, mutably.
+    pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut Session> {
+        self.by_id.iter_mut().map(|(_, session)| session)
+    }
+
     /// Returns the lowest id for a new session.
     pub fn first_new(&self) -> u32 {
         self.first_new
@@ -275,6 +282,7 @@ impl Sessions {
         session.roles = user.roles;
         session.instance = instance;
         session.open = true;
+        session.restored_after = None;
         if !self.copies.is_empty() {
             self.end_forbidden_copies(id);
         }
@@ -314,6 +322,14 @@ impl Sessions {
             ended.push(id);
         }
         ended
+    }
+
+    /// Applies a new generation: the client of any session may be ahead of it.
+    pub(crate) fn mark_restored(&mut self) {
+        for session in self.values_mut() {
+            session.restored_after.get_or_insert(session.event_count);
+            session.numbers.is_stale = true;
+        }
     }
 
     /// Expires a session that has been detached since `detached_until_ns` or earlier, and frees its outcomes. Returns

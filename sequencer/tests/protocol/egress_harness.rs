@@ -143,7 +143,12 @@ pub fn decode_logon(frame: &[u8]) -> Logon {
         next_number: opened.next_number(),
         window: u64::from(opened.window()),
         next_event: opened.next_event(),
-        numbers: GatewayNumbers { next_in: opened.next_in(), counts_from: opened.counts_from() },
+        numbers: GatewayNumbers {
+            next_in: opened.next_in(),
+            counts_from: opened.counts_from(),
+            is_stale: opened.numbers_stale() == messages::boolean::Boolean::True,
+        },
+        generation: opened.generation(),
         relaxed_epoch: 0,
         logic_version: opened.logic_version(),
     }

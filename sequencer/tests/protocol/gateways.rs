@@ -219,7 +219,7 @@ fn keys_are_evicted_when_their_session_expires() {
 #[test]
 fn an_origin_sets_the_next_inbound_sequence_number() {
     let mut gateway = GatewaySession::new(GATEWAYS);
-    assert_eq!(gateway.numbers(), GatewayNumbers { next_in: 1, counts_from: 1 });
+    assert_eq!(gateway.numbers(), GatewayNumbers::default());
     let with_next_in = |next_in, body| [body, origin(Some(next_in), [0; 16], 0)].concat();
     gateway.send(&with_next_in(7, new_order(1)));
     assert_eq!(gateway.numbers().next_in, 7);
@@ -239,7 +239,7 @@ fn set_numbers_restarts_the_count_at_its_response_and_a_logon_reports_both_numbe
     let mut harness = EgressHarness::new(TestSequencer::new(Fsync));
     let logon = harness.log_on(Claim::default(), 1);
     harness.run_for(1);
-    assert_eq!(decode_logon(&harness.frames(1)[0]).numbers, GatewayNumbers { next_in: 1, counts_from: 1 });
+    assert_eq!(decode_logon(&harness.frames(1)[0]).numbers, GatewayNumbers::default());
     let bodies = [instrument(), new_order(1), set_numbers(Some(5), false), set_numbers(None, true), new_order(2)];
     for (number, body) in (1..).zip(bodies) {
         harness.send(1, &command(logon, number, &body));
@@ -249,7 +249,7 @@ fn set_numbers_restarts_the_count_at_its_response_and_a_logon_reports_both_numbe
     harness.log_on(takeover(logon.session), 2);
     harness.run_for(1);
     let again = decode_logon(&harness.frames(2)[0]);
-    assert_eq!((again.numbers, again.next_event), (GatewayNumbers { next_in: 5, counts_from: 4 }, 6));
+    assert_eq!((again.numbers, again.next_event), (GatewayNumbers { next_in: 5, counts_from: 4, is_stale: false }, 6));
     harness.node.settle();
     assert_snapshots_match_replay(&harness.node.log);
 }

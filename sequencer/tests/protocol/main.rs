@@ -8,6 +8,7 @@ mod drop_copies;
 mod egress_harness;
 mod event_numbers;
 mod gateways;
+mod generations;
 mod harness;
 mod in_flight;
 mod long_frames;

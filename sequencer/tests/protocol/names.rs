@@ -100,7 +100,7 @@ fn a_logon_on_behalf_of_a_user_gets_only_the_roles_that_both_have() {
 fn a_claim_round_trips_and_invalid_ones_are_refused() {
     let on_behalf_of = user(b'a', Roles(1)).name;
     let old = ClaimFields { name: Some(name("Zürich")), yields: true, on_behalf_of, ..ClaimFields::default() };
-    let fields = ClaimFields { tenant: Some(name("a key")), tag: [9; 16], ..old };
+    let fields = ClaimFields { tenant: Some(name("a key")), tag: [9; 16], last_event: Some(7), ..old };
     let mut bytes = [0; CLAIM_BYTES];
     assert_eq!(fields.write(&mut bytes), CLAIM_BYTES);
     assert_eq!(ClaimFields::read(&bytes), Some(fields));

@@ -13,6 +13,7 @@ class Logon(TypedDict):
     next_in: int
     counts_from: int
     logic_version: int
+    generation: int
 
 @final
 class Request:

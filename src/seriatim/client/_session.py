@@ -142,6 +142,11 @@ class BaseClient:
         return self._session.logon()["logic_version"]
 
     @property
+    def generation(self) -> int:
+        """The generation of the venue's journal at the last logon: 1, or higher after each restore from a backup."""
+        return self._session.logon()["generation"]
+
+    @property
     def next_number(self) -> int:
         """The number of the next command."""
         return self._session.next_number

@@ -82,6 +82,10 @@ pub fn raise(error: Error) -> PyErr {
     let name = match error {
         Error::LogonRefused(reason) => return refused(text, reason),
         Error::SingleSessionNode => return refused(text, RefusalReason::UnsupportedVersion),
+        Error::Restored { session, last_event } => {
+            let restored = |reason| exception("VenueRestored", (text, reason, session, last_event));
+            return python_reason(RefusalReason::Restored).map_or_else(|error| error, restored);
+        }
         Error::OutcomeUnknown { commands: Commands { session, first, last }, .. } => {
             return exception("OutcomeUnknown", (text, session, first, last));
         }
@@ -99,7 +103,9 @@ pub fn raise(error: Error) -> PyErr {
 
 fn refused(text: String, reason: RefusalReason) -> PyErr {
     let name = if reason == RefusalReason::SessionExpired { "SessionExpired" } else { "LogonRefused" };
-    let member =
-        |py: Python| Ok(call_in_module(py, "seriatim.schemas", "RefusalReason", (u8::from(reason),))?.unbind());
-    Python::attach(member).map_or_else(|error| error, |reason| exception(name, (text, reason)))
+    python_reason(reason).map_or_else(|error| error, |reason| exception(name, (text, reason)))
+}
+
+fn python_reason(reason: RefusalReason) -> PyResult<Py<PyAny>> {
+    Python::attach(|py| Ok(call_in_module(py, "seriatim.schemas", "RefusalReason", (u8::from(reason),))?.unbind()))
 }

@@ -38,6 +38,7 @@ struct LogonFields {
     next_in: u64,
     counts_from: u64,
     logic_version: u32,
+    generation: u32,
 }
 
 type State = client::session::Session<Connection>;
@@ -138,9 +139,9 @@ impl Session {
     }
 
     fn logon(&self) -> PyResult<LogonFields> {
-        let Logon { session, epoch, window, numbers, logic_version, .. } = self.read(State::logon)?;
+        let Logon { session, epoch, window, numbers, logic_version, generation, .. } = self.read(State::logon)?;
         let (next_in, counts_from) = (numbers.next_in.max(1), numbers.counts_from.max(1));
-        Ok(LogonFields { session, epoch, window, next_in, counts_from, logic_version })
+        Ok(LogonFields { session, epoch, window, next_in, counts_from, logic_version, generation: generation.max(1) })
     }
 
     #[getter]

@@ -92,6 +92,10 @@ impl EngineHandle {
         self.call(py, |executor| executor.engine.set_logic_version(version))
     }
 
+    fn skip_ids(&self, py: Python<'_>, last: u64) -> PyResult<bool> {
+        self.call(py, |executor| executor.engine.skip_ids(last))
+    }
+
     fn set_time(&self, py: Python<'_>, time_ns: i64) -> PyResult<()> {
         self.call(py, |executor| executor.engine.set_time(time_ns))
     }
