@@ -11,6 +11,7 @@ use sequencer::replica::Replica;
 use sequencer::replica::generation::IDS_PER_GENERATION;
 use std::collections::BTreeSet;
 
+const START_NS: i64 = 1_000 * SECOND_NS;
 const YEAR_NS: i64 = 365 * 86_400 * SECOND_NS;
 
 fn replayed(log: &[Vec<u8>]) -> Replica {
@@ -21,9 +22,10 @@ fn replayed(log: &[Vec<u8>]) -> Replica {
     replica
 }
 
-fn restored(backup: &[Vec<u8>], durability: Durability, age_ns: i64) -> TestSequencer {
+/// Starts on a backup `delay_ns` after its end. At that end the journal was a year old.
+fn restored(backup: &[Vec<u8>], durability: Durability, delay_ns: i64) -> TestSequencer {
     let mut replica = replayed(backup);
-    replica.plan_generation(0, age_ns).expect("ids are left");
+    replica.plan_generation(START_NS - YEAR_NS, START_NS + delay_ns).expect("ids are left");
     TestSequencer::recovered(durability, replica, backup.to_vec())
 }
 
@@ -66,7 +68,7 @@ fn no_id_repeats_whichever_backup_is_restored_and_however_often() {
                 backups.push(node.log.clone());
             }
             let generation = node.sequencer.replica().generation();
-            node = restored(&backups[chosen], durability, YEAR_NS + round * 10 * SECOND_NS);
+            node = restored(&backups[chosen], durability, round * 10 * SECOND_NS);
             node.advance_and_settle();
             // A `relaxed` epoch reserves more session ids than the clock allows for in ten seconds.
             assert!(durability == Relaxed || node.sequencer.replica().generation() > generation);
@@ -76,7 +78,7 @@ fn no_id_repeats_whichever_backup_is_restored_and_however_often() {
 
 #[test]
 fn a_restart_keeps_the_generation_and_consecutive_ids() {
-    let mut node = restored(&[], Fsync, YEAR_NS);
+    let mut node = restored(&[], Fsync, SECOND_NS);
     let session = trade(&mut node).session;
     let (generation, order_id) = (node.sequencer.epoch(), node.sequencer.replica().engine().last_order_id());
     assert_eq!((session, order_id), (generation, u64::from(generation) * IDS_PER_GENERATION + 2));
@@ -88,7 +90,7 @@ fn a_restart_keeps_the_generation_and_consecutive_ids() {
 
 #[test]
 fn ids_stay_below_2_to_the_53_and_a_clock_that_is_behind_still_raises_them() {
-    let mut node = restored(&[], Fsync, 135 * YEAR_NS);
+    let mut node = restored(&[], Fsync, 134 * YEAR_NS);
     trade(&mut node);
     assert!(node.sequencer.replica().engine().last_trade_id() < 1 << 53);
     let generation = node.sequencer.epoch();
@@ -100,7 +102,7 @@ fn ids_stay_below_2_to_the_53_and_a_clock_that_is_behind_still_raises_them() {
 fn trades_before_a_restore_can_be_busted_and_snapshots_match_a_replay() {
     let mut node = TestSequencer::new(Fsync);
     trade(&mut node);
-    let mut node = restored(&node.log, Fsync, YEAR_NS);
+    let mut node = restored(&node.log, Fsync, SECOND_NS);
     trade(&mut node);
     let trade_id = node.sequencer.replica().engine().last_trade_id();
     assert!(!bust(&mut node, 2) && !bust(&mut node, trade_id - 1), "skipped ids");
@@ -114,7 +116,7 @@ fn only_a_client_that_is_ahead_of_the_backup_has_lost_its_position() {
     let session = trade(&mut node).session;
     let events = node.sequencer.replica().sessions().get(session).expect("the session").event_count;
     assert_eq!(node.sequencer.lost_position(&continuing(session, events + 1)), None, "there was no restore");
-    let mut node = restored(&node.log, Fsync, YEAR_NS);
+    let mut node = restored(&node.log, Fsync, SECOND_NS);
     let named = Claim { name: Some([b'a'; 64]), ..continuing(0, 1) };
     for stage in ["before the epoch is executed", "after it", "after a restart"] {
         let lost = |claim: Claim| node.sequencer.lost_position(&claim);
@@ -138,7 +140,7 @@ fn gateway_numbers_are_stale_from_a_restore_until_they_restart() {
     let old = trade(&mut node).session;
     let is_stale = |node: &TestSequencer, id| node.sequencer.replica().sessions().get(id).expect("it").numbers.is_stale;
     assert!(!is_stale(&node, old));
-    let mut node = restored(&node.log, Fsync, YEAR_NS);
+    let mut node = restored(&node.log, Fsync, SECOND_NS);
     let new = node.log_on();
     for (number, restarts) in [(1, Boolean::False), (2, Boolean::True)] {
         let set = body(|bytes| {
