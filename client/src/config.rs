@@ -18,7 +18,7 @@ pub const UDP_SILENCE_NS: i64 = 2_500 * MS_NS;
 pub const EVENTS_KEPT_MAX: usize = 1 << 19;
 /// Events that are decoded ahead of a poll, unless it asks for more. A message of the node holds fewer.
 pub const EVENTS_PER_POLL: usize = 16_384;
-/// Events for which the queue of a shared link's session keeps its memory. A poll for no more does not allocate.
+/// Events for which an empty queue keeps its own memory. A poll for no more does not allocate.
 pub const SHARED_QUEUE_CAPACITY: usize = 16;
 
 /// The settings of a link.

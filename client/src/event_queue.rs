@@ -1,6 +1,6 @@
 //! A session's decoded events, from their arrival until the program has them.
 
-use crate::config::EVENTS_KEPT_MAX;
+use crate::config::{EVENTS_KEPT_MAX, EVENTS_PER_POLL, SHARED_QUEUE_CAPACITY};
 use engine::rows::EventRow;
 use messages::missed_reason::MissedReason;
 use messages::{events_missed_codec, outcome_codec, session_closed_codec};
@@ -45,6 +45,11 @@ impl Reservation {
         self.number
     }
 }
+
+/// Memory that a link lends to the queue of the session being polled. Thousands of sessions thus decode into the same
+/// cache lines, and none allocates.
+#[derive(Default)]
+pub(crate) struct SpareMemory(VecDeque<(EventRow, Position)>);
 
 /// The events that the program has not taken, in order.
 #[derive(Default)]
@@ -130,12 +135,26 @@ impl EventQueue {
         self.entries.drain(..count);
     }
 
-    /// Frees the memory of an empty queue, except for `capacity` events.
+    /// Takes the spare memory if the queue is empty and has less.
     #[inline]
-    pub(crate) fn shrink(&mut self, capacity: usize) {
-        if self.entries.is_empty() {
-            self.entries.shrink_to(capacity);
+    pub(crate) fn borrow(&mut self, spare: &mut SpareMemory) {
+        if self.entries.is_empty() && self.entries.capacity() < spare.0.capacity() {
+            std::mem::swap(&mut self.entries, &mut spare.0);
         }
+    }
+
+    /// If the queue is empty, makes its memory the spare, unless that is larger, and frees most of the other.
+    #[inline]
+    pub(crate) fn give_back(&mut self, spare: &mut SpareMemory) {
+        if !self.entries.is_empty() {
+            return;
+        }
+        if self.entries.capacity() > spare.0.capacity() {
+            self.entries.clear(); // rewinds it to the entries that are in the cache
+            self.entries.shrink_to(2 * EVENTS_PER_POLL);
+            std::mem::swap(&mut self.entries, &mut spare.0);
+        }
+        self.entries.shrink_to(SHARED_QUEUE_CAPACITY);
     }
 
     /// Reserves the events of command `number`, or only its outcome, that arrive from now on.

@@ -12,6 +12,7 @@ use crate::catch_up::{Cycle, Recorders};
 use crate::config::{Claim, Config, EVENTS_PER_POLL, MS_NS};
 use crate::connector::{Connector, silence_ns};
 use crate::error::{Error, snake_case};
+use crate::event_queue::SpareMemory;
 use crate::handshake::Peer;
 use crate::session::{Session, State};
 use crate::transport::{Connection, Endpoint, Status, Transport};
@@ -58,6 +59,7 @@ pub struct Link<T: Transport> {
     /// The transport.
     pub transport: T,
     pub(crate) config: Config,
+    spare_memory: SpareMemory,
     /// The number of connections that it has used.
     pub connections: u64,
     /// Entries for the program's log, which the owner takes.
@@ -151,6 +153,7 @@ impl<T: Transport> Link<T> {
             catching_up: BTreeSet::new(),
             transport,
             config,
+            spare_memory: SpareMemory::default(),
             connections: 0,
             notices: Vec::new(),
             is_suspended: false,

@@ -213,16 +213,13 @@ impl<C: Connection> Session<C> {
     /// Decodes the inbox until the queue holds `room` events.
     #[inline]
     pub(crate) fn decode_inbox(&mut self, room: usize, now_ns: i64) {
-        if self.inbox.is_empty() || self.is_behind() {
-            return;
+        while !self.inbox.is_empty() && !self.is_behind() && self.queue.len() < room {
+            let mut inbox = std::mem::take(&mut self.inbox);
+            let frames = inbox.first(room - self.queue.len());
+            self.decode(frames, now_ns);
+            inbox.pop(frames.len());
+            self.inbox = inbox;
         }
-        let mut inbox = std::mem::take(&mut self.inbox);
-        while let Some(frame) = inbox.first().filter(|_| self.queue.len() < room) {
-            let length = frame.len();
-            self.decode(frame, now_ns);
-            inbox.pop(length);
-        }
-        self.inbox = inbox;
     }
 
     /// Returns true if the next frame may be decoded at once.

@@ -1,7 +1,6 @@
 //! The program's calls that read. Events leave a session's queue only through `take` and `take_reserved`.
 
 use super::{Link, Slot};
-use crate::config::{EVENTS_PER_POLL, SHARED_QUEUE_CAPACITY};
 use crate::error::{Error, Seconds};
 use crate::event_queue::{Position, Reservation};
 use crate::session::{State, session_error};
@@ -32,6 +31,7 @@ impl<T: Transport> Link<T> {
         }
         let session = self.sessions.get(slot);
         let received = session.queue.received();
+        session.queue.borrow(&mut self.spare_memory);
         session.decode_inbox(room, now_ns);
         // On a shared link this keeps a round of polls from flushing each session's next commands separately.
         if session.queue.received() == received || !self.config.is_shared {
@@ -41,6 +41,7 @@ impl<T: Transport> Link<T> {
             self.flush();
         }
         let session = self.sessions.get(slot);
+        session.queue.give_back(&mut self.spare_memory);
         let is_logged_on = session.is_logged_on();
         let Some(protocol) = &mut session.protocol else { return };
         session.acked_through = protocol.acked_through();
@@ -98,7 +99,7 @@ impl<T: Transport> Link<T> {
     #[inline]
     fn after_take(&mut self, slot: Slot) {
         let session = self.sessions.get(slot);
-        session.queue.shrink(if self.config.is_shared { SHARED_QUEUE_CAPACITY } else { 2 * EVENTS_PER_POLL });
+        session.queue.give_back(&mut self.spare_memory);
         if session.is_readable() {
             self.sessions.mark_ready(slot);
         }

@@ -53,7 +53,7 @@ pub enum EgressFrame {
 
 impl EgressFrame {
     /// Returns the kind and length of the frame at the start of `bytes`, or `None` if it is incomplete.
-    #[inline]
+    #[inline(always)]
     pub fn read(bytes: &[u8]) -> Option<(Self, usize)> {
         let header = MessageHeader::read(bytes)?;
         let root_end = MESSAGE_HEADER_BYTES + usize::from(header.block_length);
@@ -77,7 +77,7 @@ impl EgressFrame {
     }
 }
 
-#[inline]
+#[inline(always)]
 fn read_event(bytes: &[u8]) -> Option<(EgressFrame, usize)> {
     let header = bytes.get(..EVENT_HEADER_BYTES)?;
     let fields = event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0);
@@ -119,12 +119,16 @@ fn opened(body: &[u8], header: &MessageHeader, relaxed_epoch: u32) -> Option<Ope
 }
 
 /// Iterates over the frames of an egress message. An event's frame includes its body.
+#[inline(always)]
 pub fn frames(message: &[u8]) -> impl Iterator<Item = (EgressFrame, &[u8])> {
     let mut rest = message;
-    std::iter::from_fn(move || {
-        let (kind, length) = EgressFrame::read(rest)?;
-        let bytes = &rest[..length];
-        rest = rest.get(aligned(length)..).unwrap_or_default();
-        Some((kind, bytes))
-    })
+    std::iter::from_fn(
+        #[inline(always)]
+        move || {
+            let (kind, length) = EgressFrame::read(rest)?;
+            let bytes = &rest[..length];
+            rest = rest.get(aligned(length)..).unwrap_or_default();
+            Some((kind, bytes))
+        },
+    )
 }

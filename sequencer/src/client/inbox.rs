@@ -1,6 +1,7 @@
 //! Per-session buffer of unread frames on a shared connection.
 
-use super::egress_frames::EgressFrame;
+use super::EGRESS_FRAME_BYTES_MIN;
+use super::egress_frames::frames;
 use crate::log::frame::aligned;
 
 /// Capacity that an emptied inbox keeps for the next frames.
@@ -30,6 +31,7 @@ impl Inbox {
     }
 
     /// Appends a frame.
+    #[inline]
     pub fn push(&mut self, frame: &[u8]) {
         if self.read > self.bytes.len() / 2 {
             self.bytes.drain(..self.read);
@@ -39,15 +41,20 @@ impl Inbox {
         self.bytes.resize(aligned(self.bytes.len()), 0);
     }
 
-    /// Returns the first unread frame.
-    pub fn first(&self) -> Option<&[u8]> {
+    /// Returns the first unread frames, at most `count`, as one message.
+    #[inline]
+    pub fn first(&self, count: usize) -> &[u8] {
         let rest = &self.bytes[self.read..];
-        EgressFrame::read(rest).map(|(_, length)| &rest[..length])
+        if rest.len() / EGRESS_FRAME_BYTES_MIN <= count {
+            return rest;
+        }
+        &rest[..frames(rest).take(count).map(|(_, frame)| aligned(frame.len())).sum()]
     }
 
-    /// Removes the first frame, which is `length` bytes long.
+    /// Removes the first frames, which are `length` bytes long.
+    #[inline]
     pub fn pop(&mut self, length: usize) {
-        self.read += aligned(length);
+        self.read += length;
         if self.is_empty() {
             self.read = 0;
             self.bytes.clear();
