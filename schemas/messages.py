@@ -42,6 +42,7 @@ __all__ = [
     "CancelReason",
     "Cancelled",
     "Challenge",
+    "CheckpointRequest",
     "Claim",
     "ClearSchedule",
     "CloseSession",
@@ -130,6 +131,7 @@ __all__ = [
     "SchedulePhase",
     "SelfTradePrevention",
     "Sequenced",
+    "SessionCheckpoint",
     "SessionClosed",
     "SessionEnd",
     "SessionEvents",
@@ -1711,7 +1713,7 @@ class EventRecord(Message, schema=SCHEMA, template_id=70, block_length=64):
         self._build(index, first_seq, next_seq, time, state_hash, epoch, rows, rows_left, row_bytes, terms, crc)
 
 
-class FollowRequest(Message, schema=SCHEMA, template_id=71, block_length=89):
+class FollowRequest(Message, schema=SCHEMA, template_id=71, block_length=97):
     """Subscribes to a stream. Sent in response to the replay service's Challenge."""
 
     __slots__ = ()
@@ -1725,6 +1727,8 @@ class FollowRequest(Message, schema=SCHEMA, template_id=71, block_length=89):
     # Name in the venue's user list; empty for the holder of the venue key.
     user = Field(Text(16, "ascii"), at=57, id=553, since=1)
     cluster = Field(Bytes(16), at=73, id=10081, since=1)  # of the journal followed before; zeros if none
+    # of the last command received; with the epoch it proves that the position is on this history
+    time = Field(Optional(INT64, null=-9223372036854775808), at=89, id=60, since=6)
 
     def __init__(
         self,
@@ -1737,8 +1741,9 @@ class FollowRequest(Message, schema=SCHEMA, template_id=71, block_length=89):
         content: FollowContent,
         user: str = "",
         cluster: bytes = bytes(16),
+        time: int | None = None,
     ) -> None:
-        self._build(correlation_id, from_seq, from_index, epoch, proof, content, user, cluster)
+        self._build(correlation_id, from_seq, from_index, epoch, proof, content, user, cluster, time)
 
 
 class FollowPosition(Message, schema=SCHEMA, template_id=72, block_length=40):
@@ -1799,7 +1804,7 @@ class EventsRequest(Message, schema=SCHEMA, template_id=74, block_length=81):
         self._build(correlation_id, from_event, to_event, session, epoch, proof, user, commands)
 
 
-class SessionEvents(Message, schema=SCHEMA, template_id=75, block_length=32):
+class SessionEvents(Message, schema=SCHEMA, template_id=75, block_length=36):
     """Header of a chunk of event rows, with their event numbers in the session."""
 
     __slots__ = ()
@@ -1810,11 +1815,12 @@ class SessionEvents(Message, schema=SCHEMA, template_id=75, block_length=32):
     row_bytes = Field(UINT32, at=16, id=10074)  # of one event
     crc = Field(UINT32, at=20, id=10004)  # of the payload
     command_bytes = Field(UINT64, at=24, id=10113)  # of the commands after the events
+    epoch = Field(UINT32, at=32, id=10006, since=6)  # log epoch in which the events were emitted
 
     def __init__(
-        self, *, first_event: int, session: int, rows: int, row_bytes: int, crc: int, command_bytes: int
+        self, *, first_event: int, session: int, rows: int, row_bytes: int, crc: int, command_bytes: int, epoch: int = 0
     ) -> None:
-        self._build(first_event, session, rows, row_bytes, crc, command_bytes)
+        self._build(first_event, session, rows, row_bytes, crc, command_bytes, epoch)
 
 
 class OrdersRequest(Message, schema=SCHEMA, template_id=76, block_length=72):
@@ -2481,6 +2487,36 @@ class NamedSessions(Message, schema=SCHEMA, template_id=114, block_length=16):
         self._build(rows, rows_left, row_bytes, crc)
 
 
+class CheckpointRequest(Message, schema=SCHEMA, template_id=115, block_length=68):
+    """Requests a session's checkpoint. Sent in response to the replay service's Challenge."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # Chosen by the client and echoed in the response.
+    last_event = Field(UINT64, at=8, id=10083)  # the newest checkpoint at or before this event is wanted
+    session = Field(UINT32, at=16, id=10002)  # Never reused; 0 is the sequencer itself.
+    proof = Field(Bytes(32), at=20, id=10023)  # as in FollowRequest
+    # Name in the venue's user list; empty for the holder of the venue key.
+    user = Field(Text(16, "ascii"), at=52, id=553)
+
+    def __init__(self, *, correlation_id: int, last_event: int, session: int, proof: bytes, user: str) -> None:
+        self._build(correlation_id, last_event, session, proof, user)
+
+
+class SessionCheckpoint(Message, schema=SCHEMA, template_id=116, block_length=24):
+    """Header of a chunk of a session's checkpoint."""
+
+    __slots__ = ()
+
+    last_event = Field(UINT64, at=0, id=10083)  # the checkpoint is as of this session event
+    bytes_left = Field(UINT64, at=8, id=10139)  # in later chunks
+    session = Field(UINT32, at=16, id=10002)  # Never reused; 0 is the sequencer itself.
+    crc = Field(UINT32, at=20, id=10004)  # of the payload
+
+    def __init__(self, *, last_event: int, bytes_left: int, session: int, crc: int) -> None:
+        self._build(last_event, bytes_left, session, crc)
+
+
 class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=78):
     """A message of Raft. An Append may be followed by one block, as a segment stores it."""
 
@@ -2665,6 +2701,8 @@ TEMPLATES: Mapping[int, type[Message]] = {
     SetUserStatus.TEMPLATE_ID: SetUserStatus,
     NamedSessionsRequest.TEMPLATE_ID: NamedSessionsRequest,
     NamedSessions.TEMPLATE_ID: NamedSessions,
+    CheckpointRequest.TEMPLATE_ID: CheckpointRequest,
+    SessionCheckpoint.TEMPLATE_ID: SessionCheckpoint,
     RaftMessage.TEMPLATE_ID: RaftMessage,
     MemberStatus.TEMPLATE_ID: MemberStatus,
 }

@@ -474,6 +474,7 @@
         <field name="content" id="10078" type="FollowContent"/>
         <field name="user" id="553" type="UserName" sinceVersion="1"/>
         <field name="cluster" id="10081" type="ClusterId" sinceVersion="1" description="of the journal followed before; zeros if none"/>
+        <field name="time" id="60" type="OptionalTimeNs" sinceVersion="6" description="of the last command received; with the epoch it proves that the position is on this history"/>
     </sbe:message>
     <sbe:message name="FollowPosition" id="72" description="A follower's position, sent at the start of its stream and every second.">
         <field name="nextSeq" id="10070" type="SequenceNumber" description="the next to be sent"/>
@@ -504,6 +505,7 @@
         <field name="rowBytes" id="10074" type="uint32" description="of one event"/>
         <field name="crc" id="10004" type="Crc32c" description="of the payload"/>
         <field name="commandBytes" id="10113" type="uint64" description="of the commands after the events"/>
+        <field name="epoch" id="10006" type="Epoch" sinceVersion="6" description="log epoch in which the events were emitted"/>
     </sbe:message>
     <sbe:message name="OrdersRequest" id="76"
                  description="Requests a session's live orders. Sent in response to the replay service's Challenge.">
@@ -545,6 +547,20 @@
         <field name="rowsLeft" id="10073" type="uint32" description="sessions in later chunks"/>
         <field name="rowBytes" id="10074" type="uint32" description="of one session"/>
         <field name="crc" id="10004" type="Crc32c" description="of the rows"/>
+    </sbe:message>
+    <sbe:message name="CheckpointRequest" id="115" sinceVersion="6"
+                 description="Requests a session's checkpoint. Sent in response to the replay service's Challenge.">
+        <field name="correlationId" id="10018" type="CorrelationId"/>
+        <field name="lastEvent" id="10083" type="EventNumber" description="the newest checkpoint at or before this event is wanted"/>
+        <field name="session" id="10002" type="SessionId"/>
+        <field name="proof" id="10023" type="Sha256" description="as in FollowRequest"/>
+        <field name="user" id="553" type="UserName"/>
+    </sbe:message>
+    <sbe:message name="SessionCheckpoint" id="116" sinceVersion="6" description="Header of a chunk of a session's checkpoint.">
+        <field name="lastEvent" id="10083" type="EventNumber" description="the checkpoint is as of this session event"/>
+        <field name="bytesLeft" id="10139" type="uint64" description="in later chunks"/>
+        <field name="session" id="10002" type="SessionId"/>
+        <field name="crc" id="10004" type="Crc32c" description="of the payload"/>
     </sbe:message>
 
     <!-- Market data (docs/reference/protocol.md) is public: no message contains a session, an account, a user or a

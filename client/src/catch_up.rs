@@ -320,7 +320,7 @@ fn read(
             let fields = follow_ended_codec::FollowEndedDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
             Received::Ended(fields.reason(), fields.seq())
         }
-        (session_events_codec::SBE_TEMPLATE_ID, session_events_codec::SBE_BLOCK_LENGTH..) => {
+        (session_events_codec::SBE_TEMPLATE_ID, 32..) => {
             let fields = session_events_codec::SessionEventsDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
             let (number, (rows, [])) = (queue.last_received().number, rest.as_chunks()) else {
                 return Received::Invalid;

@@ -3,7 +3,7 @@
 use crate::book::ladder::side_of;
 use crate::collections::NONE;
 use crate::engine::Engine;
-use crate::protocol::command::{OrdType, Side, TimeInForce};
+use crate::protocol::command::{Attributes, OrdType, Side, TimeInForce};
 
 /// A live order as its owner sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,6 +30,8 @@ pub struct LiveOrder {
     pub ord_type: OrdType,
     /// Time in force.
     pub time_in_force: TimeInForce,
+    /// The attributes that still apply: no minimum quantity, and no stop price once triggered.
+    pub attributes: Attributes,
 }
 
 impl Engine {
@@ -46,11 +48,12 @@ impl Engine {
             Some(special) if is_untriggered => (special.ord_type == OrdType::StopLimit).then_some(special.price),
             _ => Some(self.books.ladders.price(order.level)),
         };
+        let stop_price = special.filter(|_| is_untriggered).map(|special| special.stop_price);
         LiveOrder {
             order_id: order.order_id,
             cl_ord_id: order.cl_ord_id,
             price,
-            stop_price: special.filter(|_| is_untriggered).map(|special| special.stop_price),
+            stop_price,
             quantity: order.leaves + order.filled(),
             filled: order.filled(),
             instrument: self.books.instrument(slot),
@@ -58,6 +61,10 @@ impl Engine {
             side: side_of(self.books.ladder(slot)),
             ord_type: special.filter(|_| is_untriggered).map_or(OrdType::Limit, |special| special.ord_type),
             time_in_force: special.map_or(TimeInForce::GoodTillCancel, |special| special.time_in_force),
+            attributes: Attributes {
+                stop_price: stop_price.into(),
+                ..special.map_or(Attributes::NONE, |special| special.attributes())
+            },
         }
     }
 }

@@ -111,5 +111,6 @@ class SessionSource(SessionResponse):
             row_bytes=batch.rows.itemsize,
             crc=crc32c(0, data),
             command_bytes=len(commands),
+            epoch=batch.epoch,
         )
         return header.encode() + data

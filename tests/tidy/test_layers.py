@@ -8,7 +8,7 @@ from repository import text, written
 
 LAYERS = ("limits", "logic", "protocol", "collections", "venue", "book", "engine", "rules")
 """The layers of `engine/src` from the bottom, each a module. All other modules are on top."""
-CORES = ("engine", "sequencer", "marketdata", "gateways", "gateways/fix", "gateways/http", "simulator")
+CORES = ("engine", "sequencer", "recorder", "marketdata", "gateways", "gateways/fix", "gateways/http", "simulator")
 MACRO = "message"
 """The name of a macro, whose import is not an import of a module."""
 

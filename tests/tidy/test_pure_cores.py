@@ -11,12 +11,13 @@ CORES = (
     "sequencer",
     "client",
     "cluster",
+    "recorder",
     "marketdata",
     "gateways",
     "gateways/fix",
     "gateways/http",
 )
-PURE_CRATES = {"messages", "engine", "gateways", "journal", "marketdata", "sequencer", "crc", "prefetch"}
+PURE_CRATES = {"messages", "engine", "gateways", "journal", "marketdata", "recorder", "sequencer", "crc", "prefetch"}
 PURE_CRATES |= {"crc32c", "hmac", "httparse", "itoa", "raft", "serde_core", "serde_json", "sha2", "slog", "time"}
 SOURCES = [name for name in written(".rs") if name.startswith(tuple(f"{core}/src/" for core in CORES))]
 FORBIDDEN = {

@@ -42,6 +42,11 @@ impl<'a> Sections<'a> {
         if is_expected { Ok(()) } else { Err(SnapshotError { section: [0; 4], offset: 8, fault }) }
     }
 
+    /// Returns true if the next section has this name.
+    pub fn is_next(&self, name: [u8; 4]) -> bool {
+        self.bytes[self.cursor..].starts_with(&name)
+    }
+
     /// Reads the next section with `read`. It must have this name and be consumed completely.
     pub fn read<T>(
         &mut self,

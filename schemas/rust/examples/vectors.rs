@@ -353,7 +353,7 @@ fn follow_protocol() -> Vec<Vector> {
         }),
         vector!(follow_request_codec::FollowRequest, FollowRequestEncoder, FollowRequestDecoder, {
             correlation_id: 99, from_seq: 1_000_001, from_index: 3, epoch: 5, proof: &HASH, content: FollowContent::Events,
-            user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", cluster: &CLUSTER,
+            user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", cluster: &CLUSTER, time (time_opt): Some(TIME_NS),
         }),
         vector!(follow_position_codec::FollowPosition, FollowPositionEncoder, FollowPositionDecoder, {
             next_seq: 1_000_001, end_seq: 2_000_000, time: TIME_NS, cluster: &CLUSTER,
@@ -366,7 +366,7 @@ fn follow_protocol() -> Vec<Vector> {
             user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", commands: Boolean::True,
         }),
         vector!(session_events_codec::SessionEvents, SessionEventsEncoder, SessionEventsDecoder, {
-            first_event: 8, session: 9, rows: 10, row_bytes: 128, crc: 7, command_bytes: 48,
+            first_event: 8, session: 9, rows: 10, row_bytes: 128, crc: 7, command_bytes: 48, epoch: 5,
         }),
         vector!(orders_request_codec::OrdersRequest, OrdersRequestEncoder, OrdersRequestDecoder, {
             correlation_id: 99, last_event: 8, session: 9, epoch: 5, proof: &HASH,
@@ -386,6 +386,12 @@ fn follow_protocol() -> Vec<Vector> {
         }),
         vector!(named_sessions_codec::NamedSessions, NamedSessionsEncoder, NamedSessionsDecoder, {
             rows: 10, rows_left: 3, row_bytes: 88, crc: 7,
+        }),
+        vector!(checkpoint_request_codec::CheckpointRequest, CheckpointRequestEncoder, CheckpointRequestDecoder, {
+            correlation_id: 99, last_event: 8, session: 9, proof: &HASH, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0",
+        }),
+        vector!(session_checkpoint_codec::SessionCheckpoint, SessionCheckpointEncoder, SessionCheckpointDecoder, {
+            last_event: 8, bytes_left: 3, session: 9, crc: 7,
         }),
     ]
 }

@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 89;
+pub const SBE_BLOCK_LENGTH: u16 = 97;
 pub const SBE_TEMPLATE_ID: u16 = 71;
 
 pub mod encoder {
@@ -38,6 +38,13 @@ pub mod encoder {
         #[inline]
         fn set_limit(&mut self, limit: usize) {
             self.limit = limit;
+        }
+
+        /// Set all optional fields to their 'null' values.
+        #[inline]
+        fn nullify_optional_fields(&mut self) -> &mut Self {
+            self.time_opt(None);
+            self
         }
     }
 
@@ -331,6 +338,41 @@ pub mod encoder {
             self.cluster_from_iter(iter);
             self
         }
+
+        /// primitive field 'time'
+        /// - min value: -9223372036854775807
+        /// - max value: 9223372036854775807
+        /// - null value: -9223372036854775808_i64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 89
+        /// - encodedLength: 8
+        /// - version: 6
+        #[inline]
+        pub fn time(&mut self, value: i64) -> &mut Self {
+            let offset = self.offset + 89;
+            self.get_buf_mut().put_i64_at(offset, value);
+            self
+        }
+
+        /// optional primitive field 'time'
+        /// - min value: -9223372036854775807
+        /// - max value: 9223372036854775807
+        /// - null value: -9223372036854775808_i64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 89
+        /// - encodedLength: 8
+        /// - version: 6
+        /// Set to `None` to encode the field null value.
+        #[inline]
+        pub fn time_opt(&mut self, value: Option<i64>) -> &mut Self {
+            match value {
+                Some(value) => self.time(value),
+                None => self.time(-9223372036854775808_i64),
+            };
+            self
+        }
     }
 } // end encoder
 
@@ -464,6 +506,21 @@ pub mod decoder {
 
             let buf = self.get_buf();
             ReadBuf::get_bytes_at(buf.data, self.offset + 73)
+        }
+
+        /// primitive field - 'OPTIONAL' { null_value: '-9223372036854775808_i64' }
+        #[inline]
+        pub fn time(&self) -> Option<i64> {
+            if self.acting_version() < 6 {
+                return None;
+            }
+
+            let value = self.get_buf().get_i64_at(self.offset + 89);
+            if value == -9223372036854775808_i64 {
+                None
+            } else {
+                Some(value)
+            }
         }
     }
 } // end decoder

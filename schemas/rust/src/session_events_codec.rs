@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 32;
+pub const SBE_BLOCK_LENGTH: u16 = 36;
 pub const SBE_TEMPLATE_ID: u16 = 75;
 
 pub mod encoder {
@@ -160,6 +160,22 @@ pub mod encoder {
             self.get_buf_mut().put_u64_at(offset, value);
             self
         }
+
+        /// primitive field 'epoch'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 32
+        /// - encodedLength: 4
+        /// - version: 6
+        #[inline]
+        pub fn epoch(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 32;
+            self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
     }
 } // end encoder
 
@@ -273,6 +289,16 @@ pub mod decoder {
         #[inline]
         pub fn command_bytes(&self) -> u64 {
             self.get_buf().get_u64_at(self.offset + 24)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn epoch(&self) -> u32 {
+            if self.acting_version() < 6 {
+                return 0xffffffff_u32;
+            }
+
+            self.get_buf().get_u32_at(self.offset + 32)
         }
     }
 } // end decoder

@@ -33,10 +33,17 @@ const COPIES: [u8; 4] = *b"COPY";
 const GENERATION: [u8; 4] = *b"GENR";
 const KEYS: [u8; 4] = *b"KEYS";
 const ENGINE: [u8; 4] = *b"ENGN";
+const LEDGER: [u8; 4] = *b"LEDG";
 
 impl Replica {
     /// Encodes the state after the last complete block. The operator's skips are not part of it.
     pub fn save(&self, cluster: &ClusterId) -> Vec<u8> {
+        self.save_with_ledger(cluster, None)
+    }
+
+    /// Like [`Replica::save`], with a recorder's encoded ledger. It is left out under earlier logic versions, whose
+    /// nodes could not load it.
+    pub fn save_with_ledger(&self, cluster: &ClusterId, ledger: Option<&[u8]>) -> Vec<u8> {
         let mut writer = Writer::new(MAGIC, format_version(self.engine.logic_version()));
         writer.section(POSITION, |out| {
             out.bytes(cluster);
@@ -70,11 +77,22 @@ impl Replica {
         }
         let engine = self.engine.snapshot();
         writer.section(ENGINE, |out| out.bytes(&engine));
+        if let Some(ledger) = ledger.filter(|_| self.logic_version >= GENERATIONS) {
+            writer.section(LEDGER, |out| out.bytes(ledger));
+        }
         writer.finish()
     }
 
     /// Decodes a snapshot. One from another cluster's log is refused.
     pub fn load(bytes: &[u8], cluster: &ClusterId) -> Result<Self, SnapshotError> {
+        Self::load_with_ledger(bytes, cluster).map(|(replica, _)| replica)
+    }
+
+    /// Like [`Replica::load`], and also returns the encoded ledger if the snapshot has one.
+    pub fn load_with_ledger<'a>(
+        bytes: &'a [u8],
+        cluster: &ClusterId,
+    ) -> Result<(Self, Option<&'a [u8]>), SnapshotError> {
         let mut sections = Sections::open(bytes, MAGIC)?;
         let mut replica = sections.read(POSITION, |reader| load_position(reader, cluster))?;
         replica.sessions = sections.read(SESSIONS, |reader| load_sessions(reader, replica.logic_version))?;
@@ -102,8 +120,10 @@ impl Replica {
             Ok(engine)
         })?;
         sections.check_format(replica.engine.logic_version())?;
+        let has_ledger = replica.logic_version >= GENERATIONS && sections.is_next(LEDGER);
+        let ledger = has_ledger.then(|| sections.read(LEDGER, Reader::rest)).transpose()?;
         sections.finish()?;
-        Ok(replica)
+        Ok((replica, ledger))
     }
 }
 

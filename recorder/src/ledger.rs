@@ -1,0 +1,286 @@
+//! The ledger: every session's live orders and positions, and for named sessions all that a checkpoint holds. It is a
+//! fold over the records of the event log, and never runs in a node.
+
+use crate::checkpoint::{LiveOrder, Position, SessionCheckpoint};
+use crate::encoding::{Decoder, Encoder};
+use crate::gateway_state::GatewayState;
+use crate::session::SessionLedger;
+use engine::Recipient;
+use engine::command::Side;
+use engine::index::Secret;
+use engine::limits::TRADES_KEPT;
+use engine::order_state::trade_id;
+use engine::rows::EventRow;
+use messages::filled_codec;
+use sequencer::collections::by_session::BySession;
+use sequencer::event_log::session_commands::bodies;
+use sequencer::replica::Replica;
+use std::collections::{BTreeSet, VecDeque};
+
+/// The version of the encoding.
+const VERSION: u8 = 1;
+
+/// The events of consecutive commands of one epoch, as the event log holds them.
+#[derive(Clone, Copy)]
+pub struct Record<'a> {
+    /// The events; a trade names both parties.
+    pub rows: &'a [EventRow],
+    /// Seq, session and number of the commands that no row refers to, by seq.
+    pub eventless: &'a [(u64, u32, u64)],
+    /// The commands with gateway fields; see [`sequencer::event_log::session_commands`].
+    pub commands: &'a [u8],
+    /// The log epoch.
+    pub epoch: u32,
+}
+
+/// The accounts of a trade, which its bust does not name.
+#[derive(Clone, Copy)]
+struct TradeAccounts {
+    trade_id: u64,
+    buyer: u32,
+    seller: u32,
+}
+
+/// The state of all sessions after the last record applied.
+pub struct Ledger<G> {
+    sessions: Vec<SessionLedger<G>>,
+    /// Each session's index in `sessions`, plus 1.
+    slots: BySession,
+    /// The most recent trades that have an account, by ascending id.
+    trades: VecDeque<TradeAccounts>,
+    /// The sessions whose checkpoint is due.
+    due: BTreeSet<u32>,
+    is_partial: bool,
+    secret: Secret,
+}
+
+impl<G: GatewayState> Ledger<G> {
+    /// Creates the ledger of an empty log. `secret` keys the hashes of ids that clients choose.
+    pub fn new(secret: Secret) -> Self {
+        let (slots, trades, due) = Default::default();
+        Self { sessions: Vec::new(), slots, trades, due, is_partial: false, secret }
+    }
+
+    /// Applies the next record. `replica` has executed at least that far; without one, no new session counts as named.
+    pub fn apply(&mut self, record: Record, replica: Option<&Replica>) {
+        let (mut eventless, mut commands) = (record.eventless.iter().peekable(), bodies(record.commands).peekable());
+        for rows in record.rows.chunk_by(|previous, next| previous.seq == next.seq) {
+            let seq = rows[0].seq;
+            let indirect = eventless.next_if(|(at, ..)| *at == seq).map(|&(_, session, number)| (session, number));
+            let own = || rows.iter().find(|row| row.number != 0).map(|row| (row.session, row.number));
+            let (sender, number) = indirect.or_else(own).unwrap_or_default();
+            let command = commands.next_if(|(at, _)| *at == seq).map_or(&[][..], |(_, body)| body);
+            let frame = Frame { sender, number, command, epoch: record.epoch, replica };
+            for row in rows {
+                if row.is_two_sided() {
+                    self.apply_trade(row, &frame);
+                } else {
+                    self.deliver(row, &frame);
+                }
+            }
+            if indirect.is_some() && !rows.iter().any(|row| row.is_two_sided() && row.contra_session == sender) {
+                // The sender gets the last event as its response, although that is about another session.
+                let last = rows[rows.len() - 1].for_recipient(Recipient::Owner);
+                self.receive(&EventRow { session: sender, number, ..last }, &frame);
+            }
+        }
+    }
+
+    /// Delivers a fill or a bust to its maker and its taker.
+    fn apply_trade(&mut self, row: &EventRow, frame: &Frame) {
+        let is_response = row.contra_session == frame.sender && row.session != frame.sender;
+        let maker =
+            EventRow { number: if is_response { frame.number } else { 0 }, ..row.for_recipient(Recipient::Maker) };
+        let (taker, trade_id) = (row.for_recipient(Recipient::Owner), trade_id(row));
+        let by_side = |maker, taker| if row.side == Side::Buy as u8 { (taker, maker) } else { (maker, taker) };
+        if u16::from(row.kind) == filled_codec::SBE_TEMPLATE_ID {
+            let (buyer, seller) = by_side(self.deliver(&maker, frame), self.deliver(&taker, frame));
+            if (buyer, seller) != (0, 0) {
+                if self.trades.len() >= TRADES_KEPT {
+                    self.trades.pop_front();
+                }
+                self.trades.push_back(TradeAccounts { trade_id, buyer, seller });
+            }
+            return;
+        }
+        let trade = self.trades.binary_search_by_key(&trade_id, |trade| trade.trade_id).map(|at| self.trades[at]);
+        for event in [maker, taker] {
+            let account =
+                trade.map_or(0, |trade| if event.side == Side::Buy as u8 { trade.buyer } else { trade.seller });
+            self.receive(&event, frame).apply(&EventRow { account, ..event }, &[]);
+        }
+    }
+
+    /// Delivers an event to the session that it is about, and returns the account of its order.
+    #[inline(always)]
+    fn deliver(&mut self, event: &EventRow, frame: &Frame) -> u32 {
+        if event.session == 0 { 0 } else { self.receive(event, frame).apply(event, frame.command_of(event.session)) }
+    }
+
+    #[inline(always)]
+    fn receive(&mut self, event: &EventRow, frame: &Frame) -> &mut SessionLedger<G> {
+        let slot = self.slot_or_add(event.session, frame.replica);
+        let session = &mut self.sessions[slot];
+        if session.receive(event, frame.command_of(event.session), frame.epoch, self.secret) {
+            self.due.insert(event.session);
+        }
+        session
+    }
+
+    #[inline(always)]
+    fn slot_or_add(&mut self, id: u32, replica: Option<&Replica>) -> usize {
+        self.slot(id).unwrap_or_else(|| {
+            let is_named = replica.and_then(|replica| replica.sessions().get(id)).is_some_and(|it| it.name.is_some());
+            self.add(id, SessionCheckpoint::default(), is_named)
+        })
+    }
+
+    #[inline(always)]
+    fn slot(&self, id: u32) -> Option<usize> {
+        (self.slots.get(id) as usize).checked_sub(1)
+    }
+
+    #[cold]
+    fn add(&mut self, id: u32, checkpoint: SessionCheckpoint, is_named: bool) -> usize {
+        self.sessions.push(SessionLedger::new(id, checkpoint, is_named, self.secret));
+        self.slots.replace(id, self.sessions.len() as u32);
+        self.sessions.len() - 1
+    }
+
+    /// Completes a ledger that has missed the beginning of the log from a replica at the same position. Sessions whose
+    /// first events were missed become [partial](SessionCheckpoint::is_partial).
+    pub fn fill_gap(&mut self, replica: &Replica) {
+        self.is_partial |= replica.engine().last_trade_id() != 0;
+        for (id, session) in replica.sessions().iter() {
+            let (slot, orders) = (self.slot_or_add(id, Some(replica)), replica.engine().live_orders_of(id));
+            self.is_partial |= self.sessions[slot].fill_gap(orders, session.event_count, replica.position());
+        }
+    }
+
+    /// Returns true if it has missed orders or trades at the beginning of the log.
+    pub fn is_partial(&self) -> bool {
+        self.is_partial
+    }
+
+    /// Drops what is no longer needed of the sessions that have expired in a replica at the same position.
+    pub fn prune(&mut self, replica: &Replica) {
+        for session in &mut self.sessions {
+            self.slots.replace(session.id, 0);
+            if replica.sessions().get(session.id).is_none() {
+                session.expire();
+            }
+        }
+        self.sessions
+            .retain(|session| !session.is_blank() || session.named.as_ref().is_some_and(|it| it.last_event > 0));
+        for (session, slot) in self.sessions.iter().zip(1..) {
+            self.slots.replace(session.id, slot);
+        }
+    }
+
+    /// Returns the number of a named session's last event; 0 for any other session.
+    pub fn last_event(&self, session: u32) -> u64 {
+        self.slot(session).and_then(|slot| self.sessions[slot].named.as_ref()).map_or(0, |named| named.last_event)
+    }
+
+    /// Returns a named session's encoded checkpoint as of [`Ledger::last_event`]; empty for any other session.
+    pub fn checkpoint(&self, session: u32) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        if let Some(session) = self.slot(session).map(|slot| &self.sessions[slot]).filter(|it| it.named.is_some()) {
+            session.write(session.named.as_deref(), &mut Encoder(&mut bytes));
+        }
+        bytes
+    }
+
+    /// Returns session, event number and encoding of each checkpoint that is due, or with `all` of every named session.
+    /// They count as stored.
+    pub fn take_checkpoints(&mut self, all: bool) -> Vec<(u32, u64, Vec<u8>)> {
+        let mut ids = std::mem::take(&mut self.due);
+        if all {
+            ids.extend(self.sessions.iter().map(|session| session.id));
+        }
+        let take = |id| {
+            let (slot, bytes) = (self.slot(id)?, self.checkpoint(id));
+            let named = self.sessions[slot].named.as_mut()?;
+            named.schedule_checkpoint(bytes.len());
+            Some((id, named.last_event, bytes))
+        };
+        ids.into_iter().filter_map(take).collect()
+    }
+
+    /// Returns each session that has a gateway state, with that state.
+    pub fn gateway_states(&self) -> impl Iterator<Item = (u32, &G)> {
+        self.sessions.iter().filter_map(|session| Some((session.id, session.named.as_ref()?.gateway.as_ref()?)))
+    }
+
+    /// Returns every live order with its session.
+    pub fn orders(&self) -> impl Iterator<Item = (u32, &LiveOrder)> {
+        self.sessions.iter().flat_map(|session| session.orders.sorted().map(|order| (session.id, order)))
+    }
+
+    /// Returns every position with its session.
+    pub fn positions(&self) -> impl Iterator<Item = (u32, Position)> {
+        self.sessions.iter().flat_map(|session| session.positions().map(|position| (session.id, position)))
+    }
+
+    /// Encodes the ledger. After [`Ledger::prune`] the bytes depend only on the log. Unless `with_names`, every session
+    /// is written as if it had no name.
+    pub fn encode(&self, with_names: bool) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        let out = &mut Encoder(&mut bytes);
+        out.unsigned(VERSION);
+        out.unsigned(self.is_partial);
+        out.count(self.trades.len());
+        let mut previous_id = 0;
+        for trade in &self.trades {
+            out.unsigned(trade.trade_id - std::mem::replace(&mut previous_id, trade.trade_id));
+            out.unsigned(trade.buyer);
+            out.unsigned(trade.seller);
+        }
+        let mut sessions: Vec<_> = self.sessions.iter().collect();
+        sessions.sort_unstable_by_key(|session| session.id);
+        for session in sessions {
+            let named = session.named.as_deref().filter(|_| with_names);
+            out.unsigned(session.id);
+            out.unsigned(named.is_some());
+            session.write(named, out);
+        }
+        bytes
+    }
+
+    /// Decodes a ledger. Returns `None` if it is malformed or of another version.
+    pub fn decode(bytes: &[u8], secret: Secret) -> Option<Self> {
+        let (input, mut ledger, mut trade_id) = (&mut Decoder(bytes), Self::new(secret), 0_u64);
+        input.unsigned().filter(|version: &u8| *version == VERSION)?;
+        ledger.is_partial = input.flag()?;
+        let trades = input.list(|input| {
+            trade_id = trade_id.checked_add(input.unsigned()?)?;
+            Some(TradeAccounts { trade_id, buyer: input.unsigned()?, seller: input.unsigned()? })
+        });
+        ledger.trades = trades?.into();
+        while !input.0.is_empty() {
+            let previous_id = ledger.sessions.last().map(|session| session.id);
+            let (id, is_named) = (input.unsigned().filter(|id| Some(*id) > previous_id)?, input.flag()?);
+            ledger.add(id, SessionCheckpoint::read(input)?, is_named);
+        }
+        Some(ledger)
+    }
+}
+
+/// The command whose events are being applied.
+struct Frame<'a> {
+    /// The sending session; 0 for the node.
+    sender: u32,
+    number: u64,
+    /// The body, if it has gateway fields.
+    command: &'a [u8],
+    epoch: u32,
+    replica: Option<&'a Replica>,
+}
+
+impl Frame<'_> {
+    /// Returns the body if this session sent it.
+    #[inline(always)]
+    fn command_of(&self, session: u32) -> &[u8] {
+        if session == self.sender { self.command } else { &[] }
+    }
+}

@@ -1,0 +1,11 @@
+//! The recorder's pure core. The [`ledger`] follows the log's events and holds what would otherwise need a replay from
+//! the first one. A [`checkpoint`] is one session's part of it, from which a gateway continues.
+#![forbid(unsafe_code)]
+
+pub mod checkpoint;
+mod encoding;
+pub mod gateway_state;
+pub mod ledger;
+mod order_encoding;
+mod order_table;
+mod session;
