@@ -114,3 +114,11 @@ def test_a_connect_that_was_closed_leaves_the_next_one_alone(node: SupervisedNod
         assert isinstance(first.exception(), Disconnected)
 
     asyncio.run(run())
+
+
+def test_iterating_over_a_client_that_was_never_connected_is_an_error():
+    async def first_event():
+        return await anext(AsyncClient(), None)
+
+    with pytest.raises(Disconnected, match="connect the client first"):
+        asyncio.run(first_event())

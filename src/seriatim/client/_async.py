@@ -75,6 +75,7 @@ class AsyncClient(BaseClient):
                 request.cancel()
                 is_closed = isinstance(error, Disconnected) and self._session.is_closed
                 if is_closed or isinstance(error, SessionEnded):
+                    self._session.logon()  # raises if it was never connected
                     raise StopAsyncIteration from None
                 raise
 
