@@ -69,7 +69,7 @@ class ParquetStore(Closeable):
     @property
     def checkpoint(self) -> Checkpoint:
         """The position of the next event to write."""
-        return Checkpoint(self._manifest["seq"], self._manifest["event"])
+        return Checkpoint(self._manifest["seq"], self._manifest["event"], self._manifest.get("epochs", ""))
 
     def _initialize(self, journal: str, decimals: int | None) -> dict[str, Any]:
         if set(os.listdir(self._folder)) - {f"{MANIFEST}.new"}:
@@ -87,12 +87,12 @@ class ParquetStore(Closeable):
                 f"{self._folder} has {self._manifest['decimals']} decimals; use a new directory to change them"
             )
 
-    def write(self, events: Events) -> None:
+    def write(self, events: Events, checkpoint: Checkpoint) -> None:
         """Append a batch and advance the checkpoint, atomically.
 
         Raises StoreUnavailable, and ConfigError if a price or quantity does not fit the decimal columns.
         """
-        started_at, checkpoint = time.monotonic(), Checkpoint.after(events)
+        started_at = time.monotonic()
         self._instruments |= {instrument.id: instrument for instrument in map(instrument_of, events.terms)}
         moves: list[str] = []
         with _translated_errors(self._folder):
@@ -178,6 +178,12 @@ class ParquetStore(Closeable):
                 (self._folder / path).parent.mkdir(parents=True, exist_ok=True)
                 (staged / str(number)).replace(self._folder / path)
         shutil.rmtree(staged, ignore_errors=True)
+
+    def check(self) -> None:
+        """Do nothing: every batch is synced."""
+
+    def interrupt(self) -> None:
+        """Do nothing: no call waits for another process."""
 
     def close(self) -> None:
         """Release the directory's lock."""

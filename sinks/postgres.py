@@ -3,61 +3,26 @@
 Each batch is written in one transaction with its checkpoint, so every event is applied exactly once across crashes.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
-from datetime import UTC, datetime, timedelta
-from typing import Any
+from collections.abc import Callable
+from functools import partial
 
-import numpy as np
-import psycopg
-from psycopg.conninfo import conninfo_to_dict
+from psycopg import errors
 
 from seriatim._common.closeable import Closeable
-from seriatim.engine import instrument_of
-from seriatim.engine.order_state import OrderState, accepts, earlier_orders, states_after
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
-from seriatim.sinks import history
+from seriatim.sinks.postgres_connection import connect, interrupt, transaction, translated_errors
 from seriatim.sinks.postgres_schema import MIGRATIONS
-from seriatim.sinks.store import Checkpoint, StoreUnavailable
+from seriatim.sinks.postgres_tables import load_baseline, take_back, write_events
+from seriatim.sinks.store import START, Baseline, BatchRefused, Checkpoint, StoreBusy, StoreUnavailable
 
-EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
-STATE_COLUMNS = "order_id, cl_ord_id, price, stop_price, quantity, left_to_trade, filled, value, cancel_reason"
-"""The columns of an `OrderState`."""
-IMMUTABLE_COLUMNS = ["seq", "session", "instrument", "account", "side", "ord_type", "time_in_force"]
-"""The immutable columns of an order, apart from its time. The event's fields have the same names."""
-TRADE_COLUMNS = "time, trade_id, seq, instrument, price, quantity, buy_order, sell_order"
-CHANGES_TABLE = f"""
-    CREATE TEMPORARY TABLE changes ON COMMIT DELETE ROWS AS SELECT {STATE_COLUMNS} FROM seriatim.orders WITH NO DATA
-"""
-READ_STATES = f"SELECT {STATE_COLUMNS} FROM seriatim.orders WHERE order_id = ANY(%s)"
-APPLY_CHANGES = """
-    UPDATE seriatim.orders SET
-        cl_ord_id = changes.cl_ord_id, price = changes.price, stop_price = changes.stop_price,
-        quantity = changes.quantity, left_to_trade = changes.left_to_trade, filled = changes.filled,
-        value = changes.value, cancel_reason = changes.cancel_reason
-    FROM changes WHERE orders.order_id = changes.order_id
-"""
-UPDATE_POSITIONS = """
-    WITH moved AS (
-        SELECT *, quantity AS lots FROM seriatim.trades WHERE trade_id = ANY(%(made)s)
-        UNION ALL SELECT *, -quantity FROM seriatim.trades WHERE trade_id = ANY(%(busted)s)
-    ), sides AS (
-        SELECT buy_order AS order_id, instrument, lots FROM moved
-        UNION ALL SELECT sell_order, instrument, -lots FROM moved
-    )
-    INSERT INTO seriatim.positions AS positions
-    SELECT session, account, sides.instrument, sum(lots)
-    FROM sides JOIN seriatim.orders USING (order_id) GROUP BY 1, 2, 3
-    ON CONFLICT (session, account, instrument) DO UPDATE SET lots = positions.lots + excluded.lots
-"""
 ADVISORY_LOCK = 5303
 """Key of the advisory lock that serializes the start-up of sinks on one database."""
-KEEPALIVE = {"keepalives_idle": 5, "keepalives_interval": 5, "keepalives_count": 2}
-DEAD_CONNECTION_MS = 15_000
-"""Time after which an unresponsive connection counts as dead; TCP's defaults would take hours. The server applies the
-same timeout, which releases the locks of an unfinished batch.
-"""
+NO_STATEMENT_TIMEOUT = "SET LOCAL statement_timeout = 0"
+"""For the rare transactions that cannot be made smaller."""
+READ_CHECKPOINT = "SELECT journal::bytea, seq, index, epochs::bytea FROM seriatim.place"
+"""Reads text as bytes, whatever the client encoding."""
+WIDEN_POSITIONS = "ALTER TABLE seriatim.positions ALTER lots TYPE numeric"
 
 
 class PostgresStore(Closeable):
@@ -71,18 +36,25 @@ class PostgresStore(Closeable):
     pause_s = 0.0
 
     def __init__(self, address: str, journal: str) -> None:
-        with _translated_errors():
-            self._connection = _connect(address)
-            info = self._connection.info
-            self.location = f"{info.host}:{info.port}/{info.dbname}"
-            with self._connection.transaction():
-                self._migrate()
-                self.checkpoint = self._load_checkpoint(journal)
-            self._connection.execute(CHANGES_TABLE)
+        self._journal = journal
+        with translated_errors():
+            self._connection = connect(address)
+            try:
+                pgconn = self._connection.pgconn
+                self.location = (b"%s:%s/%s" % (pgconn.host, pgconn.port, pgconn.db)).decode(errors="replace")
+                with transaction(self._connection):
+                    self._connection.execute(NO_STATEMENT_TIMEOUT)
+                    self._migrate()
+                    self.checkpoint = self._load_checkpoint()
+            except BaseException:
+                self.close()
+                raise
 
     def _migrate(self) -> None:
         self._connection.execute("SELECT pg_advisory_xact_lock(%s)", (ADVISORY_LOCK,))
-        self._connection.execute("CREATE SCHEMA IF NOT EXISTS seriatim")
+        # `IF NOT EXISTS` would need the privilege to create, even if there is nothing to create.
+        if not self._connection.execute("SELECT FROM pg_namespace WHERE nspname = 'seriatim'").rowcount:
+            self._connection.execute("CREATE SCHEMA seriatim")
         self._connection.execute("CREATE TABLE IF NOT EXISTS seriatim.version (version int NOT NULL)")
         row = self._connection.execute("SELECT version FROM seriatim.version").fetchone()
         version = 0 if row is None else row[0]
@@ -94,100 +66,94 @@ class PostgresStore(Closeable):
             self._connection.execute("DELETE FROM seriatim.version")
             self._connection.execute("INSERT INTO seriatim.version VALUES (%s)", (len(MIGRATIONS),))
 
-    def _load_checkpoint(self, journal: str) -> Checkpoint:
-        # The row lock waits for a batch that a previous connection may still be committing.
-        row = self._connection.execute("SELECT journal, seq, index FROM seriatim.place FOR UPDATE").fetchone()
+    def _load_checkpoint(self) -> Checkpoint:
+        checkpoint = self._read_checkpoint(for_update=True)
+        if checkpoint is None:
+            self._connection.execute("INSERT INTO seriatim.place VALUES (%s, %s, %s, %s)", (self._journal, *START))
+        return checkpoint or START
+
+    def _read_checkpoint(self, *, for_update: bool) -> Checkpoint | None:
+        """The lock of `for_update` waits for a batch that a previous connection may still be committing."""
+        try:
+            row = self._connection.execute(READ_CHECKPOINT + (" FOR UPDATE" if for_update else "")).fetchone()
+        except (errors.UndefinedTable, errors.UndefinedColumn) as error:  # a pooler has switched to another server
+            raise StoreUnavailable("the database has lost the table seriatim.place, or its migration") from error
         if row is None:
-            self._connection.execute("INSERT INTO seriatim.place VALUES (%s, 1, 0)", (journal,))
-            return Checkpoint(1, 0)
-        if row[0] != journal:
+            return None
+        journal, seq, event, epochs = row
+        if journal.decode() != self._journal:
             raise ConfigError("the database belongs to another journal; use another database")
-        return Checkpoint(row[1], row[2])
+        return Checkpoint(seq, event, epochs.decode())
 
-    def write(self, events: Events) -> None:
-        """Write a batch and advance the checkpoint, atomically.
+    def write(self, events: Events, checkpoint: Checkpoint) -> None:
+        """Write a batch and the checkpoint after it, atomically.
 
-        Raises StoreUnavailable, and ConfigError if another sink has moved the checkpoint.
+        Raises BatchRefused after any failure that may pass, because a proxy or the kernel ends the connection of a
+        batch that is too large. Raises ConfigError if another sink has moved the checkpoint.
         """
-        checkpoint, instruments = Checkpoint.after(events), map(instrument_of, events.terms)
-        with _translated_errors(), self._connection.transaction():
-            self._advance_checkpoint(checkpoint)
-            with self._connection.cursor() as cursor:
-                cursor.executemany(
-                    "INSERT INTO seriatim.instruments VALUES (%s, %s, %s, %s) ON CONFLICT DO NOTHING",
-                    [
-                        (instrument.id, instrument.symbol, f"{instrument.tick_size:f}", f"{instrument.lot_size:f}")
-                        for instrument in instruments
-                    ],
-                )
-            self._write_orders(events.rows)
-            self._write_trades(events.rows)
+        try:
+            self._commit(partial(write_events, self._connection, events), checkpoint)
+        except StoreUnavailable as error:
+            raise BatchRefused(str(error)) from error
+
+    def reset(self, baseline: Baseline) -> None:
+        """Take back all events from the baseline's checkpoint on, and continue from its state, atomically."""
+
+        def change() -> None:
+            self._connection.execute(NO_STATEMENT_TIMEOUT)
+            (load_baseline if self.checkpoint == START else take_back)(self._connection, baseline)
+
+        self._commit(change, baseline.checkpoint)
+
+    def _commit(self, change: Callable[[], None], checkpoint: Checkpoint) -> None:
+        def attempt() -> None:
+            with transaction(self._connection):
+                self._advance_checkpoint(checkpoint)
+                change()
+
+        with translated_errors():
+            try:
+                attempt()
+            except errors.NumericValueOutOfRange:
+                self._widen_positions()
+                attempt()
         self.checkpoint = checkpoint
 
-    def _write_orders(self, events: np.ndarray) -> None:
-        """Insert the orders that were accepted in this batch, and update the earlier orders that it changes."""
-        stored = self._connection.execute(READ_STATES, [earlier_orders(events)])
-        earlier = [OrderState._make(None if value is None else int(value) for value in row) for row in stored]
-        states, accepted = states_after(events, earlier), accepts(events)
-        rows = (
-            (*states[order_id], time_of(time_ns), *terms)
-            for order_id, time_ns, *terms in accepted[["order_id", "time_ns", *IMMUTABLE_COLUMNS]].tolist()
-        )
-        self._copy(f"seriatim.orders ({STATE_COLUMNS}, time, {', '.join(IMMUTABLE_COLUMNS)})", rows)
-        self._copy("changes", (states[state.order_id] for state in earlier))
-        self._connection.execute(APPLY_CHANGES)
-
-    def _write_trades(self, events: np.ndarray) -> None:
-        trades = history.trades(events)
-        is_new = trades["quantity"] > 0
-        times = map(time_of, trades["time_ns"][is_new].tolist())
-        columns = (trades[name][is_new].tolist() for name in TRADE_COLUMNS.split(", ")[1:])
-        self._copy(f"seriatim.trades ({TRADE_COLUMNS})", zip(times, *columns, strict=True))
-        new_ids, busted_ids = trades["trade_id"][is_new].tolist(), trades["trade_id"][~is_new].tolist()
-        self._connection.execute("UPDATE seriatim.trades SET busted = true WHERE trade_id = ANY(%s)", [busted_ids])
-        self._connection.execute(UPDATE_POSITIONS, {"made": new_ids, "busted": busted_ids})
+    def _widen_positions(self) -> None:
+        """Make room for a position beyond 2^63. Until then the column is a `bigint`, which readers expect."""
+        try:
+            self._connection.execute(WIDEN_POSITIONS)
+        except errors.FeatureNotSupported as error:
+            raise ConfigError(
+                f"a position exceeds a bigint: drop the views on its column, run `{WIDEN_POSITIONS}`, and create them "
+                f"again ({error.diag.message_detail})"
+            ) from error
 
     def _advance_checkpoint(self, checkpoint: Checkpoint) -> None:
-        cursor = self._connection.execute(
-            "UPDATE seriatim.place SET seq = %s, index = %s WHERE (seq, index) = (%s, %s)",
-            (*checkpoint, *self.checkpoint),
-        )
-        if cursor.rowcount != 1:
+        stored = self._read_checkpoint(for_update=True)
+        if stored is not None and stored[:2] > self.checkpoint[:2]:
             raise ConfigError("another sink is writing to this database; stop one of them")
+        self._expect(stored)
+        self._connection.execute("UPDATE seriatim.place SET seq = %s, index = %s, epochs = %s", checkpoint)
 
-    def _copy(self, table: str, rows: Iterable[Sequence[Any]]) -> None:
-        with self._connection.cursor() as cursor, cursor.copy(f"COPY {table} FROM STDIN".encode()) as copy:
-            for row in rows:
-                copy.write_row(row)
+    def check(self) -> None:
+        """Raise StoreUnavailable if the database is gone or read-only, or has lost commits."""
+        with translated_errors():
+            self._expect(self._read_checkpoint(for_update=False))
+            if self._connection.execute("SELECT WHERE current_setting('transaction_read_only')::boolean").rowcount:
+                raise StoreBusy("the database accepts no writes: it is read-only")
+
+    def _expect(self, stored: Checkpoint | None) -> None:
+        if stored != self.checkpoint:
+            raise StoreUnavailable(
+                f"the database is at seq {(stored or START).seq} instead of {self.checkpoint.seq}: it has lost "
+                "commits, or another sink has written to it"
+            )
+
+    def interrupt(self) -> None:
+        """Make a call that is blocked in another thread raise StoreUnavailable."""
+        interrupt(self._connection)
 
     def close(self) -> None:
         """Close the connection."""
         self._connection.close()
-
-
-def _connect(address: str) -> psycopg.Connection[Any]:
-    """Connect. Parameters in the address override the defaults."""
-    settings: dict[str, Any] = {
-        "application_name": "seriatim",
-        "connect_timeout": 10,
-        "tcp_user_timeout": DEAD_CONNECTION_MS,
-    }
-    connection = psycopg.connect(autocommit=True, **{**settings, **KEEPALIVE, **conninfo_to_dict(address)})
-    for name, value in {"user_timeout": DEAD_CONNECTION_MS, **KEEPALIVE}.items():
-        connection.execute("SELECT set_config(%s, %s, false)", (f"tcp_{name}", str(value)))
-    return connection
-
-
-@contextmanager
-def _translated_errors() -> Iterator[None]:
-    try:
-        yield
-    except psycopg.OperationalError as error:
-        raise StoreUnavailable(f"the database is unavailable: {str(error).strip()}") from error
-    except psycopg.ProgrammingError as error:  # an invalid address, or missing privileges
-        raise ConfigError(f"the database cannot be used: {str(error).strip()}") from error
-
-
-def time_of(time_ns: int) -> datetime:
-    """Convert a log timestamp, truncating it to microseconds."""
-    return EPOCH + timedelta(microseconds=time_ns // 1000)

@@ -54,7 +54,17 @@ MIGRATIONS = (
             left_to_trade * lot_size AS "left", stop_price * tick_size AS stop_price
         FROM seriatim.orders JOIN seriatim.instruments ON id = instrument WHERE left_to_trade > 0;
     """,
+    # Logical replication needs a primary key on every table that is updated.
+    """
+    ALTER TABLE seriatim.version ADD PRIMARY KEY (version);
+    ALTER TABLE seriatim.place ADD PRIMARY KEY (journal), ADD COLUMN epochs text NOT NULL DEFAULT '';
+    CREATE TABLE seriatim.busts (
+        trade_id bigint, order_id bigint, seq bigint NOT NULL, session bigint NOT NULL, instrument bigint NOT NULL,
+        side smallint NOT NULL, price bigint NOT NULL, quantity bigint NOT NULL, PRIMARY KEY (trade_id, order_id)
+    );
+    """,
 )
 """The tables hold ticks and lots; the views convert them to decimal prices and quantities. The table `place` holds the
-position in the event log from which the sink continues.
+position in the event log from which the sink continues, and `busts` each side of each bust, so that it can be taken
+back.
 """

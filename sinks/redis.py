@@ -75,9 +75,8 @@ class RedisStore(Closeable):
             raise ConfigError("this Redis database belongs to another journal: use another server or database")
         return _checkpoint_of(self._redis.hgetall(CHECKPOINT))
 
-    def write(self, events: Events) -> None:
+    def write(self, events: Events, checkpoint: Checkpoint) -> None:
         """Write a batch and advance the checkpoint, atomically. Raises StoreUnavailable."""
-        checkpoint = Checkpoint.after(events)
         defined = {instrument.id: instrument for instrument in map(instrument_of, events.terms)}
         self._instruments |= defined
         streams = {name: list(self._entries(columns_of(events.rows))) for name, columns_of in STREAMS.items()}
@@ -143,6 +142,15 @@ class RedisStore(Closeable):
                 entry[name] = _decimal_text(size, entry[name])
             yield (entry.pop("seq"), entry.pop("event")), entry
 
+    def check(self) -> None:
+        """Raise StoreUnavailable if the server is gone or has lost writes."""
+        with _translated_errors():
+            if _checkpoint_of(self._redis.hgetall(CHECKPOINT)) != self.checkpoint:
+                raise StoreUnavailable("Redis has lost writes, or another sink has written to it")
+
+    def interrupt(self) -> None:
+        """Do nothing: every call has a timeout."""
+
     def close(self) -> None:
         """Close the connection."""
         self._redis.close()
@@ -179,7 +187,7 @@ def _translated_errors() -> Iterator[None]:
 
 
 def _checkpoint_of(fields: Mapping[str, str]) -> Checkpoint:
-    return Checkpoint(int(fields.get("seq", 1)), int(fields.get("event", 0)))
+    return Checkpoint(int(fields.get("seq", 1)), int(fields.get("event", 0)), fields.get("epochs", ""))
 
 
 def _positions(pipe: Any, executions: Iterable[Entry]) -> dict[str, str]:

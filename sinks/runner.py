@@ -1,32 +1,20 @@
-"""The main loop of a sink: tail a recorder's event log, write batches to a store, and reconnect after outages."""
+"""Runs a sink. The export has a thread of its own, so that a store that blocks delays neither metrics nor a stop."""
 
-import time
 from collections.abc import Callable
+from concurrent.futures import Future, wait
 from contextlib import ExitStack
 from pathlib import Path
+from threading import Thread
 
-import numpy as np
-
-from seriatim._common.log import Log
 from seriatim.errors import ConfigError
 from seriatim.metrics.counters import Counts
-from seriatim.recorder.event_log import Events
-from seriatim.recorder.event_log.layout import read_meta
-from seriatim.recorder.follow import Follower, follow
-from seriatim.sinks.store import Store, StoreUnavailable
+from seriatim.sinks.exporter import Exporter
+from seriatim.sinks.passwords import redact
+from seriatim.sinks.store import Store
 
-log = Log("seriatim.sink")
-
-PAUSE_S = 0.02
-RETRY_S = 1.0
-
-
-def journal_id_of(folder: Path) -> str:
-    """Return the id of the journal that an event log was recorded from. Raises ConfigError."""
-    cluster_id = (read_meta(folder) or {}).get("cluster")
-    if not isinstance(cluster_id, str):
-        raise ConfigError(f"there is no event log in {folder}; create one with `seriatim recorder`")
-    return cluster_id
+POLL_S = 0.05
+GRACE_S = 1.0
+"""Time for a store to finish its call after a stop, before it is interrupted."""
 
 
 def run_sink(
@@ -37,64 +25,44 @@ def run_sink(
     *,
     aeron_dir: str,
     once: bool = False,
+    address: str = "",
 ) -> None:
     """Copy the event log to a store until `should_stop()`; with `once`, only up to the log's current end.
 
     `open_store` takes a journal id. `kind` labels the sink's metrics, which are published under `aeron_dir`, the
-    directory of the venue's media driver. Raises ConfigError if the store cannot be used.
+    directory of the venue's media driver. No message contains the password in `address`.
+
+    Raises ConfigError if the store cannot be used, and PositionGone if the log lacks the events that continue it.
     """
-    journal, counts = journal_id_of(folder), None
+    exporter = Exporter(folder, kind, open_store, once=once, address=address)
+    result: Future[None] = Future()
+    Thread(target=_export, args=(exporter, result), name="sink", daemon=True).start()
     with ExitStack() as stack:
-        while not should_stop():
-            try:
-                with open_store(journal) as store:
-                    if counts is None:
-                        counts = stack.enter_context(Counts("sink", f"{kind} {store.location}", aeron_dir))
-                    log.info("sink started", seq=store.checkpoint.seq)
-                    seq, index = store.checkpoint
-                    with follow(seq, "events", log=folder, from_index=index) as events:
-                        _write_all(store, events, should_stop, counts, once=once)
-                return
-            except StoreUnavailable as error:
-                if counts is None:
-                    raise ConfigError(str(error)) from error
-                log.warning("nothing can be written; what is missed comes later", error=str(error))
-                counts["connected"] = 0
+        stack.callback(_stop, exporter, result)
+        counts = None
+        while not should_stop() and not wait([result], POLL_S).done:
+            if counts is None and exporter.location:
+                counts = stack.enter_context(Counts("sink", f"{kind} {exporter.location}", aeron_dir))
+            if counts is not None:
+                counts["connected"] = int(exporter.store is not None)
+                counts["seq"], counts["events"] = exporter.seq, exporter.events
                 counts.write()
-                _wait(RETRY_S, should_stop)
+    try:
+        if result.done():
+            result.result()
+    except ConfigError as error:
+        raise ConfigError(redact(str(error), address)) from None
 
 
-def _write_all(
-    store: Store, follower: Follower, should_stop: Callable[[], bool], counts: Counts, *, once: bool
-) -> None:
-    """Write batches until stopped, or with `once` until the end of the log."""
-    while not should_stop():
-        events = _next_batch(follower, store.events_max)
-        if events is not None:
-            store.write(events)
-            counts["events"] += len(events)
-        counts["connected"], counts["seq"] = 1, follower.next_seq - 1
-        counts.write()
-        if events is None:
-            if once and follower.next_seq > follower.end_seq:
-                return
-            time.sleep(PAUSE_S)
-        elif len(events) < store.events_max and not once:
-            _wait(store.pause_s, should_stop)
+def _export(exporter: Exporter, result: Future[None]) -> None:
+    try:
+        result.set_result(exporter.run())
+    except BaseException as error:  # raised again in the caller's thread
+        result.set_exception(error)
 
 
-def _next_batch(follower: Follower, events_max: int) -> Events | None:
-    """Return the available events, up to about `events_max`, or None if there are none."""
-    batches: list[Events] = []
-    while sum(map(len, batches)) < events_max and (batch := follower.poll()) is not None:
-        assert isinstance(batch, Events)
-        batches.append(batch)
-    if len(batches) < 2:
-        return batches[0] if batches else None
-    return Events(np.concatenate([part.rows for part in batches]), np.concatenate([part.terms for part in batches]))
-
-
-def _wait(seconds: float, should_stop: Callable[[], bool]) -> None:
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline and not should_stop():
-        time.sleep(PAUSE_S)
+def _stop(exporter: Exporter, result: Future[None]) -> None:
+    """Wait for the export to end. A store that is still being opened cannot be interrupted, and is left behind."""
+    exporter.stopped.set()
+    while not wait([result], GRACE_S).done and (store := exporter.store) is not None:
+        store.interrupt()

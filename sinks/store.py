@@ -2,6 +2,8 @@
 
 from typing import NamedTuple, Protocol, Self
 
+from seriatim.engine import Instrument
+from seriatim.engine.order_state import OrderState
 from seriatim.errors import SeriatimError
 from seriatim.recorder.event_log import Events
 
@@ -10,27 +12,69 @@ class StoreUnavailable(SeriatimError):
     """The store is temporarily not writable. The batch was written either completely or not at all."""
 
 
+class StoreBusy(StoreUnavailable):
+    """The store responds, so its address is valid, but it accepts no writes for now. Even a starting sink waits."""
+
+
+class BatchRefused(StoreBusy):
+    """The store did not accept a batch, and may accept a smaller one."""
+
+
 class Checkpoint(NamedTuple):
     """The position in the event log of the next event to write."""
 
     seq: int
     event: int
     """Index among the events of the command `seq`."""
+    epochs: str = ""
+    """The encoded `Proof` of the history that the store holds. Empty in a new store, and in one of an older release."""
 
     @classmethod
     def after(cls, events: Events) -> "Checkpoint":
-        """Return the position after the last of the events."""
+        """Return the position after the last of the events, without a proof."""
         last = events.rows[-1]
         return cls(int(last["seq"]), int(last["index"]) + 1)
 
 
+START = Checkpoint(1, 0)
+"""The checkpoint of a new store."""
+
+
+class LiveOrder(NamedTuple):
+    """A live order, with the fields of the event that accepted it. `seq` and `time_ns` are 0 if they are unknown."""
+
+    state: OrderState
+    seq: int
+    time_ns: int
+    session: int
+    instrument: int
+    account: int
+    side: int
+    ord_type: int
+    time_in_force: int
+
+
+class Baseline(NamedTuple):
+    """The venue's state just before the command `checkpoint.seq`."""
+
+    checkpoint: Checkpoint
+    instruments: list[Instrument]
+    orders: list[LiveOrder]
+    positions: dict[tuple[int, int, int], int] | None
+    """Lots by session, account and instrument. None if the log begins at a snapshot that has no positions."""
+
+
 class Store(Protocol):
-    """An open database or directory that belongs to one journal. A context manager."""
+    """An open database or directory that belongs to one journal. A context manager.
+
+    Its methods raise StoreUnavailable, after which it is closed and opened again, and ConfigError if an operator must
+    intervene.
+    """
 
     events_max: int
-    """Approximate upper limit of the events in a batch."""
+    """Upper limit of the events in a batch."""
     pause_s: float
-    """Time to wait for more events after a batch that was not full."""
+    """Time to wait for more events after a batch that reached the end of the log."""
 
     location: str
     """The store's address or path, without a password."""
@@ -40,11 +84,14 @@ class Store(Protocol):
         """The position of the next event to write."""
         ...
 
-    def write(self, events: Events) -> None:
-        """Write a batch and advance the checkpoint, atomically.
+    def write(self, events: Events, checkpoint: Checkpoint) -> None:
+        """Write a batch and the checkpoint after it, atomically. The batch may end within a command."""
 
-        Raises StoreUnavailable, and ConfigError if an operator must intervene.
-        """
+    def check(self) -> None:
+        """Raise StoreUnavailable if the connection is gone, or the stored checkpoint is no longer `checkpoint`."""
+
+    def interrupt(self) -> None:
+        """Make a call that is blocked in another thread raise StoreUnavailable."""
 
     def __enter__(self) -> Self: ...
 

@@ -32,7 +32,13 @@ _sink_options = stacked(
 
 
 @command.command("postgres")
-@option("--to", "address", required=True, metavar="ADDRESS", help="Connection URI: postgresql://HOST/DATABASE.")
+@option(
+    "--to",
+    "address",
+    required=True,
+    metavar="ADDRESS",
+    help="Connection URI: postgresql://USER@HOST/DATABASE. Put the password in ~/.pgpass or PGPASSWORD.",
+)
 @_sink_options
 def postgres(address: str, **common: Any) -> None:
     """Export the event log in directory LOG to PostgreSQL, continuously.
@@ -42,13 +48,9 @@ def postgres(address: str, **common: Any) -> None:
       seriatim sink postgres my-log --to postgresql://localhost/venue
       seriatim sink postgres my-log --to postgresql://localhost/venue --once
     """
-
-    def open_store(journal: str) -> "Store":
-        with _optional_dependency("psycopg[binary]"):
-            from seriatim.sinks.postgres import PostgresStore  # noqa: PLC0415 - psycopg is optional
-        return PostgresStore(address, journal)
-
-    _run("postgres", open_store, **common)
+    with _optional_dependency("psycopg[binary]"):
+        from seriatim.sinks.postgres import PostgresStore  # noqa: PLC0415 - psycopg is optional
+    _run("postgres", lambda journal: PostgresStore(address, journal), address=address, **common)
 
 
 @command.command("redis")
@@ -63,13 +65,9 @@ def redis(address: str, keep: int | None, **common: Any) -> None:
       seriatim sink redis my-log --to redis://localhost
       seriatim sink redis my-log --to rediss://cache.example --keep 1000000
     """
-
-    def open_store(journal: str) -> "Store":
-        with _optional_dependency("redis"):
-            from seriatim.sinks.redis import RedisStore  # noqa: PLC0415
-        return RedisStore(address, journal, keep)
-
-    _run("redis", open_store, **common)
+    with _optional_dependency("redis"):
+        from seriatim.sinks.redis import RedisStore  # noqa: PLC0415
+    _run("redis", lambda journal: RedisStore(address, journal, keep), address=address, **common)
 
 
 @command.command("parquet")
@@ -88,13 +86,9 @@ def parquet(folder: Path, decimals: int | None, **common: Any) -> None:
       seriatim sink parquet my-log --to my-tables
       seriatim sink parquet my-log --to my-tables --once
     """
-
-    def open_store(journal: str) -> "Store":
-        with _optional_dependency("pyarrow"):
-            from seriatim.sinks.parquet import ParquetStore  # noqa: PLC0415
-        return ParquetStore(folder, journal, decimals)
-
-    _run("parquet", open_store, **common)
+    with _optional_dependency("pyarrow"):
+        from seriatim.sinks.parquet import ParquetStore  # noqa: PLC0415
+    _run("parquet", lambda journal: ParquetStore(folder, journal, decimals), **common)
 
 
 @contextmanager
@@ -107,16 +101,10 @@ def _optional_dependency(package: str) -> Iterator[None]:
 
 
 def _run(
-    kind: str,
-    open_store: "Callable[[str], Store]",
-    *,
-    log: Path,
-    once: bool,
-    aeron_dir: str,
-    parent_exited: Callable[[], bool],
+    kind: str, open_store: "Callable[[str], Store]", *, log: Path, parent_exited: Callable[[], bool], **options: Any
 ) -> None:
     from seriatim.sinks.runner import run_sink  # noqa: PLC0415 - --help should not import numpy
 
     notify_ready()
     with stop_signals() as stopped:
-        run_sink(log, kind, open_store, lambda: stopped.is_set() or parent_exited(), aeron_dir=aeron_dir, once=once)
+        run_sink(log, kind, open_store, lambda: stopped.is_set() or parent_exited(), **options)

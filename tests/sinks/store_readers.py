@@ -16,6 +16,7 @@ from seriatim.recorder.event_log import EventLog, Events
 from seriatim.schemas import Side
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica
+from seriatim.sinks.store import Checkpoint, Store
 from seriatim.tools.main import cli
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
@@ -48,10 +49,15 @@ class StoreReader(Protocol):
     def contents(self) -> Contents: ...
 
 
-def write(log: Path, store: StoreReader) -> None:
+def write(log: Path, store: StoreReader, *options: str) -> None:
     """Run the sink up to the end of the log, propagating its errors."""
-    name, *options = store.arguments
-    cli(["sink", name, str(log), *options, "--once"], standalone_mode=False)
+    name, *arguments = store.arguments
+    cli(["sink", name, str(log), *arguments, *options, "--once"], standalone_mode=False)
+
+
+def write_batch(store: Store, events: Events) -> None:
+    """Write events to an open store, without a sink."""
+    store.write(events, Checkpoint.after(events))
 
 
 class PostgresReader:

@@ -8,6 +8,7 @@ from typing import TypeVar
 import pytest
 
 from seriatim.sinks.postgres import PostgresStore
+from seriatim.sinks.postgres_connection import SET_TIMEOUTS
 from seriatim.sinks.store import Checkpoint
 from seriatim.tools.supervisor.services import RecorderProcess
 from seriatim.tools.testing import NodeProcess
@@ -88,6 +89,7 @@ def test_a_sink_detects_a_dead_redis_connection(tmp_path: Path, network: Machine
 def test_a_sink_that_vanishes_within_a_batch_does_not_block_its_successor(network: Machines, postgres: PostgresServer):
     with PostgresStore(postgres.address, "a journal") as vanished:
         vanished._connection.execute("BEGIN")
+        vanished._connection.execute(SET_TIMEOUTS.encode())
         vanished._advance_checkpoint(Checkpoint(7, 0))
         ((port,),) = vanished._connection.execute("SELECT inet_client_port()")
         network.cable.inject(port, CUT)

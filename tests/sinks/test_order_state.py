@@ -18,7 +18,7 @@ from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import HttpClient, http_venue
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
-from tests.sinks.store_readers import events_of
+from tests.sinks.store_readers import events_of, write_batch
 from tests.sinks.test_parquet import split_batches
 
 TRADERS = "alice", "bob"
@@ -110,7 +110,7 @@ def test_postgres_agrees_with_the_gateway(traded: tuple[Workload, Path], postgre
     (workload, log), name = traded, f"in_{batches}"
     with PostgresStore(postgres.database(name), "a journal") as store:
         for part in split_batches(events_of(log), batches):
-            store.write(part)
+            write_batch(store, part)
 
     def query_terms(query: str) -> Terms:
         return {order_id: tuple(terms) for order_id, *terms in postgres.fetch_all(query, name)}
@@ -131,7 +131,7 @@ def test_redis_agrees_with_the_gateway(traded: tuple[Workload, Path], batches: i
     with RedisServer() as server:
         with RedisStore(server.address, "a journal") as store:
             for part in split_batches(events_of(log), batches):
-                store.write(part)
+                write_batch(store, part)
         redis = server.client(0)
         stored: Terms = {}
         for key in redis.scan_iter("{seriatim}:order:*"):

@@ -18,7 +18,7 @@ from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import Checkpoint, StoreUnavailable
 from tests.bus.test_bus_full_disk import on_a_small_disk
 from tests.sinks.conftest import SYMBOLS
-from tests.sinks.store_readers import ParquetReader, events_of, expected_contents, write
+from tests.sinks.store_readers import ParquetReader, events_of, expected_contents, write, write_batch
 
 BEGINNING = Checkpoint(1, 0)
 
@@ -55,7 +55,7 @@ def test_small_batches_do_not_create_small_files(log: Path, tmp_path: Path, monk
     monkeypatch.setattr(parquet, "FILE_ROWS", 100)
     with ParquetStore(tmp_path / "tables", "a journal") as store:
         for part in split_batches(events_of(log), 8):
-            store.write(part)
+            write_batch(store, part)
     assert ParquetReader(tmp_path / "tables").contents() == expected_contents(log)
     rows = sorted(pq.read_metadata(path).num_rows for path in (tmp_path / "tables").glob("orders/*/*/*.parquet"))
     assert len(rows) > 2 * len(SYMBOLS)
@@ -79,7 +79,7 @@ def test_a_batch_is_atomic_across_a_crash_at_any_rename(log: Path, tmp_path: Pat
         renames_left = crashes
         with suppress(KeyboardInterrupt), ParquetStore(folder, "a journal") as store:
             for part in split_batches(events, 3, store.checkpoint):
-                store.write(part)
+                write_batch(store, part)
             break
         crashes += 1
     assert crashes > 3 * len(SYMBOLS)
@@ -91,8 +91,8 @@ def test_readers_never_see_partial_files(log: Path, tmp_path: Path):
     store = ParquetReader(tmp_path / "tables")
     with ParquetStore(store.folder, "a journal") as writer, ThreadPoolExecutor(1) as pool:
         first, *others = split_batches(events_of(log), 15)
-        writer.write(first)
-        writing = pool.submit(lambda: [writer.write(part) for part in others])
+        write_batch(writer, first)
+        writing = pool.submit(lambda: [write_batch(writer, part) for part in others])
         counts = [0]
         while not writing.done():
             counts += [number for (number,) in store.fetch_all("SELECT count(*) FROM trades")]
@@ -107,25 +107,25 @@ from pathlib import Path
 import pytest
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import StoreUnavailable
-from tests.sinks.store_readers import ParquetReader, events_of, expected_contents
+from tests.sinks.store_readers import write_batch, ParquetReader, events_of, expected_contents
 from tests.sinks.test_parquet import split_batches
 
 disk, log = map(Path, sys.argv[1:])
 events, filler = events_of(log), disk / "filler"
 with ParquetStore(disk / "tables", "a journal") as store:
     first, second, third = split_batches(events, 3)
-    store.write(first)
+    write_batch(store, first)
     with pytest.raises(OSError), filler.open("wb", buffering=0) as file:
         while True:
             file.write(bytes(4096))
     with pytest.raises(StoreUnavailable, match="No space left"):
-        store.write(second)
+        write_batch(store, second)
 with pytest.raises(StoreUnavailable, match="No space left"), ParquetStore(disk / "tables", "a journal") as store:
-    store.write(second)
+    write_batch(store, second)
 filler.unlink()
 with ParquetStore(disk / "tables", "a journal") as store:
     for part in split_batches(events, 2, store.checkpoint):
-        store.write(part)
+        write_batch(store, part)
 assert ParquetReader(disk / "tables").contents() == expected_contents(log)
 """
 
@@ -157,7 +157,7 @@ def test_a_directory_created_without_stop_prices_keeps_its_schema(log: Path, tmp
     for folder in (store.folder, new.folder):
         for part in split_batches(events_of(log), 2):
             with ParquetStore(folder, "a journal") as writer:
-                writer.write(part)
+                write_batch(writer, part)
     assert store.contents() == expected_contents(log)
     columns = "SELECT column_name FROM (DESCRIBE orders)"
     assert set(new.fetch_all(columns)) - set(store.fetch_all(columns)) == {("stop_price",)}

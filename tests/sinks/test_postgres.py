@@ -14,6 +14,7 @@ from seriatim.sinks.postgres_schema import MIGRATIONS
 from seriatim.sinks.store import Checkpoint
 from tests.bus.bus_help import wait_for
 from tests.sinks.postgres_server import PostgresServer
+from tests.sinks.store_readers import write_batch
 
 LOCK_WAIT_QUERY = "SELECT true FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
 
@@ -69,6 +70,6 @@ def test_the_quantity_of_a_reduced_order_is_filled_plus_leaves(postgres: Postgre
     rows["seq"] = rows["number"] + 1
     with PostgresStore(postgres.database(name), "a journal") as store:
         for part in np.array_split(rows, batches):
-            store.write(Events(part, NO_EVENTS.terms))
+            write_batch(store, Events(part, NO_EVENTS.terms))
     sizes = "SELECT quantity, filled, left_to_trade FROM seriatim.orders WHERE order_id = 1"
     assert postgres.fetch_all(sizes, name) == [(6, 2, 4)]

@@ -16,7 +16,7 @@ from tests.bus.bus_help import free_port, wait_for
 from tests.gateways.deployment import self_signed
 from tests.sinks.conftest import SYMBOLS
 from tests.sinks.redis_server import PROGRAM, RedisServer
-from tests.sinks.store_readers import RedisReader, events_of, expected_contents, write
+from tests.sinks.store_readers import RedisReader, events_of, expected_contents, write, write_batch
 from tests.sinks.test_parquet import split_batches
 
 pytestmark = pytest.mark.skipif(PROGRAM is None, reason="there is no Redis server on this machine")
@@ -64,9 +64,9 @@ def test_a_cluster_works_like_a_single_server(log: Path):
 def test_a_second_sink_detects_that_the_checkpoint_has_moved(log: Path):
     events = events_of(log)
     with RedisServer() as server, open_store(server.address) as first, open_store(server.address) as second:
-        first.write(events)
+        write_batch(first, events)
         with pytest.raises(StoreUnavailable, match="another sink"):
-            second.write(events)
+            write_batch(second, events)
         with open_store(server.address) as successor:
             assert successor.checkpoint == first.checkpoint
         assert RedisReader(server, 0).contents() == expected_contents(log)
@@ -77,11 +77,11 @@ def test_order_hashes_from_an_older_sink_stay_without_quantity_and_filled(log: P
     with RedisServer() as server:
         store = RedisReader(server, 0)
         with open_store(server.address) as sink:
-            sink.write(first)
+            write_batch(sink, first)
             keys = list(store.redis.scan_iter("{seriatim}:order:*"))
             for key in keys:
                 store.redis.hdel(key, "quantity", "filled")
-            sink.write(second)
+            write_batch(sink, second)
         assert store.contents() == expected_contents(log)
         assert not any(store.redis.hexists(key, "quantity") for key in keys)
 

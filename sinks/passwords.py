@@ -1,0 +1,20 @@
+"""Keeps the password in a store's address out of messages. Client libraries quote addresses that they cannot parse."""
+
+import re
+from urllib.parse import unquote
+
+IN_URL = re.compile(r":(?!//)(.*)@", re.DOTALL)
+"""Reaches to the last `@`, because the password may contain delimiters that are not escaped."""
+IN_PARAMETER = re.compile(r"password\s*=\s*('(?:\\.|[^'])*'|[^\s&]*)")
+FRAGMENT = re.compile(r"\w{4,}")
+"""A part that a parser may have cut out of a password. Shorter ones would match ordinary words."""
+
+
+def redact(message: str, address: str) -> str:
+    """Replace everything in the message that may be a password of the address, or a part of one."""
+    found = [*IN_URL.findall(address), *IN_PARAMETER.findall(address)]
+    passwords = {form for password in found for form in (password, unquote(password)) if form}
+    fragments = {fragment for password in passwords for fragment in FRAGMENT.findall(password)}
+    for secret in sorted(passwords | fragments, key=len, reverse=True):
+        message = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", "***", message)
+    return message
