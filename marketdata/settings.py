@@ -7,7 +7,7 @@ from typing import Annotated
 from seriatim._common.validation import Range, check_types
 from seriatim.aeron import Channel
 from seriatim.auth.keys import check_channel, check_reach, one_key
-from seriatim.config import IPC, check_time, default_aeron_dir, driver_folder
+from seriatim.config import IPC, RetentionPolicy, check_time, default_aeron_dir, driver_folder
 from seriatim.errors import ConfigError
 
 MARKET_STREAM = 103
@@ -80,6 +80,9 @@ class PublisherConfig:
     segment_bytes: Size of a segment of the public log.
     snapshot_every: Number of commands between snapshots of the publisher's own state, which are stored beside the
         public log and shorten the replay at startup; 0 for none.
+    keep_bytes: Remove the oldest segments of the public log, as long as this much remains. None for no limit.
+    keep_ns: Also remove those that are older than this. None for no limit.
+    archive: Directory of a public log that receives segments before they are removed.
     """
 
     journal: Path
@@ -97,6 +100,9 @@ class PublisherConfig:
     requesters_max: Annotated[int, Range(1, hint="an empty `requests` disables the service")] = 64
     segment_bytes: int = 256 << 20
     snapshot_every: int = 250_000
+    keep_bytes: Annotated[int, Range(0, hint="None for no size limit")] | None = None
+    keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
+    archive: Path | None = None
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", one_key(self.key, key_file))
@@ -115,3 +121,9 @@ class PublisherConfig:
         journal, log = Path(self.journal).resolve(), Path(self.log).resolve()
         if log == journal or journal in log.parents:
             raise ConfigError(f"the public log {self.log} is inside the journal's directory; give it its own")
+        self.retention.check(journal, log)
+
+    @property
+    def retention(self) -> RetentionPolicy:
+        """The retention policy of the public log."""
+        return RetentionPolicy(self.keep_bytes, self.keep_ns, self.archive)

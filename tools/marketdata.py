@@ -11,6 +11,7 @@ from seriatim.auth.keys import read_key
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.marketdata import Publisher, PublisherConfig
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
+from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import channels_option, driver_option, key_file_option, option
 from seriatim.tools.output import progress
 from seriatim.tools.runtime.service import service
@@ -44,6 +45,7 @@ from seriatim.tools.runtime.systemd import notify_ready
 )
 @option("--requester-mib-per-s", type=Integer(1), default=16, help="Retransmission rate limit per requester, in MiB/s.")
 @option("--segment-mib", type=Integer(1, 65_536), default=256, help="Public log segment size, in MiB.")
+@retention_options("public log")
 @option("--low-latency", is_flag=True, help="Busy-spin when idle: lowest latency, but uses a whole core.")
 @option("--once", is_flag=True, help="Build or repair the public log and exit without publishing.")
 @service("publisher state")
@@ -96,7 +98,9 @@ def command(
             with progress("catching up", end_seq) as advance_to:
                 publisher = stack.enter_context(Publisher(config, on_progress=advance_to, stopped=should_stop))
                 publisher.catch_up(should_stop)
-            if not once:
+            if once:
+                publisher.truncate_log()
+            else:
                 notify_ready()
                 publisher.run(should_stop)
             return {**publisher.state.as_dict(), "messages_public": publisher.next_number - 1}

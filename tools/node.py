@@ -12,8 +12,9 @@ from seriatim.auth.users import read_users
 from seriatim.config import NodeConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
+from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.placement import place_node
+from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import (
     beyond_loopback_option,
     channels_option,
@@ -94,20 +95,7 @@ POLL_S = 0.25
     help="Version of the matching logic from this start on. It cannot be older than the journal's, and a cluster "
     "member cannot change it. Setting it also stops the node from upgrading the journal's format.",
 )
-@option(
-    "--keep",
-    "keep_gib",
-    type=Number(0),
-    show_default="everything",
-    metavar="GIB",
-    help="Keep this many GiB of journal. Older segments are removed once they are no longer needed.",
-)
-@option(
-    "--archive",
-    type=NonEmptyPath(file_okay=False),
-    metavar="DIR",
-    help="With --keep: back segments up here before removing them.",
-)
+@retention_options("journal")
 @service("final state")
 def command(
     journal: Path | None,
@@ -121,7 +109,6 @@ def command(
     users_file: Path | None,
     segment_mib: int,
     session_expiry_s: int,
-    keep_gib: float | None,
     parent_exited: Callable[[], bool],
     **settings: Any,
 ) -> dict[str, Any]:
@@ -149,7 +136,6 @@ def command(
         users=read_users(users_file),
         segment_bytes=segment_mib << 20,
         session_expiry_ns=session_expiry_s * 1_000_000_000,
-        keep_bytes=None if keep_gib is None else int(keep_gib * (1 << 30)),
         **settings,
     )
     with stop_signals() as stopped:

@@ -14,6 +14,7 @@ from seriatim.config import RecorderConfig
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
+from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import beyond_loopback_option, channels_option, driver_option, option, user_options
 from seriatim.tools.output import progress
 from seriatim.tools.runtime.service import service
@@ -37,6 +38,7 @@ from seriatim.tools.runtime.systemd import notify_ready
     metavar="COMMANDS",
     help="Commands between snapshots, which go into JOURNAL and speed up node restarts. 0 disables them.",
 )
+@retention_options("event log")
 @option("--once", is_flag=True, help="Exit after catching up with the journal.")
 @service("recorder state")
 def command(
@@ -90,7 +92,9 @@ def record(config: RecorderConfig, once: bool, should_stop: Callable[[], bool]) 
             "elapsed_s": elapsed_s,
             "commands_per_second": recorder.recorded / elapsed_s,
         }
-        if not once:
+        if once:
+            recorder.truncate_log()
+        else:
             notify_ready()
             recorder.run(should_stop)
     return {**recorder.state.as_dict(), "hashes_agreed": recorder.watch.agreed, "catching_up": catch_up_stats}

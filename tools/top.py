@@ -7,6 +7,7 @@ from typing import Any
 import click
 from rich.console import Group
 from rich.live import Live
+from rich.markup import escape
 from rich.table import Table
 
 from seriatim.metrics._activity import PERCENTILES, Activity
@@ -26,7 +27,8 @@ STAGES = {
 }
 """Labels of the latency stages. Other stages are shown by name."""
 NODE_STATES = {"runs": "running", "takes no orders": "not accepting orders", "none": "not running"}
-REJECTS_SHOWN = 3
+REJECTS_SHOWN = HOLDERS_SHOWN = 3
+MIB = 1 << 20
 
 
 @click.command("top")
@@ -35,7 +37,7 @@ REJECTS_SHOWN = 3
 @option("--once", is_flag=True, help="Sample one interval, print it and exit.")
 @option("--json", "as_json", is_flag=True, help="Print one JSON line per interval.")
 def command(*, aeron_dir: str, interval: float, once: bool, as_json: bool) -> None:
-    """Show live rates, latencies and process lag of the local venue, until Ctrl-C.
+    """Show live rates, latencies, process lag and retention of the local venue, until Ctrl-C.
 
     \b
     Examples:
@@ -66,6 +68,8 @@ def view(sample: dict[str, Any]) -> Group:
         tables.append(latencies(sample["latency_us"]))
     if sample["positions"]:
         tables.append(positions(sample["positions"]))
+    if sample["retention"]:
+        tables.append(retention(sample["retention"]))
     return Group(*tables)
 
 
@@ -99,4 +103,14 @@ def positions(seqs: dict[str, int]) -> Table:
     table = plain_table("log position", "seq", "lag")
     for name, seq in seqs.items():
         table.add_row(name, f"{seq:,}", f"{max(seqs.values()) - seq:,}")
+    return table
+
+
+def retention(logs: dict[str, dict[str, Any]]) -> Table:
+    """Table of each truncated log's size, and of those who hold back the most beyond its policy."""
+    table = plain_table("retention", "MiB")
+    for name, usage in logs.items():
+        table.add_row(name, f"{usage['kept_bytes'] / MIB:,.1f}")
+        for holder, size in sorted(usage["held_bytes"].items(), key=lambda item: -item[1])[:HOLDERS_SHOWN]:
+            table.add_row(escape(f"  held back by {holder}"), f"{size / MIB:,.1f}")
     return table

@@ -18,7 +18,7 @@ from rich.text import Text
 from seriatim._transport.drivers import driver_runs
 from seriatim.client import Client, administer
 from seriatim.cluster.init import CLUSTER_FILE
-from seriatim.config import ClientConfig, driver_folder
+from seriatim.config import KEEP_ALL, ClientConfig, RetentionPolicy, driver_folder
 from seriatim.engine import Instrument
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.settings import LISTEN as FIX
@@ -32,6 +32,7 @@ from seriatim.metrics._activity import Activity
 from seriatim.tools.cluster.local import VENUE_TABLE, LeaderActivity, check_gateway_venue, open_cluster
 from seriatim.tools.options.gateway_settings import SettingsFile
 from seriatim.tools.options.param_types import NonEmptyPath
+from seriatim.tools.options.retention import retention_arguments, retention_options
 from seriatim.tools.options.shared import driver_option, nodes_option, option
 from seriatim.tools.output.tables import console, plain_table, print_line, stderr_console
 from seriatim.tools.runtime.signals import stop_signals
@@ -107,6 +108,7 @@ class Component:
 @option("--http-market-data", metavar="HOST:PORT", help=f"Market data WebSocket address. [default: {MARKET_LISTEN}]")
 @option("--fix", metavar="HOST:PORT", help=f"FIX order entry address. [default: {FIX}]")
 @option("--fix-market-data", metavar="HOST:PORT", help=f"FIX market data address. [default: {MARKET_DATA}]")
+@retention_options("each journal, event log and public log")
 @driver_option("Directory for the venue's media driver")
 @option("--json", "as_json", is_flag=True, help="Print the API key and addresses as JSON once the venue is up.")
 def command(
@@ -117,6 +119,9 @@ def command(
     http_market_data: str | None,
     fix: str | None,
     fix_market_data: str | None,
+    keep_bytes: int | None,
+    keep_ns: int | None,
+    archive: Path | None,
     aeron_dir: str,
     as_json: bool,
 ) -> None:
@@ -127,11 +132,13 @@ def command(
     file, with a warning.
 
     A cluster has a recorder beside each member, and the publisher beside the first. A process that exits is restarted.
+    With --archive, each journal and log has its own subdirectory of DIR.
 
     \b
     Examples:
       seriatim up
       seriatim up my-cluster --nodes 3
+      seriatim up my-venue --keep 20 --keep-days 30
       seriatim up my-venue --http 127.0.0.1:9000
     """
     if driver_runs(driver_folder(aeron_dir)):
@@ -139,12 +146,17 @@ def command(
             f"a venue or its media driver is already running in {aeron_dir}. A second venue needs its own "
             "DIRECTORY, --aeron-dir, --http, --http-market-data, --fix and --fix-market-data"
         )
+    retention = RetentionPolicy(keep_bytes, keep_ns, archive)
+    retention.check()
+    if archive is not None and archive.resolve() == directory.resolve():
+        raise ConfigError(f"the archive is the venue's own directory; name another, such as {directory / 'archive'}")
     directory.mkdir(parents=True, exist_ok=True)
     is_new = not any((directory / name).exists() for name in ("journal", CLUSTER_FILE))
-    cluster = open_cluster(directory, nodes)
+    cluster = open_cluster(directory, nodes, retention)
     secret = api_key(directory, cluster)
     check_key_listed(directory, secret, aeron_dir)
-    components = list(plan_components(directory, (http, http_market_data), (fix, fix_market_data), aeron_dir, cluster))
+    addresses = (http, http_market_data), (fix, fix_market_data)
+    components = list(plan_components(directory, *addresses, aeron_dir, cluster, retention=retention))
     last_node = f"member {cluster.members[-1].id}" if cluster else "node"
     with stop_signals() as stopped, ExitStack() as stack:
         for component in components:
@@ -264,6 +276,7 @@ def plan_components(
     cluster: SupervisedCluster | None = None,
     *,
     published: Path | None = None,
+    retention: RetentionPolicy = KEEP_ALL,
 ) -> Iterator[Component]:
     """Yield all components in start order. `published` is the journal that the publisher reads, by default
     the first. Raises ConfigError for invalid gateway settings.
@@ -289,12 +302,13 @@ def plan_components(
         for member, recorder in zip(cluster.members, cluster.recorders().values(), strict=True):
             yield Component(f"recorder {member.id}", recorder, str(member.event_log))
     else:
-        yield component("node", ("node", journal, "--outside-driver"), "node started", journal)
-        yield component("recorder", ("recorder", journal, log), "recorder found the media driver", log)
+        node = ("node", journal, "--outside-driver", *retention_arguments(retention, "journal"))
+        yield component("node", node, "node started", journal)
+        recorder = ("recorder", journal, log, *retention_arguments(retention, "log"))
+        yield component("recorder", recorder, "recorder found the media driver", log)
     key = ("--key-file", str(cluster.key_file)) if cluster else ()
-    yield component(
-        "market data", ("marketdata", journal, *key), "publisher found the media driver", f"{journal}-public"
-    )
+    publisher = ("marketdata", journal, *key, *retention_arguments(retention, "public"))
+    yield component("market data", publisher, "publisher found the media driver", f"{journal}-public")
     yield component("http", ("gateway", "http", *http_arguments), "gateway started", "")
     yield component("fix", ("gateway", "fix", *fix_arguments), "gateway started", fix_location)
 

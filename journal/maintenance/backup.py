@@ -5,6 +5,7 @@ gets its final name once it is completely on disk, and a child process reads it 
 shorter journal. Blocks that the source has truncated since stay in the copy.
 """
 
+import bisect
 import errno
 import os
 import shutil
@@ -303,9 +304,16 @@ def _put(environment: Any, batch: list[tuple[bytes, memoryview]]) -> None:
         _put(environment, batch)
 
 
+def segment_snapshots(folder: Path) -> dict[int, int]:
+    """By segment: the oldest snapshot from which a replay begins in that segment, if there is one."""
+    contents = scan(folder)
+    slots = ((bisect.bisect_right(contents.segments, index + 1), index) for index in reversed(contents.snapshots))
+    return {contents.segments[slot - 1]: index for slot, index in slots if slot}
+
+
 def _copy_snapshots(folder: Path, target: Path, indices: list[int]) -> int:
-    """Replace the copy's snapshots with `indices`, and return how many it has. Its oldest snapshot stays, because a
-    copy that does not begin with block 1 cannot be replayed without it.
+    """Replace the copy's snapshots with `indices`, and return how many it has. The oldest of each segment stays, so
+    that no moment needs a long replay, and a copy that does not begin with block 1 can be replayed at all.
     """
     existing = scan(target).snapshots
     for index in indices:
@@ -320,8 +328,7 @@ def _copy_snapshots(folder: Path, target: Path, indices: list[int]) -> int:
                 copy.flush()
                 os.fsync(copy.fileno())
             unfinished_path(path).replace(path)
-    for index in existing[1:]:
-        if index not in indices:
-            snapshot_path(target, index).unlink()
+    for index in set(existing) - {*indices, *segment_snapshots(target).values()}:
+        snapshot_path(target, index).unlink()
     sync_folder(target)
     return len(scan(target).snapshots)

@@ -1,6 +1,6 @@
 """Claims hold back truncation. Each reader that derives state from the journal records its position in a small file in
 the journal's directory, and keeps that file locked while it runs. Only blocks that all readers have passed may be
-truncated.
+truncated. The readers of an event log claim its seqs in the same way.
 
 The file is fixed-length JSON, overwritten in place so that the lock is kept. An unreadable claim holds back everything.
 """
@@ -11,8 +11,8 @@ import json
 import os
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import asdict, dataclass
+from contextlib import contextmanager, suppress
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Protocol, Self
 
@@ -51,8 +51,7 @@ class Claim:
 
     def __init__(self, journal: Path, who: str, log: Path | None = None, *, lapses: bool = True) -> None:
         log_path = "" if log is None else str(log.resolve())
-        name = who if log is None else f"{who}-{hashlib.sha256(log_path.encode()).hexdigest()[:8]}"
-        self.path = claim_path(journal, name)
+        self.path = claim_path(journal, who if log is None else claim_name(who, log_path))
         self._record = ClaimRecord(who, log_path, 0, lapses)
         self._fd = os.open(self.path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, file_mode(journal))
         try:
@@ -72,7 +71,7 @@ class Claim:
         """Record that the reader only needs the blocks after `index`."""
         record = self._record
         self._record = ClaimRecord(record.who, record.log, index, record.lapses)
-        os.pwrite(self._fd, json.dumps(asdict(self._record)).encode().ljust(LENGTH_BYTES), 0)
+        _write(self._fd, self._record)
 
     def close(self) -> None:
         """Unlock the claim. It stays in effect, as that of a dead reader."""
@@ -83,6 +82,11 @@ class Claim:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+def claim_name(who: str, location: str) -> str:
+    """The name of a claim, for a kind of reader of which each writes to another location."""
+    return f"{who}-{hashlib.sha256(location.encode()).hexdigest()[:8]}"
 
 
 @contextmanager
@@ -121,6 +125,18 @@ def readers(journal: Path) -> list[ClaimStatus]:
         record = _read(path) or ClaimRecord(path.stem, "", 0, lapses=False)
         statuses.append(ClaimStatus(path, record, _is_locked(path)))
     return statuses
+
+
+def lower_claims(folder: Path, index: int) -> None:
+    """Move the claims beyond `index` back to it, because what followed it is being replaced. Raises OSError."""
+    for reader in readers(folder):
+        if reader.claimed.index > index:
+            with suppress(PermissionError), reader.path.open("r+b") as file:  # another user's claim stays
+                _write(file.fileno(), replace(reader.claimed, index=index))
+
+
+def _write(fd: int, record: ClaimRecord) -> None:
+    os.pwrite(fd, json.dumps(asdict(record)).encode().ljust(LENGTH_BYTES), 0)
 
 
 def _lock(fd: int) -> None:

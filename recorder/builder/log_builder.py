@@ -26,10 +26,13 @@ from seriatim.journal.storage.claims import reader_claim
 from seriatim.journal.storage.lock import is_end_known, is_locked
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.journal.system.inotify import DirectoryWatch
+from seriatim.recorder.builder.divergence import first_lost_record
 from seriatim.recorder.builder.live_node import LiveNode
 from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
 from seriatim.recorder.event_log import EventLogWriter, Examination, SegmentEnd, encode_record, examine
-from seriatim.recorder.event_log.layout import segments
+from seriatim.recorder.event_log.layout import read_start, segments
+from seriatim.recorder.truncation.holds import Hold
+from seriatim.recorder.truncation.log_retention import LogRetention, LogSettings
 from seriatim.sequencer.replica import Replica, State
 from seriatim.sequencer.service.lag import Lag
 
@@ -67,19 +70,13 @@ class RecordPosition:
     epoch: int
 
 
-class BuilderConfig(Protocol):
+class BuilderConfig(LogSettings, Protocol):
     """The settings that a `LogBuilder` needs."""
 
     @property
     def journal(self) -> Path: ...
     @property
-    def log(self) -> Path: ...
-    @property
-    def aeron_dir(self) -> str: ...
-    @property
     def key(self) -> bytes: ...
-    @property
-    def segment_bytes(self) -> int: ...
     @property
     def snapshot_every(self) -> int: ...
 
@@ -120,6 +117,7 @@ class LogBuilder(ABC):
         """True if a cluster may have continued without this journal's member."""
         self._on_progress = on_progress
         self._stack = ExitStack()
+        self._retention: LogRetention | None = None
         self._caught_up = False
         self._committed_at = self._housekeeping_at = self._progress_reported_at = self._status_logged_at = 0.0
         self._full = False
@@ -169,6 +167,9 @@ class LogBuilder(ABC):
                 self._snapshot_folder, config.snapshot_every, cluster_id, self._snapshot_seq, self.log
             )
             self.snapshots = self._stack.enter_context(schedule)
+            if not config.retention.keeps_all:
+                retention = LogRetention(config, self.what, (cluster_id, self.row), self._holds, self.log)
+                self._retention = self._stack.enter_context(retention)
             self._check_member()
             self._begin_serving(cluster_id)
         except BaseException:
@@ -207,6 +208,10 @@ class LogBuilder(ABC):
     def _publish(self, lag: Lag) -> dict[str, Any]:
         """Update the counters. Return extra fields for the periodic status log line."""
 
+    def _holds(self) -> list[Hold]:
+        """The seqs that this service keeps from truncation, in addition to readers' claims."""
+        return []
+
     @property
     def state(self) -> State:
         """The state of the service's own replica."""
@@ -229,11 +234,10 @@ class LogBuilder(ABC):
             if self._reader.next_index <= end.index:
                 if self._await_node_recovery():
                     return False
-                self._set_aside(end.first_seq, "it extends beyond the journal", is_damaged=False)
+                self._cut(end.first_seq, "it extends beyond the journal")
                 return False
             if (end.next_seq, end.state_hash) != (self._seq + 1, self._replica.state.state_hash):
-                problem = f"its state after block {end.index} differs from the journal's"
-                self._set_aside(end.first_seq, problem, is_damaged=False)
+                self._cut(end.first_seq, f"its state after block {end.index} differs from the journal's")
                 return False
         return True
 
@@ -282,7 +286,7 @@ class LogBuilder(ABC):
         """
         folder, is_untruncated = self._settings.log, self._reader.first_index == 1
         first_seqs = segments(folder)
-        if first_seqs and first_seqs[0] != 1 and is_untruncated:
+        if first_seqs and first_seqs[0] > read_start(folder) and is_untruncated:
             self._set_aside(0, "its beginning is missing")
             first_seqs = []
         last_index = None
@@ -322,32 +326,60 @@ class LogBuilder(ABC):
             )
             raise PositionGone(f"{error}; {reason}", 0) from error
 
-    def _set_aside(self, first_seq: int, problem: str, *, is_damaged: bool = True) -> None:
-        """Set the log aside from a segment on, to be rebuilt. Nothing is deleted: no hash of these segments has matched
-        the journal, so they may be the last trace of blocks lost in a restore.
+    def _cut(self, segment: int, problem: str) -> None:
+        """Set aside the end of the log that is not on the journal's history, which `segment` has left. Raises
+        `EventLogMismatch` if a replay of the journal cannot begin where the rest ends.
+        """
+        folder, journal_seq = self._settings.log, journal_start(self._settings.journal)
+        lost = first_lost_record(folder, self._reader, segment)
+        first_seq = segment if lost is None else lost.first_seq
+        if journal_seq > 1 and not self._can_replay_from(first_seq):
+            raise EventLogMismatch(
+                f"the {self.what} in {folder} has diverged from the journal, as after a restore ({problem}). "
+                f"The journal and its snapshots begin too late to rebuild the log from seq {first_seq}: specify a new "
+                "directory to continue in; this log can still be read"
+            )
+        self._quarantine(first_seq, "of another history", problem)
 
-        If the journal begins too late for a rebuild, raises `EventLogDamaged`, or `EventLogMismatch` for a diverged
-        log.
+    def _can_replay_from(self, seq: int) -> bool:
+        """True if there is a snapshot from before `seq`, or the log would be empty without the records from there."""
+        try:
+            self._reader.seek_seq(seq)
+            if seq > segments(self._settings.log)[0]:
+                with self._begin(self._reader.next_index - 1):
+                    pass
+        except HistoryTruncated:
+            return False
+        return True
+
+    def _set_aside(self, first_seq: int, problem: str) -> None:
+        """Set the log aside from a damaged segment on. Raises `EventLogDamaged` if the journal begins too late for a
+        rebuild.
         """
         folder, journal_seq = self._settings.log, journal_start(self._settings.journal)
         if max(first_seq, 1) < journal_seq:
-            if is_damaged:
-                raise EventLogDamaged(
-                    f"the {self.what} in {folder} is damaged from seq {first_seq} on ({problem}), and the "
-                    f"journal, which begins with seq {journal_seq}, no longer has the blocks to rebuild it: restore "
-                    "that segment from a backup, or specify a new directory to continue in"
-                )
-            raise EventLogMismatch(
-                f"the {self.what} in {folder} has diverged from the journal, as after a restore ({problem}). "
-                f"The journal begins with seq {journal_seq}, too late to rebuild the log's segment from seq "
-                f"{first_seq}: specify a new directory to continue in; this log can still be read"
+            raise EventLogDamaged(
+                f"the {self.what} in {folder} is damaged from seq {first_seq} on ({problem}), and the "
+                f"journal, which begins with seq {journal_seq}, no longer has the blocks to rebuild it: restore "
+                "that segment from a backup, or specify a new directory to continue in"
             )
+        self._quarantine(first_seq, "damaged", problem)
+
+    def _quarantine(self, first_seq: int, condition: str, problem: str) -> None:
+        """Set the log aside from `first_seq` on, to be rebuilt. Nothing is deleted: these records may be the last trace
+        of blocks lost in a restore.
+        """
         if (quarantine := self._writer.set_aside(first_seq)) is not None:
             self.log.warning(f"part of the {self.what} set aside: the journal may not have it", folder=str(quarantine))
-        condition = "damaged" if is_damaged else "of another history"
         self.log.warning(
             f"{self.what} {condition}, rebuilt from the journal", from_seq=max(first_seq, 1), problem=problem
         )
+
+    def truncate_log(self) -> None:
+        """Apply the retention policy now, before closing. `run` does so periodically."""
+        if self._retention is not None:
+            self._examination.close()
+            self._retention.truncate()
 
     def run(self, stopped: Callable[[], bool]) -> None:
         """Record and serve until `stopped()` returns True."""
@@ -459,6 +491,8 @@ class LogBuilder(ABC):
     def _housekeeping(self, now: float) -> None:
         self._writer.check_place()
         if (damaged := self._examination.poll()) is not None:
+            if self._retention is not None:
+                self._retention.close()
             self._set_aside(damaged.first_seq, damaged.problem or "")
             raise EventLogDamaged(
                 f"the {self.what} in {self._settings.log} was damaged: restart the {self.who}, which rebuilds it "
@@ -466,6 +500,8 @@ class LogBuilder(ABC):
             )
         self._check_member()
         self._advance_claim()
+        if self._retention is not None:
+            self._retention.do_work()
         if self.snapshots.is_due(self._seq) and self._commit():  # so no snapshot is ever ahead of the log
             self.snapshots.take(self._replica)
         if not self._caught_up and not self.live.persisted_seq:

@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 from collections.abc import Callable
+from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryFile
@@ -13,6 +14,7 @@ from threading import Timer
 
 from seriatim._common.closeable import Closeable
 from seriatim.engine import EVENT
+from seriatim.journal.storage.lock import preventing_truncation
 from seriatim.recorder.event_log.layout import segments
 
 SEGMENT_TIMEOUT_S = 120.0
@@ -79,14 +81,18 @@ def _examine_in_child(
 
 
 class Examination(Closeable):
-    """Examines the segments before the one that holds `until_seq`, in the background. A context manager."""
+    """Examines the segments before the one that holds `until_seq`, in the background, and prevents their truncation
+    meanwhile. A context manager.
+    """
 
     def __init__(self, folder: Path, until_seq: int, *, row_bytes: int = EVENT.itemsize) -> None:
         first_seqs = segments(folder)
         self._first_seqs = first_seqs[: max(bisect.bisect_right(first_seqs, until_seq) - 1, 0)]
         self._output = TemporaryFile("w+")  # noqa: SIM115 - closed by `close`
         self._child: subprocess.Popen[bytes] | None = None
+        self._lock = ExitStack()
         if self._first_seqs:
+            self._lock.enter_context(preventing_truncation(folder))
             self._child = subprocess.Popen(_command(folder, self._first_seqs, row_bytes), stdout=self._output)
             os.setpriority(os.PRIO_PROCESS, self._child.pid, NICENESS)
 
@@ -95,6 +101,7 @@ class Examination(Closeable):
         if self._child is None or self._child.poll() is None:
             return None
         exit_code, self._child = self._child.returncode, None
+        self._lock.close()
         self._output.seek(0)
         ends = [SegmentEnd(**json.loads(line)) for line in self._output if line.endswith("\n")]
         if ends and ends[-1].problem:
@@ -107,6 +114,7 @@ class Examination(Closeable):
             self._child.kill()
             self._child.wait()
             self._child = None
+        self._lock.close()
         self._output.close()
 
 

@@ -1,8 +1,10 @@
 """The files in an event log's directory, and the keys in its segments.
 
     log.json                     the journal's cluster id and the row format
+    start                        the first seq that truncation has kept; absent if the log was never truncated
     00000000000000000001.lmdb    a segment: the records from that seq to the start of the next segment
     0000000000000….snapshot      a publisher's state after that block
+    *.claim                      a reader's position, which holds back truncation (see claim.py)
     *.lmdb-lock, writer.lock     as in a journal
     00…1.lmdb.new, log.json.new  being created; garbage after a crash
     set-aside-0001/              segments that may not be rebuildable from the journal; readable as a separate log
@@ -41,13 +43,14 @@ from seriatim.journal.format.layout import (
 from seriatim.journal.system.permissions import file_mode, open_new
 
 FORMAT = 1
+START_NAME = "start"
 
 SEQ = struct.Struct(">Q")
 RECORDS, SESSIONS, EVENTS, EVENTLESS, COMMANDS = b"r", b"s", b"t", b"u", b"w"
 COMMAND = struct.Struct(">IQ")
 """The value of an `EVENTLESS` entry: session and command number."""
-_UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json)\.new")
-_LOG_FILE_NAME = re.compile(r"\d{20}\.lmdb(-lock|\.new-lock)?|\d{20}\.snapshot|log\.json|set-aside-\d+")
+_UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json|start)\.new")
+_LOG_FILE_NAME = re.compile(r"\d{20}\.lmdb(-lock|\.new-lock)?|\d{20}\.snapshot|log\.json|start|.+\.claim|set-aside-\d+")
 _RECORD_KEY = struct.Struct(">cQ")
 _SESSION_KEY = struct.Struct(">cIQ")
 
@@ -75,6 +78,11 @@ def commands_key(first_seq: int) -> bytes:
 def seq_of(key: bytes) -> int:
     """The seq in an 'r' or 'u' key."""
     return int(_RECORD_KEY.unpack(key)[1])
+
+
+def seq_of_entry(key: bytes, value: bytes) -> int:
+    """The seq that an entry belongs to. If it is not in the key, the value begins with it."""
+    return seq_of(key) if key[:1] in (RECORDS, EVENTLESS, COMMANDS) else int(SEQ.unpack_from(value)[0])
 
 
 def entry_of(key: bytes, kind: bytes = SESSIONS) -> tuple[int, int] | None:
@@ -128,14 +136,31 @@ def row_bytes(folder: Path, default: int = EVENT.itemsize) -> int:
 
 def write_meta(folder: Path, cluster_id: bytes, row: np.dtype = EVENT) -> None:
     """Write `log.json` durably."""
-    unfinished, mode = unfinished_path(folder / META_NAME), file_mode(folder)
     sync_parent(folder)
+    _write_durably(folder, META_NAME, describe(cluster_id, row))
+
+
+def write_start(folder: Path, first_seq: int) -> None:
+    """Record durably that everything before `first_seq` is truncated, and not lost."""
+    _write_durably(folder, START_NAME, first_seq)
+
+
+def read_start(folder: Path) -> int:
+    """The seq with which the log should begin, according to `write_start`."""
+    try:
+        return int((folder / START_NAME).read_text())
+    except (FileNotFoundError, ValueError):
+        return 1
+
+
+def _write_durably(folder: Path, name: str, content: object) -> None:
+    unfinished, mode = unfinished_path(folder / name), file_mode(folder)
     with open(unfinished, "w", opener=open_new) as file:
         os.fchmod(file.fileno(), mode)
-        json.dump(describe(cluster_id, row), file)
+        json.dump(content, file)
         file.flush()
         os.fsync(file.fileno())
-    unfinished.rename(folder / META_NAME)
+    unfinished.rename(folder / name)
     sync_folder(folder)
 
 

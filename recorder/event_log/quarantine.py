@@ -1,4 +1,4 @@
-"""Sets segments aside before a rebuild. They are never deleted, because they may hold events that the journal has
+"""Sets the end of a log aside before a rebuild. It is never deleted, because it may hold events that the journal has
 lost.
 """
 
@@ -7,26 +7,43 @@ import shutil
 from pathlib import Path
 
 from seriatim.journal.format.layout import lock_path, segment_path, sync_folder
+from seriatim.journal.storage.claims import lower_claims
 from seriatim.journal.system.permissions import FOLDER_MODE
 from seriatim.recorder.event_log.layout import META_NAME, segments
+from seriatim.recorder.event_log.segment_file import SEQ_END, copy_part, record_header
 
 
-def set_aside(folder: Path, first_seq: int) -> Path | None:
-    """Move the segments from `first_seq` on into a new subdirectory, which is readable as a log. Return it, or None if
-    there are no such segments. The caller holds the writer lock. Raises OSError.
+def set_aside(folder: Path, seq: int) -> Path | None:
+    """Move the records from the one that covers `seq` on into a new subdirectory, which is readable as a log. Return
+    it, or None if there are no such records. The caller holds the writer lock. Raises `JournalError`, OSError.
     """
-    paths = [segment_path(folder, first) for first in segments(folder) if first >= first_seq]
-    if not paths:
+    first_seqs = segments(folder)
+    segment = max((first for first in first_seqs if first <= seq), default=seq)
+    record = record_header(folder, segment, seq) if segment < seq else None
+    cut_seq = record.first_seq if record is not None and seq < record.next_seq else seq
+    is_split = record is not None and segment < cut_seq < record.next_seq
+    paths = [segment_path(folder, first) for first in first_seqs if first >= cut_seq]
+    if not paths and not is_split:
         return None
+    target = _new_quarantine(folder)
+    lower_claims(folder, max(cut_seq - 2, 0))  # a reader proves its position with the last command that stays
+    for path in reversed(paths):
+        path.rename(target / path.name)
+        lock_path(path).unlink(missing_ok=True)
+    sync_folder(target)
+    sync_folder(folder)
+    if is_split:  # a crash between the two copies leaves the segment whole
+        path = segment_path(folder, segment)
+        copy_part(path, segment_path(target, cut_seq), cut_seq, SEQ_END)
+        copy_part(path, path, 0, cut_seq)
+    return target
+
+
+def _new_quarantine(folder: Path) -> Path:
     candidates = (folder / f"set-aside-{number:04d}" for number in itertools.count(1))
     target = next(path for path in candidates if not path.exists())
     target.mkdir(FOLDER_MODE)
     shutil.copymode(folder, target)
     shutil.copy(folder / META_NAME, target)
-    sync_folder(folder)
-    for path in reversed(paths):
-        path.rename(target / path.name)
-        lock_path(path).unlink(missing_ok=True)
-    sync_folder(target)
     sync_folder(folder)
     return target

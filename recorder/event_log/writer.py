@@ -32,6 +32,7 @@ from seriatim.journal.system.write_back import write_back
 from seriatim.recorder.event_log.layout import (
     COMMAND,
     SEQ,
+    START_NAME,
     commands_key,
     event_key,
     eventless_key,
@@ -211,6 +212,7 @@ class EventLogWriter(Closeable):
             sync_folder(self.folder)
             self._open_segment(path)
         elif self._pending:
+            (self.folder / START_NAME).unlink(missing_ok=True)  # it describes a log that no longer exists
             self._start_segment()
 
     def _open_segment(self, path: Path) -> None:

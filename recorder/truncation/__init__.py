@@ -1,1 +1,1 @@
-"""Removes the journal's oldest segments once snapshots and an event log cover them."""
+"""Applies the retention policy: removes the oldest segments of a journal, an event log or a public log."""

@@ -5,12 +5,12 @@ only if an event log holds its events, which is verified by reading them again. 
 segment is removed, and segments are removed oldest first, so a power cut always leaves a valid journal.
 """
 
-import os
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
-from typing import NamedTuple
 
+from seriatim.config import RetentionPolicy
 from seriatim.errors import SnapshotRefused
 from seriatim.journal import HistoryTruncated, JournalReader
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path, sync_folder
@@ -19,23 +19,22 @@ from seriatim.journal.maintenance.inventory import check_complete
 from seriatim.journal.maintenance.verification import disk_mismatch
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.claims import WarningLogger, readers
-from seriatim.journal.storage.environment import used_bytes
-from seriatim.journal.storage.lock import truncating
+from seriatim.journal.storage.lock import preventing_truncation, truncating
 from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.preallocation import discard
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.segment_size import grown_bytes, segments_bytes
 from seriatim.recorder.event_log import examine
+from seriatim.recorder.event_log.layout import read_start
+from seriatim.recorder.truncation.archive import add_segment_snapshots
+from seriatim.recorder.truncation.holds import Excess, Hold, claim_holds, lacks_space
 from seriatim.sequencer.recovery.snapshot_file import load_snapshot
 
 SNAPSHOTS_MIN = 2
 """Valid snapshots required: with only one, a single damaged file would lose all earlier state."""
-SEGMENTS_MIN = 2
-"""Every start reads the last two segments."""
-FREE_SEGMENTS_MIN = 3
-"""A disk without space for this many more segments is nearly full."""
 EVENT_LOG_WRITER = "recorder"
 """A claim with this reader name belongs to an event log."""
+KEEP_NEEDED = RetentionPolicy(keep_bytes=0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,73 +49,73 @@ class TruncationResult:
     first_seq: int
     held_by: str
     """The reason why fewer segments were removed than requested; otherwise empty."""
-
-
-class Limit(NamedTuple):
-    """A bound on truncation, with its reason."""
-
-    last_index: int
-    """The last block that may be removed."""
-    reason: str
+    kept_bytes: int
+    """Size of the remaining segments' content."""
+    held_bytes: dict[str, int]
+    """By holder: the bytes beyond the policy that it holds back."""
 
 
 def truncate(
-    folder: Path, log: WarningLogger, *, keep_bytes: int = 0, key: bytes = b"", archive: Path | None = None
+    folder: Path, log: WarningLogger, policy: RetentionPolicy = KEEP_NEEDED, *, key: bytes = b""
 ) -> TruncationResult:
-    """Remove the oldest segments while the rest still amount to `keep_bytes`. If `archive` is given, that backup is
-    updated first and holds everything removed. Logs claims that lapse.
+    """Remove the oldest segments that exceed `policy`. Its archive is a backup, which is updated first and holds
+    everything removed. Logs claims that lapse.
 
     Raises `JournalLocked` during a backup, verification or other truncation, `JournalDamaged` if the journal is
     incomplete, and the errors of reading, `backup` and deleting.
     """
     check_complete(folder)  # otherwise the new start would hide a lost segment
-    limits = []
+    archive, archive_holds = policy.archive, []
     if archive is not None:
-        removable, held_by = _removable(folder, log, keep_bytes)
+        excess, holds = _excess(folder, log, policy)
+        if not excess.removable(*holds):
+            return _result(folder, excess, holds, 0)
         # A reader may advance after the backup, releasing blocks that the archive does not have.
-        limits = [
-            Limit(backup(folder, archive).last_index, f"{archive} ends there") if removable else Limit(0, held_by)
-        ]
+        archive_holds = [Hold("archive", backup(folder, archive).last_index + 1, f"{archive} ends there")]
     with truncating(folder), JournalReader(folder) as reader:
-        segments = scan(folder).segments
-        removable, held_by = _removable(folder, log, keep_bytes, *limits)
-        if removable:
-            last_seq = _last_seq(folder, removable[-1], segments[len(removable)])
-            problem = _snapshot_problem(reader, key) or _log_problem(folder, last_seq, is_archived=archive is not None)
-            removable, held_by = ([], problem) if problem else (removable, held_by)
-        removed_bytes = _remove(reader, removable, segments[len(removable)]) if removable else 0
-        return TruncationResult(len(removable), removed_bytes, reader.first_index, journal_start(folder), held_by)
+        excess, holds = _excess(folder, log, policy)
+        holds += archive_holds
+        if removable := excess.removable(*holds):
+            last_seq = _last_seq(folder, removable[-1], excess.segments[len(removable)])
+            if problem := _snapshot_problem(reader, key):
+                holds.append(Hold("snapshots", 0, problem))
+            elif problem := _log_problem(folder, last_seq, is_archived=archive is not None):
+                holds.append(Hold("event log", 0, problem))
+        removable = excess.removable(*holds)
+        removed_bytes = _remove(reader, removable, excess.segments[len(removable)]) if removable else 0
+        result = _result(folder, excess, holds, removed_bytes)
+    if archive is not None and result.removed:
+        add_segment_snapshots(archive, result.first_index, key, log)
+    return result
 
 
-def _removable(folder: Path, log: WarningLogger, keep_bytes: int, *limits: Limit) -> tuple[list[int], str]:
-    """The segments that snapshot names and claims allow to be removed, and the reason if that is fewer than
-    requested.
-    """
-    segments = scan(folder).segments
-    candidates = segments[: _count_excess_segments(folder, segments, keep_bytes)]
-    if not candidates:
-        return [], ""
-    limit = min(*limits, _snapshot_limit(folder), *_claim_limits(folder, log), Limit(segments[-1], "it ends there"))
-    removable = [first for first, end in zip(candidates, segments[1:], strict=False) if end <= limit.last_index + 1]
-    return removable, limit.reason if removable != candidates else ""
+def _result(folder: Path, excess: Excess, holds: list[Hold], removed_bytes: int) -> TruncationResult:
+    removed = len(excess.removable(*holds))
+    start = min(excess.segments[removed:], default=1), journal_start(folder)
+    held = excess.held_by(*holds), excess.kept_bytes(removed), excess.held_bytes(*holds)
+    return TruncationResult(removed, removed_bytes, *start, *held)
 
 
-def _count_excess_segments(folder: Path, segments: list[int], keep_bytes: int) -> int:
-    """Number of the oldest segments in excess of `keep_bytes`."""
-    kept_bytes = 0
-    for count in range(len(segments), 0, -1):
-        if count <= len(segments) - SEGMENTS_MIN and kept_bytes >= keep_bytes:
-            return count
-        kept_bytes += used_bytes(segment_path(folder, segments[count - 1]))
-    return 0
+def _excess(folder: Path, log: WarningLogger, policy: RetentionPolicy) -> tuple[Excess, list[Hold]]:
+    """The segments in excess, and the holds on them according to snapshot names and claims."""
+    excess = Excess(folder, policy, partial(_end_time_ns, folder))
+    if not excess.count:
+        return excess, []
+    return excess, [_snapshot_hold(folder), *claim_holds(folder, "block", log, is_full=is_nearly_full(folder))]
 
 
-def _snapshot_limit(folder: Path) -> Limit:
-    """The limit set by the oldest snapshot, going by its file name."""
+def _end_time_ns(folder: Path, first_index: int) -> int:
+    with Segment(folder, first_index) as segment:
+        last = segment.last()
+    return last.time_ns if last is not None else 0
+
+
+def _snapshot_hold(folder: Path) -> Hold:
+    """The hold of the oldest snapshot, going by its file name."""
     snapshots = scan(folder).snapshots
     if len(snapshots) < SNAPSHOTS_MIN:
-        return Limit(0, _too_few_snapshots(len(snapshots)))
-    return Limit(snapshots[0], f"the oldest of its snapshots was taken after block {snapshots[0]}")
+        return Hold("snapshots", 0, _too_few_snapshots(len(snapshots)))
+    return Hold("snapshots", snapshots[0] + 1, f"the oldest of its snapshots was taken after block {snapshots[0]}")
 
 
 def _too_few_snapshots(count: int) -> str:
@@ -133,30 +132,10 @@ def _snapshot_problem(reader: JournalReader, key: bytes) -> str:
     return "" if valid_count >= SNAPSHOTS_MIN else _too_few_snapshots(valid_count)
 
 
-def _claim_limits(folder: Path, log: WarningLogger) -> list[Limit]:
-    """The limits set by readers' claims. On a nearly full disk the claims of dead readers lapse, unless the operator
-    has disabled that.
-    """
-    limits = []
-    is_full = is_nearly_full(folder)
-    for reader in readers(folder):
-        claimed = reader.claimed
-        if is_full and claimed.lapses and not reader.is_alive:
-            reader.path.unlink()
-            log.warning("disk nearly full: the claim of a dead reader has lapsed, what it has not read may go",
-                        reader=reader.name, log=claimed.log, index=claimed.index)  # fmt: skip
-            continue
-        state = "is running" if reader.is_alive else "is not running"
-        limits.append(Limit(claimed.index, f"{reader.name}, which {state}, has read it up to block {claimed.index}"))
-    return limits
-
-
 def is_nearly_full(folder: Path) -> bool:
-    """True if the disk has no space for `FREE_SEGMENTS_MIN` more segments."""
-    disk = os.statvfs(folder)
+    """True if the disk has no space for a few more of the journal's segments."""
     with Meta(folder) as meta:
-        next_bytes = grown_bytes(segments_bytes(folder, scan(folder).segments), meta.segment_bytes)
-    return bool(disk.f_blocks) and disk.f_bavail * disk.f_frsize < FREE_SEGMENTS_MIN * next_bytes
+        return lacks_space(folder, grown_bytes(segments_bytes(folder, scan(folder).segments), meta.segment_bytes))
 
 
 def _log_problem(folder: Path, last_seq: int, *, is_archived: bool) -> str:
@@ -171,16 +150,25 @@ def _log_problem(folder: Path, last_seq: int, *, is_archived: bool) -> str:
             if reader.is_alive:  # for example in another container; it checks its own log
                 continue
             return f"the log of {reader.name}, {log}, is missing: restore it, or use `--release {reader.name}`"
-        ends = examine(Path(log), from_seq=first_seq, to_seq=last_seq)
-        if not ends or ends[-1].problem or ends[-1].next_seq <= last_seq:
-            reason = ends[-1].problem if ends and ends[-1].problem else f"it does not reach seq {last_seq}"
-            return f"the log in {log} does not cover the blocks to be removed: {reason}"
-        if any(disk_mismatch(segment_path(Path(log), end.first_seq)) for end in ends):
-            return f"the log in {log} is in the page cache, but not all on disk: restart its writer"
-        sync_folder(Path(log))
+        with preventing_truncation(Path(log)):
+            if problem := _coverage_problem(Path(log), first_seq, last_seq):
+                return problem
     if event_logs or is_archived:
         return ""
     return "no event log holds its events: run `seriatim recorder`, or specify an archive"
+
+
+def _coverage_problem(log: Path, first_seq: int, last_seq: int) -> str:
+    if read_start(log) > last_seq:  # it had these commands, and its own retention policy has removed them
+        return ""
+    ends = examine(log, from_seq=first_seq, to_seq=last_seq)
+    if not ends or ends[-1].problem or ends[-1].next_seq <= last_seq:
+        reason = ends[-1].problem if ends and ends[-1].problem else f"it does not reach seq {last_seq}"
+        return f"the log in {log} does not cover the blocks to be removed: {reason}"
+    if any(disk_mismatch(segment_path(log, end.first_seq)) for end in ends):
+        return f"the log in {log} is in the page cache, but not all on disk: restart its writer"
+    sync_folder(log)
+    return ""
 
 
 def _last_seq(folder: Path, first_index: int, end_index: int) -> int:

@@ -1,7 +1,7 @@
 """The node's child process that truncates its journal periodically.
 
 It reads `RetentionSettings` as one line of JSON from standard input, and exits when that is closed. It prints each log
-entry as a JSON object with `level`, `event` and details.
+entry, and the journal's usage, as a JSON object with `level`, `event` and details.
 """
 
 import json
@@ -13,10 +13,11 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+from seriatim.config import RetentionPolicy
 from seriatim.errors import SeriatimError
 from seriatim.journal import JournalLocked
 from seriatim.recorder.truncation.truncate import truncate
-from seriatim.sequencer.node.retention import RetentionSettings
+from seriatim.sequencer.node.retention import USAGE, RetentionSettings
 
 INTERVAL_S, PAUSE_FACTOR = 2.0, 10
 """The pause between attempts is at least `INTERVAL_S`, and `PAUSE_FACTOR` times the last attempt's duration."""
@@ -27,13 +28,13 @@ class JsonLogger:
     """A logger that prints JSON lines for the node to forward to its own log."""
 
     def __init__(self) -> None:
-        self._last_line = ""
+        self._last_lines: dict[str, str] = {}
 
     def emit(self, level: str, event: str, **details: Any) -> None:
-        """Print an entry, unless it repeats the previous one."""
+        """Print an entry, unless it repeats the previous one of its level."""
         line = json.dumps({"level": level, "event": event, **details}, default=str)
-        if line != self._last_line:
-            self._last_line = line
+        if line != self._last_lines.get(level):
+            self._last_lines[level] = line
             print(line, flush=True)
 
     def warning(self, event: str, /, **details: Any) -> None:
@@ -43,8 +44,9 @@ class JsonLogger:
 def truncate_once(settings: RetentionSettings, log: JsonLogger) -> None:
     """Truncate as far as possible, and log the result."""
     archive, key = None if settings.archive is None else Path(settings.archive), bytes.fromhex(settings.key)
+    policy = RetentionPolicy(settings.keep_bytes, settings.keep_ns, archive)
     try:
-        result = truncate(Path(settings.journal), log, keep_bytes=settings.keep_bytes, key=key, archive=archive)
+        result = truncate(Path(settings.journal), log, policy, key=key)
     except JournalLocked:
         return  # a backup or verification is running
     except (SeriatimError, OSError) as error:
@@ -52,6 +54,7 @@ def truncate_once(settings: RetentionSettings, log: JsonLogger) -> None:
         return
     if result.removed:
         log.emit("info", "journal truncated", **asdict(result))
+    log.emit(USAGE, "", kept_bytes=result.kept_bytes, held_bytes=result.held_bytes)
 
 
 def main() -> None:

@@ -12,9 +12,12 @@ from dataclasses import asdict, dataclass
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim.config import NodeConfig
+from seriatim.metrics._retention import RetentionCounts
 
 READ_BYTES = 1 << 16
 END_TIMEOUT_S = 5.0
+USAGE = "usage"
+"""The `level` of a line that carries the arguments of `RetentionCounts.report` instead of a log entry."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,17 +25,19 @@ class RetentionSettings:
     """The child's settings."""
 
     journal: str
-    keep_bytes: int
+    keep_bytes: int | None
+    keep_ns: int | None
     archive: str | None
     key: str
     """The operator's key in hexadecimal, to authenticate the journal's overrides."""
 
 
 class Retention(Closeable):
-    """Runs the child process and forwards its log. A context manager; `do_work` never blocks."""
+    """Runs the child process and forwards its log and counters. A context manager; `do_work` never blocks."""
 
-    def __init__(self, settings: RetentionSettings, log: Log) -> None:
+    def __init__(self, settings: RetentionSettings, aeron_dir: str, log: Log) -> None:
         self._log = log
+        self._counts = RetentionCounts("journal", aeron_dir)
         self._partial_line = b""
         command = [sys.executable, "-m", "seriatim.recorder.truncation.worker"]
         self._child = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
@@ -49,6 +54,7 @@ class Retention(Closeable):
         """Forward the child's output to the node's log."""
         if self._has_exited:
             return
+        self._counts.write()
         try:
             data = os.read(self._output.fileno(), READ_BYTES)
         except BlockingIOError:
@@ -61,8 +67,11 @@ class Retention(Closeable):
         *lines, self._partial_line = (self._partial_line + data).split(b"\n")
         for line in lines:
             details = json.loads(line)
-            emit = self._log.warning if details.pop("level") == "warning" else self._log.info
-            emit(details.pop("event"), **details)
+            level, event = details.pop("level"), details.pop("event")
+            if level == USAGE:
+                self._counts.report(**details)
+            else:
+                (self._log.warning if level == "warning" else self._log.info)(event, **details)
 
     def close(self) -> None:
         """Stop the child. Killing it in mid-truncation is safe, and leaves a valid journal."""
@@ -76,12 +85,13 @@ class Retention(Closeable):
             self._child.kill()
             self._child.wait()
         self._output.close()
+        self._counts.close()
 
 
 def start_retention(stack: ExitStack, config: NodeConfig, log: Log) -> Retention | None:
     """Start the child process until `stack` closes, unless the node keeps its whole journal."""
-    if config.keep_bytes is None:
+    if config.retention.keeps_all:
         return None
     archive = None if config.archive is None else str(config.archive)
-    settings = RetentionSettings(str(config.journal), config.keep_bytes, archive, config.key.hex())
-    return stack.enter_context(Retention(settings, log))
+    settings = RetentionSettings(str(config.journal), config.keep_bytes, config.keep_ns, archive, config.key.hex())
+    return stack.enter_context(Retention(settings, config.aeron_dir, log))

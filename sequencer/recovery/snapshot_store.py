@@ -22,9 +22,17 @@ SNAPSHOTS_RETAINED = 3
 """Snapshots retained. If the newest is damaged, the previous one only makes recovery a little slower."""
 
 
-def store_snapshot(folder: Path, data: bytes, state: State, cluster_id: bytes, kind: type[Replica] = Replica) -> Path:
-    """Store a serialised replica in a directory, check that it loads as `state`, and delete old snapshots. Raises
-    SnapshotRefused if the check fails, and OSError if it cannot be written.
+def store_snapshot(
+    folder: Path,
+    data: bytes,
+    state: State,
+    cluster_id: bytes,
+    kind: type[Replica] = Replica,
+    *,
+    keeps_older: bool = False,
+) -> Path:
+    """Store a serialised replica in a directory, check that it loads as `state`, and delete old snapshots unless it
+    `keeps_older`. Raises SnapshotRefused if the check fails, and OSError if it cannot be written.
     """
     path = snapshot_path(folder, state.index)
 
@@ -34,7 +42,7 @@ def store_snapshot(folder: Path, data: bytes, state: State, cluster_id: bytes, k
                 raise SnapshotRefused(f"the snapshot after block {state.index} loads as a different state; report this")
 
     write_atomically(path, data, lambda fd: os.fchmod(fd, file_mode(folder)), check)
-    for expired_path in _expired_snapshots(folder):
+    for expired_path in () if keeps_older else _expired_snapshots(folder):
         expired_path.unlink(missing_ok=True)
     return path
 

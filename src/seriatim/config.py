@@ -77,6 +77,43 @@ def driver_folder(aeron_dir: str | Path) -> str:
     return os.path.abspath(path) if is_path else f"{memory_folder()}-{path}"
 
 
+@dataclass(frozen=True, slots=True)
+class RetentionPolicy:
+    """The limits of a journal, event log or public log. Its oldest segments are removed once they exceed either limit
+    and no reader needs them.
+
+    Attributes:
+        keep_bytes: A segment may go if the later ones have at least this size. None for no size limit.
+        keep_ns: A segment may go if it ends at least this long before the log does. None for no age limit.
+        archive: Directory that receives segments before they are removed.
+    """
+
+    keep_bytes: int | None = None
+    keep_ns: int | None = None
+    archive: Path | None = None
+
+    @property
+    def keeps_all(self) -> bool:
+        """True if there is no limit."""
+        return self.keep_bytes is None and self.keep_ns is None
+
+    def check(self, *folders: Path) -> None:
+        """Raise ConfigError if the archive would stay empty, or lies in one of `folders`."""
+        if self.archive is None:
+            return
+        if self.keeps_all:
+            raise ConfigError(
+                "archive (--archive) receives truncated segments, so it needs keep_bytes (--keep) or keep_ns "
+                "(--keep-days)"
+            )
+        for folder in folders:
+            if self.archive.resolve().is_relative_to(folder.resolve()):
+                raise ConfigError(f"the archive {self.archive} is inside {folder}; give it a directory of its own")
+
+
+KEEP_ALL = RetentionPolicy()
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NodeConfig:
     """Settings of a node.
@@ -105,7 +142,8 @@ class NodeConfig:
         segment_bytes: Size up to which journal segments grow; at least 2 MiB.
         logic_version: Logic version to run, not older than the log's; by default the newest. Setting it also stops the
             node from upgrading the journal's format.
-        keep_bytes: Remove the oldest segments that no reader needs, as long as this much remains. None keeps all.
+        keep_bytes: Remove the oldest segments that no reader needs, as long as this much remains. None for no limit.
+        keep_ns: Also remove those that are older than this. None for no limit.
         archive: Directory of a backup that receives segments before they are removed.
         core: Pin the agent thread to this core, and keep the node's other threads off it.
         listed_users_only: Refuse a gateway's logon on behalf of a name that is not in `users`.
@@ -128,7 +166,8 @@ class NodeConfig:
     backlog_bytes: Annotated[int, Range(BACKLOG_BYTES_MIN)] = 64 << 20
     segment_bytes: Annotated[int, Range(NODE_SEGMENT_BYTES_MIN)] = 256 << 20
     logic_version: int | None = None
-    keep_bytes: Annotated[int, Range(0, hint="None keeps the whole journal")] | None = None
+    keep_bytes: Annotated[int, Range(0, hint="None for no size limit")] | None = None
+    keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
     archive: Path | None = None
     core: Annotated[int, Range(0, hint="None for any core")] | None = None
     listed_users_only: bool = False
@@ -144,8 +183,12 @@ class NodeConfig:
         check_users(self.users, self.key)
         check_owned(self.users, self.logic_version)  # assigned accounts and groups need a recent logic version
         check_listening(self.ingress, self.key, self.listen_beyond_loopback)
-        if self.archive is not None and self.keep_bytes is None:
-            raise ConfigError("archive (--archive) receives truncated segments, so it needs keep_bytes (--keep)")
+        self.retention.check()
+
+    @property
+    def retention(self) -> RetentionPolicy:
+        """The retention policy of the journal."""
+        return RetentionPolicy(self.keep_bytes, self.keep_ns, self.archive)
 
 
 @dataclass(frozen=True, slots=True)
@@ -256,6 +299,9 @@ class RecorderConfig:
         segment_bytes: Size of an event log segment.
         snapshot_every: Commands between snapshots, which are written to the journal's directory for a node to start
             from; 0 for none.
+        keep_bytes: Remove the oldest segments that no reader needs, as long as this much remains. None for no limit.
+        keep_ns: Also remove those that are older than this. None for no limit.
+        archive: Directory of an event log that receives segments before they are removed.
     """
 
     journal: Path
@@ -270,6 +316,9 @@ class RecorderConfig:
     followers_max: Annotated[int, Range(1, hint="an empty `serve` disables the service")] = 64
     segment_bytes: int = 256 << 20
     snapshot_every: Annotated[int, Range(0, hint="0 for no snapshots")] = 250_000
+    keep_bytes: Annotated[int, Range(0, hint="None for no size limit")] | None = None
+    keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
+    archive: Path | None = None
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", one_key(self.key, key_file))
@@ -284,3 +333,9 @@ class RecorderConfig:
         journal, log = Path(self.journal).resolve(), Path(self.log).resolve()
         if log != journal and journal in log.parents:
             raise ConfigError(f"the event log {self.log} is inside the journal's directory; choose another directory")
+        self.retention.check(journal, log)
+
+    @property
+    def retention(self) -> RetentionPolicy:
+        """The retention policy of the event log."""
+        return RetentionPolicy(self.keep_bytes, self.keep_ns, self.archive)

@@ -11,11 +11,15 @@ from click.testing import CliRunner
 import seriatim
 from seriatim.client import Client
 from seriatim.config import RecorderConfig
+from seriatim.errors import PositionGone
 from seriatim.journal import EventLogMismatch, JournalDamaged, JournalReader
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup
+from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.meta import Meta, copy_meta
 from seriatim.marketdata import JournalBooks, Publisher, PublisherConfig
+from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.claim import LogClaim
 from seriatim.recorder.recorder import Recorder
 from seriatim.tools import admin, book, journal, trades
 from seriatim.tools.journal.inspect import journal_info
@@ -147,18 +151,39 @@ def test_divergence_is_detected_after_a_snapshot_with_more_blocks_and_fewer_comm
     assert np.array_equal(logged(log / "set-aside-0001"), lost)
 
 
-def test_a_diverged_log_on_a_truncated_journal_is_kept_and_not_reported_as_damaged(venue_folder: Path):
+def test_after_a_restore_of_a_truncated_journal_only_the_lost_end_is_set_aside(venue_folder: Path):
     path, restored, log = venue_folder / "journal", venue_folder / "restored", venue_folder / "one segment"
     recover(path, log)
     run_journal("truncate", path)
     backup(path, restored)
-    started(path)
+    first_lost_seq = journal_info(restored).last_seq + 1
+    make_journal(path, 100)
     recover(path, log)
     events = logged(log)
-    with pytest.raises(EventLogMismatch, match=r"has diverged.*specify a new directory"):
-        recover(restored, log)
+    is_lost = events["seq"] >= first_lost_seq
+    lost_session = int(events["session"][-1])
+    with LogClaim(log, "sink") as claim:
+        claim.advance(int(events["seq"][-1]))
+
+    without_snapshots = Path(shutil.copytree(restored, venue_folder / "late snapshot"))
+    started(without_snapshots)
+    run_journal("snapshot", without_snapshots)
+    for index in scan(without_snapshots).snapshots[:-1]:
+        snapshot_path(without_snapshots, index).unlink()
+    with pytest.raises((EventLogMismatch, PositionGone), match=r"pecify a new directory"):
+        recover(without_snapshots, log)
     assert np.array_equal(logged(log), events)
-    recover(restored, venue_folder / "new")
+
+    recover(restored, log)
+    assert np.array_equal(logged(log), events[~is_lost])
+    assert np.array_equal(logged(log / "set-aside-0001", first_lost_seq), events[is_lost])
+    assert readers(log)[0].claimed.index < first_lost_seq
+    with EventLog(log) as kept, EventLog(log / "set-aside-0001") as lost:
+        assert kept.told(lost_session, 1) is None
+        assert lost.told(lost_session, 1) is not None
+    make_journal(restored, 100)
+    recover(restored, log)
+    assert len(logged(log)) == len(events)
 
 
 def test_a_new_log_begins_with_the_oldest_snapshot_that_loads(venue_folder: Path):

@@ -1,12 +1,14 @@
 """Truncation of a journal: its conditions, and its effect on readers."""
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import numpy as np
 import pytest
 
 from seriatim._common.log import Log
+from seriatim.config import RetentionPolicy
 from seriatim.errors import PositionGone
 from seriatim.journal import HistoryTruncated, verify
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path
@@ -14,6 +16,7 @@ from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.claims import Claim, readers
 from seriatim.marketdata.journal_books import JournalBooks
+from seriatim.metrics._activity import Activity
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow
 from seriatim.recorder.truncation import truncate as truncation
@@ -39,7 +42,7 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
     journal = venue_folder / "journal"
     initial_state, events = journal_state(journal), replayed_events(journal)
     oldest = scan(journal).snapshots[0]
-    outcome = truncate(journal, log, archive=venue_folder / "archive")
+    outcome = truncate(journal, log, RetentionPolicy(0, archive=venue_folder / "archive"))
     assert outcome.removed > 0
     assert outcome.first_index == scan(journal).segments[0] <= oldest + 1
     assert verify(journal).whole
@@ -89,7 +92,7 @@ def test_needed_segments_stay_and_the_reason_is_reported(venue_folder: Path, mon
         assert (result.removed, scan(journal).segments) == (0, segments)
         return result.held_by
 
-    assert truncate(journal, log, keep_bytes=1 << 40).held_by == ""
+    assert truncate(journal, log, RetentionPolicy(1 << 40)).held_by == ""
     (recorder,) = readers(journal)
     recorder.path.unlink()
     assert "no event log holds" in held_by()
@@ -126,6 +129,7 @@ def test_a_node_truncates_its_journal_and_logs_it(venue_folder: Path):
         journal, options=(*SMALL_SEGMENTS, "--keep", "0", "--archive", str(venue_folder / "archive"))
     ) as venue:
         wait_for(lambda: any('"journal truncated"' in line for line in venue.log))
+        wait_for(lambda: Activity(venue.aeron_dir).sample()["retention"].get("journal"))
         state = venue.stop()
     assert scan(journal).segments[0] > 1
     assert journal_state(journal)["state_hash"] == state["state_hash"]
@@ -133,16 +137,11 @@ def test_a_node_truncates_its_journal_and_logs_it(venue_folder: Path):
 
 
 def test_nothing_is_removed_before_it_is_archived(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
-    journal, archive, truncating = venue_folder / "journal", venue_folder / "archive", truncation.truncating
+    journal, archive = venue_folder / "journal", venue_folder / "archive"
     segments = scan(journal).segments
-    with Claim(journal, "ledger", lapses=False) as claim:
-
-        def advance_claim_then_lock(folder: Path):
-            claim.advance(1 << 40)  # just after the claims were first read
-            return truncating(folder)
-
-        monkeypatch.setattr(truncation, "truncating", advance_claim_then_lock)
-        assert truncate(journal, log, archive=archive).removed == 0
-        assert scan(journal).segments == segments
-        assert truncate(journal, log, archive=archive).removed > 0
+    with monkeypatch.context() as patch:  # as if the later blocks were written and read after the backup
+        patch.setattr(truncation, "backup", lambda *paths: replace(backup(*paths), last_index=segments[1] - 1))
+        result = truncate(journal, log, RetentionPolicy(0, archive=archive))
+    assert (result.removed, list(result.held_bytes)) == (1, ["archive"])
+    assert truncate(journal, log, RetentionPolicy(0, archive=archive)).removed > 0
     assert scan(archive).segments == segments

@@ -5,7 +5,7 @@ from typing import Any
 
 from seriatim.cluster.clients import client_config
 from seriatim.cluster.init import CLUSTER_FILE, OPERATOR_KEY_FILE, init_cluster
-from seriatim.config import ClientConfig
+from seriatim.config import KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.metrics._activity import Activity
 from seriatim.tools.supervisor.cluster import SupervisedCluster
@@ -14,7 +14,7 @@ VENUE_TABLE = f'[venue]\ncluster = "{CLUSTER_FILE}"\nkey-file = "{OPERATOR_KEY_F
 """The table of a gateway's settings file that connects it to the cluster in the same directory."""
 
 
-def open_cluster(directory: Path, nodes: int | None) -> SupervisedCluster | None:
+def open_cluster(directory: Path, nodes: int | None, retention: RetentionPolicy = KEEP_ALL) -> SupervisedCluster | None:
     """The cluster in a venue's directory, not started yet; None for a single node. A new venue gets `nodes` members.
 
     Raises ConfigError if an existing venue has another number of nodes.
@@ -22,7 +22,7 @@ def open_cluster(directory: Path, nodes: int | None) -> SupervisedCluster | None
     file = directory / CLUSTER_FILE
     if not file.exists() and not (directory / "journal").exists() and nodes not in (None, 1):
         init_cluster(directory, nodes, with_recorders=True)
-    cluster = SupervisedCluster(file) if file.exists() else None
+    cluster = SupervisedCluster(file, retention=retention) if file.exists() else None
     existing = len(cluster.members) if cluster else 1
     if nodes not in (None, existing):
         raise ConfigError(

@@ -7,12 +7,14 @@ import click
 
 from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
+from seriatim.config import RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.journal.maintenance.backup import backup, salvage_copy
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.claims import readers
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
-from seriatim.tools.options.param_types import NonEmptyPath, Number
+from seriatim.tools.options.param_types import NonEmptyPath
+from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit, progress
 
@@ -51,23 +53,21 @@ def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> 
 
 @click.command("truncate", short_help="Remove old segments that are no longer needed.")
 @JOURNAL
-@option("--keep", "keep_gib", type=Number(0), default=0, metavar="GIB", help="Keep at least this many GiB.")
-@option(
-    "--archive", type=NonEmptyPath(file_okay=False), metavar="DIR", help="Back segments up here before removing them."
-)
+@retention_options("journal", default="only what is needed")
 @option(
     "--release",
     "released",
     multiple=True,
     metavar="READER",
-    help="Stop retaining segments for this retired reader. Repeatable.",
+    help="Stop retaining segments of the journal or its event logs for this retired reader. Repeatable.",
 )
 @KEY_FILE
 @json_option
 def truncate_command(
     folder: Path,
     *,
-    keep_gib: float,
+    keep_bytes: int | None,
+    keep_ns: int | None,
     archive: Path | None,
     released: tuple[str, ...],
     key_file: Path | None,
@@ -76,24 +76,32 @@ def truncate_command(
     """Remove the oldest segments of JOURNAL that are no longer needed.
 
     The node may be running; `seriatim node --keep` does the same automatically. A segment is kept if it comes after the
-    oldest snapshot, if a recorder, publisher or sink has not read it yet, or if no event log holds it. The output gives
-    the reason why no more could be removed.
+    oldest snapshot, if a recorder, publisher or member has not read it yet, or if no event log holds it. The output
+    gives the reason why no more could be removed.
 
     \b
     Examples:
       seriatim journal truncate my-journal --keep 20
-      seriatim journal truncate my-journal --archive my-archive
+      seriatim journal truncate my-journal --keep-days 30 --archive my-archive
       seriatim journal truncate my-journal --release recorder-1a2b3c4d
     """
     from seriatim.recorder.truncation.truncate import truncate  # noqa: PLC0415 - nothing else here reads event logs
 
-    readers_by_name = {reader.name: reader for reader in readers(folder)}
-    for name in released:
-        if name not in readers_by_name:
-            raise ConfigError(
-                f"no reader {name!r} has a claim on {folder}; readers: {', '.join(readers_by_name) or 'none'}"
-            )
-        readers_by_name[name].path.unlink()
-    key = read_key(key_file)
-    result = truncate(folder, log, keep_bytes=int(keep_gib * (1 << 30)), key=key, archive=archive)
-    emit(asdict(result), as_json, f"{folder}, truncated")
+    release_claims(folder, released)
+    policy = RetentionPolicy(0 if keep_bytes is None and keep_ns is None else keep_bytes, keep_ns, archive)
+    emit(asdict(truncate(folder, log, policy, key=read_key(key_file))), as_json, f"{folder}, truncated")
+
+
+def release_claims(journal: Path, names: tuple[str, ...]) -> None:
+    """Remove claims on a journal, or on the logs that its readers write. Raises ConfigError for an unknown name."""
+    if not names:
+        return
+    claims = readers(journal)
+    logs = [Path(claim.claimed.log) for claim in claims if claim.claimed.log]
+    claims += [claim for folder in logs if folder.is_dir() for claim in readers(folder)]
+    known = sorted({claim.name for claim in claims})
+    if unknown := [name for name in names if name not in known]:
+        raise ConfigError(f"no reader {unknown[0]!r} has a claim on {journal}; readers: {', '.join(known) or 'none'}")
+    for claim in claims:
+        if claim.name in names:
+            claim.path.unlink()

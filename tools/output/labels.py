@@ -87,6 +87,8 @@ LABELS = {
     "removed": Label("segments removed"),
     "removed_bytes": Label("size removed", show=size),
     "first_index": Label("first block now"),
+    "kept_bytes": Label("size kept", show=size),
+    "held_bytes": Label("held back by {}", show=size),
     "held_by": Label("further truncation blocked", below_table=True),
     # snapshots
     "snapshot": Label("snapshot"),

@@ -66,6 +66,10 @@ HELP = {
         "snapshot cycles": "Snapshot cycles published.",
         "requesters": "Receivers that have requested retransmissions.",
     },
+    "retention": {
+        "kept bytes": "Size of a journal, event log or public log that has a retention policy.",
+        "held bytes": "Bytes beyond the retention policy that are still needed, by holder.",
+    },
     "http": {
         "connected": CONNECTED,
         "requests": "HTTP requests, by status.",

@@ -15,9 +15,10 @@ from seriatim.auth.keys import read_key
 from seriatim.client import Client, administer
 from seriatim.cluster.config import MemberConfig, load_cluster
 from seriatim.cluster.init import OPERATOR_KEY_FILE
-from seriatim.config import IPC, ClientConfig
+from seriatim.config import IPC, KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.metrics.counters import node_counts
+from seriatim.tools.options.retention import retention_arguments
 from seriatim.tools.supervisor.driver import fresh_aeron_dir
 from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.process import SERIATIM, STOP_TIMEOUT_S, SupervisedProcess, start_together
@@ -69,15 +70,28 @@ class SupervisedMember(SupervisedProcess):
 
 class SupervisedCluster:
     """All members of the cluster in a file that `init_cluster` created. Entering the context starts them and waits for
-    a leader; leaving kills them. `options` are passed to each `seriatim node`.
+    a leader; leaving kills them. `options` are passed to each `seriatim node`, and `retention` also to each recorder.
     """
 
-    def __init__(self, file: Path, options: Sequence[str] = (), environment: Mapping[str, str] | None = None) -> None:
+    def __init__(
+        self,
+        file: Path,
+        options: Sequence[str] = (),
+        environment: Mapping[str, str] | None = None,
+        *,
+        retention: RetentionPolicy = KEEP_ALL,
+    ) -> None:
         self.file, self.config = file, load_cluster(file)
         self.key_file = file.parent / OPERATOR_KEY_FILE
         self.key = read_key(self.key_file)
         options = ("--key-file", str(self.key_file), *options)
-        self.members = [SupervisedMember(file, member, options, environment) for member in self.config.members]
+        self._retention = retention
+        self.members = [
+            SupervisedMember(
+                file, member, (*options, *retention_arguments(retention, f"journal-{member.id}")), environment
+            )
+            for member in self.config.members
+        ]
 
     def start(self) -> None:
         """Start the members that are not running, and wait until each has recovered. Raises NodeFailed."""
@@ -146,6 +160,7 @@ class SupervisedCluster:
                 arguments = ["recorder", str(member.journal), str(member.event_log), *options]
                 arguments += ["--aeron-dir", member.aeron_dir, "--key-file", str(self.key_file)]
                 arguments += ["--serve", IPC, "--serve", channel]
+                arguments += retention_arguments(self._retention, f"log-{member.id}")
                 recorders[member.id] = SupervisedProcess(arguments, "recorder found the media driver")
         return recorders
 

@@ -4,6 +4,7 @@ import time
 from collections import defaultdict
 from typing import Any
 
+from seriatim.metrics._retention import retention_by_log
 from seriatim.metrics.counters import Count, counts, percentile_ns
 
 PERCENTILES = {"p50": 0.5, "p99": 0.99, "p999": 0.999}
@@ -52,6 +53,7 @@ class Activity:
             "per_second": _rates(deltas, elapsed_s),
             "latency_us": _latencies(deltas),
             "positions": _positions(counters),
+            "retention": retention_by_log(counters),
             "state": {name.replace(" ", "_"): state.get(name, 0) for name in GAUGES},
             "rejects_per_second": {
                 count.labels["reason"]: delta / elapsed_s

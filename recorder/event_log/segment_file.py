@@ -1,0 +1,66 @@
+"""Reads and copies parts of one segment, of an event log or a public log."""
+
+import os
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from itertools import islice
+from pathlib import Path
+from typing import Any
+
+import lmdb
+
+from seriatim.journal.errors import EventLogDamaged, JournalFailed
+from seriatim.journal.format.layout import segment_path, unfinished_path
+from seriatim.journal.storage.environment import open_environment, used_bytes
+from seriatim.journal.storage.preallocation import adopt, discard
+from seriatim.journal.system.permissions import PRIVATE
+from seriatim.recorder.event_log.layout import RECORDS, record_key, row_bytes, seq_of_entry
+from seriatim.recorder.event_log.record import RecordHeader, check_record
+
+SEQ_END = 2**64 - 1
+"""Greater than every seq."""
+ENTRIES_PER_COMMIT = 256
+
+
+def record_header(folder: Path, segment: int, seq: int = SEQ_END - 1) -> RecordHeader | None:
+    """The header of a segment's last record that begins at or before `seq`; None if there is none. Raises
+    `JournalError`, OSError.
+    """
+    with _cursor(segment_path(folder, segment)) as cursor:
+        has_entry = cursor.prev() if cursor.set_range(record_key(seq + 1)) else cursor.last()
+        return check_record(cursor.value(), row_bytes(folder)) if has_entry and cursor.key()[:1] == RECORDS else None
+
+
+def copy_part(source: Path, target: Path, first_seq: int, end_seq: int) -> None:
+    """Durably replace `target`, which may be `source`, with the entries of `source` from `first_seq` up to `end_seq`,
+    exclusive. Raises `JournalError`, OSError.
+    """
+    unfinished, size_bytes = unfinished_path(target), source.stat().st_size
+    discard(unfinished)
+    with _cursor(source) as cursor:
+        _write(unfinished, 2 * size_bytes, (entry for entry in cursor if first_seq <= seq_of_entry(*entry) < end_seq))
+    with unfinished.open("r+b") as file:
+        file.truncate(max(size_bytes, used_bytes(unfinished)))  # sparse; a writer's map is as large as the file
+        os.fsync(file.fileno())
+    adopt(unfinished, target)
+
+
+def _write(path: Path, map_bytes: int, entries: Iterator[tuple[bytes, bytes]]) -> None:
+    try:
+        handle: Any = lmdb.open(str(path), subdir=False, lock=False, sync=False, map_size=map_bytes, mode=PRIVATE)
+        with handle:
+            while batch := list(islice(entries, ENTRIES_PER_COMMIT)):
+                with handle.begin(write=True) as transaction:
+                    transaction.cursor().putmulti(batch, append=True)
+    except lmdb.Error as error:
+        discard(path)
+        raise JournalFailed(f"cannot write {path}: {error}; check the disk and its free space") from error
+
+
+@contextmanager
+def _cursor(path: Path) -> Iterator[Any]:
+    try:
+        with closing(open_environment(path)) as environment, environment.reading() as transaction:
+            yield transaction.cursor()
+    except lmdb.Error as error:
+        raise EventLogDamaged(f"its pages are damaged: {error} (in {path})") from error

@@ -1,0 +1,160 @@
+"""Applies the retention policy to an event log or a public log, in a background thread of its writer.
+
+The new start is durable before a segment is removed, so that a restart can tell truncation from loss.
+"""
+
+import time
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from pathlib import Path
+from threading import Event
+from typing import NamedTuple, Protocol
+
+import numpy as np
+
+from seriatim._common.closeable import Closeable
+from seriatim._common.log import Log
+from seriatim.config import RetentionPolicy
+from seriatim.errors import SeriatimError
+from seriatim.journal import JournalLocked
+from seriatim.journal.format.layout import segment_path, sync_folder
+from seriatim.journal.storage.lock import truncating
+from seriatim.journal.storage.preallocation import discard
+from seriatim.metrics._retention import RetentionCounts
+from seriatim.recorder.event_log.layout import write_start
+from seriatim.recorder.event_log.segment_file import record_header
+from seriatim.recorder.truncation.archive import archive_segment
+from seriatim.recorder.truncation.holds import Excess, Hold, claim_holds, lacks_space
+
+INTERVAL_S = 2.0
+
+
+class LogSettings(Protocol):
+    """The settings that `LogRetention` needs."""
+
+    @property
+    def log(self) -> Path: ...
+    @property
+    def aeron_dir(self) -> str: ...
+    @property
+    def segment_bytes(self) -> int: ...
+    @property
+    def retention(self) -> RetentionPolicy: ...
+
+
+class _Usage(NamedTuple):
+    kept_bytes: int
+    held_bytes: dict[str, int]
+
+
+class LogRetention(Closeable):
+    """Truncates the log that is called `what`, and publishes its size. `holds()` returns the writer's own holds, and
+    is called on the caller's thread. A context manager; failures are logged, and the next attempt repeats the work.
+    """
+
+    def __init__(
+        self,
+        settings: LogSettings,
+        what: str,
+        identity: tuple[bytes, np.dtype],
+        holds: Callable[[], list[Hold]],
+        log: Log,
+    ) -> None:
+        self._settings, self._folder, self._policy = settings, settings.log, settings.retention
+        self._what = what
+        self._identity = identity
+        """The journal's cluster id and the log's row type."""
+        self._holds = holds
+        self._log = log
+        self._counts = RetentionCounts(what, settings.aeron_dir)
+        self._executor = ThreadPoolExecutor(1, "retention")
+        self._attempt: Future[_Usage | None] | None = None
+        self._next_at = 0.0
+        self._is_closing = Event()
+        self._last_error = ""
+        self._lapsed: set[str] = set()
+
+    def do_work(self) -> None:
+        """Start an attempt if one is due. Never blocks."""
+        if self._attempt is not None and self._attempt.done():
+            self._finish()
+        if self._attempt is None and time.monotonic() >= self._next_at:
+            self._attempt = self._executor.submit(self._try_to_truncate, self._holds())
+        self._counts.write()
+
+    def truncate(self) -> None:
+        """Truncate now, and wait for it."""
+        self._finish()
+        self._try_to_truncate(self._holds())
+
+    def _finish(self) -> None:
+        if self._attempt is not None and (usage := self._attempt.result()) is not None:
+            self._counts.report(*usage)
+        self._attempt, self._next_at = None, time.monotonic() + INTERVAL_S
+
+    def _try_to_truncate(self, own_holds: list[Hold]) -> _Usage | None:
+        try:
+            return self._truncate(own_holds)
+        except JournalLocked:
+            return None  # the log is being examined
+        except (SeriatimError, OSError) as error:
+            self._warn(error)
+            return None
+
+    def _truncate(self, own_holds: list[Hold]) -> _Usage:
+        excess = Excess(self._folder, self._policy, self._end_time_ns)
+        holds = self._current_holds(own_holds, excess) if excess.count else []
+        removed = 0
+        for first, end in zip(excess.removable(*holds), excess.segments[1:], strict=False):
+            if self._is_closing.is_set():
+                break
+            if not self._archive(first):
+                holds.append(Hold("archive", first, self._last_error))
+                break
+            with truncating(self._folder):
+                # A claim may have appeared or moved back during the copy.
+                if any(hold.first_needed < end for hold in claim_holds(self._folder, "seq", self._log, is_full=False)):
+                    break
+                write_start(self._folder, end)
+                discard(segment_path(self._folder, first))
+                sync_folder(self._folder)
+            removed, self._last_error = removed + 1, ""
+        if removed:
+            first_seq, held_by = excess.segments[removed], excess.held_by(*holds)
+            self._log.info(f"{self._what} truncated", removed=removed, first_seq=first_seq, held_by=held_by)
+        return _Usage(excess.kept_bytes(removed), excess.held_bytes(*holds))
+
+    def _end_time_ns(self, first_seq: int) -> int:
+        last = record_header(self._folder, first_seq)
+        return last.time_ns if last is not None else 0
+
+    def _current_holds(self, own_holds: list[Hold], excess: Excess) -> list[Hold]:
+        """The holds of the claims, and those of the writer that have not lapsed."""
+        is_full = lacks_space(self._folder, self._settings.segment_bytes)
+        lapsed = set(excess.held_bytes(*(hold for hold in own_holds if hold.lapses))) if is_full else set()
+        for name in sorted(lapsed - self._lapsed):
+            self._log.warning("disk nearly full: a hold has lapsed, and its events may be removed", holder=name)
+        self._lapsed = lapsed
+        claims = claim_holds(self._folder, "seq", self._log, is_full=is_full)
+        return [*(hold for hold in own_holds if hold.name not in lapsed), *claims]
+
+    def _archive(self, first_seq: int) -> bool:
+        """Copy a segment to the archive, if there is one. Return False if that fails."""
+        try:
+            if self._policy.archive is not None:
+                archive_segment(self._folder, first_seq, self._policy.archive, *self._identity)
+        except (SeriatimError, OSError) as error:
+            self._warn(error)
+            return False
+        return True
+
+    def _warn(self, error: Exception) -> None:
+        if str(error) != self._last_error:
+            self._last_error = str(error)
+            self._log.warning(f"the {self._what} cannot be truncated", error=self._last_error)
+
+    def close(self) -> None:
+        """Wait for the segment in progress. Idempotent."""
+        self._is_closing.set()
+        self._executor.shutdown()
+        self._counts.close()

@@ -1,0 +1,188 @@
+"""The retention policy: by size and by age, on the journal and the derived logs, with holds and archives."""
+
+import json
+import shutil
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pytest
+
+from seriatim._common.log import Log
+from seriatim.config import NodeConfig, RecorderConfig, RetentionPolicy
+from seriatim.errors import ConfigError
+from seriatim.journal import JournalReader
+from seriatim.journal.format.layout import scan, segment_path, snapshot_path
+from seriatim.journal.maintenance.backup import backup, segment_snapshots
+from seriatim.journal.storage.claims import readers
+from seriatim.journal.storage.environment import used_bytes
+from seriatim.marketdata import Publisher, PublisherConfig
+from seriatim.metrics._activity import Activity
+from seriatim.recorder import Recorder
+from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.claim import LogClaim
+from seriatim.recorder.event_log.layout import segments
+from seriatim.recorder.event_log.segment_file import record_header
+from seriatim.recorder.event_log.writer import SEGMENT_BYTES_MIN
+from seriatim.recorder.truncation import log_retention
+from seriatim.recorder.truncation.holds import Hold
+from seriatim.recorder.truncation.truncate import truncate
+from seriatim.sequencer.recovery.snapshot_store import loadable_snapshots
+from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.metrics import CounterCollector
+from seriatim.tools.output.tables import console
+from seriatim.tools.top import view
+from seriatim.tools.up import api_key, plan_components
+from tests.bus.bus_help import wait_for
+from tests.recorder.recorder_help import logged, make_journal, record_once, recording, replayed_events, run_journal
+
+log = Log("seriatim.test")
+
+
+@pytest.fixture(scope="module")
+def long_lived(long_lived: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The usual directory with a fifth journal segment, so that a log has at least five too."""
+    folder = Path(shutil.copytree(long_lived, tmp_path_factory.mktemp("longer") / "venue"))
+    make_journal(folder / "journal", 6_000)
+    readers(folder / "journal")[0].path.unlink()
+    record_once(folder / "journal", folder / "log")
+    return folder
+
+
+def settings(folder: Path, **policy: Any) -> dict[str, Any]:
+    """The settings of a recorder or publisher whose log has many small segments."""
+    paths = {"journal": folder / "journal", "log": folder / "small", "aeron_dir": str(folder / "no-driver")}
+    return {**paths, "segment_bytes": SEGMENT_BYTES_MIN, **policy}
+
+
+def record(folder: Path, kind: type[Recorder] = Recorder, **policy: Any) -> list[int]:
+    """Record the journal, truncate the log, and return its segments."""
+    with kind(RecorderConfig(**settings(folder, **policy))) as recorder:
+        recorder.catch_up()
+        recorder.truncate_log()
+    return segments(folder / "small")
+
+
+def test_a_log_is_truncated_at_the_first_limit_and_stays_so_after_a_restart(venue_folder: Path):
+    folder, archive = venue_folder / "small", venue_folder / "archive"
+    first_seqs = record(venue_folder)
+    assert len(first_seqs) >= 5
+    after_first = sum(used_bytes(segment_path(folder, first)) for first in first_seqs[1:])
+    ends_ns = [header.time_ns for first in first_seqs if (header := record_header(folder, first))]
+    age_of_second = ends_ns[-1] - ends_ns[1]
+    assert record(venue_folder, keep_bytes=after_first + 1, archive=archive) == first_seqs
+    assert record(venue_folder, keep_bytes=after_first, keep_ns=1 << 60, archive=archive) == first_seqs[1:]
+    assert record(venue_folder, keep_ns=age_of_second + 1, archive=archive) == first_seqs[1:]
+    assert record(venue_folder, keep_bytes=1 << 40, keep_ns=age_of_second, archive=archive) == first_seqs[2:]
+    assert record(venue_folder, keep_bytes=0, archive=archive) == first_seqs[-2:]
+    assert record(venue_folder) == first_seqs[-2:]
+    both = np.concatenate([logged(archive), logged(folder, first_seqs[-2])])
+    assert np.array_equal(both, replayed_events(venue_folder / "journal"))
+    assert truncate(venue_folder / "journal", log).removed  # although the log has lost these events
+
+
+def test_the_public_log_has_the_same_policy(venue_folder: Path):
+    with Publisher(PublisherConfig(**settings(venue_folder))) as publisher:
+        publisher.catch_up()
+    first_seqs, archive = segments(venue_folder / "small"), venue_folder / "archive"
+    with Publisher(PublisherConfig(**settings(venue_folder, keep_bytes=0, archive=archive))) as publisher:
+        publisher.truncate_log()
+    assert (segments(archive), segments(venue_folder / "small")) == (first_seqs[:-2], first_seqs[-2:])
+    assert segments(archive)
+
+
+def test_claims_and_holds_keep_segments_until_they_are_released_or_lapse(
+    venue_folder: Path, monkeypatch: pytest.MonkeyPatch
+):
+    first_seqs = record(venue_folder)
+
+    class HoldingRecorder(Recorder):
+        def _holds(self) -> list[Hold]:
+            return [Hold("resend", first_seqs[2], "it is not confirmed", lapses=True)]
+
+    with LogClaim(venue_folder / "small", "sink", "a database") as claim, LogClaim(venue_folder / "small", "dead"):
+        claim.advance(first_seqs[1] - 1)
+    assert record(venue_folder, keep_bytes=0) == first_seqs
+    run_journal("truncate", venue_folder / "journal", "--keep", 1, "--release", "dead")
+    assert record(venue_folder, keep_bytes=0) == first_seqs
+    with LogClaim(venue_folder / "small", "sink", "a database") as claim:
+        claim.advance(first_seqs[1])
+        assert record(venue_folder, keep_bytes=0) == first_seqs[1:]
+        claim.advance(first_seqs[-1])
+        assert record(venue_folder, HoldingRecorder, keep_bytes=0) == first_seqs[2:]
+        claim.advance(first_seqs[2])
+        monkeypatch.setattr(log_retention, "lacks_space", lambda *_: True)
+        assert record(venue_folder, keep_bytes=0) == first_seqs[2:]
+    assert record(venue_folder, HoldingRecorder, keep_bytes=0) == first_seqs[-2:]
+    assert not readers(venue_folder / "small")
+
+
+def test_top_and_the_metrics_name_the_holders(venue_folder: Path):
+    first_seqs, folder, archive = record(venue_folder), venue_folder / "small", venue_folder / "archive"
+    sizes = [used_bytes(segment_path(folder, first)) for first in first_seqs]
+    archive.mkdir()
+    (archive / "thesis.txt").touch()
+    config = RecorderConfig(**settings(venue_folder, keep_bytes=0, archive=archive))
+    with LogClaim(folder, "ledger") as claim, recording(config):
+        claim.advance(first_seqs[1])
+        activity = Activity(config.aeron_dir)
+        held = {"ledger": sum(sizes[1:-2]), "archive": sum(sizes[:-2])}
+        wait_for(
+            lambda: activity.sample()["retention"] == {"event log": {"kept_bytes": sum(sizes), "held_bytes": held}}
+        )
+        with console.capture() as printed:
+            console.print(view(activity.sample()))
+        assert "held back by ledger" in printed.get()
+        (metric,) = (metric for metric in CounterCollector(config.aeron_dir).collect() if "held" in metric.name)
+        assert metric.name == "seriatim_retention_held_bytes"
+        assert {sample.labels["holder"]: sample.value for sample in metric.samples} == held
+        (archive / "thesis.txt").unlink()
+        wait_for(lambda: segments(folder) == first_seqs[1:])
+    assert activity.sample()["retention"] == {}
+
+
+def test_an_archive_sets_aside_what_a_new_log_replaces(venue_folder: Path):
+    archive = venue_folder / "archive"
+    record(venue_folder, keep_bytes=0, archive=archive)
+    archived = logged(archive)
+    shutil.rmtree(venue_folder / "small")
+    record(venue_folder, keep_bytes=0, archive=archive, segment_bytes=2 * SEGMENT_BYTES_MIN)
+    assert np.array_equal(logged(archive / "set-aside-0001"), archived)
+    with EventLog(venue_folder / "small") as rest:
+        assert len(logged(archive)) + len(logged(rest.folder, rest.first_seq)) == len(logged(venue_folder / "log"))
+
+
+def test_a_journal_is_truncated_by_age_and_its_archive_has_a_snapshot_per_segment(venue_folder: Path):
+    journal, archive = venue_folder / "journal", venue_folder / "archive"
+    first_indices = scan(journal).segments
+    for index in scan(journal).snapshots[:-1]:
+        snapshot_path(journal, index).unlink()
+    with JournalReader(journal) as reader:
+        times_ns = {block.index: block.time_ns for block in reader}
+        reader.seek(first_indices[-1])
+        write_snapshot(journal, at_seq=next(iter(reader)).first_seq)
+    age_days = (max(times_ns.values()) - times_ns[first_indices[1] - 1]) / (86_400 * 1e9)
+    for share, removed in ((1.001, 0), (0.999, 1), (0, 2)):
+        options = "--keep-days", share * age_days, "--archive", archive, "--json"
+        assert json.loads(run_journal("truncate", journal, *options))["removed"] == removed
+    backup(journal, archive)
+    assert [segment_snapshots(archive)[first] + 1 for first in first_indices[1:3]] == first_indices[1:3]
+    assert list(loadable_snapshots(archive, log)) == scan(archive).snapshots
+
+
+def test_an_archive_needs_a_limit_and_a_directory_of_its_own(tmp_path: Path):
+    NodeConfig(journal=tmp_path, keep_ns=1, archive=tmp_path / "archive")
+    for kind in (RecorderConfig, PublisherConfig):
+        with pytest.raises(ConfigError, match="needs keep_bytes"):
+            kind(**settings(tmp_path, archive=tmp_path / "archive"))
+        with pytest.raises(ConfigError, match="a directory of its own"):
+            kind(**settings(tmp_path, keep_bytes=0, archive=tmp_path / "small" / "archive"))
+
+
+def test_up_passes_the_policy_to_each_writer(tmp_path: Path):
+    api_key(tmp_path)
+    policy = RetentionPolicy(1 << 29, 43_200 * 10**9, Path("old"))
+    components = plan_components(tmp_path, (None, None), (None, None), str(tmp_path / "driver"), retention=policy)
+    commands = {component.name: " ".join(component.supervised.command) for component in components}
+    for name, archive in (("node", "journal"), ("recorder", "log"), ("market data", "public")):
+        assert f"--keep=0.5 --keep-days=0.5 --archive=old/{archive} " in commands[name]

@@ -1,0 +1,57 @@
+"""The options of the retention policy, which all commands that write or truncate a log share."""
+
+from collections.abc import Callable
+from typing import Any
+
+import click
+
+from seriatim.config import RetentionPolicy
+from seriatim.tools.options.param_types import NonEmptyPath, Number
+from seriatim.tools.options.shared import option, stacked
+
+GIB, DAY_NS = 1 << 30, 24 * 3_600 * 1_000_000_000
+KEEP_GIB_MAX, KEEP_DAYS_MAX = 1 << 30, 100_000
+"""Bytes and nanoseconds must fit into 64 bits."""
+
+
+def retention_options(what: str, default: str = "everything") -> Callable[[Any], Any]:
+    """`--keep`, `--keep-days` and `--archive` for the log `what`, as the fields of `RetentionPolicy`."""
+    return stacked(
+        option(
+            "--keep",
+            "keep_bytes",
+            type=Number(0, KEEP_GIB_MAX),
+            callback=_times(GIB),
+            show_default=default,
+            metavar="GIB",
+            help=f"Keep this many GiB of {what}. Older segments are removed once they are no longer needed.",
+        ),
+        option(
+            "--keep-days",
+            "keep_ns",
+            type=Number(0, KEEP_DAYS_MAX),
+            callback=_times(DAY_NS),
+            metavar="DAYS",
+            help=f"Keep this many days of {what}. With --keep, the limit that is reached first applies.",
+        ),
+        option(
+            "--archive",
+            type=NonEmptyPath(file_okay=False),
+            metavar="DIR",
+            help="Copy segments to this directory before removing them.",
+        ),
+    )
+
+
+def retention_arguments(policy: RetentionPolicy, name: str) -> tuple[str, ...]:
+    """The options that pass a policy to a child process, which archives to the subdirectory `name`."""
+    values = {
+        "--keep": None if policy.keep_bytes is None else policy.keep_bytes / GIB,
+        "--keep-days": None if policy.keep_ns is None else policy.keep_ns / DAY_NS,
+        "--archive": None if policy.archive is None else policy.archive / name,
+    }
+    return tuple(f"{flag}={value}" for flag, value in values.items() if value is not None)
+
+
+def _times(unit: int) -> Callable[[click.Context, click.Parameter, float | None], int | None]:
+    return lambda _context, _parameter, value: None if value is None else int(value * unit)
