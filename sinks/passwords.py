@@ -13,7 +13,7 @@ FRAGMENT = re.compile(r"\w{4,}")
 def redact(message: str, address: str) -> str:
     """Replace everything in the message that may be a password of the address, or a part of one."""
     found = [*IN_URL.findall(address), *IN_PARAMETER.findall(address)]
-    passwords = {form for password in found for form in (password, unquote(password)) if form}
+    passwords = {form for password in found for form in (password.strip("'"), unquote(password)) if form}
     fragments = {fragment for password in passwords for fragment in FRAGMENT.findall(password)}
     for secret in sorted(passwords | fragments, key=len, reverse=True):
         message = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", "***", message)

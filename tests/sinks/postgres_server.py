@@ -7,6 +7,8 @@ import socket
 import subprocess
 import tempfile
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from glob import glob
 from pathlib import Path
 from typing import Any, Self
@@ -14,7 +16,27 @@ from typing import Any, Self
 import psycopg
 import pytest
 
+from tests.bus.bus_help import free_port, wait_for
+
 BIN = next(iter(sorted(glob("/usr/lib/postgresql/*/bin"), reverse=True)), None)
+PGBOUNCER = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")
+ACCESS_RULES = """
+host all with_password samenet scram-sha-256
+host all all samenet trust
+"""
+POOLER_CONFIG = """
+[databases]
+* = host={host} port={server_port}
+[pgbouncer]
+listen_addr = {host}
+listen_port = {port}
+unix_socket_dir =
+auth_type = trust
+auth_file = {folder}/users
+pool_mode = transaction
+server_reset_query_always = 1
+"""
+"""The last setting discards the session's state after every transaction, as if another client had the connection."""
 
 
 class PostgresServer:
@@ -42,14 +64,14 @@ class PostgresServer:
             shutil.chown(self.folder, "postgres")
         initdb = [f"{BIN}/initdb", "--username", "postgres", "--auth", "trust", "--no-sync", "-D", self.folder / "data"]
         subprocess.run(initdb, check=True, capture_output=True, cwd="/", **self._user)
-        with open(self.folder / "data/pg_hba.conf", "a") as rules:
-            rules.write("host all all samenet trust\n")
+        (self.folder / "data/pg_hba.conf").write_text(ACCESS_RULES)
         self.start()
         return self
 
     def start(self) -> None:
         """Start the server, retrying while the children of a killed one are still exiting."""
         options = ["-D", str(self.folder / "data"), "-p", str(self.port), "-k", "", "-h", self._host]
+        options += ["-c", "wal_level=logical"]
         devnull = subprocess.DEVNULL
         deadline = time.monotonic() + 30
         self.process = None
@@ -77,15 +99,35 @@ class PostgresServer:
         self.process.wait(30)
         self._scratch.cleanup()
 
-    def database(self, name: str) -> str:
+    @contextmanager
+    def pooler(self) -> Iterator[int]:
+        """Run PgBouncer in transaction mode, and yield its port. Skips the test if it is not installed."""
+        if PGBOUNCER is None:
+            pytest.skip("there is no PgBouncer on this machine")
+        port, config = free_port(), self.folder / "pgbouncer.ini"
+        (self.folder / "users").write_text('"postgres" ""\n')
+        config.write_text(POOLER_CONFIG.format(host=self._host, server_port=self.port, port=port, folder=self.folder))
+        with subprocess.Popen([PGBOUNCER, "--quiet", config], cwd="/", **self._user) as process:
+            try:
+                wait_for(
+                    lambda: psycopg.pq.PGconn.ping(f"host={self._host} port={port}".encode()) == psycopg.pq.Ping.OK
+                )
+                yield port
+            finally:
+                process.kill()
+
+    def database(self, name: str, options: str = "") -> str:
         """Create a database and return its address."""
-        with psycopg.connect(self.address, autocommit=True) as connection:
-            connection.execute(f"CREATE DATABASE {name}")
+        self.execute(f"CREATE DATABASE {name} {options}")
         return self.address_of(name)
+
+    def execute(self, statement: str, database: str = "postgres") -> None:
+        with psycopg.connect(self.address_of(database), autocommit=True) as connection:
+            connection.execute(statement.encode())
 
     def address_of(self, database: str) -> str:
         return self.address.removesuffix("postgres") + database
 
-    def fetch_all(self, query: str, database: str) -> list[tuple[Any, ...]]:
-        with psycopg.connect(self.address_of(database)) as connection:
+    def fetch_all(self, query: str, database: str, encoding: str = "UTF8") -> list[tuple[Any, ...]]:
+        with psycopg.connect(self.address_of(database), client_encoding=encoding) as connection:
             return connection.execute(query).fetchall()

@@ -63,12 +63,13 @@ def write_batch(store: Store, events: Events) -> None:
 class PostgresReader:
     """A new PostgreSQL database."""
 
-    def __init__(self, server: PostgresServer, name: str) -> None:
-        self._server, self._name = server, name
-        self.arguments = "postgres", "--to", server.database(name)
+    def __init__(self, server: PostgresServer, name: str, options: str = "") -> None:
+        self._server, self.name = server, name
+        self.address = server.database(name, options)
+        self.arguments = "postgres", "--to", self.address
 
     def _query(self, query: str) -> list[tuple[Any, ...]]:
-        return self._server.fetch_all(query, self._name)
+        return self._server.fetch_all(query, self.name, "SQL_ASCII")
 
     def contents(self) -> Contents:
         trades = self._query(

@@ -1,4 +1,4 @@
-"""The PostgreSQL sink: migrations, order quantities and overlapping connections."""
+"""The PostgreSQL sink: migrations, quantities, limits and overlapping connections."""
 
 from concurrent.futures import ThreadPoolExecutor
 from decimal import Decimal
@@ -8,10 +8,11 @@ import psycopg
 import pytest
 
 from seriatim.engine import Engine, Instrument, NewOrder, ReduceOrder, Side, command_row
+from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import NO_EVENTS, Events
 from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.postgres_schema import MIGRATIONS
-from seriatim.sinks.store import Checkpoint
+from seriatim.sinks.store import Checkpoint, StoreBusy, StoreUnavailable
 from tests.bus.bus_help import wait_for
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.store_readers import write_batch
@@ -73,3 +74,52 @@ def test_the_quantity_of_a_reduced_order_is_filled_plus_leaves(postgres: Postgre
             write_batch(store, Events(part, NO_EVENTS.terms))
     sizes = "SELECT quantity, filled, left_to_trade FROM seriatim.orders WHERE order_id = 1"
     assert postgres.fetch_all(sizes, name) == [(6, 2, 4)]
+
+
+def trade_events(quantity: int) -> Events:
+    """Return a trade between the highest session ids, with the highest order and trade ids."""
+    engine = Engine()
+    engine.apply(0, Instrument(1, "OAK", tick_size=Decimal("0.01"), lot_size=Decimal(1)))
+    commands = NewOrder(2**64 - 1, 1, Side.BUY, 1, 100), NewOrder(2, 1, Side.SELL, 1, 100)
+    rows = engine.apply_array(np.concatenate([command_row(1 + n, command) for n, command in enumerate(commands)]))
+    rows["seq"], rows["quantity"] = rows["number"] + 1, quantity
+    for name in ("session", "contra_session"):
+        rows[name][rows[name] > 0] += 2**32 - 3
+    for name in ("order_id", "contra_order_id", "orig_cl_ord_id"):
+        rows[name][rows[name] > 0] += 2**53 - 3
+    return Events(rows, NO_EVENTS.terms)
+
+
+def test_the_highest_ids_and_a_position_beyond_a_bigint_are_exact(postgres: PostgresServer):
+    with PostgresStore(postgres.database("large"), "a journal") as store:
+        postgres.execute(f"INSERT INTO seriatim.positions VALUES ({2**32 - 2}, 0, 1, {2**63 - 1})", "large")
+        postgres.execute("CREATE VIEW mine AS SELECT lots FROM seriatim.positions", "large")
+        with pytest.raises(ConfigError, match=r"drop the views .* view mine"):
+            write_batch(store, trade_events(7))
+        postgres.execute("DROP VIEW mine", "large")
+        write_batch(store, trade_events(7))
+    positions = postgres.fetch_all("SELECT session, lots FROM seriatim.positions ORDER BY 1", "large")
+    assert positions == [(2**32 - 2, 2**63 + 6), (2**32 - 1, -7)]
+    trades = postgres.fetch_all("SELECT trade_id, buy_order, sell_order FROM seriatim.trades", "large")
+    assert trades == [(2**53 - 2, 2**53 - 2, 2**53 - 1)]
+
+
+def test_a_second_sink_stops_but_one_whose_commits_were_lost_retries(postgres: PostgresServer):
+    address = postgres.database("shared")
+    with PostgresStore(address, "a journal") as first, PostgresStore(address, "a journal") as second:
+        write_batch(first, trade_events(1))
+        with pytest.raises(ConfigError, match="another sink"):
+            write_batch(second, trade_events(1))
+        first.check()
+        postgres.execute("UPDATE seriatim.place SET seq = 1", "shared")
+        for call in (first.check, lambda: write_batch(first, trade_events(1))):
+            with pytest.raises(StoreUnavailable, match="lost commits"):
+                call()
+
+
+def test_a_database_that_has_become_read_only_fails_the_check(postgres: PostgresServer):
+    with PostgresStore(postgres.database("demoted"), "a journal") as store:
+        store._connection.execute("SET default_transaction_read_only = on")
+        for call in (store.check, lambda: write_batch(store, trade_events(1))):
+            with pytest.raises(StoreBusy, match="read-only"):
+                call()
