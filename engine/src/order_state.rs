@@ -181,6 +181,18 @@ impl<Id> Order<Id> {
         }
     }
 
+    /// Returns the same order with another client's identifier.
+    pub fn with_id<Other>(self, id: Other) -> Order<Other> {
+        macro_rules! copy {
+            ($($field:ident)+) => { Order { id, $($field: self.$field),+ } };
+        }
+        copy! {
+            cl_ord_id order_id instrument account side ord_type time_in_force state reason is_replaced is_waiting price
+            stop_price display_quantity minimum_quantity self_trade_group instructions self_trade_prevention expire_ns
+            quantity leaves traded value busted
+        }
+    }
+
     /// Applies a later event of this order. The caller updates `id`.
     pub fn apply(&mut self, event: &EventRow) {
         match u16::from(event.kind) {

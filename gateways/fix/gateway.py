@@ -12,12 +12,10 @@ import os
 import secrets
 import threading
 import time
-from collections import deque
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from functools import partial
 from typing import Self
 
 from seriatim._common.log import Log
@@ -26,7 +24,6 @@ from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim._transport.recorder_connection import RecorderLines, recorder_channel
 from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import instruments
-from seriatim.client.history import SessionHistory
 from seriatim.config import IPC, check_settings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
 from seriatim.gateways.fix.admission import Admit, Logon, NotAdmitted, admission
@@ -34,6 +31,7 @@ from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLo
 from seriatim.gateways.fix.message_file import MessageFile
 from seriatim.gateways.fix.metrics import GatewayMetrics
 from seriatim.gateways.fix.native_gateway import Admission, create_gateway
+from seriatim.gateways.fix.session_queries import SessionQueries
 from seriatim.gateways.fix.settings import FixConfig
 from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REFUSED, Entry, Status, now
 from seriatim.gateways.market_feed import MarketFeed
@@ -48,8 +46,6 @@ BUSY_TIMEOUT_S = 0.001
 STATUS_INTERVAL_S = 1.0
 LOGON_STATUS_DELAY_S = 0.1
 """Time after which `gateway status` shows a logon. A burst of logons shares one write."""
-HISTORIES_MAX = 8
-"""Number of clients that catch up at once. Each holds a connection to the recorder meanwhile."""
 RECONNECT_WAIT_S = 2.0
 """Time that a logon waits for the same client's previous connection to be detected as closed."""
 VENUE_REFUSES = "the venue refuses the session: "
@@ -89,9 +85,6 @@ class FixGateway:
         ]
         self._clients: dict[int, _Client] = {}
         self._subscribers: set[int] = set()
-        self._event_queries: dict[int, deque[tuple[int, int, int]]] = {}
-        """Pending event queries by client, as (session, first event, last event)."""
-        self._histories: dict[int, SessionHistory] = {}
         self._recorder_lines = RecorderLines()  # a pool of connections
         self._pending_logons: dict[int, tuple[float, Logon]] = {}
         self._has_started = False
@@ -113,6 +106,7 @@ class FixGateway:
             self._lookup = InstrumentLookup(
                 self._recorder_config, self._recorder_lines, self._gateway.deliver_instruments
             )
+            self._queries = SessionQueries(self._recorder_config, self._recorder_lines, self._gateway)
             self._failure = ""
             self._market = MarketFeed(
                 self.config.market_channel,
@@ -148,8 +142,7 @@ class FixGateway:
             while request := self._gateway.next_request(0):  # flushes the message log
                 if not isinstance(request, Request.VenueConnected):
                     self._handle(request)
-        for history in self._histories.values():
-            history.close()
+        self._queries.close()
         self._lookup.close()
         self._recorder_lines.close()
 
@@ -159,21 +152,20 @@ class FixGateway:
     def run(self, ended: Callable[[], bool]) -> None:
         """Serve the native loops' requests until `ended()` is true. Raises SeriatimError if a loop fails."""
         while not ended():
-            is_waiting = self._event_queries or self._pending_logons or self._lookup.is_pending
+            is_waiting = self._queries.waiting_clients or self._pending_logons or self._lookup.is_pending
             timeout_s = BUSY_TIMEOUT_S if is_waiting else IDLE_TIMEOUT_S
             if request := self._gateway.next_request(round(timeout_s * 1e9)):
                 self._handle(request)
             elif not all(loop.is_alive() for loop in self._loops):
                 raise SeriatimError(f"the gateway's loop has ended: {self._failure}")
             self._lookup.poll()
-            for client in list(self._event_queries)[:HISTORIES_MAX]:
-                self._poll_query(client)
+            self._queries.poll()
             self._admit_pending()
             if time.monotonic() >= self._next_status_at:
                 self._next_status_at = time.monotonic() + STATUS_INTERVAL_S
                 self._end_day()
                 self._status.mark_waiting(
-                    {self._clients[client].name for client in self._event_queries if client in self._clients}
+                    {self._clients[client].name for client in self._queries.waiting_clients if client in self._clients}
                 )
                 self._status.write()
                 self._metrics.write(self._status)
@@ -184,8 +176,8 @@ class FixGateway:
                 self._pending_logons[client] = time.monotonic() + RECONNECT_WAIT_S, Logon.read(logon, address)
             case Request.AdmitSubscriber(client, logon, address):
                 self._admit_subscriber(client, Logon.read(logon, address, wants_market_data=True))
-            case Request.Events(client, session, first, last):
-                self._event_queries.setdefault(client, deque()).append((session, first, last))
+            case Request.Events() | Request.Checkpoint():
+                self._queries.add(request)
             case Request.Instruments():
                 self._lookup.request()
             case Request.SessionOpen(client, session, is_accepted) if client in self._clients:
@@ -295,7 +287,7 @@ class FixGateway:
 
     def _on_disconnect(self, client: int, reason: str, peer_address: str | None) -> None:
         self._pending_logons.pop(client, None)
-        self._cancel_queries(client)
+        self._queries.cancel(client)
         self._subscribers.discard(client)
         self._market.has_subscribers = bool(self._subscribers)
         if admitted := self._clients.pop(client, None):
@@ -313,29 +305,6 @@ class FixGateway:
                 self._status.record(admitted.name, Entry(REFUSED, now(), admitted.address, why=reason))
         elif peer_address:
             log.info("a connection has ended without a logon", address=peer_address, why=reason)
-
-    def _poll_query(self, client: int) -> None:
-        """Poll a client's oldest event query. A finished query frees its recorder connection for the next."""
-        queries = self._event_queries[client]
-        if (history := self._histories.get(client)) is None:
-            deliver = partial(self._gateway.deliver_events, client)
-            history = SessionHistory(self._recorder_config, *queries[0], deliver, lines=self._recorder_lines)
-            self._histories[client] = history
-        try:
-            if not history.poll():
-                return
-        except SeriatimError as error:
-            self._gateway.refuse(client, f"the session's events cannot be read from a recorder: {error}")
-            self._cancel_queries(client)
-            return
-        del self._histories[client], queries[0]
-        if not queries:
-            del self._event_queries[client]
-
-    def _cancel_queries(self, client: int) -> None:
-        self._event_queries.pop(client, None)
-        if history := self._histories.pop(client, None):
-            history.close()
 
     def _load_instruments(self) -> None:
         """Load the instruments. This blocks, so that no client is served over a new connection without them."""

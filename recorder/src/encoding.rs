@@ -4,6 +4,7 @@
 pub struct Encoder<'a>(pub &'a mut Vec<u8>);
 
 impl Encoder<'_> {
+    /// Writes an unsigned integer.
     #[inline]
     pub fn unsigned(&mut self, value: impl Into<u128>) {
         let mut value = value.into();
@@ -14,12 +15,14 @@ impl Encoder<'_> {
         self.0.push(value as u8);
     }
 
+    /// Writes a signed integer.
     #[inline]
     pub fn signed(&mut self, value: impl Into<i128>) {
         let value = value.into();
         self.unsigned((value << 1 ^ value >> (i128::BITS - 1)) as u128);
     }
 
+    /// Writes the length of a list.
     pub fn count(&mut self, count: usize) {
         self.unsigned(count as u64);
     }
@@ -35,6 +38,7 @@ impl Encoder<'_> {
 pub struct Decoder<'a>(pub &'a [u8]);
 
 impl<'a> Decoder<'a> {
+    /// Reads an unsigned integer.
     #[inline]
     pub fn unsigned<T: TryFrom<u128>>(&mut self) -> Option<T> {
         let mut value = 0;
@@ -48,16 +52,19 @@ impl<'a> Decoder<'a> {
         None
     }
 
+    /// Reads a signed integer.
     #[inline]
     pub fn signed<T: TryFrom<i128>>(&mut self) -> Option<T> {
         let zigzag: u128 = self.unsigned()?;
         ((zigzag >> 1) as i128 ^ -((zigzag & 1) as i128)).try_into().ok()
     }
 
+    /// Reads a boolean, which was written as an unsigned integer.
     pub fn flag(&mut self) -> Option<bool> {
         self.unsigned().filter(|flag: &u8| *flag <= 1).map(|flag| flag == 1)
     }
 
+    /// Reads a length and that many bytes.
     pub fn bytes(&mut self) -> Option<&'a [u8]> {
         let length: usize = self.unsigned()?;
         self.0.split_off(..length)

@@ -3,9 +3,9 @@
 #![forbid(unsafe_code)]
 
 pub mod checkpoint;
-mod encoding;
+pub mod encoding;
 pub mod gateway_state;
 pub mod ledger;
-mod order_encoding;
+pub mod order_encoding;
 mod order_table;
 mod session;

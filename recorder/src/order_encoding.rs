@@ -8,6 +8,7 @@ use engine::order_state::{Order, State};
 const STATES: [State; 6] =
     [State::Live, State::Filled, State::DoneForDay, State::Cancelled, State::Expired, State::Rejected];
 
+/// Writes every field.
 pub fn write_order(order: &Order, out: &mut Encoder) {
     out.unsigned(order.order_id);
     out.unsigned(order.cl_ord_id);
@@ -24,6 +25,7 @@ pub fn write_order(order: &Order, out: &mut Encoder) {
     out.signed(order.value);
 }
 
+/// Reads what [`write_order`] wrote.
 pub fn read_order(input: &mut Decoder) -> Option<Order> {
     let (order_id, cl_ord_id) = (input.unsigned()?, input.unsigned()?);
     let (instrument, account, self_trade_group) = (input.unsigned()?, input.unsigned()?, input.unsigned()?);

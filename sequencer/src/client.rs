@@ -35,6 +35,8 @@ pub struct Logon {
     pub next_event: u64,
     /// The gateway's sequence numbers for this session.
     pub numbers: GatewayNumbers,
+    /// Epoch of the log, in which every event of this logon is emitted.
+    pub log_epoch: u32,
     /// Epoch of the log if it is `relaxed`, where a crash can lose delivered events; otherwise 0.
     pub relaxed_epoch: u32,
     /// The logic version under which its commands are executed; 0 from a node too old to report it.

@@ -2,22 +2,22 @@
 //! and session events become FIX messages.
 
 mod annotation;
-mod checkpoints;
 mod copy_batch;
 mod cursor;
 mod delivery;
 mod handler;
 mod history;
 mod profile;
+mod query;
 mod recorded_events;
 mod replay;
 mod resend_cache;
 mod state;
 pub(crate) mod throttle;
 
-pub use handler::Query;
 pub use profile::{NodeLogon, Profile};
-pub use recorded_events::RecordedEvents;
+pub use query::Query;
+pub use recorded_events::{RecordedEvent, RecordedEvents};
 pub use state::SessionState;
 
 use crate::client::handler::{Context, OrderEntryHandler};
@@ -56,7 +56,10 @@ impl Client {
     /// [`Client::take_query`].
     pub fn new(profile: &Profile, logon: NodeLogon, state: SessionState, now_ns: i64) -> Self {
         let next = NextSeqNums { from_client: logon.next_in, from_venue: logon.next_event + 1 - logon.counts_from };
-        let session = Session::new(profile.comp_ids.clone(), Rc::clone(&profile.dictionary), next, now_ns);
+        let mut session = Session::new(profile.comp_ids.clone(), Rc::clone(&profile.dictionary), next, now_ns);
+        if logon.is_stale {
+            session.mark_stale();
+        }
         let (throttle, day_began_ns) = (Throttle::new(profile.messages_per_s), profile.day_began_ns);
         Self {
             session,
@@ -203,8 +206,10 @@ impl Client {
         self.handler.on_event(event);
     }
 
-    /// Reports that the session was logged on again after the node had treated it as disconnected.
-    pub fn resume(&mut self) {
+    /// Reports that the session was logged on again after the node had treated it as disconnected. Later
+    /// events are of this epoch of the log.
+    pub fn resume(&mut self, epoch: u32) {
+        self.handler.epoch = epoch;
         self.handler.confirm_logon();
     }
 
@@ -221,6 +226,18 @@ impl Client {
     /// Delivers all or part of the result of [`Query::Events`].
     pub fn on_recorded_events(&mut self, recorded: RecordedEvents) {
         self.handler.on_recorded_events(recorded);
+    }
+
+    /// Reports that the recorder lacks events of the [`Query::Events`] that began with `first`. An error is the reason
+    /// for closing the connection at once.
+    pub fn on_events_gone(&mut self, first: u64) -> Result<(), &'static str> {
+        self.handler.on_events_gone(first)
+    }
+
+    /// Delivers the result of the [`Query::Checkpoint`] for `event`. An error is the reason for closing the connection
+    /// at once.
+    pub fn on_checkpoint(&mut self, event: u64, checkpoint: SessionState, now_ns: i64) -> Result<(), &'static str> {
+        self.handler.on_checkpoint(event, checkpoint, now_ns)
     }
 
     /// Reports that a [`Query::Instruments`] has finished.

@@ -9,6 +9,7 @@ pub mod business_reject;
 pub mod dictionary;
 pub mod gap;
 mod logon;
+pub mod news;
 pub mod reject;
 pub mod resend;
 mod timers;
@@ -119,6 +120,8 @@ pub struct Session {
     day_began_ns: i64,
     /// The next outbound message is number 1, without `ResetSeqNumFlag` (141): both sides know the schedule.
     resets_next_outbound: bool,
+    /// The sequence numbers predate a restore, so the client's may be ahead of them.
+    is_stale: bool,
     parser: Parser,
     body: Vec<u8>,
 }
@@ -143,6 +146,7 @@ impl Session {
             logout_reason: None,
             day_began_ns: 0,
             resets_next_outbound: false,
+            is_stale: false,
             parser: Parser::default(),
             body: Vec::new(),
         }
@@ -151,6 +155,11 @@ impl Session {
     /// Makes the coming logon perform the scheduled daily sequence reset.
     pub fn begin_day(&mut self, began_ns: i64) {
         self.day_began_ns = began_ns;
+    }
+
+    /// Makes the coming logon depend on a sequence reset, because the venue was restored from a backup.
+    pub fn mark_stale(&mut self) {
+        self.is_stale = true;
     }
 
     /// Returns true if the client is logged on.

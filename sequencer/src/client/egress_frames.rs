@@ -88,11 +88,11 @@ fn read_event(bytes: &[u8]) -> Option<(EgressFrame, usize)> {
         return Some((EgressFrame::Session(fields.session()), length));
     }
     let relaxed_epoch = if fields.durability() == Durability::Relaxed { fields.epoch() } else { 0 };
-    Some((EgressFrame::Opened(opened(body, &body_header, relaxed_epoch)?), length))
+    Some((EgressFrame::Opened(opened(body, &body_header, fields.epoch(), relaxed_epoch)?), length))
 }
 
 #[cold]
-fn opened(body: &[u8], header: &MessageHeader, relaxed_epoch: u32) -> Option<Opened> {
+fn opened(body: &[u8], header: &MessageHeader, log_epoch: u32, relaxed_epoch: u32) -> Option<Opened> {
     let body = body.get(..MESSAGE_HEADER_BYTES + usize::from(header.block_length))?;
     let version = header.version.min(SBE_SCHEMA_VERSION);
     let fields = session_opened_codec::SessionOpenedDecoder::default();
@@ -109,6 +109,7 @@ fn opened(body: &[u8], header: &MessageHeader, relaxed_epoch: u32) -> Option<Ope
             window: u64::from(fields.window()),
             next_event: if has_schema_5_fields { fields.next_event() } else { 0 },
             numbers: if has_schema_5_fields { numbers() } else { GatewayNumbers::default() },
+            log_epoch,
             relaxed_epoch,
             logic_version: if has_schema_6_fields { fields.logic_version() } else { 0 },
             generation: if has_schema_6_fields { fields.generation() } else { 0 },

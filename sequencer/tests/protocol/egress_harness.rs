@@ -149,8 +149,8 @@ pub fn decode_logon(frame: &[u8]) -> Logon {
             is_stale: opened.numbers_stale() == messages::boolean::Boolean::True,
         },
         generation: opened.generation(),
-        relaxed_epoch: 0,
         logic_version: opened.logic_version(),
+        ..Logon::default()
     }
 }
 

@@ -54,8 +54,14 @@ class Gateway:
     def refuse(self, client: int, reason: str) -> None:
         """Close the connection without a Logout. `reason` is for the gateway's log."""
 
-    def deliver_events(self, client: int, first_event: int, rows: Buffer, commands: Buffer) -> None:
-        """Supply a session's events and its own commands, both in a recorder's format."""
+    def deliver_events(self, client: int, first: int, epoch: int, rows: Buffer, commands: Buffer) -> None:
+        """Supply a session's events of one epoch and its own commands, both in a recorder's format."""
+
+    def report_events_gone(self, client: int, first: int) -> None:
+        """Report that the recorder lacks events of the `Request.Events` that began with `first`."""
+
+    def deliver_checkpoint(self, client: int, event: int, checkpoint: bytes) -> None:
+        """Supply the result of a `Request.Checkpoint`. Raises a SeriatimError if it cannot be decoded."""
 
     def deliver_instruments(self, terms: NDArray[Any]) -> None: ...
     def set_books(self, books: Books) -> None:
@@ -109,6 +115,14 @@ class Request:
         session: Final[int]
         first: Final[int]
         last: Final[int]
+
+    @final
+    class Checkpoint(Request):
+        __match_args__ = ("client", "session", "event")
+        def __new__(cls, client: int, session: int, event: int) -> Self: ...
+        client: Final[int]
+        session: Final[int]
+        event: Final[int]
 
     @final
     class Instruments(Request):

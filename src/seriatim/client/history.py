@@ -35,6 +35,8 @@ class SessionHistory:
     ) -> None:
         self._config, self._session, self._on_events = config, session, on_events
         self._next, self._last, self._shares_line = first, last, lines is not None
+        self.epoch = 0
+        """The log epoch of the events that `on_events` is given; 0 if the recorder is too old to report it."""
         what = f"the events of session {session}"
         self._question = Question(config, what, self._request, config.reconnect_s, lines)
 
@@ -70,6 +72,7 @@ class SessionHistory:
         match answer:
             case SessionEvents(first_event=self._next, row_bytes=EVENT.itemsize):
                 rows_end = answer.rows * EVENT.itemsize
+                self.epoch = answer.epoch or 0
                 self._on_events(self._next, data[:rows_end], data[rows_end:])
                 self._next += answer.rows
             case SessionEvents():

@@ -5,7 +5,7 @@ use client::config::Claim;
 use client::error::Error;
 use client_io::transport::Routes;
 use engine::command::{Instrument, TradingPhase};
-use fix::client::{Profile, RecordedEvents};
+use fix::client::{Profile, RecordedEvents, SessionState};
 use fix::session::dictionary::Dictionary;
 use fix::trading::execution::Version;
 use fix::wire::write::CompIds;
@@ -98,6 +98,15 @@ pub enum ConductorRequest {
         /// Number of the last event.
         last: u64,
     },
+    /// Requests a session's checkpoint from the recorder; see [`Query::Checkpoint`](fix::client::Query::Checkpoint).
+    Checkpoint {
+        /// The connection.
+        client: ClientId,
+        /// The session.
+        session: u32,
+        /// Number of the last event that it should include.
+        event: u64,
+    },
     /// Requests all instruments, as of a time after this request. Only one is outstanding at a time.
     Instruments,
     /// Lines for the message log.
@@ -157,6 +166,22 @@ pub enum OrderMessage {
         client: ClientId,
         /// The events.
         events: RecordedEvents,
+    },
+    /// Reports that the recorder no longer has all of the requested events.
+    EventsGone {
+        /// The connection.
+        client: ClientId,
+        /// Number of the request's first event.
+        first: u64,
+    },
+    /// The requested checkpoint.
+    Checkpoint {
+        /// The connection.
+        client: ClientId,
+        /// The event that the request named.
+        event: u64,
+        /// The session's state.
+        state: Box<SessionState>,
     },
     /// All instruments, and their phases.
     Instruments(Vec<(Instrument, TradingPhase)>),

@@ -10,10 +10,12 @@ use crate::venue::VenueLink;
 use client::config::Config;
 use client::link::Slot;
 use client_io::transport::Channels;
+use fix::client::Client;
 use fix::session::dictionary::Dictionary;
 use fix::trading::instruments::Instruments;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor};
 use gateways_io::connection::READ_BYTES;
+use sequencer::replica::generation::FIRST_GENERATION;
 use sequencer_io::clock::Clock;
 use sequencer_io::error::Error;
 use std::collections::{HashMap, VecDeque};
@@ -71,6 +73,7 @@ impl OrderAgent {
             requests,
             venue: VenueLink::open(link, &channels, clock.now_ns()),
             saved_states: HashMap::new(),
+            generation: FIRST_GENERATION,
             buffer: vec![0; READ_BYTES],
             log: MessageLog::new(logs_messages),
             dictionaries,
@@ -185,12 +188,15 @@ impl OrderAgent {
                     self.schedule(client);
                 }
             }
-            OrderMessage::Events { client, events } => {
-                if let Some(client) = self.connections.get_mut(&client).and_then(OrderConnection::client) {
-                    client.on_recorded_events(events);
-                    client.poll(&self.shared.instruments, now_ns);
-                }
-                self.schedule(client);
+            OrderMessage::Events { client, events } => self.deliver(client, now_ns, |client| {
+                client.on_recorded_events(events);
+                Ok(())
+            }),
+            OrderMessage::EventsGone { client, first } => {
+                self.deliver(client, now_ns, |client| client.on_events_gone(first));
+            }
+            OrderMessage::Checkpoint { client, event, state } => {
+                self.deliver(client, now_ns, |client| client.on_checkpoint(event, *state, now_ns));
             }
             OrderMessage::Instruments(instruments) => {
                 for (instrument, phase) in instruments {
@@ -216,6 +222,17 @@ impl OrderAgent {
                 }
             }
         }
+    }
+
+    /// Delivers the result of a recorder query. An error is the reason for closing the connection.
+    fn deliver(&mut self, id: ClientId, now_ns: i64, deliver: impl FnOnce(&mut Client) -> Result<(), &'static str>) {
+        let Some(connection) = self.connections.get_mut(&id) else { return };
+        let Some(client) = connection.client() else { return };
+        match deliver(client) {
+            Ok(()) => _ = client.poll(&self.shared.instruments, now_ns),
+            Err(reason) => connection.close_with(reason),
+        }
+        self.schedule(id);
     }
 
     /// Serves each client that has work once.

@@ -20,6 +20,7 @@ use gateways_io::connection::Connection;
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::Logon;
 use sequencer::client::missed::Missed;
+use sequencer::replica::generation::FIRST_GENERATION;
 use sequencer_io::clock::Clock;
 use sequencer_io::secret::secret;
 use std::collections::HashMap;
@@ -33,6 +34,8 @@ const TIMEOUT_NS: i64 = 10_000_000_000;
 const EVENTS_PER_CYCLE: usize = 8 * EVENTS_PER_BATCH;
 /// Events that are read before they are converted to messages.
 const EVENTS_PER_BATCH: usize = 4_096;
+/// No `Logout` can be logged on the lost history; the client gets one at its next logon.
+const RESTORED: &str = "the venue was restored from a backup";
 
 /// State shared by all order entry connections.
 pub struct SharedState {
@@ -43,6 +46,8 @@ pub struct SharedState {
     pub venue: VenueLink,
     /// The state of disconnected clients, by session.
     pub saved_states: HashMap<u32, SessionState>,
+    /// The generation of the log, as of the last logon of any session. `instruments` and `saved_states` belong to it.
+    pub generation: u32,
     /// Scratch buffer for socket reads.
     pub buffer: Vec<u8>,
     pub log: MessageLog,
@@ -70,7 +75,16 @@ impl SharedState {
                 Err("the node runs `relaxed`: a crash would reuse message sequence numbers".into())
             }
             Some((Logon { next_event: 0, .. }, _)) => Err("the journal's logic version does not number events".into()),
-            logon => Ok(logon),
+            logon => Ok(logon.inspect(|(logon, _)| self.adopt_generation(logon.generation.max(FIRST_GENERATION)))),
+        }
+    }
+
+    /// Drops what was cached before a restore. Clients look the instruments up again when they need them.
+    fn adopt_generation(&mut self, generation: u32) {
+        let has_changed = std::mem::replace(&mut self.generation, generation) != generation;
+        if has_changed && self.venue.has_reconnected() {
+            self.saved_states.clear();
+            self.instruments = Instruments::default();
         }
     }
 }
@@ -90,6 +104,8 @@ struct ActiveSession {
     client: Client,
     slot: Slot,
     id: u32,
+    /// The generation of the log at the logon.
+    generation: u32,
     in_flight: InFlight,
     /// True once the acceptance of the `Logon` has been reported.
     is_announced: bool,
@@ -259,12 +275,15 @@ impl OrderConnection {
             next_event: logon.next_event,
             next_in: logon.numbers.next_in,
             counts_from: logon.numbers.counts_from,
+            is_stale: logon.numbers.is_stale,
+            epoch: logon.log_epoch,
         };
         let mut client = Client::new(profile, node_logon, state.unwrap_or_else(|| SessionState::new(secret())), now_ns);
         client.record_logon_wait(self.progress_ns, now_ns);
         client.set_logic_version(logon.logic_version);
-        let (id, in_flight) = (logon.session, InFlight::default());
-        self.phase = Phase::Active(Box::new(ActiveSession { client, slot, id, in_flight, is_announced: false }));
+        let (id, generation, in_flight) = (logon.session, shared.generation, InFlight::default());
+        let active = ActiveSession { client, slot, id, generation, in_flight, is_announced: false };
+        self.phase = Phase::Active(Box::new(active));
         shared.send(ConductorRequest::SessionOpen { client: self.id, session: id, is_accepted: false });
         Ok(true)
     }
@@ -276,7 +295,9 @@ impl OrderConnection {
         if let Some(slot) = self.slot() {
             shared.venue.link.remove_session(slot);
         }
-        if let Phase::Active(active) = self.phase {
+        if let Phase::Active(active) = self.phase
+            && active.generation == shared.generation
+        {
             shared.saved_states.insert(active.id, active.client.into_state());
         }
         let reason = reason.or(self.close_reason).unwrap_or_else(|| "the gateway is stopping".into());
@@ -329,6 +350,9 @@ impl ActiveSession {
                 Query::Events { first, last } => {
                     shared.send(ConductorRequest::Events { client: id, session: self.id, first, last })
                 }
+                Query::Checkpoint { event } => {
+                    shared.send(ConductorRequest::Checkpoint { client: id, session: self.id, event })
+                }
                 Query::Instruments if shared.lookups.add(id) => shared.send(ConductorRequest::Instruments),
                 Query::Instruments => {}
             }
@@ -351,8 +375,11 @@ impl ActiveSession {
                 error => describe(error),
             })?;
         } else if let Some((logon, missed)) = shared.take_logon(self.slot)? {
+            if shared.generation != self.generation {
+                return Err(RESTORED.into());
+            }
             self.client.set_logic_version(logon.logic_version);
-            self.client.resume();
+            self.client.resume(logon.log_epoch);
             missed.inspect(|missed| self.client.on_missed_events(missed.last));
         }
         let has_more_events = self.read_events(shared, now_ns).map_err(describe)?;
@@ -401,6 +428,7 @@ fn describe(error: Error) -> Box<str> {
     Box::from(match error {
         Error::LogonRefused(_) => format!("the venue refuses the session: {error}"),
         Error::TakenOver(_) => "the session was logged on elsewhere".into(),
+        Error::Restored { .. } => RESTORED.into(),
         Error::CommandRefused { number, reason, .. } => format!("the venue refuses command {number}: {reason:?}"),
         Error::OutcomeUnknown { commands: Commands { first, last, .. }, .. } => {
             format!("the venue does not acknowledge commands {first} to {last}")

@@ -39,6 +39,11 @@ impl VenueLink {
         self.connection() == Some(self.released)
     }
 
+    /// Returns true if the link has had an earlier connection.
+    pub fn has_reconnected(&self) -> bool {
+        self.link.connections > 1
+    }
+
     /// Allows clients to be served over the connection with this number.
     pub fn release(&mut self, connection: u64) {
         self.released = connection;

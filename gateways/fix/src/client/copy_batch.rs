@@ -8,6 +8,7 @@ use crate::session::resend::SentMessage;
 use crate::slice_queue::SliceQueue;
 use crate::trading::order_tags::{CANCEL_REJECT, EXEC_ID, EXECUTION_REPORT, MASS_CANCEL_REPORT};
 use crate::wire::fields::field;
+use crate::wire::tags::NEWS;
 
 /// The encoded `PossResend` (97) field. It belongs to the header, so it precedes the report's fields.
 const POSS_RESEND: &[u8] = b"97=Y\x01";
@@ -35,9 +36,9 @@ impl CopyBatch {
         Self { last_event, skips_copies_after, ..Self::default() }
     }
 
-    /// Queues the command that copies the message of an event, if that is a report.
+    /// Queues the command that copies the message of an event, if that is a report or a notice.
     pub fn copy(&mut self, event: u64, sent: &SentMessage, next_in: u64, commands: &mut SliceQueue) {
-        let is_report = [EXECUTION_REPORT, CANCEL_REJECT, MASS_CANCEL_REPORT].contains(&sent.kind);
+        let is_report = [EXECUTION_REPORT, CANCEL_REJECT, MASS_CANCEL_REPORT, NEWS].contains(&sent.kind);
         let is_redundant_copy = event > self.skips_copies_after && sent.fields.starts_with(POSS_RESEND);
         if !is_report || is_redundant_copy || field(sent.fields, EXEC_ID) == Some(STATUS_EXEC_ID) {
             return;

@@ -8,7 +8,6 @@ use engine::index::Secret;
 use engine::rows::EventRow;
 
 /// An event position, with the client's orders as of that position.
-#[derive(Clone)]
 pub struct LogCursor {
     /// The orders before `next_event`.
     pub orders: Orders,
@@ -35,7 +34,10 @@ impl LogCursor {
         let annotated =
             gateway_message(event, command).and_then(|(annotation, fields)| annotation.and(Report::parse(fields)));
         let report = match annotated {
-            Some(report) => apply_without_report(event, command, &mut self.orders).map(|()| report)?,
+            Some(report) => {
+                apply_without_report(event, command, &mut self.orders);
+                report
+            }
             None => reporter.report(event, command, &mut self.orders, instruments)?,
         };
         self.next_event += 1;
@@ -43,9 +45,8 @@ impl LogCursor {
     }
 
     /// Applies the next event without formatting its message, which is the expensive part.
-    pub fn skip(&mut self, event: &EventRow, command: &[u8]) -> Result<(), MissingData> {
-        apply_without_report(event, command, &mut self.orders)?;
+    pub fn skip(&mut self, event: &EventRow, command: &[u8]) {
+        apply_without_report(event, command, &mut self.orders);
         self.next_event += 1;
-        Ok(())
     }
 }

@@ -10,6 +10,7 @@ use crate::wire::fields::field;
 use crate::wire::tags::{HEARTBEAT, LOGON, LOGOUT, REJECT, RESEND_REQUEST, TEST_REQUEST, TEXT};
 use engine::rows::EventRow;
 use messages::administered_codec;
+use recorder::encoding::{Decoder, Encoder};
 
 /// Delivery state of one session. It is derived from the log, except for `confirmed` and `unsent`, which only refine
 /// it.
@@ -17,6 +18,8 @@ use messages::administered_codec;
 pub struct Delivery {
     /// The event up to which the last receipt in the log confirms messages.
     logged: u64,
+    /// The time at which the log last got a receipt that confirmed more.
+    receipt_ns: i64,
     /// The client has confirmed all messages up to here. The next message of the session layer logs it.
     confirmed: u64,
     /// All reports up to here have been carried over the last reset, or did not have to be.
@@ -38,9 +41,51 @@ pub struct Delivery {
 }
 
 impl Delivery {
+    /// Returns the state after events that are unknown, and any of which may be a report.
+    pub fn after_unknown_events(last: u64) -> Self {
+        Self { last_report: last, ..Self::default() }
+    }
+
+    /// Appends the part that is derived from the log to a checkpoint.
+    pub fn write(&self, out: &mut Encoder) {
+        let (first_unsent, last_unsent) = self.unsent.unwrap_or_default();
+        let resets = [self.last_before_reset, self.first_unconfirmed_reset];
+        let events = [self.logged, self.copied, self.last_report, self.last_before_logon, self.last_reject];
+        [first_unsent, last_unsent].into_iter().chain(resets).chain(events).for_each(|event| out.unsigned(event));
+        out.signed(self.receipt_ns);
+        out.unsigned(self.is_disconnected);
+    }
+
+    /// Reads what [`Delivery::write`] wrote.
+    pub fn read(input: &mut Decoder) -> Option<Self> {
+        Some(Self {
+            unsent: Some((input.unsigned()?, input.unsigned()?)).filter(|(first, _)| *first > 0),
+            last_before_reset: input.unsigned()?,
+            first_unconfirmed_reset: input.unsigned()?,
+            logged: input.unsigned()?,
+            copied: input.unsigned()?,
+            last_report: input.unsigned()?,
+            last_before_logon: input.unsigned()?,
+            last_reject: input.unsigned()?,
+            receipt_ns: input.signed()?,
+            is_disconnected: input.flag()?,
+            ..Self::default()
+        })
+    }
+
+    /// Returns the event after the last settled one, if a report may follow it.
+    pub fn first_unconfirmed(&self) -> Option<u64> {
+        (self.last_report > self.settled()).then(|| self.settled() + 1)
+    }
+
     /// Returns the last event up to which no report has to be carried over a reset.
     pub fn settled(&self) -> u64 {
         self.logged.max(self.confirmed)
+    }
+
+    /// Returns the time of the newest receipt in the log that confirmed more than the one before it; 0 for none.
+    pub fn receipt_ns(&self) -> i64 {
+        self.receipt_ns
     }
 
     /// Returns the event after which copies are not carried over a reset, because their originals are.
@@ -128,7 +173,11 @@ impl Delivery {
             self.add_report(number);
         } else if let Some((annotation, fields)) = gateway_message(event, command) {
             let kind = Report::parse(fields).map_or(HEARTBEAT, |report| report.kind);
+            let logged_before = self.logged;
             self.apply_gateway_message(number, annotation, kind, fields);
+            if self.logged > logged_before {
+                self.receipt_ns = event.time_ns;
+            }
         }
     }
 

@@ -2,18 +2,20 @@
 //! events that have yet to become messages.
 
 mod carry_over;
+mod checkpoints;
 mod receipts;
 mod resends;
 
 use crate::client::copy_batch::CopyBatch;
 use crate::client::history::HistoryRead;
 use crate::client::profile::{NodeLogon, Profile};
-use crate::client::recorded_events::RecordedEvents;
+use crate::client::query::Query;
+use crate::client::recorded_events::{RecordedEvent, RecordedEvents};
 use crate::client::replay::Replay;
 use crate::client::state::SessionState;
 use crate::session::business_reject::{self, Reason};
 use crate::session::resend::SentMessage;
-use crate::session::{OutboundMessage, SessionHandler};
+use crate::session::{OutboundMessage, SessionHandler, news};
 use crate::slice_queue::SliceQueue;
 use crate::trading::client_id::ID_BYTES_MAX;
 use crate::trading::commands::{decode_cancel_on_disconnect, encode_cancel_on_disconnect, encode_message};
@@ -25,7 +27,7 @@ use crate::trading::report::{MissingData, ReportGenerator};
 use crate::wire::message::{Message, Parser};
 use crate::wire::outbox::Outbox;
 use crate::wire::route::Route;
-use crate::wire::tags::{BUSINESS_REJECT, LOGON, LOGOUT, ORIG_SENDING_TIME, POSS_DUP};
+use crate::wire::tags::{BUSINESS_REJECT, LOGON, LOGOUT, NEWS, ORIG_SENDING_TIME, POSS_DUP};
 use crate::wire::time::read_time;
 use crate::wire::write::{Body, CompIds, Header, Writer};
 use engine::event::RejectReason;
@@ -49,20 +51,6 @@ const PREFETCH_EVENTS: usize = 4;
 const MISSED_EVENTS_CACHED: u64 = 4_096;
 /// `EventFlags`: no further event of this command follows.
 const LAST_EVENT_FLAG: u8 = 1;
-
-/// Data that the caller must fetch for a client.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Query {
-    /// A range of the session's events, from a recorder.
-    Events {
-        /// Number of the first event.
-        first: u64,
-        /// Number of the last event, inclusive.
-        last: u64,
-    },
-    /// The current list of instruments.
-    Instruments,
-}
 
 /// A message that must not become a command yet.
 struct DelayedMessage {
@@ -134,6 +122,8 @@ pub(super) struct OrderEntryHandler {
     unsent_command: Option<u64>,
     /// The logon was accepted, and neither a logout nor the end of the connection has followed.
     is_logged_on: bool,
+    /// The client has yet to learn that the venue was restored.
+    is_stale: bool,
     /// The event up to which an outstanding `TestRequest` requests a receipt.
     receipt_requested: Option<u64>,
     logout: Option<LogoutExchange>,
@@ -142,10 +132,15 @@ pub(super) struct OrderEntryHandler {
     delayed: Option<DelayedMessage>,
     resends: VecDeque<Resend>,
     replay: Option<Box<Replay>>,
-    events: VecDeque<EventRow>,
+    /// Live events, each with its epoch.
+    events: VecDeque<(EventRow, u32)>,
+    /// The epoch of the session's current logon at the node.
+    pub epoch: u32,
     /// Events up to here come from a recorder.
     missed_last: u64,
     history: HistoryRead,
+    /// See [`NodeLogon::counts_from`].
+    logon_counts_from: u64,
     needs_lookup: bool,
     /// Number of outstanding instrument lookups.
     lookups: u32,
@@ -254,6 +249,7 @@ impl OrderEntryHandler {
             reset_command: None,
             unsent_command: None,
             is_logged_on: false,
+            is_stale: logon.is_stale,
             receipt_requested: None,
             logout: None,
             batch: None,
@@ -262,8 +258,10 @@ impl OrderEntryHandler {
             resends: VecDeque::new(),
             replay: None,
             events: VecDeque::new(),
+            epoch: logon.epoch,
             missed_last: 0,
             history: HistoryRead::default(),
+            logon_counts_from: logon.counts_from,
             needs_lookup: false,
             lookups: 0,
             cancel_after_ns: profile.cancel_after_ns,
@@ -295,6 +293,18 @@ impl OrderEntryHandler {
         self.is_logged_on = true;
         self.state.delivery.expect_logon();
         self.confirm_logon();
+        if std::mem::take(&mut self.is_stale) {
+            let receipt_ns = self.state.delivery.receipt_ns();
+            self.push_news(|body| news::write_restored(receipt_ns, body));
+        }
+    }
+
+    fn push_news(&mut self, write_fields: impl FnOnce(&mut Body)) {
+        let mut fields = Vec::new();
+        write_fields(&mut Body::new(&mut fields));
+        let outbound = OutboundMessage { kind: NEWS, route: &[], fields: &fields, resets_sequence: false };
+        encode_message(&outbound, self.next_in, &mut self.command);
+        self.push();
     }
 
     /// Stops the cancel-on-disconnect timer if the client is logged on. The session's logon at the node does not stop
@@ -403,7 +413,7 @@ impl OrderEntryHandler {
     }
 
     pub fn on_event(&mut self, event: &EventRow) {
-        self.events.push_back(*event);
+        self.events.push_back((*event, self.epoch));
     }
 
     pub fn on_missed_events(&mut self, last: u64) {
@@ -420,12 +430,13 @@ impl OrderEntryHandler {
 
     /// Requests the missed events. The result may overlap events already applied, which are skipped.
     fn request_missed_events(&mut self) {
-        self.history.begin(self.state.next_event(), self.missed_last);
+        let last_skippable = if self.can_skip_missed_events() { self.missed_last } else { 0 };
+        self.history.begin(self.state.next_event(), self.missed_last, last_skippable);
     }
 
     pub fn take_query(&mut self) -> Option<Query> {
         if !std::mem::take(&mut self.needs_lookup) {
-            return self.history.next_query().map(|(first, last)| Query::Events { first, last });
+            return self.history.next_query();
         }
         if self.delayed.as_ref().is_some_and(|delayed| delayed.until == DelayUntil::InstrumentLookup) {
             self.offsets.looked_up = self.offsets.arrived;
@@ -488,8 +499,9 @@ impl OrderEntryHandler {
     }
 
     fn apply_live_event(&mut self, instruments: &Instruments) -> Result<bool, MissingData> {
-        let event = self.events[0];
-        if let Some(later) = self.events.get(PREFETCH_EVENTS) {
+        let (event, epoch) = self.events[0];
+        self.reporter.epoch = epoch;
+        if let Some((later, _)) = self.events.get(PREFETCH_EVENTS) {
             self.state.orders().prefetch(later);
         }
         let command_index =
@@ -526,12 +538,13 @@ impl OrderEntryHandler {
     }
 
     fn apply_recorded_event(&mut self, instruments: &Instruments) -> Result<bool, MissingData> {
-        let Some((number, event, command)) = self.history.peek() else { return Ok(false) };
+        let Some(RecordedEvent { number, epoch, event, command }) = self.history.peek() else { return Ok(false) };
+        self.reporter.epoch = epoch;
         if number == self.state.next_event() {
             let awaits_logon_response = self.awaits_logon_response && event.number < self.first_command;
             let is_sent = !awaits_logon_response && self.unsent_command != Some(event.number);
             if awaits_logon_response && number + MISSED_EVENTS_CACHED <= self.missed_last {
-                self.state.skip(event, command)?;
+                self.state.skip(event, command);
             } else {
                 let (comp_ids, writer) = (&self.comp_ids, &mut self.outbox.writer);
                 self.state.apply(event, command, &mut self.reporter, instruments, |sent| {

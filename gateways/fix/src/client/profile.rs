@@ -37,4 +37,8 @@ pub struct NodeLogon {
     pub next_in: u64,
     /// Number of the event that became outbound message 1.
     pub counts_from: u64,
+    /// True if the sequence numbers have not been reset since the venue was restored from a backup.
+    pub is_stale: bool,
+    /// Epoch of the log.
+    pub epoch: u32,
 }

@@ -7,13 +7,26 @@ const HEADER_BYTES: usize = 16;
 /// Alignment of each command, in bytes.
 const ALIGNMENT: usize = 8;
 
-/// Consecutive events of one session.
+/// A session event as a recorder has it.
+pub struct RecordedEvent<'a> {
+    /// Its number in the session.
+    pub number: u64,
+    /// The epoch of the log in which it was emitted.
+    pub epoch: u32,
+    /// The event.
+    pub event: &'a EventRow,
+    /// The session's own command that caused it; empty if there is none.
+    pub command: &'a [u8],
+}
+
+/// Consecutive events of one session and one epoch.
 #[derive(Clone, Debug, Default)]
 pub struct RecordedEvents {
     rows: Vec<EventRow>,
     commands: Vec<u8>,
     /// The number of the first event.
     first_event: u64,
+    epoch: u32,
     consumed: usize,
     /// Offset of the next command in `commands`.
     offset: usize,
@@ -21,13 +34,12 @@ pub struct RecordedEvents {
 
 impl RecordedEvents {
     /// Wraps events numbered from `first_event`, and commands in the recorder's wire format.
-    pub fn new(first_event: u64, rows: Vec<EventRow>, commands: Vec<u8>) -> Self {
-        Self { rows, commands, first_event, consumed: 0, offset: 0 }
+    pub fn new(first_event: u64, epoch: u32, rows: Vec<EventRow>, commands: Vec<u8>) -> Self {
+        Self { rows, commands, first_event, epoch, consumed: 0, offset: 0 }
     }
 
-    /// Returns the next event's number, the event, and the session's own command that caused it (empty if there is
-    /// none).
-    pub fn peek(&mut self) -> Option<(u64, &EventRow, &[u8])> {
+    /// Returns the next event.
+    pub fn peek(&mut self) -> Option<RecordedEvent<'_>> {
         let row = self.rows.get(self.consumed)?;
         while let Some((_, end)) = self.command_at(self.offset).filter(|(seq, _)| *seq < row.seq) {
             self.offset = end.next_multiple_of(ALIGNMENT);
@@ -36,7 +48,7 @@ impl RecordedEvents {
             Some((seq, end)) if seq == row.seq => &self.commands[self.offset + HEADER_BYTES..end],
             _ => &[],
         };
-        Some((self.first_event + self.consumed as u64, row, command))
+        Some(RecordedEvent { number: self.first_event + self.consumed as u64, epoch: self.epoch, event: row, command })
     }
 
     /// Returns the event numbers of the next unconsumed event and of the last one.

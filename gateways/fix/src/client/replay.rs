@@ -18,7 +18,8 @@ pub enum Purpose {
 pub struct Replay {
     /// The replay position.
     pub cursor: LogCursor,
-    first_event: u64,
+    /// The event of the first message.
+    pub first_event: u64,
     /// The event of the last message.
     pub last_event: u64,
     /// Use of the messages.
@@ -43,10 +44,20 @@ impl Replay {
         if number != self.cursor.next_event {
             Ok(None)
         } else if number < self.first_event {
-            self.cursor.skip(event, command).map(|()| None)
+            self.cursor.skip(event, command);
+            Ok(None)
         } else {
             self.cursor.apply(event, command, reporter, instruments).map(Some)
         }
+    }
+
+    /// Moves on to `cursor` if that is ahead. Returns the first and last skipped event, if the range lacks any now.
+    pub fn skip_to(&mut self, cursor: LogCursor) -> Option<(u64, u64)> {
+        let (first, last) = (self.cursor.next_event.max(self.first_event), cursor.next_event - 1);
+        if cursor.next_event > self.cursor.next_event {
+            self.cursor = cursor;
+        }
+        (first <= last).then_some((first, last))
     }
 
     /// Returns true once the last event is applied.

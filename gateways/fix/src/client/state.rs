@@ -1,24 +1,28 @@
 //! Client state derived from the log: its orders, and the mapping from events to sequence numbers.
 
-use crate::client::checkpoints::Checkpoints;
 use crate::client::cursor::LogCursor;
 use crate::client::delivery::Delivery;
 use crate::client::resend_cache::ResendCache;
 use crate::session::resend::SentMessage;
-use crate::trading::commands::{decode_cancel_on_disconnect, resets_sequence};
+use crate::trading::commands::{decode_cancel_on_disconnect, fix_fields, resets_sequence};
 use crate::trading::instruments::Instruments;
 use crate::trading::orders::Orders;
 use crate::trading::report::{MissingData, ReportGenerator};
 use engine::index::Secret;
+use engine::order_state::Order;
 use engine::rows::EventRow;
 use messages::administered_codec;
+use recorder::checkpoint::SessionCheckpoint;
+use recorder::encoding::{Decoder, Encoder};
+use recorder::gateway_state::GatewayState;
 
-/// A client's state as of one session event. It outlives the connection, so that the next logon need not replay the log
-/// from the start.
+/// The first byte of a checkpoint. Snapshots and event logs store checkpoints, so every format must stay readable.
+const CHECKPOINT_FORMAT: u8 = 1;
+
+/// A client's state as of one session event. A gateway keeps it for the client's next connection. A recorder derives
+/// the same state with [`GatewayState`], and stores it in the session's checkpoints.
 pub struct SessionState {
     cursor: LogCursor,
-    /// Starting points for replays.
-    checkpoints: Checkpoints,
     /// The latest outbound messages.
     pub resend_cache: ResendCache,
     /// The reports that the client is known to have.
@@ -35,18 +39,27 @@ pub struct SessionState {
 impl SessionState {
     /// Creates the state before the first event. For `secret` see [`Orders::new`].
     pub fn new(secret: Secret) -> Self {
-        let (cursor, checkpoints, resend_cache) =
-            (LogCursor::first(secret), Checkpoints::default(), ResendCache::default());
-        Self {
-            cursor,
-            checkpoints,
-            resend_cache,
-            delivery: Delivery::default(),
-            counts_from: 1,
-            began_ns: 0,
-            cancel_after_ns: 0,
-            secret,
+        Self::at(LogCursor::first(secret), Delivery::default(), secret)
+    }
+
+    /// Reads a recorder's [`SessionCheckpoint`]. Returns None if it is malformed or has another format.
+    pub fn from_checkpoint(checkpoint: &[u8], secret: Secret) -> Option<Self> {
+        let SessionCheckpoint { last_event, orders, gateway, .. } = SessionCheckpoint::decode(checkpoint)?;
+        if gateway.is_empty() {
+            return Some(Self::resume(last_event + 1, orders.iter().map(|order| order.now), secret));
         }
+        Self::read(&gateway, secret)
+    }
+
+    fn at(cursor: LogCursor, delivery: Delivery, secret: Secret) -> Self {
+        let mut resend_cache = ResendCache::default();
+        resend_cache.skip(cursor.next_event - 1);
+        Self { cursor, resend_cache, delivery, counts_from: 1, began_ns: 0, cancel_after_ns: 0, secret }
+    }
+
+    /// Returns the first event that a resend or a sequence reset may still need; None if every report is confirmed.
+    pub fn first_unconfirmed(&self) -> Option<u64> {
+        self.delivery.first_unconfirmed()
     }
 
     /// Returns the client's orders.
@@ -64,9 +77,13 @@ impl SessionState {
         self.cursor.next_event + 1 - self.counts_from
     }
 
-    /// Returns the latest known position at or before `event`.
-    pub fn before(&self, event: u64) -> LogCursor {
-        self.checkpoints.before(event).cloned().unwrap_or_else(|| LogCursor::first(self.secret))
+    /// Returns the position before the session's first event.
+    pub(super) fn first_cursor(&self) -> LogCursor {
+        LogCursor::first(self.secret)
+    }
+
+    pub(super) fn into_cursor(self) -> LogCursor {
+        self.cursor
     }
 
     /// Applies the next event and calls `on_message` with its message. `command` is the session's own command that
@@ -87,11 +104,10 @@ impl SessionState {
     }
 
     /// Applies the next event without formatting or caching its message.
-    pub fn skip(&mut self, event: &EventRow, command: &[u8]) -> Result<(), MissingData> {
-        self.cursor.skip(event, command)?;
+    pub fn skip(&mut self, event: &EventRow, command: &[u8]) {
+        self.cursor.skip(event, command);
         self.record_applied(event, command);
         self.resend_cache.skip(self.cursor.next_event - 1);
-        Ok(())
     }
 
     /// Accounts for the event just applied, and returns the sequence number of its message.
@@ -109,7 +125,39 @@ impl SessionState {
         if number == 1 {
             self.began_ns = event.time_ns;
         }
-        self.checkpoints.record(&self.cursor, self.counts_from.min(self.delivery.settled() + 1));
         number
+    }
+}
+
+impl GatewayState for SessionState {
+    fn is_from_gateway(command: &[u8]) -> bool {
+        !fix_fields(command).is_empty()
+    }
+
+    fn resume(next_event: u64, orders: impl Iterator<Item = Order>, secret: Secret) -> Self {
+        let cursor = LogCursor { orders: Orders::of_live(orders, secret), next_event };
+        Self::at(cursor, Delivery::after_unknown_events(next_event - 1), secret)
+    }
+
+    fn apply(&mut self, event: &EventRow, command: &[u8]) {
+        self.skip(event, command);
+    }
+
+    fn write(&self, out: &mut Vec<u8>) {
+        out.push(CHECKPOINT_FORMAT);
+        let out = &mut Encoder(out);
+        [self.cursor.next_event, self.counts_from].into_iter().for_each(|event| out.unsigned(event));
+        [self.began_ns, self.cancel_after_ns].into_iter().for_each(|time_ns| out.signed(time_ns));
+        self.delivery.write(out);
+        self.cursor.orders.write(out);
+    }
+
+    fn read(bytes: &[u8], secret: Secret) -> Option<Self> {
+        let input = &mut Decoder(bytes.strip_prefix(&[CHECKPOINT_FORMAT])?);
+        let (next_event, counts_from) = (input.unsigned()?, input.unsigned()?);
+        let (began_ns, cancel_after_ns, delivery) = (input.signed()?, input.signed()?, Delivery::read(input)?);
+        let cursor = LogCursor { orders: Orders::read(input, secret)?, next_event };
+        let is_valid = input.0.is_empty() && (1..=next_event).contains(&counts_from);
+        is_valid.then(|| Self { counts_from, began_ns, cancel_after_ns, ..Self::at(cursor, delivery, secret) })
     }
 }

@@ -10,6 +10,8 @@ use crate::wire::tags;
 const DAY_START_GRACE_NS: i64 = 60_000_000_000;
 /// Cap on `HeartBtInt` (108), about three years, so that multiples of it in nanoseconds do not overflow.
 const HEARTBEAT_S_MAX: u64 = 100_000_000;
+const RESTORED: &str = "The venue was restored from a backup: log on with ResetSeqNumFlag (141) Y and MsgSeqNum (34) \
+                        1, then read the News (B) that follows";
 
 impl Session {
     /// Handles the first message. Anything but a valid `Logon` closes the connection without a reply.
@@ -24,6 +26,10 @@ impl Session {
         self.state = State::LoggedOn;
         if message.is_set(tags::RESET_SEQ_NUM) {
             return self.on_reset_logon(message, number, handler);
+        }
+        // Continuing would skip the reports that reuse lost sequence numbers, and request the lost orders again.
+        if self.is_stale && (number, self.next_out) != (1, 1) {
+            return self.log_out_on_error(RESTORED, handler);
         }
         if self.day_began_ns > 0 {
             // The day's first logon resets both sequence numbers. Accepting yesterday's numbers would hide the messages
@@ -49,7 +55,7 @@ impl Session {
         self.next_in += u64::from(number == self.next_in);
         self.send_logon(message, false, handler);
         if let Some(next_expected) = next_expected {
-            handler.resend(next_expected, 0);
+            handler.resend(next_expected.max(1), 0);
         }
         if number > self.next_in {
             self.gap.queue(number, &[], self.last_received_ns);
@@ -102,6 +108,7 @@ impl Session {
     fn send_logon(&mut self, logon: &Message, resets_sequence: bool, handler: &mut impl SessionHandler) {
         let next_in = self.next_in;
         self.is_accepted = true;
+        self.resets_next_outbound |= std::mem::take(&mut self.is_stale); // only a reset clears the mark in the log
         self.send_routed(tags::LOGON, &[], resets_sequence, handler, |body| {
             body.field(tags::ENCRYPT_METHOD, b"0");
             body.number(tags::HEART_BT_INT, logon.number(tags::HEART_BT_INT).unwrap_or_default());

@@ -41,6 +41,11 @@ impl Resender {
         self.next = number + 1;
     }
 
+    /// Adds the next messages, `first..=last`, to the pending gap fill.
+    pub fn skip(&mut self, first: u64, last: u64, now_ns: i64) {
+        (self.gap, self.next) = (self.gap.or(Some((first, now_ns))), last + 1);
+    }
+
     /// Writes the pending gap fill, if any.
     pub fn end(mut self, comp_ids: &CompIds, now_ns: i64, writer: &mut Writer) {
         self.fill_gap(self.next, comp_ids, now_ns, writer);

@@ -1,6 +1,7 @@
 //! The gateway's view of one session's orders. It is derived from the session's events alone, so a replay rebuilds it
 //! exactly.
 
+mod checkpoint;
 mod lookup;
 
 pub use lookup::IdUse;
@@ -8,18 +9,18 @@ pub use lookup::IdUse;
 use crate::trading::client_id::ClientOrderId;
 use crate::trading::order_tags::DELIVER_TO_COMP_ID;
 use crate::wire::fields::field;
-use engine::command::Optional;
+use engine::command::{Optional, OrdType, TimeInForce};
 use engine::index::{Index, Secret, hash_of};
 use engine::limits::TRADES_KEPT;
 pub use engine::order_state::{State, trade_id};
 use engine::rows::EventRow;
 use messages::{accepted_codec, accepted_extended_codec, filled_codec, replaced_codec};
+use sequencer::replica::generation::{IDS_PER_GENERATION, RESTORED_GENERATION_MIN};
 use std::collections::VecDeque;
 
 /// An order of a FIX client, with a string id.
 pub type Order = engine::order_state::Order<ClientOrderId>;
 
-#[derive(Clone)]
 struct OrderRecord {
     order: Order,
     /// Encoded routing fields of the order's reports, usually empty; see [`Route`](crate::wire::route::Route).
@@ -80,12 +81,19 @@ fn push_alias<Origin>(aliases: &mut VecDeque<Alias<Origin>>, alias: Alias<Origin
     aliases.push_back(alias);
 }
 
+/// Returns false if so many trades lie between these two ids that the first can no longer be busted. A restore skips
+/// ids, up to less than `TRADES_KEPT` after the first id of its generation.
+fn may_be_busted(trade: u64, later_trade: u64) -> bool {
+    let (kept, generation) = (TRADES_KEPT as u64, later_trade / IDS_PER_GENERATION);
+    let may_span_restore = generation >= RESTORED_GENERATION_MIN.into() && generation > trade / IDS_PER_GENERATION;
+    later_trade.saturating_sub(trade) < kept || (may_span_restore && later_trade % IDS_PER_GENERATION < 2 * kept)
+}
+
 /// Number of ended orders that are retained after their trades can no longer be busted. A client that lost its
 /// connection may resend (`PossResend`) an order whose reports are among the last few thousand.
 const ENDED_ORDERS_MAX: usize = 8_192;
 
 /// A session's live orders, its ended orders that have a bustable trade, and the last few thousand other ended ones.
-#[derive(Clone)]
 pub struct Orders {
     slots: Vec<OrderRecord>,
     free: Vec<u32>,
@@ -126,16 +134,6 @@ impl Orders {
             reset_seq: 0,
             live_busted: 0,
         }
-    }
-
-    /// Returns the number of retained orders.
-    pub fn len(&self) -> usize {
-        self.slots.len() - self.free.len()
-    }
-
-    /// Returns true if no order is retained.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
     }
 
     /// Returns the order with this order id.
@@ -243,6 +241,23 @@ impl Orders {
         self.retire(slot);
     }
 
+    /// Adds the order of a busted trade, which had ended before a checkpoint that was made without the session's
+    /// earlier events. Only that trade is known of it.
+    pub fn add_forgotten(&mut self, bust: &EventRow) {
+        let order = Order {
+            state: State::Filled,
+            ord_type: OrdType::Limit as u8,
+            time_in_force: TimeInForce::Day as u8,
+            leaves: 0,
+            traded: bust.quantity,
+            value: i128::from(bust.price) * i128::from(bust.quantity),
+            ..Order::accepted(bust, ClientOrderId::of_number(bust.cl_ord_id))
+        };
+        let slot = self.store(order, &[], bust);
+        self.index_order_id(slot);
+        self.retire(slot);
+    }
+
     fn store(&mut self, order: Order, route: &[u8], event: &EventRow) -> u32 {
         let (assignment, ended_seq) = (IdAssignment::of(&order, event), event.seq);
         let record = OrderRecord {
@@ -267,11 +282,16 @@ impl Orders {
     }
 
     fn add(&mut self, order: Order, route: &[u8], event: &EventRow) -> (&Order, &[u8]) {
-        let (slot, order_id) = (self.store(order, route, event), order.order_id);
-        let key = |slot: u32| &self.slots[slot as usize].order;
-        self.by_order_id.insert(hash_of(0, 0, order_id), slot, key, |order| hash_of(0, 0, order.order_id));
+        let slot = self.store(order, route, event);
+        self.index_order_id(slot);
         self.claim_cl_ord_id(slot);
         self.slots[slot as usize].with_route()
+    }
+
+    fn index_order_id(&mut self, slot: u32) {
+        let key = |slot: u32| &self.slots[slot as usize].order;
+        let hash = |order: &Order| hash_of(0, 0, order.order_id);
+        self.by_order_id.insert(hash(key(slot)), slot, key, hash);
     }
 
     /// Makes the order's ClOrdID resolve to it, and no longer to an earlier order.
@@ -290,7 +310,7 @@ impl Orders {
     fn end(&mut self, slot: u32, seq: u64) {
         let record = &mut self.slots[slot as usize];
         (record.last_trade_at_end, record.ended_seq) = (self.last_trade, seq);
-        if record.last_trade > 0 && self.last_trade - record.last_trade < TRADES_KEPT as u64 {
+        if record.last_trade > 0 && may_be_busted(record.last_trade, self.last_trade) {
             self.bustable.push_back(slot);
         } else {
             self.retire(slot);
@@ -312,7 +332,7 @@ impl Orders {
     fn retire_unbustable(&mut self) {
         for _ in 0..4 {
             let Some(&slot) = self.bustable.front() else { return };
-            if self.last_trade - self.slots[slot as usize].last_trade_at_end < TRADES_KEPT as u64 {
+            if may_be_busted(self.slots[slot as usize].last_trade_at_end, self.last_trade) {
                 return;
             }
             self.bustable.pop_front();
@@ -329,5 +349,19 @@ impl Orders {
             self.by_cl_ord_id.remove(hash_of(self.secret, 0, order.cl_ord_id), slot);
         }
         self.free.push(slot);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{IDS_PER_GENERATION, RESTORED_GENERATION_MIN, TRADES_KEPT, may_be_busted};
+
+    #[test]
+    fn the_ids_that_a_restore_skips_do_not_count_as_trades() {
+        let (kept, restored) = (TRADES_KEPT as u64, u64::from(RESTORED_GENERATION_MIN) * IDS_PER_GENERATION);
+        assert!(may_be_busted(5, 4 + kept) && !may_be_busted(5, 5 + kept) && !may_be_busted(5, IDS_PER_GENERATION));
+        assert!(may_be_busted(kept - 1, restored + 2 * kept - 2), "the last trade that leaves the first bustable");
+        assert!(may_be_busted(restored + 1, restored + IDS_PER_GENERATION + 2), "a second restore");
+        assert!(!may_be_busted(5, restored + 2 * kept) && !may_be_busted(restored + 1, restored + 1 + kept));
     }
 }

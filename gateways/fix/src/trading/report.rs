@@ -29,6 +29,7 @@ use messages::{
     replace_order_codec, replace_order_extended_codec, replaced_codec, set_numbers_codec, trade_busted_codec,
     triggered_codec,
 };
+use sequencer::replica::generation::RESTORED_GENERATION_MIN;
 
 /// Events that are about one order, each of which is reported.
 const ORDER_EVENTS: [u16; 9] = [
@@ -71,6 +72,8 @@ pub enum MissingData {
 /// Generates reports. Does not allocate once it has grown.
 pub struct ReportGenerator {
     version: Version,
+    /// The epoch of the log in which the next event was emitted.
+    pub epoch: u32,
     /// Encoded routing fields of the current report.
     route: Vec<u8>,
     body: Vec<u8>,
@@ -110,7 +113,7 @@ impl<'a> Report<'a> {
 impl ReportGenerator {
     /// Creates a generator for a client of this FIX version.
     pub fn new(version: Version) -> Self {
-        Self { version, route: Vec::new(), body: Vec::new(), exec_id: Vec::new(), busted_exec_id: Vec::new() }
+        Self { version, epoch: 0, route: Vec::new(), body: Vec::new(), exec_id: Vec::new(), busted_exec_id: Vec::new() }
     }
 
     /// Applies an event and returns its message. `command` is the session's own command that caused it, or empty. An
@@ -153,7 +156,7 @@ impl ReportGenerator {
     }
 
     /// Sets a permanently unique `ExecID` (17), from the trade id and side or else from the event's position in the
-    /// log.
+    /// log. A restored log repeats seqs, so there the position includes the epoch.
     fn set_exec_id(&mut self, event: &EventRow) {
         let side: &[u8] = if event.side == Side::Buy as u8 { b"B" } else { b"S" };
         self.exec_id.clear();
@@ -165,7 +168,11 @@ impl ReportGenerator {
                 write_id(b"X", trade_id(event), side, &mut self.exec_id);
             }
             _ => {
-                write_id(b"E", event.seq, b"-", &mut self.exec_id);
+                self.exec_id.push(b'E');
+                if self.epoch >= RESTORED_GENERATION_MIN {
+                    write_id(b"", self.epoch.into(), b"-", &mut self.exec_id);
+                }
+                write_id(b"", event.seq, b"-", &mut self.exec_id);
                 write_id(b"", event.index.into(), b"", &mut self.exec_id);
             }
         }
@@ -267,6 +274,9 @@ fn apply<'a>(
 ) -> Result<(Option<ClientOrderId>, &'a Order, &'a [u8]), MissingData> {
     let (kind, missing) = (u16::from(event.kind), MissingData::Order(event.order_id));
     let is_new = [accepted_codec::SBE_TEMPLATE_ID, accepted_extended_codec::SBE_TEMPLATE_ID].contains(&kind);
+    if kind == trade_busted_codec::SBE_TEMPLATE_ID && orders.get(event.order_id).is_none() {
+        orders.add_forgotten(event);
+    }
     let previous_id = orders.get(event.order_id).map(|order| order.id);
     if !is_new && previous_id.is_none() {
         return Err(missing);

@@ -8,6 +8,7 @@ use fix::wire::frames::{ScanResult, find};
 use fix::wire::message::Parser;
 use fix::wire::tags::Tag;
 use fix::wire::write::{CompIds, Header, Writer};
+use recorder::gateway_state::GatewayState;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -26,9 +27,11 @@ pub enum Gateway {
     Same,
     /// A gateway that has only the log.
     Restarted,
+    /// A gateway that starts from the newest possible checkpoint.
+    FromCheckpoint,
 }
 
-pub const GATEWAYS: [Gateway; 2] = [Gateway::Same, Gateway::Restarted];
+pub const GATEWAYS: [Gateway; 3] = [Gateway::Same, Gateway::Restarted, Gateway::FromCheckpoint];
 
 pub struct Firm {
     pub profile: Profile,
@@ -88,6 +91,9 @@ impl Firm {
         let previous = std::mem::replace(&mut self.client, fresh);
         if gateway == Gateway::Same {
             self.client = Client::new(&self.profile, opened, previous.into_state(), now_ns);
+        } else if gateway == Gateway::FromCheckpoint {
+            let state = SessionState::read(&self.node.checkpoint(opened.next_event - 1), 1).expect("a checkpoint");
+            self.client = Client::new(&self.profile, opened, state, now_ns);
         }
         self.commands_left = usize::MAX;
         self.input.clear();

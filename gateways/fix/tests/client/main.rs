@@ -1,5 +1,6 @@
 //! A client's connection against a real sequencer and engine, in virtual time.
 
+mod checkpoints;
 mod delays;
 mod firm;
 #[path = "../fuzz/node.rs"]

@@ -52,7 +52,7 @@ pub struct Transcript {
 /// A connected client, its gateway and a node.
 pub struct Conversation {
     profile: Profile,
-    node: Node,
+    pub node: Node,
     client: Client,
     pub transcript: Transcript,
     cycles: usize,

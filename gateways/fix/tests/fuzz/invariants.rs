@@ -118,6 +118,7 @@ pub fn messages(mut sent: &[u8], is_resend: bool) -> Messages {
 fn check_resends(stream: &[u8], profile: &Profile) {
     let mut conversation = Conversation::new(profile.clone());
     conversation.send_stream(stream, &split_points(stream), ResponseTiming::Immediate);
+    conversation.node.check_checkpoint(conversation.node.last_event() / 2, profile.version);
     let originals = messages(&conversation.transcript.sent, false);
     for is_same_gateway in [false, true] {
         let number = conversation.next_in();

@@ -130,7 +130,9 @@ fn resent_messages_equal_the_originals_from_any_replay_position() {
     for is_same_gateway in [true, false] {
         let mut number = conversation.next_in();
         conversation = conversation.reconnect(is_same_gateway);
+        let checkpoint_events = std::mem::replace(&mut conversation.node.checkpoint_events, u64::MAX);
         conversation.send_stream(&logon(&profile, number), &[], ResponseTiming::Late);
+        conversation.node.checkpoint_events = checkpoint_events;
         assert!(is_same_gateway || conversation.yields > 20, "a long catch-up must yield to other clients");
         for first in [2, last / 3, last / 2, last - 5_000, last - 50] {
             number += 1;

@@ -4,10 +4,14 @@ use engine::command::{Command, NewOrder, OrdType, Side, TimeInForce};
 use engine::event::Event;
 use engine::message;
 use engine::rows::EventRow;
-use fix::client::{Client, NodeLogon, Query, RecordedEvents};
+use fix::client::{Client, NodeLogon, Query, RecordedEvents, SessionState};
+use fix::session::resend::SentMessage;
+use fix::trading::execution::Version;
 use fix::trading::instruments::Instruments;
+use fix::trading::report::ReportGenerator;
 use messages::durability::Durability;
 use messages::outcome_codec;
+use recorder::gateway_state::GatewayState;
 use sequencer::ingress::intake::{Attached, Claim, Verdict};
 use sequencer::limits::COMMAND_BODY_BYTES_MAX;
 use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFields, CommandFrame, SequencedFrame, write_command_header};
@@ -81,6 +85,12 @@ pub struct Node {
     defined: Instruments,
     pub instruments: Instruments,
     pub now_ns: i64,
+    /// The recorder has deleted this many of the session's first events.
+    deleted: usize,
+    /// Distance between the recorder's checkpoints.
+    pub checkpoint_events: u64,
+    /// Number of events that the gateway has read from the recorder.
+    pub events_read: usize,
 }
 
 impl Node {
@@ -111,6 +121,9 @@ impl Node {
             defined,
             instruments,
             now_ns: START_NS,
+            deleted: 0,
+            checkpoint_events: 1_000,
+            events_read: 0,
         }
     }
 
@@ -127,9 +140,9 @@ impl Node {
     pub fn open(&mut self) -> NodeLogon {
         self.in_flight.clear();
         let Session { next_number, event_count, numbers, .. } = self.session();
-        let GatewayNumbers { next_in, counts_from, .. } = *numbers;
-        let session = self.client.session;
-        NodeLogon { session, next_command: *next_number, next_event: event_count + 1, next_in, counts_from }
+        let GatewayNumbers { next_in, counts_from, is_stale } = *numbers;
+        let (session, next_command, next_event) = (self.client.session, *next_number, event_count + 1);
+        NodeLogon { session, next_command, next_event, next_in, counts_from, is_stale, epoch: 1 }
     }
 
     /// Performs the next step that the client waits for. Returns false if there is none.
@@ -168,15 +181,76 @@ impl Node {
 
     fn run_query(&mut self, client: &mut Client, query: Query) {
         match query {
+            Query::Events { first, .. } if first <= self.deleted as u64 => {
+                client.on_events_gone(first).expect("a checkpoint is requested");
+            }
             Query::Events { first, last } => {
-                let events = self.events[first as usize - 1..last as usize].to_vec();
-                client.on_recorded_events(RecordedEvents::new(first, events, self.commands.clone()));
+                self.events_read += (last + 1 - first) as usize;
+                client.on_recorded_events(self.recorded(first, last));
+            }
+            Query::Checkpoint { event } => {
+                let last = (event - event % self.checkpoint_events).max(self.deleted as u64);
+                let state = SessionState::read(&self.checkpoint(last), 2).expect("a checkpoint");
+                client.on_checkpoint(event, state, self.now_ns).expect("the connection continues");
             }
             Query::Instruments => {
                 self.instruments = self.defined.clone();
                 client.on_instruments();
             }
         }
+    }
+
+    /// Returns a range of the session's events.
+    pub fn recorded(&self, first: u64, last: u64) -> RecordedEvents {
+        RecordedEvents::new(first, 1, self.events[first as usize - 1..last as usize].to_vec(), self.commands.clone())
+    }
+
+    /// Returns the number of the session's last event.
+    pub fn last_event(&self) -> u64 {
+        self.events.len() as u64
+    }
+
+    /// Returns the session's checkpoint after this event.
+    pub fn checkpoint(&self, last: u64) -> Vec<u8> {
+        let (mut state, mut events, mut checkpoint) = (SessionState::new(3), self.recorded(1, last), Vec::new());
+        while let Some(recorded) = events.peek() {
+            state.skip(recorded.event, recorded.command);
+            events.advance();
+        }
+        state.write(&mut checkpoint);
+        checkpoint
+    }
+
+    /// Checks that a session which starts from its checkpoint after `last` sends the same messages as one that starts
+    /// from its first event, and ends in the same state.
+    pub fn check_checkpoint(&self, last: u64, version: Version) {
+        let play = |mut state: SessionState| {
+            let (mut reporter, mut messages, mut end) = (ReportGenerator::new(version), Vec::new(), Vec::new());
+            let mut events = self.recorded(state.next_event(), self.last_event());
+            while let Some(recorded) = events.peek() {
+                let keep = |sent: &SentMessage| messages.extend((recorded.number > last).then(|| format!("{sent:?}")));
+                state.apply(recorded.event, recorded.command, &mut reporter, &self.defined, keep).expect("a message");
+                events.advance();
+            }
+            state.write(&mut end);
+            (messages, end)
+        };
+        let resumed = SessionState::read(&self.checkpoint(last), 4).expect("a checkpoint");
+        assert_eq!(play(resumed), play(SessionState::new(5)), "from the checkpoint after event {last}");
+    }
+
+    /// The recorder deletes all events so far.
+    #[allow(dead_code)] // the fuzz test keeps them
+    pub fn truncate(&mut self) {
+        self.deleted = self.events.len();
+    }
+
+    /// The operator busts a trade.
+    #[allow(dead_code)]
+    pub fn bust(&mut self, trade_id: u64) {
+        let mut buffer = [0; 64];
+        let length = message!(bust_trade_codec::BustTradeEncoder, buffer, |bust| bust.trade_id(trade_id));
+        self.apply(self.operator, &buffer[..length]);
     }
 
     /// The operator sells one lot of OAK at any price.

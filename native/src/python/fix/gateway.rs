@@ -13,7 +13,7 @@ use crate::python::marketdata::Books;
 use client::error::Error as LinkError;
 use client_io::transport::Channels;
 use engine::rows::EventRow;
-use fix::client::RecordedEvents;
+use fix::client::{RecordedEvents, SessionState};
 use fix::session::dictionary::Dictionary;
 use fix_io::conductor::{Admission, ClientId, ConductorRequest, OrderMessage};
 use fix_io::market_agent::{MarketAgent, MarketMessage};
@@ -24,6 +24,7 @@ use gateways_io::tls::server_config;
 use mio::Waker;
 use pyo3::prelude::*;
 use sequencer_io::error::{Code, Error};
+use sequencer_io::secret::secret;
 use std::net::TcpListener;
 use std::os::fd::{FromRawFd, RawFd};
 use std::rc::Rc;
@@ -203,9 +204,22 @@ impl Gateway {
         }
     }
 
-    fn deliver_events(&self, client: ClientId, first_event: u64, rows: Buffer<EventRow>, commands: Buffer<u8>) {
-        let events = RecordedEvents::new(first_event, rows.to_vec(), commands.to_vec());
+    fn deliver_events(&self, client: ClientId, first: u64, epoch: u32, rows: Buffer<EventRow>, commands: Buffer<u8>) {
+        let events = RecordedEvents::new(first, epoch, rows.to_vec(), commands.to_vec());
         self.send_to_orders(OrderMessage::Events { client, events });
+    }
+
+    fn report_events_gone(&self, client: ClientId, first: u64) {
+        self.send_to_orders(OrderMessage::EventsGone { client, first });
+    }
+
+    fn deliver_checkpoint(&self, py: Python, client: ClientId, event: u64, checkpoint: &[u8]) -> PyResult<()> {
+        detached(py, || {
+            let unreadable = || Error::new(Code::InvalidArgument, "unknown checkpoint format; upgrade the gateway");
+            let state = Box::new(SessionState::from_checkpoint(checkpoint, secret()).ok_or_else(unreadable)?);
+            self.send_to_orders(OrderMessage::Checkpoint { client, event, state });
+            Ok(())
+        })
     }
 
     fn deliver_instruments(&self, terms: Buffer<InstrumentRow>) {

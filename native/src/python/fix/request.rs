@@ -12,6 +12,7 @@ pub enum Request {
     Admit { client: ClientId, logon: Vec<u8>, address: String },
     AdmitSubscriber { client: ClientId, logon: Vec<u8>, address: String },
     Events { client: ClientId, session: u32, first: u64, last: u64 },
+    Checkpoint { client: ClientId, session: u32, event: u64 },
     Instruments {},
     LogLines { lines: Vec<u8> },
     SessionOpen { client: ClientId, session: u32, is_accepted: bool },
@@ -30,6 +31,7 @@ impl From<ConductorRequest> for Request {
                 Self::AdmitSubscriber { client, logon, address: address.to_string() }
             }
             Events { client, session, first, last } => Self::Events { client, session, first, last },
+            Checkpoint { client, session, event } => Self::Checkpoint { client, session, event },
             Instruments => Self::Instruments {},
             LogLines(lines) => Self::LogLines { lines },
             SessionOpen { client, session, is_accepted } => Self::SessionOpen { client, session, is_accepted },

@@ -54,7 +54,7 @@ impl OrderEntryHandler {
             self.received_ns.resize(self.commands.len(), None);
         } else {
             let cursor = previous.cursor.filter(|cursor| cursor.next_event <= first);
-            let cursor = cursor.unwrap_or_else(|| self.state.before(first));
+            let cursor = cursor.unwrap_or_else(|| self.state.first_cursor());
             self.begin_replay(Replay::new(cursor, first, last, Purpose::CarryOver));
         }
         self.batch = Some(batch);

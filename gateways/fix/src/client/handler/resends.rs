@@ -1,6 +1,7 @@
 //! Resends: from memory if the messages are recent, otherwise from a replay of the log.
 
 use super::{OrderEntryHandler, Resend};
+use crate::client::recorded_events::RecordedEvent;
 use crate::client::replay::{Purpose, Replay};
 use crate::session::resend::{Resender, write_keep_alive};
 use crate::trading::instruments::Instruments;
@@ -30,21 +31,21 @@ impl OrderEntryHandler {
             }
             resender.end(comp_ids, now_ns, writer);
         } else {
-            let cursor = self.state.before(first_event);
+            let cursor = self.state.first_cursor();
             self.begin_replay(Replay::new(cursor, first_event, last_event, Purpose::Resend(resender)));
         }
         true
     }
 
     pub(super) fn begin_replay(&mut self, replay: Replay) {
-        self.history.begin(replay.cursor.next_event, replay.last_event);
+        self.history.begin(replay.cursor.next_event, replay.last_event, replay.first_event - 1);
         self.replay = Some(Box::new(replay));
     }
 
     pub(super) fn replay_next(&mut self, instruments: &Instruments, now_ns: i64) -> Result<bool, MissingData> {
-        let (Some(replay), Some((number, event, command))) = (&mut self.replay, self.history.peek()) else {
-            return Ok(false);
-        };
+        let (Some(replay), Some(recorded)) = (&mut self.replay, self.history.peek()) else { return Ok(false) };
+        let RecordedEvent { number, epoch, event, command } = recorded;
+        self.reporter.epoch = epoch;
         if let Some(report) = replay.apply(number, event, command, &mut self.reporter, instruments)? {
             let sent = report.sent((number + 1).saturating_sub(self.state.counts_from), event.time_ns);
             if let Purpose::Resend(resender) = &mut replay.purpose {
@@ -56,6 +57,11 @@ impl OrderEntryHandler {
             }
         }
         self.history.advance();
+        self.end_replay_if_finished(now_ns);
+        Ok(true)
+    }
+
+    pub(super) fn end_replay_if_finished(&mut self, now_ns: i64) {
         if let Some(replay) = self.replay.take_if(|replay| replay.is_finished()) {
             if let Purpose::Resend(resender) = replay.purpose {
                 resender.end(&self.comp_ids, now_ns, &mut self.outbox.writer);
@@ -64,7 +70,6 @@ impl OrderEntryHandler {
             }
             self.request_missed_events();
         }
-        Ok(true)
     }
 
     /// Writes a message that takes no sequence number, instead of a heartbeat that cannot be logged. Returns false if

@@ -1,7 +1,7 @@
 //! Updates the order index for events that change what a ClOrdID refers to: sequence resets, rejected orders, cancels
 //! and rejected replaces.
 
-use super::{CANCELS, MissingData, ORDER_EVENTS, REPLACES, Report, apply};
+use super::{CANCELS, ORDER_EVENTS, REPLACES, Report, apply};
 use crate::trading::cancel_reject::Target;
 use crate::trading::client_id::ClientOrderId;
 use crate::trading::commands;
@@ -16,12 +16,11 @@ use engine::rows::EventRow;
 use messages::{administered_codec, cancelled_codec, rejected_codec};
 
 /// Applies an event as [`ReportGenerator::report`](super::ReportGenerator::report) does, without building its message.
-pub fn apply_without_report(event: &EventRow, command: &[u8], orders: &mut Orders) -> Result<(), MissingData> {
+pub fn apply_without_report(event: &EventRow, command: &[u8], orders: &mut Orders) {
     if ORDER_EVENTS.contains(&event.kind.into()) {
-        apply(event, commands::fix_fields(command), orders)?;
+        apply(event, commands::fix_fields(command), orders).ok(); // the event of an unknown order changes nothing
     }
     track(event, command, orders);
-    Ok(())
 }
 
 /// Records the ids that later requests may refer to. `command` is the session's own command that caused the event.

@@ -1,0 +1,84 @@
+"""Non-blocking queries of a recorder for the clients' events and checkpoints."""
+
+from collections import deque
+from collections.abc import Collection
+
+from seriatim._core.fix import Gateway, Request
+from seriatim._transport.recorder_connection import RecorderLines
+from seriatim.client.history import SessionHistory
+from seriatim.config import ClientConfig
+from seriatim.errors import PositionGone, SeriatimError
+
+RUNNING_MAX = 8
+"""Number of clients that catch up at once. Each holds a connection to the recorder meanwhile."""
+
+
+class SessionQueries:
+    """Runs each client's requests in order, and delivers the results to `gateway`. `lines` is a pool of recorder
+    connections.
+    """
+
+    def __init__(self, config: ClientConfig, lines: RecorderLines, gateway: Gateway) -> None:
+        self._config, self._lines, self._gateway = config, lines, gateway
+        self._requests: dict[int, deque[Request.Events | Request.Checkpoint]] = {}
+        self._histories: dict[int, SessionHistory] = {}
+
+    @property
+    def waiting_clients(self) -> Collection[int]:
+        """The clients that have a pending request."""
+        return self._requests.keys()
+
+    def add(self, request: Request.Events | Request.Checkpoint) -> None:
+        """Queue a request."""
+        self._requests.setdefault(request.client, deque()).append(request)
+
+    def poll(self) -> None:
+        """Advance the oldest request of the first few clients. A client whose request fails is disconnected."""
+        for client, requests in list(self._requests.items())[:RUNNING_MAX]:
+            request = requests[0]
+            try:
+                if (
+                    self._poll_events(request)
+                    if isinstance(request, Request.Events)
+                    else self._poll_checkpoint(request)
+                ):
+                    requests.popleft()
+            except SeriatimError as error:
+                self._gateway.refuse(client, f"the session's events cannot be read from a recorder: {error}")
+                requests.clear()
+            if not requests:
+                self.cancel(client)
+
+    def cancel(self, client: int) -> None:
+        """Drop a client's requests."""
+        self._requests.pop(client, None)
+        if history := self._histories.pop(client, None):
+            history.close()
+
+    def close(self) -> None:
+        """Drop all requests."""
+        for client in list(self._requests):
+            self.cancel(client)
+
+    def _poll_events(self, request: Request.Events) -> bool:
+        """Return True once the request is complete."""
+        client = request.client
+
+        def deliver(first: int, rows: memoryview, commands: memoryview) -> None:
+            self._gateway.deliver_events(client, first, self._histories[client].epoch, rows, commands)
+
+        if client not in self._histories:
+            span = request.session, request.first, request.last
+            self._histories[client] = SessionHistory(self._config, *span, deliver, lines=self._lines)
+        try:
+            if not self._histories[client].poll():
+                return False
+        except PositionGone:
+            self._gateway.report_events_gone(client, request.first)
+        self._histories.pop(client).close()
+        return True
+
+    def _poll_checkpoint(self, request: Request.Checkpoint) -> bool:
+        """Return True once the request is complete."""
+        self._gateway.deliver_checkpoint(request.client, request.event, b"")
+        return True

@@ -1,0 +1,80 @@
+//! Continues a read of the session's history from a recorder's checkpoint. If that skips messages which the client
+//! needs, it gets a `News` (B) instead.
+
+use super::OrderEntryHandler;
+use crate::client::cursor::LogCursor;
+use crate::client::replay::Purpose;
+use crate::client::state::SessionState;
+use crate::session::news;
+use crate::session::resend::SentMessage;
+use crate::wire::tags::NEWS;
+use crate::wire::write::Body;
+
+const NO_CHECKPOINT: &str = "the recorder has neither the session's events nor a checkpoint; upgrade the recorder";
+/// The client's next logon starts from the checkpoint.
+const OVERTAKEN: &str = "the recorder has deleted events that this connection has missed";
+
+impl OrderEntryHandler {
+    /// Returns true if nothing of this connection is in the log, so that no missed event has to become a message.
+    pub(super) fn can_skip_missed_events(&self) -> bool {
+        self.awaits_logon_response && self.commands.is_empty()
+    }
+
+    pub fn on_events_gone(&mut self, first: u64) -> Result<(), &'static str> {
+        if self.history.recover(first) { Ok(()) } else { Err(NO_CHECKPOINT) }
+    }
+
+    pub fn on_checkpoint(&mut self, event: u64, checkpoint: SessionState, now_ns: i64) -> Result<(), &'static str> {
+        if !self.history.awaits_checkpoint(event) {
+            return Ok(());
+        }
+        if self.replay.is_some() {
+            self.replay_from(checkpoint.into_cursor(), now_ns);
+            return Ok(());
+        }
+        if checkpoint.next_event() > self.state.next_event() {
+            if !self.can_skip_missed_events() || checkpoint.next_event() > self.missed_last + 1 {
+                return Err(OVERTAKEN);
+            }
+            self.state = checkpoint;
+            if self.logon_counts_from < self.state.next_event() {
+                // A checkpoint that was made without the session's earlier events does not know their resets.
+                self.state.counts_from = self.state.counts_from.max(self.logon_counts_from);
+            }
+        }
+        self.history.continue_at(self.state.next_event());
+        Ok(())
+    }
+
+    fn replay_from(&mut self, cursor: LogCursor, now_ns: i64) {
+        let Some(replay) = &mut self.replay else { return };
+        let gone = replay.skip_to(cursor);
+        self.history.continue_at(replay.cursor.next_event);
+        if let Some((first, last)) = gone {
+            match &mut replay.purpose {
+                Purpose::Resend(resender) => {
+                    let events = [first, last.min(replay.last_event)];
+                    let [first, last] = events.map(|event| (event + 1).saturating_sub(self.state.counts_from));
+                    resender.skip(first, last, now_ns);
+                    if self.is_logged_on {
+                        self.push_news(|body| news::write_unavailable(&format!("Messages {first} to {last}"), body));
+                    }
+                }
+                Purpose::CarryOver => self.carry_over_notice(last),
+            }
+        }
+        self.end_replay_if_finished(now_ns);
+    }
+
+    /// Logs a notice as the copy of all reports up to `last_gone`, so that the carry-over continues after them.
+    fn carry_over_notice(&mut self, last_gone: u64) {
+        let (Some(batch), Some((_, last))) = (&mut self.batch, self.state.delivery.pending_carry_over()) else {
+            return;
+        };
+        let mut fields = Vec::new();
+        news::write_unavailable("Unconfirmed reports from before the sequence reset", &mut Body::new(&mut fields));
+        let notice = SentMessage { number: 0, time_ns: 0, kind: NEWS, route: &[], fields: &fields };
+        batch.copy(last_gone.min(last), &notice, self.next_in, &mut self.commands);
+        self.received_ns.resize(self.commands.len(), None);
+    }
+}

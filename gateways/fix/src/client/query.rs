@@ -1,0 +1,21 @@
+//! A client's requests for data from a recorder.
+
+/// Data that the caller must fetch for a client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Query {
+    /// A range of the session's events, from a recorder.
+    Events {
+        /// Number of the first event.
+        first: u64,
+        /// Number of the last event, inclusive.
+        last: u64,
+    },
+    /// A checkpoint of the session, from a recorder that has the events after it: the newest up to `event`, or else
+    /// the oldest.
+    Checkpoint {
+        /// Number of the last event that it should include.
+        event: u64,
+    },
+    /// The current list of instruments.
+    Instruments,
+}

@@ -1,0 +1,29 @@
+//! `News` (B): the gateway's notices to a firm. Clients may match on their `Headline` (148).
+
+use crate::wire::tags::{HEADLINE, NO_LINES_OF_TEXT, ORIG_TIME, TEXT};
+use crate::wire::time::write_time;
+use crate::wire::write::Body;
+
+/// Writes the notice that follows a session's first logon after a restore. Every report up to `receipt_ns` is in the
+/// restored log, and every later one that is in it is carried over the reset.
+pub fn write_restored(receipt_ns: i64, body: &mut Body) {
+    let text = "The venue was restored from a backup. Discard any reports with a TransactTime (60) after OrigTime \
+                (42): those that still hold follow with PossResend (97). Then request the status of your orders";
+    body.field(ORIG_TIME, &write_time(receipt_ns));
+    write("Venue restored", text, body);
+}
+
+/// Writes the notice that `messages` have been deleted from the event log.
+pub fn write_unavailable(messages: &str, body: &mut Body) {
+    let text = format!(
+        "{messages} are no longer in the venue's event log. Request the status of your orders, and reconcile your \
+         trades with the operator"
+    );
+    write("Messages unavailable", &text, body);
+}
+
+fn write(headline: &str, text: &str, body: &mut Body) {
+    body.field(HEADLINE, headline.as_bytes());
+    body.number(NO_LINES_OF_TEXT, 1);
+    body.field(TEXT, text.as_bytes());
+}

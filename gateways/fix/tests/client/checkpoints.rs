@@ -1,0 +1,127 @@
+//! A session continues from a checkpoint, also when the recorder has deleted the events before it.
+
+use crate::firm::{Firm, GATEWAYS, Gateway, RESET, RESUME, kinds, values};
+use fix::client::{Client, SessionState};
+use fix::trading::execution::Version;
+use recorder::gateway_state::GatewayState;
+
+/// The checkpoint of [`varied_orders`] in format 1, in hex. Never record it again.
+const FORMAT_1: &str = include_str!("checkpoint_1.txt");
+const TIME: &str = "60=20270115-08:00:00";
+
+/// A firm with a partly filled and replaced order, a filled one, a cancelled one and a rejected one.
+fn varied_orders() -> Firm {
+    let mut firm = Firm::logged_on();
+    firm.buy("filled");
+    firm.node.sell_as_operator();
+    firm.request("D", &format!("115=HUB|1=7|11=first|38=5|40=2|44=1.5|54=1|55=OAK|59=1|111=2|{TIME}"));
+    firm.node.sell_as_operator();
+    firm.request("G", &format!("115=HUB|11=second|41=first|38=6|40=2|44=1.25|54=1|55=OAK|{TIME}"));
+    firm.buy("cancelled");
+    firm.request("F", &format!("11=off|41=cancelled|54=1|55=OAK|{TIME}"));
+    assert_eq!(values(&firm.request("D", &format!("11=rejected|38=0|40=2|44=1|54=1|55=OAK|{TIME}")), 39), "8");
+    firm
+}
+
+#[test]
+fn a_stored_checkpoint_stays_readable() {
+    let hex: String = FORMAT_1.split_whitespace().collect();
+    let byte = |offset| u8::from_str_radix(&hex[offset..offset + 2], 16).expect("hex");
+    let stored: Vec<_> = (0..hex.len()).step_by(2).map(byte).collect();
+    let node = varied_orders().node;
+    assert_eq!(node.checkpoint(node.last_event()), stored);
+    assert!((0..stored.len()).all(|length| SessionState::read(&stored[..length], 0).is_none()));
+    (0..=node.last_event()).for_each(|last| node.check_checkpoint(last, Version::Fix44));
+}
+
+#[test]
+fn a_logon_and_a_resend_read_no_more_than_the_events_after_a_checkpoint() {
+    let mut firm = Firm::logged_on();
+    let reports: Vec<_> = (0..5_500).map(|id| firm.buy(&format!("o{id}"))).collect();
+    firm.reconnect(Gateway::Restarted);
+    assert_eq!((kinds(&firm.request("A", RESUME)), firm.node.events_read), ("A".into(), 501));
+    let resent = firm.request("2", "7=4200|16=4200");
+    assert_eq!((values(&resent, 17), firm.node.events_read), (reports[4_198][&17].clone(), 501 + 200));
+}
+
+#[test]
+fn orders_outlive_their_events() {
+    let mut firm = varied_orders();
+    firm.request("5", "");
+    firm.node.truncate();
+    firm.reconnect(Gateway::Restarted);
+    assert_eq!(kinds(&firm.request("A", RESET)), "A", "every report was confirmed");
+    let live = firm.request("AF", "584=all|585=7");
+    assert_eq!([11, 14, 6, 151].map(|tag| values(&live, tag)), ["second", "1", "1.5", "5"]);
+    let repeated = firm.request("D", &format!("97=Y|11=filled|38=1|40=2|44=1|54=1|55=OAK|{TIME}"));
+    assert_eq!([150, 39].map(|tag| values(&repeated, tag)), ["I", "2"], "it must not trade twice");
+    firm.node.bust(1);
+    firm.node.sell_as_operator();
+    let reports = firm.read();
+    assert_eq!([150, 11, 128].map(|tag| values(&reports, tag)), ["H F", "filled second", "HUB"]);
+}
+
+#[test]
+fn deleted_messages_are_gap_filled_and_announced() {
+    for (last, expected_kinds, next, text) in [(0, "4 8 4 B", "4 6", "2 to 3"), (2, "4 B", "3", "2 to 2")] {
+        let mut firm = Firm::logged_on();
+        firm.buy("a");
+        firm.buy("b");
+        firm.node.truncate();
+        firm.buy("c");
+        firm.reconnect(Gateway::Restarted);
+        firm.request("A", RESUME);
+        let messages = firm.request("2", &format!("7=2|16={last}"));
+        assert_eq!([35, 36, 148].map(|tag| values(&messages, tag)), [expected_kinds, next, "Messages unavailable"]);
+        assert!(messages[0][&34] == "2" && values(&messages, 58).starts_with(&format!("Messages {text} ")));
+        assert_eq!(firm.buy("d")[&34], "7");
+    }
+}
+
+#[test]
+fn a_notice_replaces_deleted_reports_after_each_reset_until_it_is_confirmed() {
+    let mut firm = Firm::logged_on();
+    for id in 0..2_100 {
+        firm.buy(&format!("more than a batch {id}"));
+    }
+    firm.node.truncate();
+    firm.buy("kept");
+    for gateway in GATEWAYS.into_iter().rev() {
+        firm.reconnect(gateway);
+        let messages = firm.request("A", RESET);
+        assert_eq!([35, 148, 11].map(|tag| values(&messages, tag)), ["A B 8", "Messages unavailable", "kept"]);
+    }
+    firm.request("5", "");
+    firm.reconnect(Gateway::Restarted);
+    assert_eq!(kinds(&firm.request("A", RESET)), "A");
+}
+
+#[test]
+fn a_session_continues_from_its_live_orders_alone() {
+    let mut firm = varied_orders();
+    firm.request("A", RESET);
+    firm.close();
+    let state = SessionState::read(&firm.node.checkpoint(firm.node.last_event()), 0).expect("a checkpoint");
+    let live = state.orders().live().map(|order| order.with_id(()));
+    let (logon, now_ns) = (firm.node.open(), firm.node.now_ns);
+    firm.client = Client::new(&firm.profile, logon, SessionState::new(0), now_ns);
+    assert!(firm.client.take_query().is_some() && firm.client.on_events_gone(1).is_ok());
+    assert!(firm.client.take_query().is_some());
+    let partial = SessionState::resume(logon.next_event, live, 0);
+    firm.client.on_checkpoint(logon.next_event - 1, partial, now_ns).expect("the connection continues");
+    assert_eq!(values(&firm.request("A", RESUME), 34), (logon.next_event + 1 - logon.counts_from).to_string());
+    firm.node.bust(1);
+    let bust = firm.read();
+    assert_eq!([150, 19, 14].map(|tag| values(&bust, tag)), ["H", "T1B", "0"]);
+    assert_eq!(values(&firm.request("F", &format!("11=end|41=second|54=1|55=OAK|{TIME}")), 39), "4");
+}
+
+#[test]
+fn a_connection_ends_if_no_checkpoint_replaces_the_deleted_events() {
+    let mut firm = varied_orders();
+    firm.replace_connection(Gateway::Restarted);
+    let (client, last) = (&mut firm.client, firm.node.last_event());
+    assert!(client.take_query().is_some() && client.on_events_gone(1).is_ok() && client.take_query().is_some());
+    assert!(client.on_checkpoint(last, SessionState::new(0), 0).is_ok() && client.take_query().is_some());
+    assert!(client.on_events_gone(1).is_err());
+}

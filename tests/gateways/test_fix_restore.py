@@ -1,0 +1,139 @@
+"""A venue is restored to an empty disk while its FIX gateway stays up."""
+
+import shutil
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from seriatim.errors import Disconnected, FixLogonRefused
+from seriatim.gateways.fix.client import FixClient
+from seriatim.gateways.fix.message import Message
+from seriatim.journal.maintenance.backup import backup
+from seriatim.tools.journal.restore import restore
+from tests.bus.bus_help import wait_for
+from tests.gateways.deployment import TIME, Deployment, deployed, log_on, order
+
+RESTORED = "The venue was restored from a backup"
+BUY, SELL = 1, 2
+
+
+@dataclass
+class Restored:
+    """The restored venue, and what its clients saw before."""
+
+    deployment: Deployment
+    desk: FixClient
+    """Was connected at the restore."""
+    reports: list[Message]
+    """The desk's reports. The first two are confirmed, and the first four are in the backup."""
+    late: FixClient
+    """First logged on after the backup."""
+    folder: Path
+
+
+def request(client: FixClient, kind: str, fields: dict[int, Any]) -> Message:
+    client.send(kind, fields)
+    return client.receive(60)
+
+
+def trade(deployment: Deployment, price: str) -> None:
+    """Buy one lot for another firm."""
+    with deployment.client("BUYER", timeout_s=60) as buyer:
+        buyer.send("D", order("buys", BUY, 1, price))
+        while buyer.receive(60).get(39) != "2":
+            pass
+
+
+def quickfix(deployment: Deployment, folder: Path, **settings: object) -> Any:
+    firms = pytest.importorskip("tests.gateways.firms")
+    return firms.QuickFix(folder, deployment.gateway.port, "ENGINE", LogonTimeout=60, **settings)
+
+
+@pytest.fixture(scope="module")
+def restored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Restored]:
+    folder = tmp_path_factory.mktemp("restore")
+    with deployed(folder) as deployment, ExitStack() as stack:
+        desk, late = deployment.client("DESK", timeout_s=60, resend=True), deployment.client("LATE", timeout_s=60)
+        stack.callback(desk.log_out)
+        with desk:
+            reports = [request(desk, "D", order("rests", SELL, 10, "50"))]
+            trade(deployment, "50")
+            reports.append(desk.receive(60))
+        log_on(desk)
+        reports.append(request(desk, "D", order("unconfirmed", SELL, 1, "49")))
+        trade(deployment, "49")
+        reports.append(desk.receive(60))
+        backup(deployment.node.journal, folder / "copy")
+        deployment.define(2, "LOST")
+        reports += [request(desk, "D", order(f"lost {number}", SELL, 1, "60", "LOST")) for number in range(30)]
+        with late:
+            request(late, "D", order("lost", SELL, 1, "60"))
+        with suppress(pytest.skip.Exception), quickfix(deployment, folder) as firm:
+            firm.send("D", order("lost", SELL, 1, "60"))
+            wait_for(firm.reports, 60)
+        deployment.node.kill()
+        deployment.recorder.kill()
+        shutil.rmtree(folder / "log")
+        restore(folder / "copy", deployment.node.journal)
+        deployment.node.start()
+        deployment.recorder.start()
+        deployment.define(2, "NEW")
+        with pytest.raises(Disconnected, match="closed the connection"):
+            desk.receive(60)
+        yield Restored(deployment, desk, reports, late, folder)
+
+
+def test_a_firm_learns_which_reports_hold_and_continues_after_a_reset(restored: Restored):
+    deployment, earlier = restored.deployment, restored.reports
+    trade(deployment, "50")
+    for _ in range(2):
+        with pytest.raises(FixLogonRefused, match=RESTORED):
+            restored.desk.log_on()
+    with deployment.client("DESK", timeout_s=60) as desk:
+        news, *copies = (desk.receive(60) for _ in range(4))
+        assert (news.kind, news[148]) == ("B", "Venue restored")
+        assert [report for report in earlier if report[60] <= news[42]][:2] == earlier[:2]
+        assert all(report[60] > news[42] for report in earlier[4:])
+        assert [copy[17] for copy in copies[:2]] == [report[17] for report in earlier[2:4]]
+        assert [copies[2][tag] for tag in (97, 11, 14, 6)] == ["Y", "rests", "2", "50"]
+        live = request(desk, "AF", {584: "all", 585: 7})
+        assert [live[tag] for tag in (911, 11, 151)] == ["1", "rests", "8"]
+        assert request(desk, "D", order("symbol", SELL, 1, "60", "LOST"))[103] == "1"
+        later = [request(desk, "D", order(f"new {number}", SELL, 1, "60", "NEW")) for number in range(3)]
+        later.append(request(desk, "F", {11: "off", 41: "rests", 55: "OAK", 54: SELL, 60: TIME}))
+        assert [(report[55], report[39]) for report in later] == [("NEW", "0")] * 3 + [("OAK", "4")]
+        assert {report[17] for report in earlier}.isdisjoint(report[17] for report in [copies[2], *later])
+        deployment.node.kill()  # opens another epoch
+        deployment.node.start()
+        later.append(request(desk, "D", order("last", SELL, 1, "60")))
+    with deployment.another_gateway() as other:
+        numbers = {"next_out": desk.next_out, "next_in": later[0].number}
+        with other.client("DESK", timeout_s=60, reset=False, **numbers) as desk:
+            assert [desk.receive(60)[17] for _ in later] == [report[17] for report in later]
+
+
+def test_a_session_that_the_backup_lacks_needs_a_reset_unless_it_starts_at_1(restored: Restored):
+    with pytest.raises(FixLogonRefused, match=RESTORED):
+        restored.late.log_on()
+    newcomer = restored.deployment.client("NEWCOMER", timeout_s=60, reset=False)
+    with newcomer:
+        assert newcomer.receive(60)[42].startswith("19700101")
+    with newcomer:
+        assert request(newcomer, "D", order("first", SELL, 1, "70"))[39] == "0"
+
+
+def test_quickfix_shows_the_reason_and_does_not_send_its_lost_order_again(restored: Restored):
+    firm = quickfix(restored.deployment, restored.folder)
+    firm.start()
+    try:
+        assert firm.wait(lambda message: message.kind == "5")[58].startswith(RESTORED)
+    finally:
+        firm.close()
+    with quickfix(restored.deployment, restored.folder, ResetOnLogon="Y") as firm:
+        firm.wait(lambda message: message.get(148) == "Venue restored")
+        firm.send("AF", {584: "all", 585: 7})
+        assert (firm.wait(lambda message: message.kind == "8")[911], firm.rejects()) == ("0", [])
