@@ -1,133 +1,144 @@
 """Parquet sink: orders, executions and trades, partitioned by day and instrument.
 
-    trades/day=2026-12-24/instrument=OAK/1-1.parquet   the first file of that day for instrument 1
-    instruments.parquet                                the instrument definitions
-    place.json                                         manifest: the checkpoint, and the files of the last batch
-    staged/                                            those files, until they are moved to their final paths
+    trades/day=2026-12-24/instrument=OAK/1-0000000007.parquet   the rows of instrument 1 from commit 7
+    instruments/0000000001.parquet                              the instruments that commit 1 defined
 
-A batch commits when its manifest is renamed into place. Recovery completes the pending moves and deletes uncommitted
-files. The last file of a partition is rewritten with each batch until it has `FILE_ROWS` rows, so small files do not
-accumulate and readers never see a partial file.
+Readers open a file several times and cache its footer, so a file never changes and its name is never reused. Each batch
+therefore adds files, and the pause between batches grows to limit their number.
 """
 
-import ctypes
-import fcntl
-import json
-import os
-import shutil
-import time
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from decimal import Decimal
+from itertools import chain
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
-import pyarrow.parquet as pq
 
 from seriatim._common.closeable import Closeable
 from seriatim.engine import Instrument, instrument_of
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
 from seriatim.sinks import history
-from seriatim.sinks.store import Checkpoint, StoreUnavailable
+from seriatim.sinks import parquet_files as files
+from seriatim.sinks.parquet_directory import ParquetDirectory
+from seriatim.sinks.store import START, Baseline, Checkpoint, StoreUnavailable
 
-MANIFEST, STAGED, INSTRUMENTS = "place.json", "staged", "instruments.parquet"
-FILE_ROWS = 250_000
-PAUSE_S = 1.0
-PAUSE_FACTOR = 4
-"""The pause after a batch, as a multiple of its duration. Limits the time spent rewriting files when there are many."""
+INSTRUMENTS, FORMAT_1_INSTRUMENTS = "instruments", "instruments.parquet"
+FIRST_PAUSE_S = 1.0
+PAUSE_GROWTH = 1.25
+INTERVAL_S = 600
+"""The default limit of the pause: 144 files a day for each table and instrument that is always busy."""
 DECIMALS = 9
 DIGITS = 38
 """Total precision of a decimal column: the most that Parquet readers support."""
 
+File = tuple[str, pa.Table]
+"""The relative path and the contents of a new file."""
+
 
 class ParquetStore(Closeable):
-    """A directory of Parquet files with a single writer. `decimals` is the scale of all prices and quantities in it."""
+    """A directory of Parquet files with a single writer. `decimals` is the scale of all prices and quantities in it.
+
+    `interval_s` limits the pause between batches. The files of a day are merged once the directory has a day that is
+    `merge_after_days` later; None never merges.
+    """
 
     events_max = 500_000
-    pause_s = PAUSE_S
 
-    def __init__(self, folder: Path, journal: str, decimals: int | None = None) -> None:
-        self._folder, self.location, self._directory_fd = folder, str(folder.resolve()), -1
-        try:
-            with _translated_errors(folder):
-                folder.mkdir(parents=True, exist_ok=True)
-                self._directory_fd = _lock_directory(folder)
-                self._manifest = _read_manifest(folder) or self._initialize(journal, decimals)
-                self._check(journal, decimals)
-                self._move_staged()
-                shutil.rmtree(folder / STAGED, ignore_errors=True)
-                self._instruments = _read_instruments(folder / INSTRUMENTS)
-        except BaseException:
-            self.close()
-            raise
+    def __init__(
+        self,
+        folder: Path,
+        journal: str,
+        decimals: int | None = None,
+        *,
+        interval_s: float | None = None,
+        merge_after_days: int | None = None,
+    ) -> None:
+        self._folder, self.location = folder, str(folder.resolve())
+        self._interval_s, self._merge_after_days = interval_s or INTERVAL_S, merge_after_days
+        self.pause_s = 0.0
+        scale = DECIMALS if decimals is None else decimals
+        with _translated_errors(folder):
+            initial = {"journal": journal, "decimals": scale, "has_stop_price": True, **START._asdict()}
+            self._directory = ParquetDirectory(folder, initial)
+            try:
+                self._open(journal, decimals)
+            except BaseException:
+                self.close()
+                raise
+
+    def _open(self, journal: str, decimals: int | None) -> None:
+        manifest = self._directory.manifest
+        if manifest["journal"] != journal:
+            raise ConfigError(f"{self._folder} belongs to another journal; use a new directory")
+        if decimals not in (None, manifest["decimals"]):
+            raise ConfigError(f"{self._folder} has {manifest['decimals']} decimals; use a new directory to change them")
+        if (old := self._folder / FORMAT_1_INSTRUMENTS).exists():
+            self._directory.commit({}, self._instruments_file(_read_instruments([old]).values()), [old.name])
+        self._instruments = _read_instruments(self._folder.glob(f"{INSTRUMENTS}/*.parquet"))
+        self._unmerged = {day for name in history.TABLES for day in files.days_of(self._folder / name)}
+        self._merge()
 
     @property
     def checkpoint(self) -> Checkpoint:
         """The position of the next event to write."""
-        return Checkpoint(self._manifest["seq"], self._manifest["event"], self._manifest.get("epochs", ""))
+        manifest = self._directory.manifest
+        return Checkpoint(manifest["seq"], manifest["event"], manifest.get("epochs", ""))
 
-    def _initialize(self, journal: str, decimals: int | None) -> dict[str, Any]:
-        if set(os.listdir(self._folder)) - {f"{MANIFEST}.new"}:
-            raise ConfigError(f"{self._folder} contains other files; use a new directory")
-        scale = DECIMALS if decimals is None else decimals
-        return self._commit(
-            {"journal": journal, "decimals": scale, "has_stop_price": True, **Checkpoint(1, 0)._asdict(), "moves": []}
-        )
-
-    def _check(self, journal: str, decimals: int | None) -> None:
-        if self._manifest["journal"] != journal:
-            raise ConfigError(f"{self._folder} belongs to another journal; use a new directory")
-        if decimals not in (None, self._manifest["decimals"]):
-            raise ConfigError(
-                f"{self._folder} has {self._manifest['decimals']} decimals; use a new directory to change them"
-            )
+    def check(self) -> None:
+        """Raise StoreUnavailable if the directory was removed or replaced."""
+        with _translated_errors(self._folder):
+            self._directory.check()
 
     def write(self, events: Events, checkpoint: Checkpoint) -> None:
         """Append a batch and advance the checkpoint, atomically.
 
         Raises StoreUnavailable, and ConfigError if a price or quantity does not fit the decimal columns.
         """
-        started_at = time.monotonic()
-        self._instruments |= {instrument.id: instrument for instrument in map(instrument_of, events.terms)}
-        moves: list[str] = []
         with _translated_errors(self._folder):
-            staged = self._folder / STAGED / _staging_name(checkpoint)
-            staged.mkdir(parents=True)
-            for path, table in self._changed_files(events):
-                with open(staged / str(len(moves)), "wb") as file:
-                    pq.write_table(table, file, compression="zstd")
-                moves.append(path)
-            # This also syncs the previous batch's moves, which the new manifest no longer lists.
-            _sync_all(self._directory_fd)
-            self._manifest = self._commit({**self._manifest, **checkpoint._asdict(), "moves": moves})
-            self._move_staged()
-        self.pause_s = max(PAUSE_S, PAUSE_FACTOR * (time.monotonic() - started_at))
+            self._directory.commit(checkpoint._asdict(), self._new_files(events))
+            if self._directory.manifest["moves"] and len(events) < self.events_max:
+                self.pause_s = min(max(FIRST_PAUSE_S, self.pause_s * PAUSE_GROWTH), self._interval_s)
+            self._merge()
 
-    def _changed_files(self, events: Events) -> Iterator[tuple[str, pa.Table]]:
-        """Yield the relative path and the contents of each file that a batch creates or changes."""
-        if len(events.terms):
-            yield INSTRUMENTS, _instruments_table(self._instruments.values())
-        for name, columns_of in history.TABLES.items():
-            for day, part in _partitions(columns_of(events.rows)):
+    def _new_files(self, events: Events) -> Iterator[File]:
+        defined = {one.id: one for one in map(instrument_of, events.terms) if one.id not in self._instruments}
+        self._instruments |= defined
+        yield from self._instruments_file(defined.values())
+        tables = {name: columns_of(events.rows) for name, columns_of in history.TABLES.items()}
+        busted_days = self._days_of_busted_trades(tables["trades"])
+        for name, columns in tables.items():
+            days = _days(columns["time_ns"])
+            for row in np.flatnonzero(columns["quantity"] < 0):
+                days[row] = busted_days.get(int(columns["trade_id"][row]), days[row])
+            for day, part in _partitions(columns, days):
                 instrument = self._instruments[int(part["instrument"][0])]
-                folder = f"{name}/day={day}/instrument={quote(instrument.symbol, safe='')}"
-                number, existing = self._last_file(folder, instrument.id)
-                table = self._table(part, instrument)
-                yield f"{folder}/{instrument.id}-{number}.parquet", pa.concat_tables([*existing, table])
+                folder = files.partition_path(name, day, instrument.symbol)
+                self._unmerged.add(day)
+                yield f"{folder}/{instrument.id}-{self._directory.next_number}.parquet", self._table(part, instrument)
 
-    def _last_file(self, folder: str, instrument: int) -> tuple[int, list[pa.Table]]:
-        """Return the number of the file to write, and its existing rows."""
-        paths = (self._folder / folder).glob(f"{instrument}-*.parquet")
-        number = max((int(path.stem.partition("-")[2]) for path in paths), default=0)
-        if not number:
-            return 1, []
-        with pq.ParquetFile(self._folder / folder / f"{instrument}-{number}.parquet") as file:
-            return (number + 1, []) if file.metadata.num_rows >= FILE_ROWS else (number, [file.read()])
+    def _days_of_busted_trades(self, trades: history.Columns) -> dict[int, np.datetime64]:
+        """Return the day of each trade that a batch busts, unless the trade is older than the directory's rows."""
+        ids, is_bust = trades["trade_id"], trades["quantity"] < 0
+        in_batch = ~is_bust & np.isin(ids, ids[is_bust])
+        days = dict(zip(ids[in_batch].tolist(), _days(trades["time_ns"][in_batch]), strict=True))
+        is_earlier = is_bust & ~np.isin(ids, ids[in_batch])
+        for instrument in set(trades["instrument"][is_earlier].tolist()):
+            wanted = ids[is_earlier & (trades["instrument"] == instrument)].tolist()
+            days |= files.days_of_trades(self._folder, self._instruments[instrument].symbol, wanted)
+        return days
+
+    def _instruments_file(self, instruments: Iterable[Instrument]) -> Iterator[File]:
+        rows = [
+            {"id": one.id, "symbol": one.symbol, "tick_size": f"{one.tick_size:f}", "lot_size": f"{one.lot_size:f}"}
+            for one in instruments
+        ]
+        if rows:
+            yield f"{INSTRUMENTS}/{self._directory.next_number}.parquet", pa.Table.from_pylist(rows)
 
     def _table(self, columns: history.Columns, instrument: Instrument) -> pa.Table:
         """Build a table from the rows of one instrument, converting ticks and lots to decimals."""
@@ -136,7 +147,9 @@ class ParquetStore(Closeable):
             "symbol": pa.repeat(instrument.symbol, len(columns["seq"])),
         }
         omitted = {"time_ns", "instrument"}
-        if not self._manifest.get("has_stop_price"):  # an older directory: all its files must have the same columns
+        if not self._directory.manifest.get(
+            "has_stop_price"
+        ):  # an older directory: all its files must have the same columns
             omitted.add("stop_price")
         for name, column in columns.items():
             if name in omitted:
@@ -149,7 +162,7 @@ class ParquetStore(Closeable):
         return pa.table(arrays)
 
     def _decimal_column(self, counts: np.ndarray, size: Decimal, symbol: str) -> pa.Array:
-        decimals = self._manifest["decimals"]
+        decimals = self._directory.manifest["decimals"]
         try:
             factors = pa.array(counts).cast(pa.decimal128(19, 0)), pa.scalar(Decimal(f"{size:f}"))
             return pc.call_function("multiply", list(factors)).cast(pa.decimal128(DIGITS, decimals))
@@ -159,37 +172,46 @@ class ParquetStore(Closeable):
                 f"{DIGITS} digits; use a new directory with different --decimals"
             ) from error
 
-    def _commit(self, manifest: dict[str, Any]) -> dict[str, Any]:
-        """Replace the manifest atomically and durably."""
-        temporary = self._folder / f"{MANIFEST}.new"
-        with open(temporary, "w") as file:
-            json.dump(manifest, file)
-            file.flush()
-            os.fsync(file.fileno())
-        temporary.replace(self._folder / MANIFEST)
-        os.fsync(self._directory_fd)
-        return manifest
+    def _merge(self) -> None:
+        if self._merge_after_days is None or not self._unmerged:
+            return
+        last_due = max(self._unmerged) - np.timedelta64(self._merge_after_days, "D")
+        for day in sorted(day for day in self._unmerged if day <= last_due):
+            for name in history.TABLES:
+                files.merge_day(self._directory, self._folder / name / f"day={day}")
+            self._unmerged.remove(day)
 
-    def _move_staged(self) -> None:
-        """Move the remaining staged files of the last committed batch to their final paths."""
-        staged = self._folder / STAGED / _staging_name(self.checkpoint)
-        for number, path in enumerate(self._manifest["moves"]):
-            if (staged / str(number)).exists():
-                (self._folder / path).parent.mkdir(parents=True, exist_ok=True)
-                (staged / str(number)).replace(self._folder / path)
-        shutil.rmtree(staged, ignore_errors=True)
+    def reset(self, baseline: Baseline) -> None:
+        """Remove the rows from the baseline's seq on, and adopt its instruments and checkpoint, atomically.
 
-    def check(self) -> None:
-        """Do nothing: every batch is synced."""
+        Raises StoreUnavailable.
+        """
+        seq, instruments = baseline.checkpoint.seq, {instrument.id: instrument for instrument in baseline.instruments}
+        with _translated_errors(self._folder):
+            void = [path for name in history.TABLES for path in files.files_from(self._folder / name, seq)]
+            is_changed = instruments != self._instruments
+            stale = list(self._folder.glob(f"{INSTRUMENTS}/*.parquet")) if is_changed else []
+            new = chain(
+                self._rows_before(seq, void), self._instruments_file(baseline.instruments if is_changed else ())
+            )
+            removals = [str(path.relative_to(self._folder)) for path in (*void, *stale)]
+            self._directory.commit(baseline.checkpoint._asdict(), new, removals)
+        self._instruments = instruments
+
+    def _rows_before(self, seq: int, paths: Iterable[Path]) -> Iterator[File]:
+        """Yield a successor for each file that has rows before `seq`. A partition has at most one."""
+        for path in paths:
+            table = files.read_file(path)
+            if count := int(np.count_nonzero(table["seq"].to_numpy() < seq)):
+                successor = path.with_name(files.renumbered(path, self._directory.next_number))
+                yield str(successor.relative_to(self._folder)), table.slice(0, count)
 
     def interrupt(self) -> None:
         """Do nothing: no call waits for another process."""
 
     def close(self) -> None:
         """Release the directory's lock."""
-        if self._directory_fd >= 0:
-            os.close(self._directory_fd)
-            self._directory_fd = -1
+        self._directory.close()
 
 
 @contextmanager
@@ -198,59 +220,26 @@ def _translated_errors(folder: Path) -> Iterator[None]:
         yield
     except OSError as error:
         raise StoreUnavailable(f"cannot write to {folder}: {error.strerror or error}") from error
+    except pa.ArrowInvalid as error:
+        raise ConfigError(f"a file in {folder} is damaged ({error}); restore it, or use a new directory") from error
 
 
-def _lock_directory(folder: Path) -> int:
-    """Open and lock the directory, and return its file descriptor."""
-    fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except BlockingIOError:
-        os.close(fd)
-        raise ConfigError(f"another sink is writing to {folder}; stop one of them") from None
-    return fd
+def _days(times_ns: np.ndarray) -> np.ndarray:
+    return times_ns.astype("datetime64[ns]").astype("datetime64[D]")
 
 
-def _read_manifest(folder: Path) -> dict[str, Any] | None:
-    try:
-        return json.loads((folder / MANIFEST).read_text())
-    except FileNotFoundError:
-        return None
-
-
-def _staging_name(checkpoint: Checkpoint) -> str:
-    return f"{checkpoint.seq}-{checkpoint.event}"
-
-
-def _sync_all(fd: int) -> None:
-    """Sync the whole file system of `fd`: one wait for any number of files."""
-    if ctypes.CDLL(None, use_errno=True).syncfs(fd):
-        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
-
-
-def _partitions(columns: history.Columns) -> Iterator[tuple[str, history.Columns]]:
+def _partitions(columns: history.Columns, days: np.ndarray) -> Iterator[tuple[np.datetime64, history.Columns]]:
     """Split rows by day and instrument, preserving their order."""
-    days = columns["time_ns"].astype("datetime64[ns]").astype("datetime64[D]")
     keys = np.rec.fromarrays([days.astype(np.int64), columns["instrument"]])
     _, partition, counts = np.unique(keys, return_inverse=True, return_counts=True)
     for rows in np.split(np.argsort(partition, kind="stable"), np.cumsum(counts)[:-1]):
         if len(rows):
-            yield str(days[rows[0]]), {name: column[rows] for name, column in columns.items()}
+            yield days[int(rows[0])], {name: column[rows] for name, column in columns.items()}
 
 
-def _instruments_table(instruments: Iterable[Instrument]) -> pa.Table:
-    rows = [
-        (instrument.id, instrument.symbol, f"{instrument.tick_size:f}", f"{instrument.lot_size:f}")
-        for instrument in instruments
-    ]
-    return pa.table(dict(zip(("id", "symbol", "tick_size", "lot_size"), zip(*rows, strict=True), strict=True)))
-
-
-def _read_instruments(path: Path) -> dict[int, Instrument]:
-    if not path.exists():
-        return {}
-    rows = pq.read_table(path).to_pylist()
+def _read_instruments(paths: Iterable[Path]) -> dict[int, Instrument]:
     return {
         row["id"]: Instrument(row["id"], row["symbol"], Decimal(row["tick_size"]), Decimal(row["lot_size"]))
-        for row in rows
+        for path in paths
+        for row in files.read_file(path).to_pylist()
     }

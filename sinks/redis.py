@@ -1,33 +1,33 @@
 """Redis sink: streams of orders, executions and trades, and hashes of open orders and positions.
 
-Each batch is written in one transaction with its checkpoint, from which the sink resumes after a crash. Writes are
-idempotent: an entry's id is its event's position in the log, so Redis rejects duplicates, and all other values are set,
-never incremented.
+Each batch is written in one transaction with its checkpoint, from which the sink resumes after a crash. Redis does not
+roll a transaction back if one of its commands fails, so the sink first checks that none can, under WATCH.
+
+An entry's id is `SEQ-EVENT`. Seqs repeat after a restore, but ids must rise for readers and consumer groups, so each
+take-back adds `IDS_PER_RESTORE` to the first part of all later ids.
 """
 
-import json
-import os
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import contextmanager
-from decimal import Context, Decimal
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager, suppress
+from itertools import islice
 from typing import Any
-from urllib.parse import urlsplit
 
-import numpy as np
-from redis import Redis
-from redis.backoff import NoBackoff
-from redis.cluster import RedisCluster
-from redis.exceptions import AuthenticationError, RedisError
-from redis.retry import Retry
+from redis.exceptions import OutOfMemoryError, ResponseError, WatchError
 
 from seriatim._common.closeable import Closeable
-from seriatim.engine import EventKind, Instrument, instrument_of
-from seriatim.engine.order_state import OrderState, earlier_orders, states_after
+from seriatim._common.log import Log
+from seriatim.engine import instrument_of
+from seriatim.engine.order_state import earlier_orders
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
 from seriatim.sinks import history
-from seriatim.sinks.store import Checkpoint, StoreUnavailable
+from seriatim.sinks import redis_values as values
+from seriatim.sinks.redis_connection import Node, cluster_nodes, connect, location_of, translated_errors
+from seriatim.sinks.redis_values import Entry, Order
+from seriatim.sinks.store import START, Baseline, BatchRefused, Checkpoint, StoreUnavailable
+
+log = Log("seriatim.sink")
 
 PREFIX = "{seriatim}:"
 """The hash tag in braces keeps all keys on one cluster node, so that one transaction can cover them."""
@@ -36,217 +36,270 @@ CHECKPOINT, INSTRUMENTS, POSITIONS, ORDER_KEY_PREFIX = (
 )
 STREAMS = {PREFIX + name: columns_of for name, columns_of in history.TABLES.items()}
 ORDERS, EXECUTIONS = PREFIX + "orders", PREFIX + "executions"
-IMMUTABLE_FIELDS = "session", "account", "symbol", "side"
-"""The immutable fields of an open order's hash, copied from the order's first stream entry."""
-TIMEOUT_S = 30.0
-EXACT = Context(prec=100)
-"""More digits than any price, quantity or position has."""
-
-Entry = tuple[tuple[int, int], dict[str, Any]]
-"""The seq and event of a row, which are its id, and its fields."""
-Order = dict[str, Any]
-"""Fields of an open order's hash."""
+FORMAT = 2
+"""Format 1 has no `format`, `epochs`, `restores` or `taking_back` field in `CHECKPOINT`."""
+IDS_PER_RESTORE = 10**15
+"""More seqs than a journal reaches in 30 years at a million per second."""
+CHUNK = 1_000
+"""Entries or keys per request of a reset, so that it needs little memory and does not block other clients."""
+ATTEMPTS = 5
+"""Attempts at a batch while readers delete stream entries, which aborts a transaction that watches the stream."""
+NODES_REFRESH_S = 10.0
 
 
 class RedisStore(Closeable):
-    """A connection to a Redis server or cluster. `keep` is the approximate length of each stream; None keeps all."""
+    """A connection to a Redis server or cluster. `keep` is the approximate length of each stream; None keeps all.
+
+    The store records a cluster's nodes in `nodes`. Given the same list, the next store finds the cluster even if the
+    node in `address` has failed.
+    """
 
     events_max = 10_000
     """Redis blocks other clients during a transaction, for tens of milliseconds at this size."""
     pause_s = 0.0
 
-    def __init__(self, address: str, journal: str, keep: int | None = None) -> None:
-        self._keep = keep
-        with _translated_errors():
-            self._redis = _connect(address)
-            parts = urlsplit(address)
-            self.location = parts.netloc.rpartition("@")[2] + parts.path
-            self.checkpoint = self._load_checkpoint(journal)
-            defined = self._redis.hgetall(INSTRUMENTS)
-        self._instruments = {int(number): _instrument_of(number, text) for number, text in defined.items()}
+    def __init__(self, address: str, journal: str, keep: int | None = None, nodes: list[Node] | None = None) -> None:
+        self.location, self._journal, self._keep = location_of(address), journal, keep
+        self._nodes, self._nodes_due_at = [] if nodes is None else nodes, 0.0
+        self._is_interrupted = False
+        with self._translated_errors():
+            self._redis = connect(address, CHECKPOINT, self._nodes)
+            try:
+                self._open()
+            except BaseException:
+                self.close()
+                raise
 
-    def _load_checkpoint(self, journal: str) -> Checkpoint:
-        if str(self._redis.info("memory")["maxmemory_policy"]).startswith("allkeys"):
-            raise ConfigError("this Redis evicts keys when its memory is full: set its maxmemory-policy to noeviction")
-        if not self._redis.exists(CHECKPOINT) and self._redis.exists(*STREAMS, POSITIONS, INSTRUMENTS):
-            raise ConfigError(f"the checkpoint {CHECKPOINT} is missing: delete all keys {PREFIX}*")
-        self._redis.hsetnx(CHECKPOINT, "journal", journal)
-        if self._redis.hget(CHECKPOINT, "journal") != journal:
+    def _open(self) -> None:
+        self._refresh_nodes()
+        self._check_eviction()
+        if not self._redis.exists(CHECKPOINT):
+            # XGROUP CREATE with MKSTREAM creates an empty stream.
+            is_used = any(_last_id(self._redis, name) > (0, 0) for name in STREAMS)
+            if is_used or self._redis.exists(POSITIONS, INSTRUMENTS):
+                raise ConfigError(f"the checkpoint {CHECKPOINT} is missing: delete all keys {PREFIX}*")
+        self._claim()
+        fields = self._redis.hgetall(CHECKPOINT)
+        if fields.get("journal", self._journal) != self._journal:
             raise ConfigError("this Redis database belongs to another journal: use another server or database")
-        return _checkpoint_of(self._redis.hgetall(CHECKPOINT))
+        if int(fields.get("format", 1)) > FORMAT:
+            raise ConfigError("this Redis database was written by a later release; use that release's `seriatim sink`")
+        self.checkpoint, self._restores = _checkpoint_of(fields), int(fields.get("restores", 0))
+        self._instruments = values.parse_instruments(self._redis.hgetall(INSTRUMENTS))
+        if self._keep is not None:  # XADD trims too, but a server that is out of memory refuses it
+            for name in STREAMS:
+                with suppress(ResponseError):
+                    self._redis.xtrim(name, self._keep)
+
+    def _check_eviction(self) -> None:
+        try:
+            policy = str(self._redis.info("memory").get("maxmemory_policy"))
+        except ResponseError:
+            log.info("Redis refuses INFO; make sure that its maxmemory-policy is noeviction")
+            return
+        if policy.startswith("allkeys"):
+            raise ConfigError("this Redis evicts keys when its memory is full: set its maxmemory-policy to noeviction")
+
+    def _claim(self) -> None:
+        """Claim the database for this journal unless it has one. Fails on a read-only server in either case."""
+        with suppress(OutOfMemoryError):
+            self._redis.hsetnx(CHECKPOINT, "journal", self._journal)
+
+    def _refresh_nodes(self) -> None:
+        if time.monotonic() >= self._nodes_due_at:
+            self._nodes[:] = cluster_nodes(self._redis)
+            self._nodes_due_at = time.monotonic() + NODES_REFRESH_S if self._nodes else float("inf")
+
+    def check(self) -> None:
+        """Raise StoreUnavailable unless the server accepts writes and still has the checkpoint."""
+        with self._translated_errors():
+            self._refresh_nodes()
+            self._check_checkpoint(self._redis)
+            self._claim()
+
+    def _check_checkpoint(self, client: Any, *, taking_back: int | None = None) -> None:
+        """`taking_back` is the first seq that the caller is about to remove."""
+        fields = client.hgetall(CHECKPOINT)
+        stored = fields.get("journal", self._journal), _checkpoint_of(fields), int(fields.get("restores", 0))
+        if stored != (self._journal, self.checkpoint, self._restores):
+            raise StoreUnavailable("the checkpoint has moved: Redis has lost writes, or another sink has written to it")
+        removed_from = int(fields.get("taking_back", 0))
+        if removed_from and (taking_back is None or taking_back > removed_from):
+            raise ConfigError(
+                f"a take-back from seq {removed_from} was interrupted; finish it with --take-back on the same "
+                f"history, or delete all keys {PREFIX}*"
+            )
 
     def write(self, events: Events, checkpoint: Checkpoint) -> None:
         """Write a batch and advance the checkpoint, atomically. Raises StoreUnavailable."""
         defined = {instrument.id: instrument for instrument in map(instrument_of, events.terms)}
         self._instruments |= defined
-        streams = {name: list(self._entries(columns_of(events.rows))) for name, columns_of in STREAMS.items()}
-        with _translated_errors(), self._redis.pipeline(transaction=True) as pipe:
-            pipe.watch(CHECKPOINT)
-            if _checkpoint_of(pipe.hgetall(CHECKPOINT)) != self.checkpoint:
-                raise StoreUnavailable("another sink has written to this Redis database")
-            positions = _positions(pipe, streams[EXECUTIONS])
-            orders = self._changed_orders(events.rows, streams[ORDERS])
-            pipe.multi()
-            for name, entries in streams.items():
-                for entry_id, entry in entries:
-                    pipe.xadd(name, entry, id="{}-{}".format(*entry_id), maxlen=self._keep)
-            _set_open_orders(pipe, orders)
-            _set_fields(pipe, POSITIONS, positions)
-            _set_fields(
-                pipe, INSTRUMENTS, {number: _instrument_text(instrument) for number, instrument in defined.items()}
-            )
-            _set_fields(pipe, CHECKPOINT, checkpoint._asdict())
-            pipe.execute()
-        self.checkpoint = checkpoint
+        streams = {
+            name: list(values.entries_of(columns_of(events.rows), self._instruments))
+            for name, columns_of in STREAMS.items()
+        }
+        with self._translated_errors():
+            self._refresh_nodes()
+            for _ in range(ATTEMPTS):
+                with self._redis.pipeline(transaction=True) as pipe:
+                    self._queue_batch(pipe, events, streams)
+                    _set_fields(pipe, INSTRUMENTS, values.instrument_fields(defined))
+                    self._set_checkpoint(pipe, checkpoint)
+                    try:
+                        pipe.execute()
+                    except WatchError as error:
+                        if error.__context__ is None:
+                            continue
+                        # Redis closes the connection of a client that exceeds its share of the memory.
+                        raise BatchRefused(f"Redis: {error.__context__}") from error
+                self.checkpoint = checkpoint
+                return
+        raise BatchRefused(f"other clients keep changing the keys {PREFIX}*")
 
-    def _changed_orders(self, events: np.ndarray, entries: Iterable[Entry]) -> dict[int, Order | None]:
-        """Return the new fields of each order that a batch changes; None for orders that are no longer open."""
-        instruments = self._instruments_of_orders(events)
-        ids = earlier_orders(events)
+    def _queue_batch(self, pipe: Any, events: Events, streams: Mapping[str, list[Entry]]) -> None:
+        """Read what the batch depends on, begin the transaction, and queue the entries, orders and positions."""
+        streams_to_write = {name: entries for name, entries in streams.items() if entries}
+        pipe.watch(CHECKPOINT, POSITIONS, INSTRUMENTS, *streams_to_write)
+        self._check_checkpoint(pipe)
+        for name, entries in streams_to_write.items():
+            _check_appendable(pipe, name, self._entry_id(*entries[0][0]))
+        if len(events.terms):
+            pipe.hget(INSTRUMENTS, 0)  # fails if the key has another type
+        changes = values.position_changes(streams[EXECUTIONS])
+        positions = values.positions_after(changes, pipe.hmget(POSITIONS, list(changes)) if changes else ())
+        stored = self._read_orders(earlier_orders(events.rows))
+        orders = values.changed_orders(events.rows, streams[ORDERS], stored, self._instruments)
+        pipe.multi()
+        for name, entries in streams_to_write.items():
+            for position, entry in entries:
+                pipe.xadd(name, entry, id="{}-{}".format(*self._entry_id(*position)), maxlen=self._keep)
+        # The key of a new order is unlinked too: HSET would fail if it had another type.
+        if unlinked := [order_id for order_id, order in orders.items() if order is None or order_id not in stored]:
+            pipe.unlink(*map(_order_key, unlinked))
+        for order_id, order in orders.items():
+            _set_fields(pipe, _order_key(order_id), order or {})
+        _set_fields(pipe, POSITIONS, positions)
+
+    def _read_orders(self, ids: list[int]) -> dict[int, Order]:
         with self._redis.pipeline(transaction=False) as pipe:
             for order_id in ids:
-                pipe.hgetall(f"{ORDER_KEY_PREFIX}{order_id}")
-            stored = {order_id: fields for order_id, fields in zip(ids, pipe.execute(), strict=True) if fields}
-        earlier = [_state_of(order_id, fields, instruments[order_id]) for order_id, fields in stored.items()]
-        orders = {
-            order_id: _fields_of(state, instruments[order_id]) if state.leaves else None
-            for order_id, state in states_after(events, earlier).items()
-        }
-        for order_id, fields in stored.items():
-            # A hash from an older sink has no filled quantity, and it cannot be reconstructed.
-            if "filled" not in fields and (order := orders[order_id]):
-                del order["filled"], order["quantity"]
-        for _, entry in entries:
-            if entry["what"] == "accepted" and (order := orders[entry["order_id"]]):
-                order |= {name: entry[name] for name in IMMUTABLE_FIELDS}
-        return orders
+                pipe.hgetall(_order_key(order_id))
+            return {order_id: fields for order_id, fields in zip(ids, pipe.execute(), strict=True) if fields}
 
-    def _instruments_of_orders(self, events: np.ndarray) -> dict[int, Instrument]:
-        """Return the instrument of each order in the events, by order id."""
-        order_events = events[events["order_id"] > 0]
-        trades = events[np.isin(events["kind"], (EventKind.FILLED, EventKind.TRADE_BUSTED))]
-        pairs = order_events[["order_id", "instrument"]].tolist() + trades[["contra_order_id", "instrument"]].tolist()
-        return {order_id: self._instruments[instrument] for order_id, instrument in pairs}
+    def _entry_id(self, seq: int, event: int) -> tuple[int, int]:
+        return self._restores * IDS_PER_RESTORE + seq, event
 
-    def _entries(self, columns: history.Columns) -> Iterator[Entry]:
-        """Convert rows to stream entries, with decimal prices and quantities and without masked values."""
-        times = columns["time_ns"].astype("datetime64[ns]").astype("datetime64[us]")
-        fields = {"time": np.datetime_as_string(times, timezone="UTC"), **columns}
-        del fields["time_ns"]
-        for row in zip(*(column.tolist() for column in fields.values()), strict=True):
-            entry = {name: value for name, value in zip(fields, row, strict=True) if value is not None}
-            instrument = self._instruments[entry.pop("instrument")]
-            entry["symbol"] = instrument.symbol
-            for name in history.SCALED & entry.keys():
-                size = instrument.tick_size if name in history.PRICES else instrument.lot_size
-                entry[name] = _decimal_text(size, entry[name])
-            yield (entry.pop("seq"), entry.pop("event")), entry
+    def _set_checkpoint(self, pipe: Any, checkpoint: Checkpoint) -> None:
+        pipe.hset(CHECKPOINT, mapping={"format": FORMAT, "journal": self._journal, **checkpoint._asdict()})
 
-    def check(self) -> None:
-        """Raise StoreUnavailable if the server is gone or has lost writes."""
-        with _translated_errors():
-            if _checkpoint_of(self._redis.hgetall(CHECKPOINT)) != self.checkpoint:
-                raise StoreUnavailable("Redis has lost writes, or another sink has written to it")
+    def reset(self, baseline: Baseline) -> None:
+        """Remove the entries from the baseline's seq on, and replace all hashes. Repeatable after a crash.
+
+        Raises StoreUnavailable, and ConfigError if entries must be removed but the baseline has no positions.
+        """
+        instruments = {instrument.id: instrument for instrument in baseline.instruments}
+        with self._translated_errors():
+            self._check_checkpoint(self._redis, taking_back=baseline.checkpoint.seq)
+            if self.checkpoint != START:
+                if baseline.positions is None:
+                    raise ConfigError(
+                        "the event log begins at a snapshot without positions, so Redis cannot be taken back; "
+                        f"delete all keys {PREFIX}* or use another database"
+                    )
+                self._announce_restore(baseline.checkpoint.seq)
+                self._delete_entries(baseline.checkpoint.seq)
+            keys = self._redis.scan_iter(f"{ORDER_KEY_PREFIX}*", count=CHUNK)
+            while chunk := list(islice(keys, CHUNK)):
+                self._redis.unlink(*chunk)
+            for start in range(0, len(baseline.orders), CHUNK):
+                with self._redis.pipeline(transaction=False) as pipe:
+                    for order in baseline.orders[start : start + CHUNK]:
+                        fields = values.live_order_fields(order, instruments[order.instrument])
+                        pipe.hset(_order_key(order.state.order_id), mapping=fields)
+                    pipe.execute()
+            with self._redis.pipeline(transaction=True) as pipe:
+                pipe.watch(CHECKPOINT)
+                self._check_checkpoint(pipe, taking_back=baseline.checkpoint.seq)
+                pipe.multi()
+                pipe.unlink(POSITIONS, INSTRUMENTS)
+                _set_fields(pipe, POSITIONS, values.position_fields(baseline.positions or {}, instruments))
+                _set_fields(pipe, INSTRUMENTS, values.instrument_fields(instruments))
+                self._set_checkpoint(pipe, baseline.checkpoint)
+                pipe.hset(CHECKPOINT, "taking_back", 0)
+                pipe.execute()
+        self.checkpoint, self._instruments = baseline.checkpoint, instruments
+
+    def _announce_restore(self, first_void_seq: int) -> None:
+        """Append a `restored` entry to each stream, and mark the database as incomplete."""
+        restores, last_seq = self._restores + 1, first_void_seq - 1
+        first_part = restores * IDS_PER_RESTORE + last_seq
+        with self._redis.pipeline(transaction=True) as pipe:
+            pipe.watch(CHECKPOINT, *STREAMS)
+            self._check_checkpoint(pipe, taking_back=first_void_seq)
+            for name in STREAMS:
+                _check_appendable(pipe, name, (first_part, 0))
+            pipe.multi()
+            for name in STREAMS:
+                pipe.xadd(name, {"what": "restored", "last_seq": last_seq}, id=f"{first_part}-0")
+            pipe.hset(CHECKPOINT, mapping={"format": FORMAT, "restores": restores, "taking_back": first_void_seq})
+            pipe.execute()
+        self._restores = restores
+
+    def _delete_entries(self, first_void_seq: int) -> None:
+        for name in STREAMS:
+            for base in range(0, self._restores * IDS_PER_RESTORE, IDS_PER_RESTORE):
+                while entries := self._redis.xrange(name, base + first_void_seq, base + IDS_PER_RESTORE - 1, CHUNK):
+                    self._redis.xdel(name, *(entry_id for entry_id, _ in entries))
 
     def interrupt(self) -> None:
-        """Do nothing: every call has a timeout."""
+        """Make a call that waits for the server in another thread raise StoreUnavailable."""
+        self._is_interrupted = True
+        self._redis.connection_pool.disconnect()
+
+    @contextmanager
+    def _translated_errors(self) -> Iterator[None]:
+        try:
+            with translated_errors():
+                yield
+        except Exception as error:
+            if self._is_interrupted:  # a connection that another thread closes can raise anything
+                raise StoreUnavailable("the sink was stopped while it waited for Redis") from error
+            raise
 
     def close(self) -> None:
         """Close the connection."""
         self._redis.close()
 
 
-def _connect(address: str) -> Any:
-    """Connect without automatic retries: after a failure the sink must read the checkpoint before it writes again."""
-    settings: dict[str, Any] = {
-        "decode_responses": True,
-        "password": os.environ.get("REDISCLI_AUTH"),
-        "retry": Retry(NoBackoff(), 0),
-        "socket_timeout": TIMEOUT_S,
-    }
-    try:
-        client = Redis.from_url(address, **settings)
-        if not client.info("cluster").get("cluster_enabled"):
-            return client
-    except (TypeError, ValueError) as error:  # do not quote the address: it may contain a password
-        raise ConfigError(f"invalid Redis address; expected a URL such as redis://localhost:6379/0: {error}") from None
-    client.close()
-    return RedisCluster.from_url(address, **settings)
-
-
-@contextmanager
-def _translated_errors() -> Iterator[None]:
-    try:
-        yield
-    except AuthenticationError as error:
-        raise StoreUnavailable(
-            f"Redis requires a valid password: use redis://:PASSWORD@HOST, or set REDISCLI_AUTH ({error})"
-        ) from error
-    except RedisError as error:
-        raise StoreUnavailable(f"Redis: {error}") from error
-
-
 def _checkpoint_of(fields: Mapping[str, str]) -> Checkpoint:
     return Checkpoint(int(fields.get("seq", 1)), int(fields.get("event", 0)), fields.get("epochs", ""))
 
 
-def _positions(pipe: Any, executions: Iterable[Entry]) -> dict[str, str]:
-    """Return the new value of each position that the executions change."""
-    deltas: dict[str, Decimal] = defaultdict(Decimal)
-    for _, entry in executions:
-        key = f"{entry['session']}/{entry['symbol']}"
-        quantity = Decimal(entry["quantity"])
-        deltas[key] = EXACT.add(deltas[key], quantity if entry["side"] == "buy" else -quantity)
-    previous_values = pipe.hmget(POSITIONS, list(deltas)) if deltas else ()
-    pairs = zip(deltas.items(), previous_values, strict=True)
-    return {key: f"{EXACT.add(Decimal(previous or 0), quantity):f}" for (key, quantity), previous in pairs}
+def _order_key(order_id: int) -> str:
+    return f"{ORDER_KEY_PREFIX}{order_id}"
 
 
-def _state_of(order_id: int, order: Order, instrument: Instrument) -> OrderState:
-    """Convert an order's hash to its state, in ticks and lots."""
-    price, stop_price = (
-        int(EXACT.divide(Decimal(order[name]), instrument.tick_size)) if name in order else None
-        for name in ("price", "stop_price")
-    )
-    left, filled = (int(EXACT.divide(Decimal(order.get(name, 0)), instrument.lot_size)) for name in ("left", "filled"))
-    return OrderState(order_id, int(order["cl_ord_id"]), price, stop_price, filled + left, left, filled)
+def _last_id(client: Any, stream: str) -> tuple[int, int]:
+    """Return the highest id that a stream has ever had."""
+    try:
+        first, second = client.xinfo_stream(stream)["last-generated-id"].split("-")
+    except ResponseError as error:
+        if "no such key" in str(error):
+            return 0, 0
+        if "WRONGTYPE" in str(error):
+            raise StoreUnavailable(f"the key {stream} is not a stream; delete or rename it") from error
+        raise
+    return int(first), int(second)
 
 
-def _fields_of(state: OrderState, instrument: Instrument) -> Order:
-    """Return the mutable fields of an order's hash, as decimals."""
-    prices = {"price": state.price, "stop_price": state.stop_price}
-    quantities = {"quantity": state.quantity, "left": state.leaves, "filled": state.filled}
-    return {
-        "cl_ord_id": state.cl_ord_id,
-        **{name: _decimal_text(instrument.tick_size, ticks) for name, ticks in prices.items() if ticks is not None},
-        **{name: _decimal_text(instrument.lot_size, lots) if lots else "0" for name, lots in quantities.items()},
-    }
+def _check_appendable(client: Any, stream: str, entry_id: tuple[int, int]) -> None:
+    if (last := _last_id(client, stream)) >= entry_id:
+        raise StoreUnavailable(
+            f"another client has added the entry {last[0]}-{last[1]} to {stream}, so Redis refuses the sink's ids; "
+            "replace the stream with a copy without that entry, or delete the stream"
+        )
 
 
-def _decimal_text(size: Decimal, count: int) -> str:
-    """Convert ticks or lots to an exact decimal."""
-    return f"{EXACT.multiply(size, count):f}"
-
-
-def _set_open_orders(pipe: Any, orders: Mapping[int, Order | None]) -> None:
-    for order_id, order in orders.items():
-        if order:
-            pipe.hset(f"{ORDER_KEY_PREFIX}{order_id}", mapping=order)
-        else:
-            pipe.unlink(f"{ORDER_KEY_PREFIX}{order_id}")
-
-
-def _set_fields(pipe: Any, key: str, values: Mapping[Any, Any]) -> None:
-    if values:
-        pipe.hset(key, mapping=values)
-
-
-def _instrument_text(instrument: Instrument) -> str:
-    return json.dumps(
-        {"symbol": instrument.symbol, "tick_size": f"{instrument.tick_size:f}", "lot_size": f"{instrument.lot_size:f}"}
-    )
-
-
-def _instrument_of(number: str, text: str) -> Instrument:
-    fields = json.loads(text)
-    return Instrument(int(number), fields["symbol"], Decimal(fields["tick_size"]), Decimal(fields["lot_size"]))
+def _set_fields(pipe: Any, key: str, fields: Mapping[Any, Any]) -> None:
+    if fields:
+        pipe.hset(key, mapping=fields)

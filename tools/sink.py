@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -54,7 +55,13 @@ def postgres(address: str, **common: Any) -> None:
 
 
 @command.command("redis")
-@option("--to", "address", required=True, metavar="ADDRESS", help="redis://HOST:PORT, or rediss:// with TLS.")
+@option(
+    "--to",
+    "address",
+    required=True,
+    metavar="ADDRESS",
+    help="redis://HOST:PORT, or rediss:// with TLS. Put the password in REDISCLI_AUTH.",
+)
 @option("--keep", type=Integer(1), help="Trim each stream to about this many entries. [default: keep all]")
 @_sink_options
 def redis(address: str, keep: int | None, **common: Any) -> None:
@@ -67,7 +74,8 @@ def redis(address: str, keep: int | None, **common: Any) -> None:
     """
     with _optional_dependency("redis"):
         from seriatim.sinks.redis import RedisStore  # noqa: PLC0415
-    _run("redis", lambda journal: RedisStore(address, journal, keep), address=address, **common)
+    nodes: list[tuple[str, int]] = []
+    _run("redis", lambda journal: RedisStore(address, journal, keep, nodes), address=address, **common)
 
 
 @command.command("parquet")
@@ -77,18 +85,38 @@ def redis(address: str, keep: int | None, **common: Any) -> None:
 @option(
     "--decimals", type=Integer(0, 18), help="Decimal places of prices and quantities, for a new directory. [default: 9]"
 )
+@option(
+    "--interval",
+    "interval_s",
+    type=Integer(1),
+    metavar="SECONDS",
+    help="Longest pause between batches. Each batch adds files. [default: 600]",
+)
+@option(
+    "--merge-after",
+    "merge_after_days",
+    type=Integer(1, 36_500),
+    metavar="DAYS",
+    help="Merge a day's files this many days later, which fails queries that are reading them. [default: never]",
+)
 @_sink_options
-def parquet(folder: Path, decimals: int | None, **common: Any) -> None:
+def parquet(
+    folder: Path, decimals: int | None, interval_s: int | None, merge_after_days: int | None, **common: Any
+) -> None:
     """Export the event log in directory LOG to Parquet files, continuously.
 
     \b
     Examples:
       seriatim sink parquet my-log --to my-tables
       seriatim sink parquet my-log --to my-tables --once
+      seriatim sink parquet my-log --to my-tables --interval 60 --merge-after 2
     """
     with _optional_dependency("pyarrow"):
         from seriatim.sinks.parquet import ParquetStore  # noqa: PLC0415
-    _run("parquet", lambda journal: ParquetStore(folder, journal, decimals), **common)
+    open_store = partial(
+        ParquetStore, folder, decimals=decimals, interval_s=interval_s, merge_after_days=merge_after_days
+    )
+    _run("parquet", open_store, **common)
 
 
 @contextmanager

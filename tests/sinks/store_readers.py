@@ -93,7 +93,7 @@ class RedisReader:
         self.arguments = "redis", "--to", f"{server.address}/{database}"
 
     def _stream(self, name: str) -> Iterator[dict[str, str]]:
-        return (entry for _, entry in self.redis.xrange(f"{{seriatim}}:{name}"))
+        return (entry for _, entry in self.redis.xrange(f"{{seriatim}}:{name}") if entry.get("what") != "restored")
 
     def contents(self) -> Contents:
         trades: dict[int, Trade] = {}

@@ -1,6 +1,8 @@
 """The Parquet sink: file layout, exact decimals, and atomicity under crashes and concurrent readers."""
 
 import os
+import shutil
+from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -8,12 +10,14 @@ from pathlib import Path
 
 import duckdb
 import numpy as np
+import pyarrow.dataset
 import pyarrow.parquet as pq
 import pytest
 
+from seriatim.engine import EventKind
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
-from seriatim.sinks import parquet
+from seriatim.sinks import parquet_files
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import Checkpoint, StoreUnavailable
 from tests.bus.test_bus_full_disk import on_a_small_disk
@@ -21,6 +25,7 @@ from tests.sinks.conftest import SYMBOLS
 from tests.sinks.store_readers import ParquetReader, events_of, expected_contents, write, write_batch
 
 BEGINNING = Checkpoint(1, 0)
+FIRST_DAY, DAY_NS = np.datetime64("2026-12-24"), 86_400 * 10**9
 
 
 def split_batches(events: Events, count: int, checkpoint: Checkpoint = BEGINNING) -> Iterator[Events]:
@@ -51,15 +56,109 @@ def test_sums_of_prices_are_exact(log: Path, tmp_path: Path):
     assert sum(row["price"] * row["quantity"] for row in rows) == value
 
 
-def test_small_batches_do_not_create_small_files(log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(parquet, "FILE_ROWS", 100)
-    with ParquetStore(tmp_path / "tables", "a journal") as store:
-        for part in split_batches(events_of(log), 8):
+def files_in(folder: Path) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for path in folder.glob("[!s]*/**/*.parquet")}
+
+
+def over_days(events: Events, days: int) -> Events:
+    """Spread the events evenly over this many days, from `FIRST_DAY`."""
+    rows = events.rows.copy()
+    rows["time_ns"] = FIRST_DAY.astype("datetime64[ns]").astype(np.int64)
+    rows["time_ns"] += (np.arange(len(rows)) * days // len(rows) * DAY_NS).astype(rows["time_ns"].dtype)
+    return Events(rows, events.terms)
+
+
+def test_files_never_change_or_disappear(log: Path, tmp_path: Path):
+    """A dataset keeps the footers of its files. Each batch defines an instrument, and three days pass."""
+    events = over_days(events_of(log), 3)
+    defined_early = np.isin(events.rows["instrument"], (1, 2))
+    first, rest = events.rows[defined_early], events.rows[~defined_early]
+    with ParquetStore(tmp_path, "a journal") as store:
+        write_batch(store, Events(first[: len(first) // 2], events.terms[:2]))
+        dataset = pyarrow.dataset.dataset(tmp_path / "trades", partitioning="hive")
+        table = dataset.to_table()
+        for part in (Events(first[len(first) // 2 :], events.terms[:3]), Events(rest, events.terms)):
+            before = files_in(tmp_path)
             write_batch(store, part)
-    assert ParquetReader(tmp_path / "tables").contents() == expected_contents(log)
-    rows = sorted(pq.read_metadata(path).num_rows for path in (tmp_path / "tables").glob("orders/*/*/*.parquet"))
-    assert len(rows) > 2 * len(SYMBOLS)
-    assert rows[len(SYMBOLS)] >= 100, "only the last file of an instrument is smaller"
+            assert before.items() < files_in(tmp_path).items()
+    assert dataset.to_table() == table
+    assert ParquetReader(tmp_path).contents() == expected_contents(log)
+    assert pq.read_table(tmp_path / "instruments")["symbol"].to_pylist() == list(SYMBOLS)
+
+
+def test_the_pause_grows_to_the_interval(log: Path, tmp_path: Path):
+    events, pauses = events_of(log), list[float]()
+    with ParquetStore(tmp_path, "a journal", interval_s=2) as store:
+        for part in split_batches(Events(events.rows[:100], events.terms), 5):
+            write_batch(store, part)
+            pauses.append(store.pause_s)
+    assert pauses == [1, 1.25, 1.25**2, 1.25**3, 2]
+
+
+def test_finished_days_are_merged_into_one_file_per_instrument(
+    log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(parquet_files, "ROW_GROUP_ROWS", 50)
+    reader, names = ParquetReader(tmp_path), dict[Path, bytes]()
+
+    def days_with_several_files() -> set[str]:
+        counts = Counter(path.parent for path in tmp_path.glob("*/day=*/*/*.parquet"))
+        return {partition.parent.name for partition, count in counts.items() if count > 1}
+
+    with ParquetStore(tmp_path, "a journal", merge_after_days=2) as store:
+        for part in split_batches(over_days(events_of(log), 3), 7):
+            write_batch(store, part)
+            assert all(names.setdefault(path, data) == data for path, data in files_in(tmp_path).items())
+    assert days_with_several_files() == {"day=2026-12-25", "day=2026-12-26"}
+    assert reader.contents() == expected_contents(log)
+    ParquetStore(tmp_path, "a journal", merge_after_days=1).close()
+    assert days_with_several_files() == {"day=2026-12-26"}
+    assert reader.contents() == expected_contents(log)
+    assert all(np.all(np.diff(pq.read_table(path)["seq"]) >= 0) for path in tmp_path.glob("orders/*/*/*.parquet"))
+    assert not os.listdir(tmp_path / "staged")
+
+
+def test_a_crash_during_a_merge_changes_nothing(log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    with ParquetStore(tmp_path, "a journal") as store:
+        for part in split_batches(over_days(events_of(log), 2), 4):
+            write_batch(store, part)
+    before, concatenate = files_in(tmp_path), parquet_files._concatenate
+
+    def crash_after(sources: list[Path], target: Path) -> None:
+        concatenate(sources, target)
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(parquet_files, "_concatenate", crash_after)
+        with pytest.raises(KeyboardInterrupt):
+            ParquetStore(tmp_path, "a journal", merge_after_days=1)
+    assert files_in(tmp_path) == before
+    ParquetStore(tmp_path, "a journal", merge_after_days=1).close()
+    assert len(files_in(tmp_path)) < len(before)
+
+
+@pytest.mark.parametrize("batches", [1, 3])
+def test_a_bust_corrects_the_day_of_its_trade(log: Path, tmp_path: Path, batches: int):
+    """All trades of two days are busted on the third."""
+    events = events_of(log)
+    fills = events.rows[events.rows["kind"] == EventKind.FILLED]
+    busts = fills.copy()
+    busts["kind"], busts["seq"] = EventKind.TRADE_BUSTED, busts["seq"] + fills["seq"][-1]
+    rows = over_days(Events(np.concatenate((fills, busts)), events.terms), 4).rows
+    with ParquetStore(tmp_path, "a journal") as store:
+        for part in split_batches(Events(rows, events.terms), batches):
+            write_batch(store, part)
+    for table in ("trades", "executions"):
+        query = f"SELECT day::text, sum(quantity) FROM {table} GROUP BY 1 ORDER BY 1"
+        assert ParquetReader(tmp_path).fetch_all(query) == [("2026-12-24", 0), ("2026-12-25", 0)]
+
+
+def test_a_removed_directory_is_noticed_without_a_write(tmp_path: Path):
+    with ParquetStore(tmp_path / "tables", "a journal") as store:
+        store.check()
+        shutil.rmtree(tmp_path / "tables")
+        with pytest.raises(StoreUnavailable, match="removed or replaced"):
+            store.check()
 
 
 def test_a_batch_is_atomic_across_a_crash_at_any_rename(log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
@@ -87,7 +186,7 @@ def test_a_batch_is_atomic_across_a_crash_at_any_rename(log: Path, tmp_path: Pat
 
 
 def test_readers_never_see_partial_files(log: Path, tmp_path: Path):
-    """The trade count that DuckDB reads never decreases while files are rewritten."""
+    """The trade count that DuckDB reads never decreases while files are added."""
     store = ParquetReader(tmp_path / "tables")
     with ParquetStore(store.folder, "a journal") as writer, ThreadPoolExecutor(1) as pool:
         first, *others = split_batches(events_of(log), 15)

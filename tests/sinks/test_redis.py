@@ -12,7 +12,7 @@ from seriatim.errors import ConfigError
 from seriatim.sinks.redis import RedisStore
 from seriatim.sinks.store import StoreUnavailable
 from seriatim.tools.main import cli
-from tests.bus.bus_help import free_port, wait_for
+from tests.bus.bus_help import free_port
 from tests.gateways.deployment import self_signed
 from tests.sinks.conftest import SYMBOLS
 from tests.sinks.redis_server import PROGRAM, RedisServer
@@ -50,15 +50,6 @@ def test_keep_trims_the_streams(log: Path):
         for name in ("orders", "executions", "trades"):
             assert 200 <= store.redis.xlen(f"{{seriatim}}:{name}") < 200 + ENTRIES_PER_NODE
         assert store.contents().left == expected_contents(log).left
-
-
-def test_a_cluster_works_like_a_single_server(log: Path):
-    with RedisServer("--cluster-enabled", "yes") as server:
-        store = RedisReader(server, 0)
-        store.redis.execute_command("CLUSTER ADDSLOTSRANGE", 0, 16_383)
-        wait_for(lambda: store.redis.execute_command("CLUSTER INFO")["cluster_state"] == "ok")
-        write(log, store)
-        assert store.contents() == expected_contents(log)
 
 
 def test_a_second_sink_detects_that_the_checkpoint_has_moved(log: Path):

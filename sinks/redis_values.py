@@ -1,0 +1,140 @@
+"""Converts events to the text that the Redis sink stores, and back. Prices and quantities are exact decimals."""
+
+import json
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping
+from decimal import Context, Decimal
+from typing import Any
+
+import numpy as np
+
+from seriatim.engine import EventKind, Instrument
+from seriatim.engine.order_state import OrderState, states_after
+from seriatim.sinks import history
+from seriatim.sinks.store import LiveOrder
+
+IMMUTABLE_FIELDS = "session", "account", "symbol", "side"
+"""The immutable fields of an open order's hash, copied from the order's first stream entry."""
+EXACT = Context(prec=100)
+"""More digits than any price, quantity or position has. Operators such as unary minus would round to 28."""
+
+Entry = tuple[tuple[int, int], dict[str, Any]]
+"""The seq and event of a row, and its fields."""
+Order = dict[str, Any]
+"""Fields of an open order's hash."""
+Instruments = Mapping[int, Instrument]
+
+
+def entries_of(columns: history.Columns, instruments: Instruments) -> Iterator[Entry]:
+    """Convert rows to stream entries, without masked values."""
+    times = columns["time_ns"].astype("datetime64[ns]").astype("datetime64[us]")
+    fields = {"time": np.datetime_as_string(times, timezone="UTC"), **columns}
+    del fields["time_ns"]
+    for row in zip(*(column.tolist() for column in fields.values()), strict=True):
+        entry = {name: value for name, value in zip(fields, row, strict=True) if value is not None}
+        instrument = instruments[entry.pop("instrument")]
+        entry["symbol"] = instrument.symbol
+        for name in history.SCALED & entry.keys():
+            size = instrument.tick_size if name in history.PRICES else instrument.lot_size
+            entry[name] = _decimal_text(size, entry[name])
+        yield (entry.pop("seq"), entry.pop("event")), entry
+
+
+def changed_orders(
+    events: np.ndarray, entries: Iterable[Entry], stored: Mapping[int, Order], instruments: Instruments
+) -> dict[int, Order | None]:
+    """Return the new fields of each order that a batch changes; None for orders that are no longer open.
+
+    `entries` are those of the orders stream, and `stored` the hashes of the orders that were open before the batch.
+    """
+    trades = events[np.isin(events["kind"], (EventKind.FILLED, EventKind.TRADE_BUSTED))]
+    ids = dict(events[events["order_id"] > 0][["order_id", "instrument"]].tolist())
+    ids |= dict(trades[["contra_order_id", "instrument"]].tolist())
+    earlier = [_state_of(order_id, fields, instruments[ids[order_id]]) for order_id, fields in stored.items()]
+    orders = {
+        order_id: _fields_of(state, instruments[ids[order_id]]) if state.leaves else None
+        for order_id, state in states_after(events, earlier).items()
+    }
+    for order_id, fields in stored.items():
+        # A hash from an older sink has no filled quantity, and it cannot be reconstructed.
+        if "filled" not in fields and (order := orders[order_id]):
+            del order["filled"], order["quantity"]
+    for _, entry in entries:
+        if entry["what"] == "accepted" and (order := orders[entry["order_id"]]):
+            order |= {name: entry[name] for name in IMMUTABLE_FIELDS}
+    return orders
+
+
+def live_order_fields(order: LiveOrder, instrument: Instrument) -> Order:
+    """Return all fields of an order's hash."""
+    immutable = order.session, order.account, instrument.symbol, history.SIDES[order.side]
+    return _fields_of(order.state, instrument) | dict(zip(IMMUTABLE_FIELDS, immutable, strict=True))
+
+
+def position_changes(executions: Iterable[Entry]) -> dict[str, Decimal]:
+    """Return the net quantity of the executions by `SESSION/SYMBOL`."""
+    changes: dict[str, Decimal] = defaultdict(Decimal)
+    for _, entry in executions:
+        key, apply = f"{entry['session']}/{entry['symbol']}", EXACT.add if entry["side"] == "buy" else EXACT.subtract
+        changes[key] = apply(changes[key], Decimal(entry["quantity"]))
+    return changes
+
+
+def positions_after(changes: Mapping[str, Decimal], previous: Iterable[str | None]) -> dict[str, str]:
+    """Add the changes to the stored values, which are in the same order."""
+    pairs = zip(changes.items(), previous, strict=True)
+    return {key: f"{EXACT.add(Decimal(value or 0), change):f}" for (key, change), value in pairs}
+
+
+def position_fields(positions: Mapping[tuple[int, int, int], int], instruments: Instruments) -> dict[str, str]:
+    """Convert lots by session, account and instrument to quantities by `SESSION/SYMBOL`."""
+    totals: dict[tuple[int, int], int] = defaultdict(int)
+    for (session, _, instrument), lots in positions.items():
+        totals[session, instrument] += lots
+    return {
+        f"{session}/{instruments[instrument].symbol}": _decimal_text(instruments[instrument].lot_size, lots)
+        for (session, instrument), lots in totals.items()
+    }
+
+
+def instrument_fields(instruments: Instruments) -> dict[int, str]:
+    """Convert instruments to the fields of their hash."""
+    return {
+        one.id: json.dumps({"symbol": one.symbol, "tick_size": f"{one.tick_size:f}", "lot_size": f"{one.lot_size:f}"})
+        for one in instruments.values()
+    }
+
+
+def parse_instruments(fields: Mapping[str, str]) -> dict[int, Instrument]:
+    """The inverse of `instrument_fields`."""
+    terms = {int(number): json.loads(text) for number, text in fields.items()}
+    return {
+        number: Instrument(number, one["symbol"], Decimal(one["tick_size"]), Decimal(one["lot_size"]))
+        for number, one in terms.items()
+    }
+
+
+def _state_of(order_id: int, order: Order, instrument: Instrument) -> OrderState:
+    """Convert an order's hash to its state, in ticks and lots."""
+    price, stop_price = (
+        int(EXACT.divide(Decimal(order[name]), instrument.tick_size)) if name in order else None
+        for name in ("price", "stop_price")
+    )
+    left, filled = (int(EXACT.divide(Decimal(order.get(name, 0)), instrument.lot_size)) for name in ("left", "filled"))
+    return OrderState(order_id, int(order["cl_ord_id"]), price, stop_price, filled + left, left, filled)
+
+
+def _fields_of(state: OrderState, instrument: Instrument) -> Order:
+    """Return the mutable fields of an order's hash."""
+    prices = {"price": state.price, "stop_price": state.stop_price}
+    quantities = {"quantity": state.quantity, "left": state.leaves, "filled": state.filled}
+    return {
+        "cl_ord_id": state.cl_ord_id,
+        **{name: _decimal_text(instrument.tick_size, ticks) for name, ticks in prices.items() if ticks is not None},
+        **{name: _decimal_text(instrument.lot_size, lots) if lots else "0" for name, lots in quantities.items()},
+    }
+
+
+def _decimal_text(size: Decimal, count: int) -> str:
+    """Convert ticks or lots to an exact decimal."""
+    return f"{EXACT.multiply(size, count):f}"

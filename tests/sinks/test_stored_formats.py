@@ -1,0 +1,79 @@
+"""Stores that earlier sinks wrote continue.
+
+Each archive in `golden/` has the events before seq 400 of the golden journal `owned`: a Parquet directory, and the
+commands that recreate a Redis database.
+"""
+
+import json
+import tarfile
+from pathlib import Path
+
+import pyarrow.parquet as pq
+import pytest
+
+from seriatim.errors import ConfigError
+from tests.golden.test_golden import KEY, unpacked
+from tests.recorder.recorder_help import record_once
+from tests.sinks.redis_server import RedisServer
+from tests.sinks.store_readers import ParquetReader, RedisReader, write
+from tests.sinks.test_take_back import hashes_of
+
+TABLES = "orders", "executions", "trades"
+
+
+@pytest.fixture(scope="module")
+def golden_log(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("golden")
+    (folder / "key").write_bytes(KEY)
+    record_once(unpacked("owned", folder), folder / "log", "--key-file", folder / "key")
+    return folder / "log"
+
+
+@pytest.fixture(params=[1, 2])
+def stored(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
+    """The unpacked stores of each format."""
+    with tarfile.open(Path(__file__).with_name("golden") / f"format-{request.param}.tar.xz") as archive:
+        for member in filter(tarfile.TarInfo.isfile, archive):
+            content = archive.extractfile(member)
+            assert content is not None
+            (tmp_path / member.name).parent.mkdir(parents=True, exist_ok=True)
+            (tmp_path / member.name).write_bytes(content.read())
+    return tmp_path
+
+
+def test_a_parquet_directory_continues_and_can_be_merged(golden_log: Path, stored: Path):
+    old, new = ParquetReader(stored / "tables"), ParquetReader(stored / "new")
+    manifest = old.folder / "place.json"
+    # The earlier sink has crashed before it moved the first file of its last batch.
+    fields = json.loads(manifest.read_text())
+    staged = old.folder / "staged" / str(fields.get("commit", "399-1"))
+    staged.mkdir(parents=True)
+    (old.folder / fields["moves"][0]).rename(staged / "0")
+    for reader in (old, new):
+        write(golden_log, reader)
+    (old.folder / "trades/day=2999-01-01").mkdir()  # a later day makes the others due
+    for options in ((), ("--merge-after", "1")):
+        write(golden_log, old, *options)
+        for table in TABLES:
+            query = f"SELECT * REPLACE (epoch_ns(time) AS time) FROM {table} ORDER BY seq, event"
+            assert old.fetch_all(query) == new.fetch_all(query)
+    assert len(list(old.folder.glob("*/*/*/*.parquet"))) == len(list(new.folder.glob("*/*/*/*.parquet")))
+    assert pq.read_table(old.folder / "instruments") == pq.read_table(new.folder / "instruments")
+    manifest.write_text(manifest.read_text().replace('"format": 2', '"format": 3'))
+    with pytest.raises(ConfigError, match="later release"):
+        write(golden_log, old)
+
+
+def test_a_redis_database_continues(golden_log: Path, stored: Path):
+    with RedisServer() as server:
+        old, new = RedisReader(server, 0), RedisReader(server, 1)
+        for command in json.loads((stored / "redis.json").read_text()):
+            old.redis.execute_command(*command)
+        for reader in (old, new):
+            write(golden_log, reader)
+        for table in TABLES:
+            assert old.redis.xrange(f"{{seriatim}}:{table}") == new.redis.xrange(f"{{seriatim}}:{table}")
+        assert hashes_of(old.redis) == hashes_of(new.redis)
+        old.redis.hset("{seriatim}:place", "format", "3")
+        with pytest.raises(ConfigError, match="later release"):
+            write(golden_log, old)
