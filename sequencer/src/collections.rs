@@ -3,3 +3,4 @@
 pub(crate) mod by_connection;
 pub mod by_id;
 pub mod by_session;
+mod pages;

@@ -1,14 +1,12 @@
 //! Paged table keyed by session id. Ids only increase. Removed ids are kept as ranges, so expired sessions take almost
 //! no memory.
 
+use super::pages::{PAGE_LEN, Pages, split};
 use std::collections::BTreeMap;
-
-/// Items per page. A long-lived item pins at most one page.
-const PAGE_LEN: usize = 1 << 10;
 
 /// A table keyed by session id that remembers which ids were removed.
 pub struct ById<T> {
-    pages: Vec<Vec<Option<T>>>,
+    pages: Pages<Vec<Option<T>>>,
     /// The first and last id of each run of removed items.
     removed: BTreeMap<u32, u32>,
     last_id: u32,
@@ -17,7 +15,7 @@ pub struct ById<T> {
 
 impl<T> Default for ById<T> {
     fn default() -> Self {
-        Self { pages: Vec::new(), removed: BTreeMap::new(), last_id: 0, count: 0 }
+        Self { pages: Pages::default(), removed: BTreeMap::new(), last_id: 0, count: 0 }
     }
 }
 
@@ -39,11 +37,9 @@ impl<T> ById<T> {
     /// Adds an item. `id` must be above all earlier ids.
     pub fn push(&mut self, id: u32, item: T) {
         let (page, index) = split(id);
-        if self.pages.len() <= page {
-            self.pages.resize_with(page + 1, Vec::new);
-        }
-        self.pages[page].resize_with(index, || None);
-        self.pages[page].push(Some(item));
+        let items = self.pages.get_or_default(page);
+        items.resize_with(index, || None);
+        items.push(Some(item));
         self.last_id = id;
         self.count += 1;
     }
@@ -89,7 +85,7 @@ impl<T> ById<T> {
     /// Returns a table with the same ids and mapped items.
     pub fn map<U>(&self, convert: impl Fn(&T) -> U) -> ById<U> {
         let page = |items: &Vec<Option<T>>| items.iter().map(|item| item.as_ref().map(&convert)).collect();
-        let (pages, removed) = (self.pages.iter().map(page).collect(), self.removed.clone());
+        let (pages, removed) = (self.pages.map(page), self.removed.clone());
         ById { pages, removed, last_id: self.last_id, count: self.count }
     }
 
@@ -110,20 +106,15 @@ impl<T> ById<T> {
 
     /// Iterates over ids and items, ascending.
     pub fn iter(&self) -> impl Iterator<Item = (u32, &T)> {
-        let slots = self.pages.iter().enumerate().flat_map(|(page, items)| (first_id_of(page)..).zip(items));
+        let slots = self.pages.iter().flat_map(|(page, items)| (first_id_of(page)..).zip(items));
         slots.filter_map(|(id, item)| Some((id, item.as_ref()?)))
     }
 
     /// Iterates over ids and mutable items, ascending.
     pub fn iter_mut(&mut self) -> impl Iterator<Item = (u32, &mut T)> {
-        let slots = self.pages.iter_mut().enumerate().flat_map(|(page, items)| (first_id_of(page)..).zip(items));
+        let slots = self.pages.iter_mut().flat_map(|(page, items)| (first_id_of(page)..).zip(items));
         slots.filter_map(|(id, item)| Some((id, item.as_mut()?)))
     }
-}
-
-#[inline]
-fn split(id: u32) -> (usize, usize) {
-    (id as usize / PAGE_LEN, id as usize % PAGE_LEN)
 }
 
 fn first_id_of(page: usize) -> u32 {
@@ -181,7 +172,7 @@ mod tests {
             table.push(id, [0u8; 64]);
             table.remove(id);
         }
-        assert_eq!(table.pages.iter().map(Vec::capacity).sum::<usize>(), 0);
+        assert_eq!(table.pages.iter().map(|(_, page)| page.capacity()).sum::<usize>(), 0);
         assert!(table.removed().eq([(1, 10_000)]));
     }
 }

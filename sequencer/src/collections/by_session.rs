@@ -1,12 +1,11 @@
-//! Sparse map from session id to `u32`. It is paged, because session ids have wide gaps in a log with `relaxed`
-//! durability.
+//! Sparse map from session id to `u32`. It is paged, because `relaxed` starts and restores leave gaps in the ids.
 
-const PAGE_LEN: usize = 1 << 10;
+use super::pages::{PAGE_LEN, Pages, split};
 
 /// A `u32` per session, 0 by default.
 #[derive(Default)]
 pub struct BySession {
-    pages: Vec<Option<Box<[u32; PAGE_LEN]>>>,
+    pages: Pages<Option<Box<[u32; PAGE_LEN]>>>,
 }
 
 impl BySession {
@@ -20,13 +19,7 @@ impl BySession {
     /// Sets the session's value and returns the previous one.
     pub fn replace(&mut self, session: u32, value: u32) -> u32 {
         let (page, index) = split(session);
-        if self.pages.len() <= page {
-            self.pages.resize_with(page + 1, || None);
-        }
-        std::mem::replace(&mut self.pages[page].get_or_insert_with(|| Box::new([0; PAGE_LEN]))[index], value)
+        let page = self.pages.get_or_default(page).get_or_insert_with(|| Box::new([0; PAGE_LEN]));
+        std::mem::replace(&mut page[index], value)
     }
-}
-
-fn split(session: u32) -> (usize, usize) {
-    (session as usize / PAGE_LEN, session as usize % PAGE_LEN)
 }
