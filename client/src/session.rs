@@ -51,7 +51,8 @@ pub struct Session<C> {
     has_history: bool,
     pub(crate) inbox: Inbox,
     pub(crate) queue: EventQueue,
-    pub(crate) catch_up: Option<CatchUp<C>>,
+    /// Boxed, so that thousands of sessions fit the cache.
+    pub(crate) catch_up: Option<Box<CatchUp<C>>>,
     /// False if its owner recovers missed events itself.
     pub(crate) catches_up: bool,
     /// True from a logon until that owner has taken it.
@@ -272,7 +273,7 @@ impl<C: Connection> Session<C> {
         if !self.catches_up {
             self.has_new_logon = true;
         } else if missed.is_some() || self.catch_up.is_some() {
-            let catch_up = self.catch_up.get_or_insert_with(|| CatchUp::new(logon.session));
+            let catch_up = self.catch_up.get_or_insert_with(|| Box::new(CatchUp::new(logon.session)));
             catch_up.restart(logon.next_event.saturating_sub(1), has_missed_copies);
         } else {
             if has_missed_copies {

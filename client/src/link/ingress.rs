@@ -1,10 +1,11 @@
 //! Reads the connection, and routes each frame to its session.
 
+use super::logons::LogonResponse;
 use super::{Link, Sessions, Slot};
 use crate::session::State;
 use crate::transport::{Connection, Status, Transport};
 use sequencer::client::EGRESS_FRAME_BYTES_MIN;
-use sequencer::client::egress_frames::{EgressFrame, frames};
+use sequencer::client::egress_frames::{EgressFrame, Opened, frames};
 
 /// Unread bytes at which a link of one session stops reading, so that back pressure reaches the node.
 const READ_AHEAD_BYTES: usize = 256 * 1024;
@@ -63,14 +64,16 @@ impl<T: Transport> Link<T> {
                         let addressed = subscriber.take().unwrap_or(session);
                         sessions.deliver(sessions.only.or_else(|| sessions.route(addressed)), bytes, reader, now_ns);
                     }
-                    EgressFrame::Refused { number, .. } if sessions.requests.contains_key(&number) => {
-                        responses.push(frame);
+                    EgressFrame::Refused { number, reason, expected, .. }
+                        if sessions.requests.contains_key(&number) =>
+                    {
+                        responses.push(LogonResponse::Refused { number, reason, expected });
                     }
                     EgressFrame::Refused { session, .. } => {
                         let logged_on = sole.filter(|slot| sessions.get(*slot).is_logged_on());
                         sessions.deliver(logged_on.or_else(|| sessions.route(session)), bytes, reader, now_ns);
                     }
-                    EgressFrame::Opened(_) => responses.push(frame),
+                    EgressFrame::Opened => responses.extend(Opened::read(bytes).map(LogonResponse::Opened)),
                     // What follows concerns another node's state: it denies a logon that was meant for its predecessor.
                     EgressFrame::Challenge if !handshake.on_challenge(bytes) => {
                         is_lost = true;

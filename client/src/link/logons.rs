@@ -9,13 +9,19 @@ use crate::session::State;
 use crate::transport::{Connection, Endpoint, Transport};
 use messages::refusal_reason::RefusalReason;
 use sequencer::client::Logon;
-use sequencer::client::egress_frames::{EgressFrame, Opened};
+use sequencer::client::egress_frames::Opened;
 use sequencer::client::missed::Missed;
 
 /// Delay before a logon that the node had no capacity for is repeated.
 const RETRY_NS: i64 = 250 * MS_NS;
 /// Time for which a session waits for the last events on the path that it is leaving.
 const MOVE_NS: i64 = SECOND_NS;
+
+/// The node's response to a logon.
+pub(super) enum LogonResponse {
+    Opened(Opened),
+    Refused { number: u64, reason: RefusalReason, expected: u64 },
+}
 
 impl<T: Transport> Link<T> {
     /// Begins to log a closed session on.
@@ -104,11 +110,10 @@ impl<T: Transport> Link<T> {
     }
 
     #[cold]
-    pub(super) fn on_logon_response(&mut self, response: EgressFrame, now_ns: i64) {
+    pub(super) fn on_logon_response(&mut self, response: LogonResponse, now_ns: i64) {
         match response {
-            EgressFrame::Opened(opened) => self.on_opened(opened, now_ns),
-            EgressFrame::Refused { number, reason, expected, .. } => self.on_refused(number, reason, expected, now_ns),
-            _ => {}
+            LogonResponse::Opened(opened) => self.on_opened(opened, now_ns),
+            LogonResponse::Refused { number, reason, expected } => self.on_refused(number, reason, expected, now_ns),
         }
     }
 

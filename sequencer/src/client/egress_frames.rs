@@ -32,8 +32,8 @@ pub enum EgressFrame {
     Session(u32),
     /// The next frame is a drop copy for this session, whichever session its header names.
     CopyTo(u32),
-    /// The response to a successful logon.
-    Opened(Opened),
+    /// The response to a successful logon, for [`Opened::read`]. Its fields here would slow every other frame down.
+    Opened,
     /// A command or a logon was refused.
     Refused {
         /// The command's number, or the logon's correlation id.
@@ -83,15 +83,21 @@ fn read_event(bytes: &[u8]) -> Option<(EgressFrame, usize)> {
     let fields = event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0);
     let length = EVENT_HEADER_BYTES + fields.body_length() as usize;
     let body = bytes.get(EVENT_HEADER_BYTES..length)?;
-    let body_header = MessageHeader::read(body)?;
-    if body_header.template != session_opened_codec::SBE_TEMPLATE_ID {
-        return Some((EgressFrame::Session(fields.session()), length));
-    }
-    let relaxed_epoch = if fields.durability() == Durability::Relaxed { fields.epoch() } else { 0 };
-    Some((EgressFrame::Opened(opened(body, &body_header, fields.epoch(), relaxed_epoch)?), length))
+    let is_logon = MessageHeader::read(body)?.template == session_opened_codec::SBE_TEMPLATE_ID;
+    Some((if is_logon { EgressFrame::Opened } else { EgressFrame::Session(fields.session()) }, length))
 }
 
-#[cold]
+impl Opened {
+    /// Decodes a frame of the kind [`EgressFrame::Opened`]. Returns `None` if it is malformed.
+    #[cold]
+    pub fn read(frame: &[u8]) -> Option<Self> {
+        let (header, body) = frame.split_at_checked(EVENT_HEADER_BYTES)?;
+        let fields = event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0);
+        let relaxed_epoch = if fields.durability() == Durability::Relaxed { fields.epoch() } else { 0 };
+        opened(body, &MessageHeader::read(body)?, fields.epoch(), relaxed_epoch)
+    }
+}
+
 fn opened(body: &[u8], header: &MessageHeader, log_epoch: u32, relaxed_epoch: u32) -> Option<Opened> {
     let body = body.get(..MESSAGE_HEADER_BYTES + usize::from(header.block_length))?;
     let version = header.version.min(SBE_SCHEMA_VERSION);

@@ -6,9 +6,9 @@ use crate::environment::network::ChannelId;
 use engine::message;
 use messages::boolean::Boolean;
 use messages::refusal_reason::RefusalReason;
-use messages::{ReadBuf, challenge_codec, connect_codec, logon_codec, refused_codec};
+use messages::{ReadBuf, challenge_codec, connect_codec, logon_codec};
 use sequencer::client::Logon;
-use sequencer::client::egress_frames::{self, EgressFrame};
+use sequencer::client::egress_frames::{self, EgressFrame, Opened};
 use sequencer::ingress::claim_fields::{CLAIM_BYTES, ClaimFields};
 use sequencer::ingress::intake::Claim;
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
@@ -63,12 +63,10 @@ impl Handshake {
                 let fields = challenge_codec::ChallengeDecoder::default();
                 Some(Self::Challenge(fields.wrap(ReadBuf::new(frame), MESSAGE_HEADER_BYTES, 0, 0).nonce()))
             }
-            EgressFrame::Refused { number, reason, .. } => {
-                let fields = refused_codec::RefusedDecoder::default();
-                let leader = fields.wrap(ReadBuf::new(frame), MESSAGE_HEADER_BYTES, 0, 0).expected();
+            EgressFrame::Refused { number, reason, expected: leader, .. } => {
                 Some(Self::Refused { correlation_id: number, reason, leader })
             }
-            EgressFrame::Opened(opened) => Some(Self::Opened(opened.logon)),
+            EgressFrame::Opened => Some(Self::Opened(Opened::read(frame)?.logon)),
             _ => None,
         }
     }
