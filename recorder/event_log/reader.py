@@ -68,6 +68,8 @@ class EventLog(Closeable):
         self._last_reads: OrderedDict[int, tuple[int, int]] = OrderedDict()
         """By session: the first event number of the last read, and its segment."""
         self._folder_mtime_ns = -1
+        self.changes = 0
+        """Increases whenever this reader notices that files were added, removed or replaced."""
         self._idle_polls = 0
         self._closed = False
         self._scan()
@@ -354,8 +356,10 @@ class EventLog(Closeable):
         """List the directory, which must exist, and close the segments that a rebuild has replaced."""
         self._check_open()
         try:
+            previous = self._folder_mtime_ns, self._first_seqs
             self._folder_mtime_ns = os.stat(self.folder).st_mtime_ns
             self._first_seqs = segments(self.folder)
+            self.changes += previous != (self._folder_mtime_ns, self._first_seqs)
         except FileNotFoundError:
             raise EventLogDamaged(
                 f"the log's directory {self.folder} is missing; restore it, or restart the {self.who}"
@@ -368,6 +372,7 @@ class EventLog(Closeable):
             if not is_same_file:
                 environment.close()
                 del self._open_segments[first]
+                self.changes += 1
 
     def _check_open(self) -> None:
         if self._closed:

@@ -12,21 +12,31 @@ from seriatim.auth.keys import one_key
 from seriatim.config import default_aeron_dir, driver_folder
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.arguments import (
     SEQ_MAX,
     check_channels,
     check_connection,
     check_integer,
-    check_position,
     check_sources,
+    check_start,
 )
 from seriatim.recorder.follow.async_follower import AsyncFollower
 from seriatim.recorder.follow.commands import COMMAND_ROW, Commands, SequencedCommand
 from seriatim.recorder.follow.follower import Follower
 from seriatim.recorder.follow.remote import RemoteSource
-from seriatim.recorder.follow.sources import JournalSource, LogSource, ReplicaSource, Source
+from seriatim.recorder.follow.sources import FollowedSource, JournalSource, LogSource, ReplicaSource
 
-__all__ = ["COMMAND_ROW", "AsyncFollower", "Commands", "Follower", "SequencedCommand", "follow", "follow_async"]
+__all__ = [
+    "COMMAND_ROW",
+    "AsyncFollower",
+    "Commands",
+    "Follower",
+    "LogPosition",
+    "SequencedCommand",
+    "follow",
+    "follow_async",
+]
 
 P = ParamSpec("P")
 
@@ -38,6 +48,7 @@ def follow(
     journal: Path | str | None = None,
     log: Path | str | None = None,
     channel: str | Sequence[str] | None = None,
+    after: LogPosition | None = None,
     from_index: int = 0,
     epoch: int | None = None,
     behind_max: int | None = None,
@@ -60,6 +71,10 @@ def follow(
     `key_file` (or `key`, as bytes) holds the operator's key, or the key of a `user` with the role `observe`. The replay
     service requires it, and a journal's overrides are authenticated with the operator's key.
 
+    `after`, in place of `from_seq`, is the `position` of an earlier follower. If a restore or the crash of a `relaxed`
+    node has removed it from the history, LogRewound is raised, at once or as soon as the log shows it. For another
+    journal's position it is FollowRefused.
+
     `from_index` is a position among the events of `from_seq`. `epoch` is the epoch in which the follower saw the
     previous seq; if the crash of a `relaxed` node has rolled that seq back, LogRewound is raised. `behind_max` is the
     lag in seqs above which FollowerBehind is raised.
@@ -69,7 +84,7 @@ def follow(
     """
     if content not in ("order", "events"):
         raise ConfigError(f"content is {content!r}; it must be 'order' or 'events'")
-    position = check_position(from_seq, from_index, epoch)
+    from_seq, _, proven = position = check_start(from_seq, from_index, epoch, after, content)
     if behind_max is not None:
         behind_max = check_integer("behind_max", behind_max, 0, SEQ_MAX)
     check_sources(journal, log, channel)
@@ -78,21 +93,21 @@ def follow(
         "response_channel": response_channel, "aeron_dir": aeron_dir,
         "user": user, "timeout_s": timeout_s, "reconnect_s": reconnect_s,
     })  # fmt: skip
-    source: Source
+    source: FollowedSource
     if channel is not None:
         address = driver_folder(aeron_dir or default_aeron_dir()), check_channels(channel), response_channel
         source = RemoteSource(address, content, position, key, user, timeout_s=timeout_s, reconnect_s=reconnect_s)
     elif content == "order":
         if journal is None:
             raise ConfigError("specify the journal to follow it on this host, or a recorder's channel")
-        source = JournalSource(Path(journal), *position)
+        source = JournalSource(Path(journal), from_seq, proven, reconnect_s=reconnect_s)
     elif log is not None:
         source = LogSource(EventLog(Path(log)), *position, owned=True)
     elif journal is not None:
-        source = ReplicaSource(Path(journal), *position, key=key)
+        source = ReplicaSource(Path(journal), *position, key=key, reconnect_s=reconnect_s)
     else:
         raise ConfigError("specify an event log or a journal to follow events locally, or a recorder's channel")
-    return Follower(source, behind_max)
+    return Follower(source, behind_max, after)
 
 
 def _deferred(open_follower: Callable[P, Follower]) -> Callable[P, AsyncFollower]:

@@ -1,6 +1,7 @@
 """Validates the arguments of `follow` before anything is opened."""
 
 import operator
+import re
 from pathlib import Path
 from typing import Any
 
@@ -8,8 +9,9 @@ from seriatim.auth.keys import check_channel
 from seriatim.auth.users import check_user_name
 from seriatim.config import check_time, driver_folder
 from seriatim.errors import ConfigError
+from seriatim.recorder.event_log.position import LogPosition
 
-SEQ_MAX, INDEX_MAX, EPOCH_MAX = 2**64 - 2, 2**32 - 2, 2**32 - 2
+SEQ_MAX, INDEX_MAX, EPOCH_MAX, TIME_MAX = 2**64 - 2, 2**32 - 2, 2**32 - 2, 2**63 - 1
 """The largest values that the schema's types can hold."""
 
 
@@ -24,12 +26,34 @@ def check_integer(name: str, value: Any, minimum: int, maximum: int) -> int:
     return number
 
 
-def check_position(from_seq: Any, from_index: Any, epoch: Any) -> tuple[int, int, int | None]:
-    """The start position as plain integers. Raises ConfigError."""
-    return (
-        check_integer("from_seq", from_seq, 1, SEQ_MAX),
-        check_integer("from_index", from_index, 0, INDEX_MAX),
-        None if epoch is None else check_integer("epoch", epoch, 1, EPOCH_MAX),
+def check_start(
+    from_seq: Any, from_index: Any, epoch: Any, after: Any, content: str
+) -> tuple[int, int, LogPosition | None]:
+    """The first seq and event index to return, and the position to prove. Raises ConfigError."""
+    seq, index = check_integer("from_seq", from_seq, 1, SEQ_MAX), check_integer("from_index", from_index, 0, INDEX_MAX)
+    if after is None:
+        epoch = None if epoch is None else check_integer("epoch", epoch, 1, EPOCH_MAX)
+        return seq, 0 if content == "order" else index, None if epoch is None else LogPosition("", seq - 1, epoch, None)
+    if (seq, index, epoch) != (1, 0, None):
+        raise ConfigError("after names the position; omit from_seq, from_index and epoch")
+    after = _check_after(after)
+    if after.event_index is None or content == "order":
+        return after.seq + 1, 0, after
+    return after.seq, after.event_index + 1, after
+
+
+def _check_after(after: Any) -> LogPosition:
+    if not isinstance(after, LogPosition):
+        raise ConfigError(f"after is {after!r}; it must be a LogPosition, such as a follower's `position`")
+    if not isinstance(after.journal_id, str) or not re.fullmatch("([0-9a-f]{32})?", after.journal_id):
+        raise ConfigError(f"after.journal_id is {after.journal_id!r}; it must be 32 lower-case hexadecimal digits")
+    time_ns, index = after.time_ns, after.event_index
+    return LogPosition(
+        after.journal_id,
+        check_integer("after.seq", after.seq, 1, SEQ_MAX - 1),
+        check_integer("after.epoch", after.epoch, 1, EPOCH_MAX),
+        None if time_ns is None else check_integer("after.time_ns", time_ns, 0, TIME_MAX),
+        None if index is None else check_integer("after.event_index", index, 0, INDEX_MAX - 1),
     )
 
 

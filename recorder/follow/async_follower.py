@@ -1,13 +1,14 @@
 """The asynchronous iterator that `follow_async` returns."""
 
 from collections import deque
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Self
 
 from seriatim._common.worker import AsyncCloseable, Worker
 from seriatim.recorder.event_log import SequencedEvent
+from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.commands import SequencedCommand
-from seriatim.recorder.follow.follower import Follower
+from seriatim.recorder.follow.follower import Follower, position_of
 from seriatim.recorder.follow.sources import Batch
 
 STEP_S = 0.05
@@ -29,12 +30,19 @@ class AsyncFollower(AsyncCloseable):
         self._objects: deque[SequencedCommand | SequencedEvent] = deque()
         self.next_seq = 0
         """The seq after the last batch that was returned; 0 until the follower is open."""
+        self._batch_position: LogPosition | None = None
+        self._item: SequencedCommand | SequencedEvent | None = None
 
-    def _step(self) -> tuple[Batch | None, int]:
+    @property
+    def position(self) -> LogPosition | None:
+        """As `Follower.position`; None until the follower is open."""
+        return position_of(self._item, self._batch_position)
+
+    def _step(self) -> tuple[Batch | None, int, LogPosition | None]:
         if self._follower is None:
             self._follower = self._open_follower()
-            return None, self._follower.next_seq
-        return self._follower.wait(STEP_S), self._follower.next_seq
+            return None, self._follower.next_seq, self._follower.position
+        return self._follower.wait(STEP_S), self._follower.next_seq, self._follower.position
 
     def _close(self) -> None:
         if self._follower is not None:
@@ -42,7 +50,7 @@ class AsyncFollower(AsyncCloseable):
 
     async def _enter(self) -> None:
         if not self.next_seq and (result := await self._worker.run()) is not None:
-            _, self.next_seq = result  # the first step returns no batch
+            _, self.next_seq, self._batch_position = result  # the first step returns no batch
 
     def __aiter__(self) -> Self:
         return self
@@ -50,8 +58,9 @@ class AsyncFollower(AsyncCloseable):
     async def __anext__(self) -> Batch:
         """Wait for the next batch. Raises the errors of `follow` and of its iteration, and UsedAfterFork."""
         while (result := await self._worker.run()) is not None:
-            batch, self.next_seq = result
+            batch, self.next_seq, self._batch_position = result
             if batch is not None:
+                self._item = None
                 return batch
         raise StopAsyncIteration
 
@@ -59,19 +68,23 @@ class AsyncFollower(AsyncCloseable):
         """Iterate over the commands or events one by one, like `Follower.objects`. Each such iterator continues where
         the previous one stopped.
         """
-        return _Objects(self, self._objects)
+        return _Objects(self._next_object)
+
+    async def _next_object(self) -> SequencedCommand | SequencedEvent:
+        while not self._objects:
+            self._objects.extend((await anext(self)).objects())
+        self._item = self._objects.popleft()
+        return self._item
 
 
 class _Objects:
     """Not a generator, because a cancellation would end that."""
 
-    def __init__(self, batches: AsyncFollower, pending: deque[SequencedCommand | SequencedEvent]) -> None:
-        self._batches, self._pending = batches, pending
+    def __init__(self, next_object: Callable[[], Awaitable[SequencedCommand | SequencedEvent]]) -> None:
+        self._next_object = next_object
 
     def __aiter__(self) -> Self:
         return self
 
     async def __anext__(self) -> SequencedCommand | SequencedEvent:
-        while not self._pending:
-            self._pending.extend((await anext(self._batches)).objects())
-        return self._pending.popleft()
+        return await self._next_object()

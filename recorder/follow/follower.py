@@ -3,15 +3,15 @@
 import math
 import time
 from collections.abc import Iterator
-from itertools import chain
 
 from seriatim._common.closeable import Closeable
 from seriatim._core.timer import PollTimer
 from seriatim.errors import FollowerBehind
 from seriatim.journal import JournalClosed
 from seriatim.recorder.event_log import SequencedEvent
+from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.commands import SequencedCommand
-from seriatim.recorder.follow.sources import Batch, Source
+from seriatim.recorder.follow.sources import Batch, FollowedSource, position_after
 
 POLL_TIMEOUT_S = 0.01
 LAG_INTERVAL_S = 1.0
@@ -21,8 +21,11 @@ IDLE_MIN_S, IDLE_MAX_S = 2e-5, 1e-3
 class Follower(Closeable):
     """The result of `follow`: an endless iterator over batches, and a context manager. Not thread-safe."""
 
-    def __init__(self, source: Source, behind_max: int | None = None) -> None:
+    def __init__(self, source: FollowedSource, behind_max: int | None = None, after: LogPosition | None = None) -> None:
         self._source = source
+        self._batch_position = after
+        self._item: SequencedCommand | SequencedEvent | None = None
+        """The last object that was yielded of the last batch."""
         self._behind_max = behind_max
         self._lag_checked_at = 0.0
         self._stopped = self._closed = False
@@ -33,6 +36,13 @@ class Follower(Closeable):
     def next_seq(self) -> int:
         """The seq after the last one that was returned."""
         return self._source.next_seq
+
+    @property
+    def position(self) -> LogPosition | None:
+        """The position of the last command or event that was returned, to pass to `follow` as `after`. Before the first
+        one, it is this follower's own `after`.
+        """
+        return position_of(self._item, self._batch_position)
 
     @property
     def end_seq(self) -> int:
@@ -57,6 +67,7 @@ class Follower(Closeable):
         deadline = time.monotonic() + POLL_TIMEOUT_S
         while (batch := self._source.poll()) is not None:
             if len(batch):
+                self._batch_position, self._item = position_after(batch, *self._source.origin), None
                 return batch
             if time.monotonic() > deadline:
                 break
@@ -92,7 +103,9 @@ class Follower(Closeable):
         """Yield commands or events one by one. `SequencedEvent.event` is an event of `seriatim.engine`, such as
         `Filled`; `SequencedCommand.message` is a message of `seriatim.schemas`.
         """
-        return chain.from_iterable(batch.objects() for batch in self)
+        for batch in self:
+            for self._item in batch.objects():
+                yield self._item
 
     def stop(self) -> None:
         """End the iteration after the current batch. May be called from any thread."""
@@ -115,3 +128,12 @@ class Follower(Closeable):
         """Release all resources. Idempotent."""
         self._closed, self._timer = True, None
         self._source.close()
+
+
+def position_of(item: SequencedCommand | SequencedEvent | None, batch: LogPosition | None) -> LogPosition | None:
+    """The position of an object of the batch that ends at `batch`; without an object, that of the batch."""
+    if item is None or batch is None:
+        return batch
+    if isinstance(item, SequencedCommand):
+        return LogPosition(batch.journal_id, item.seq, item.epoch, item.time_ns)
+    return LogPosition(batch.journal_id, item.seq, batch.epoch, item.time_ns, item.index)

@@ -15,8 +15,9 @@ from seriatim.auth._follow_proof import NO_CLUSTER
 from seriatim.errors import Disconnected, FollowRefused, LogRewound, NoAnswer, PositionGone, SeriatimError
 from seriatim.journal import Block, JournalError
 from seriatim.recorder.event_log import Record
+from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.commands import Commands
-from seriatim.recorder.follow.sources import Batch, at_or_after, truncated_error
+from seriatim.recorder.follow.sources import ANY_POSITION, Batch, at_or_after, truncated_error
 from seriatim.schemas import (
     BlockHeader,
     CodecError,
@@ -59,7 +60,7 @@ class RemoteSource:
         self,
         address: tuple[str, Sequence[str], str | None],
         content: str,
-        position: tuple[int, int, int | None],
+        position: tuple[int, int, LogPosition | None],
         key: bytes,
         user: str,
         *,
@@ -69,15 +70,18 @@ class RemoteSource:
         self._aeron_dir, channels, self._response_channel = address
         self._channels, self._channel = cycle(channels), channels[0]
         self._content = CONTENTS[content]
-        self._seq, self._index, self._epoch = position  # the next position to receive
+        self._seq, self._index, after = position  # the next position to receive
+        after = after or ANY_POSITION
+        self._epoch, self._time_ns = after.epoch, after.time_ns  # of the last command received
         self.next_seq = self._seq
         self._key, self._user = key, user
         self._timeout_s, self._reconnect_s = timeout_s / len(channels), reconnect_s
         self._end_seq = 0  # as last reported by the service
         self._returned_seq = 0  # last seq returned to the caller
-        self._cluster = NO_CLUSTER
+        self._cluster = bytes.fromhex(after.journal_id) or NO_CLUSTER
+        self._returned_epoch = 0
         self._connection: RecorderLine | None = None
-        self._batches: deque[tuple[Batch, int]] = deque()
+        self._batches: deque[tuple[Batch, int, int]] = deque()
         self._blocks: list[bytes] = []
         self._lost_reason: str | None = None
         self._connect_steps: Iterator[str] | None = None
@@ -93,6 +97,10 @@ class RemoteSource:
         """The end of the log, as last reported by the service."""
         return max(self._end_seq, self._returned_seq)
 
+    @property
+    def origin(self) -> tuple[str, int]:
+        return "" if self._cluster == NO_CLUSTER else bytes(self._cluster).hex(), self._returned_epoch
+
     def poll(self) -> Batch | None:
         if not self._batches:
             if self._lost_reason is None and self._connect_steps is None:
@@ -101,7 +109,7 @@ class RemoteSource:
                 self._reconnect()
         if not self._batches:
             return None
-        batch, self.next_seq = self._batches.popleft()
+        batch, self.next_seq, self._returned_epoch = self._batches.popleft()
         self._returned_seq = self.next_seq - 1
         return batch
 
@@ -159,20 +167,22 @@ class RemoteSource:
             return
         commands = Commands.of(b"".join(blocks), first_seq, next_seq).after(self._seq - 1)
         if len(commands):
-            self._seq, self._epoch = next_seq, int(commands.rows["epoch"][-1])
-            self._batches.append((commands, self._seq))
+            last = commands.rows[-1]
+            self._seq, self._epoch, self._time_ns = next_seq, int(last["epoch"]), int(last["time_ns"])
+            self._batches.append((commands, self._seq, self._epoch))
 
     def _on_record(self, record: Record) -> None:
         if record.first_seq > self._seq:
             self._lost_reason = f"seq {self._seq} was skipped"
             return
         events = record.events.where(at_or_after(record.events.rows, self._seq, self._index))
-        if not record.rows_left:
-            self._seq, self._index = max(record.next_seq, self._seq), 0
+        if not record.rows_left and record.next_seq > self._seq:
+            self._seq, self._index, self._epoch, self._time_ns = record.next_seq, 0, record.epoch, record.time_ns
         elif len(events):
-            self._seq, self._index = int(events.rows["seq"][-1]), int(events.rows["index"][-1]) + 1
-        self._epoch = record.epoch
-        self._batches.append((events, self._seq))
+            last = events.rows[-1]
+            self._seq, self._index = int(last["seq"]), int(last["index"]) + 1
+            self._epoch, self._time_ns = record.epoch, int(last["time_ns"])
+        self._batches.append((events, self._seq, record.epoch))
 
     def _on_end(self, reason: FollowEnd, seq: int) -> None:
         match reason:
@@ -228,11 +238,12 @@ class RemoteSource:
             correlation_id=correlation_id,
             from_seq=self._seq,
             from_index=self._index,
-            epoch=self._epoch or 0,
+            epoch=self._epoch,
             proof=proof,
             content=self._content,
             user=self._user,
             cluster=self._cluster,
+            time=self._time_ns,
         )
 
     def _check_deadline(self, timeout_message: str, deadline: float) -> None:

@@ -1,8 +1,12 @@
 """A follower's local sources: the journal, the event log, or a private replica.
 
-Each source is positioned at `next_seq` (and, within one command's events, `next_index`) and never blocks.
+Each source is positioned at `next_seq` (and, within one command's events, `next_index`) and never blocks. It
+returns nothing until the position `after` which it starts is proven, and proves its own again if its files are
+replaced.
 """
 
+import time
+from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
 
@@ -10,20 +14,27 @@ import numpy as np
 
 from seriatim._common.log import Log
 from seriatim.engine import EventArray
-from seriatim.errors import LogRewound, PositionGone
-from seriatim.journal import HistoryTruncated, JournalReader
+from seriatim.errors import PositionGone
+from seriatim.journal import HistoryTruncated, JournalError, JournalReader
+from seriatim.journal.format.layout import META_NAME
 from seriatim.journal.format.run import Run
-from seriatim.journal.storage.bounds import first_after_epoch, journal_end, journal_start
+from seriatim.journal.storage.bounds import journal_end, journal_start
+from seriatim.journal.storage.environment import file_key, is_in_place
+from seriatim.journal.storage.lock import is_locked
 from seriatim.recorder.event_log import NO_EVENTS, EventLog, Events, Record
+from seriatim.recorder.event_log.position import LogHistory, LogPosition, check_history
 from seriatim.recorder.follow.commands import Commands
+from seriatim.recorder.follow.journal_history import JournalHistory
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.recovery.overrides import authenticated_skips
-from seriatim.sequencer.recovery.snapshot_store import restore_replica
+from seriatim.sequencer.recovery.snapshot_store import replica_for_full_replay, restore_replica
 from seriatim.sequencer.replica import Skip
 
 log = Log("seriatim.follow")
 
 Batch = Commands | Events
+ANY_POSITION = LogPosition("", 0, 0, None)
+"""It is on every history."""
 
 
 class Source(Protocol):
@@ -46,6 +57,15 @@ class Source(Protocol):
     def close(self) -> None: ...
 
 
+class FollowedSource(Source, Protocol):
+    """A source whose follower reports its position."""
+
+    @property
+    def origin(self) -> tuple[str, int]:
+        """The journal's id, and the epoch of the last batch of events."""
+        ...
+
+
 class ServedSource(Source, Protocol):
     """A source that the replay service can stream."""
 
@@ -55,21 +75,43 @@ class ServedSource(Source, Protocol):
 
 
 class JournalSource:
-    """Blocks of the journal. Raises PositionGone, LogRewound, `JournalDamaged`."""
+    """Blocks of the journal. If its directory is replaced, this waits up to `reconnect_s` for a node on the new one.
 
-    def __init__(self, journal: Path, from_seq: int, from_index: int = 0, epoch: int | None = None) -> None:
-        del from_index  # only events have an index within a seq
+    Raises PositionGone, LogRewound, FollowRefused, `JournalDamaged`.
+    """
+
+    def __init__(
+        self, journal: Path, from_seq: int, after: LogPosition | None = None, *, reconnect_s: float = 0.0
+    ) -> None:
         self.next_seq = from_seq
         self._journal = journal
-        self._epoch = epoch
-        check_not_rewound(None if epoch is None else first_after_epoch(journal, epoch), from_seq)
-        self._reader = JournalReader(journal)
+        self._reconnect_s = reconnect_s
+        self._reopen_deadline: float | None = None
+        self._last_run: Run | None = None
+        self._open()
+        self._after = after or ANY_POSITION
+        self._journal_id = self._reader.meta.cluster_id.hex()
         try:
-            self._reader.check_complete()
+            self._is_proven = check_history(JournalHistory(self._reader), self._after)
             self._seek()
         except BaseException:
             self._reader.close()
             raise
+        self._next_index = self._reader.next_index
+
+    def _open(self) -> None:
+        reader = JournalReader(self._journal)
+        try:
+            reader.check_complete()
+            self._meta_file = self._journal / META_NAME, file_key((self._journal / META_NAME).stat())
+        except BaseException:
+            reader.close()
+            raise
+        self._reader = reader
+
+    @property
+    def origin(self) -> tuple[str, int]:
+        return self._journal_id, 0
 
     def skips(self, key: bytes) -> list[Skip]:
         """The commands that the operator has overridden. Raises OverrideRefused."""
@@ -80,14 +122,21 @@ class JournalSource:
         reader = self._reader
         try:
             reader.seek_seq(seq)
-            return restore_replica(reader, key, log, RecordingReplica, last_index=reader.next_index - 1)
+            replica = restore_replica(reader, key, log, RecordingReplica, last_index=reader.next_index - 1)
         except HistoryTruncated as error:
-            start = journal_start(self._journal)
-            raise PositionGone(
-                f"the events of seq {seq} cannot be computed: {error}. The journal begins with seq {start}; an event "
-                "log may have earlier events",
-                start,
-            ) from error
+            raise self._no_snapshot_before(seq, key) from error
+        self._next_index = reader.next_index
+        return replica
+
+    def _no_snapshot_before(self, seq: int, key: bytes) -> PositionGone:
+        problem = (
+            f"the events of seq {seq} cannot be computed: the journal begins with seq {journal_start(self._journal)}"
+        )
+        with suppress(HistoryTruncated), replica_for_full_replay(self._reader, key, log) as oldest:
+            first_seq = oldest.state.seq + 1
+            advice = "start there, or read an event log or an archive"
+            return PositionGone(f"{problem}, and its oldest snapshot precedes seq {first_seq}: {advice}", first_seq)
+        return PositionGone(f"{problem}, and has no valid snapshot: read an event log or an archive", 0)
 
     def _seek(self) -> None:
         start = journal_start(self._journal)
@@ -100,16 +149,50 @@ class JournalSource:
 
     def run(self, last_index: int | None = None) -> Run | None:
         """The next blocks, up to `last_index`."""
+        if not is_in_place(*self._meta_file) and not self._reopen():
+            return None
         try:
-            run = self._reader.run(last_index)
-        except HistoryTruncated as error:
-            raise truncated_error(self.next_seq, journal_start(self._journal)) from error
-        # If the follower started beyond the journal's end, it could not be checked for a rewind then, so check now. A
-        # run lies in one epoch.
-        if run is not None and self._epoch is not None and run.first_seq < min(self.next_seq, run.end.next_seq):
-            epoch = next(frame.epoch for block in run for frame in block.frames())
-            check_not_rewound(run.first_seq if epoch > self._epoch else None, self.next_seq)
+            run = self._reader.run(last_index) if self._is_proven or self._prove() else None
+        except (JournalError, OSError) as error:
+            if not is_in_place(*self._meta_file):
+                return None  # it was replaced during the read
+            if isinstance(error, HistoryTruncated):
+                raise truncated_error(self.next_seq, journal_start(self._journal)) from error
+            raise
+        if run is not None:
+            self._next_index = run.end.index + 1
+            if run.end.next_seq > run.first_seq:
+                self._last_run = run
         return run
+
+    def _reopen(self) -> bool:
+        """Open the journal that has replaced this one. Return False if it is not there yet."""
+        now, previous = time.monotonic(), self._reader
+        if self._reopen_deadline is None:
+            self._reopen_deadline = now + self._reconnect_s
+        elif now < self._reopen_deadline and not is_locked(self._journal):
+            return False  # opening it would create lock files, and disturb a copy in progress
+        try:
+            self._open()
+        except (JournalError, OSError):
+            if now < self._reopen_deadline:
+                return False
+            self._reopen_deadline = None
+            raise
+        previous.close()
+        self._reopen_deadline, self._is_proven = None, False
+        return True
+
+    def _prove(self) -> bool:
+        """Check the position, and continue reading if it is on the journal's history."""
+        position, run = self._after._replace(journal_id=self._journal_id), self._last_run
+        if run is not None and run.end.next_seq > position.seq:
+            epoch = next(frame.epoch for block in run for frame in block.frames())  # a run lies in one epoch
+            position = LogPosition(self._journal_id, run.end.next_seq - 1, epoch, run.end.time_ns)
+        if check_history(JournalHistory(self._reader), position):
+            self._reader.seek(self._next_index)
+            self._is_proven = True
+        return self._is_proven
 
     def poll(self) -> Commands | None:
         run = self.run()
@@ -140,21 +223,47 @@ class JournalSource:
 
 
 class LogSource:
-    """Records of an event log, which a recorder may be writing. Raises PositionGone, LogRewound."""
+    """Records of an event log, which a recorder may be writing. Raises PositionGone, LogRewound, FollowRefused."""
 
     def __init__(
-        self, log: EventLog, from_seq: int, from_index: int = 0, epoch: int | None = None, *, owned: bool = False
+        self,
+        log: EventLog,
+        from_seq: int,
+        from_index: int = 0,
+        after: LogPosition | None = None,
+        *,
+        owned: bool = False,
     ) -> None:
         self.next_seq, self.next_index = from_seq, from_index
-        self._log = log
+        self._log, self._history = log, LogHistory(log)
         self._owns_log = owned
-        self._epoch = epoch
-        check_not_rewound(None if epoch is None else log.first_after_epoch(epoch), from_seq)
-        self._check_available()
+        self._position = after or ANY_POSITION
+        """The position after the last record."""
+        self._last_event: LogPosition | None = None
+        """It can be proven exactly, unlike a command without events in a log that was rebuilt."""
+        self._proven_at: int | None = None
+        """`EventLog.changes` at the last proof."""
+        try:
+            self._prove()
+            self._position = self._position._replace(journal_id=self._position.journal_id or self._history.journal_id())
+            if self.next_seq < self._log.first_seq:
+                raise truncated_error(self.next_seq, self._log.first_seq)
+        except BaseException:
+            self.close()
+            raise
 
-    def _check_available(self) -> None:
-        if self.next_seq < self._log.first_seq:
-            raise truncated_error(self.next_seq, self._log.first_seq)
+    @property
+    def origin(self) -> tuple[str, int]:
+        return self._position.journal_id, self._position.epoch
+
+    def _prove(self) -> bool:
+        """Check the position. Return False if the log has not reached it."""
+        self._proven_at, changes = None, self._log.changes
+        if self._last_event is not None and self._last_event.seq >= self._log.first_seq:
+            check_history(self._history, self._last_event)
+        if check_history(self._history, self._position):
+            self._proven_at = changes
+        return self._proven_at is not None
 
     def _next_record(self) -> Record | None:
         """The record that covers `next_seq`, with the events from there on."""
@@ -162,13 +271,14 @@ class LogSource:
             record = self._log.at(self.next_seq)
         except HistoryTruncated as error:
             raise truncated_error(self.next_seq, error.first_index) from error
-        if record is None:
+        is_in_doubt = self._proven_at != self._log.changes or (record and record.epoch != self._position.epoch)
+        if (is_in_doubt and not self._prove()) or record is None:
             return None
-        if self._epoch is not None and record.epoch > self._epoch and record.first_seq < self.next_seq:
-            check_not_rewound(self._log.first_after_epoch(self._epoch), self.next_seq)
-        self._epoch = record.epoch
         remaining = record.events.where(at_or_after(record.events.rows, self.next_seq, self.next_index))
         self.next_seq, self.next_index = record.next_seq, 0
+        self._position = LogPosition(self._position.journal_id, record.next_seq - 1, record.epoch, record.time_ns)
+        if len(remaining):
+            self._last_event = position_after(remaining, *self.origin)
         return record.with_events(remaining)
 
     def poll(self) -> Events | None:
@@ -202,17 +312,26 @@ class ReplicaSource:
     """
 
     def __init__(
-        self, journal: Path, from_seq: int, from_index: int = 0, epoch: int | None = None, key: bytes = b""
+        self,
+        journal: Path,
+        from_seq: int,
+        from_index: int = 0,
+        after: LogPosition | None = None,
+        *,
+        key: bytes = b"",
+        reconnect_s: float = 0.0,
     ) -> None:
         self.next_seq, self.next_index = from_seq, from_index
-        self._commands = JournalSource(journal, journal_start(journal))
+        self._commands = JournalSource(journal, journal_start(journal), after, reconnect_s=reconnect_s)
         try:
-            check_not_rewound(None if epoch is None else first_after_epoch(journal, epoch), from_seq)
             self._replica = self._commands.replica_before(from_seq, key)
         except BaseException:
             self._commands.close()
             raise
-        self._epoch = epoch
+
+    @property
+    def origin(self) -> tuple[str, int]:
+        return self._commands.origin[0], self._replica.state.epoch
 
     def poll(self) -> Events | None:
         run = self._commands.run()
@@ -220,8 +339,6 @@ class ReplicaSource:
             return None
         if run.end.next_seq <= self.next_seq:
             self._replica.apply(run.data)
-            if self._epoch is not None and self._replica.state.epoch > self._epoch:
-                check_not_rewound(run.first_seq, self.next_seq)
             return NO_EVENTS
         recorded = self._replica.record(run.data).events
         rows = recorded.rows[at_or_after(recorded.rows, self.next_seq, self.next_index)]  # a copy
@@ -245,10 +362,12 @@ def truncated_error(seq: int, first_seq: int) -> PositionGone:
     return PositionGone(f"seq {seq} was truncated; the log begins with seq {first_seq}: follow from there", first_seq)
 
 
-def check_not_rewound(epoch_first_seq: int | None, next_seq: int) -> None:
-    """Raise LogRewound if the epoch after the follower's began at `epoch_first_seq`, before the follower's position."""
-    if epoch_first_seq is not None and epoch_first_seq < next_seq:
-        raise LogRewound(epoch_first_seq)
+def position_after(batch: Batch, journal_id: str, epoch: int) -> LogPosition:
+    """The position of the last row of a batch. `epoch` is that of events, whose rows have none."""
+    last = batch.rows[-1]
+    if isinstance(batch, Commands):
+        return LogPosition(journal_id, int(last["seq"]), int(last["epoch"]), int(last["time_ns"]))
+    return LogPosition(journal_id, int(last["seq"]), epoch, int(last["time_ns"]), int(last["index"]))
 
 
 def at_or_after(rows: np.ndarray, seq: int, index: int) -> np.ndarray:

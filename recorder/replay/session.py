@@ -3,13 +3,17 @@
 import time
 from collections import deque
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from seriatim._common.log import Log
 from seriatim.aeron import AeronError, ExclusivePublication, OfferResult
 from seriatim.engine import EVENT
 from seriatim.errors import FollowRefused, LogRewound, PositionGone, SeriatimError
+from seriatim.journal import JournalError, JournalReader
 from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.position import LogPosition, check_history
+from seriatim.recorder.follow.journal_history import JournalHistory
 from seriatim.recorder.follow.sources import JournalSource, LogSource, ServedSource
 from seriatim.recorder.replay.response import Response
 from seriatim.schemas import FollowContent, FollowEnd, FollowEnded, FollowPosition, FollowRequest
@@ -69,12 +73,15 @@ class ReplaySession:
     def begin(self, request: FollowRequest, journal: Path, event_log: EventLog, cluster_id: bytes) -> None:
         """Start streaming what the follower has requested."""
         self._cluster_id, self.user = cluster_id, request.user or ""
-        position = request.from_seq, request.from_index, request.epoch or None
+        is_within_command = request.time is not None and request.from_index > 0
+        last_seq = request.from_seq if is_within_command else max(request.from_seq - 1, 0)
+        after = LogPosition("", last_seq, request.epoch, request.time) if request.epoch else None
         try:
             if request.content is FollowContent.EVENTS:
-                self._source = LogSource(event_log, *position)
+                _check_in_journal(journal, after)
+                self._source = LogSource(event_log, request.from_seq, request.from_index, after)
             else:
-                self._source = JournalSource(journal, *position)
+                self._source = JournalSource(journal, request.from_seq, after)
         except READ_ERRORS as error:
             self._end_with(error)
 
@@ -196,3 +203,10 @@ class ReplaySession:
         if self._source is not None:
             self._source.close()
         self.publication.close()
+
+
+def _check_in_journal(journal: Path, position: LogPosition | None) -> None:
+    """Raise LogRewound if the journal contradicts `position`. Unlike the event log, it has the time of each command."""
+    if position is not None and position.time_ns is not None:
+        with suppress(PositionGone, JournalError), JournalReader(journal) as reader:
+            check_history(JournalHistory(reader), position)

@@ -178,14 +178,14 @@ class PositionGone(SeriatimError):
 
 
 class LogRewound(SeriatimError):
-    """Entries that a follower has read were lost in a crash of a `relaxed` node. Discard everything from `seq` on, then
-    follow from there.
+    """Entries that a follower has read were lost in a restore, or in a crash of a `relaxed` node. Discard everything
+    from `seq` on, then follow from there.
     """
 
     def __init__(self, seq: int) -> None:
         super().__init__(
-            f"the journal was rewound: seq {seq} and all after it were lost in a crash of a `relaxed` node and have "
-            f"been reassigned. Discard what was read of them, and follow from seq {seq}"
+            f"the journal was rewound: seq {seq} and all after it were lost in a restore or in a crash of a `relaxed` "
+            f"node, and have been reassigned. Discard what was read of them, and follow from seq {seq}"
         )
         self.seq = seq
 

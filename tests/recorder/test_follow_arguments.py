@@ -10,11 +10,13 @@ from seriatim.config import IPC
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalClosed
 from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.follow import LogPosition
 
 INVALID: list[tuple[str, list[Any]]] = [
     ("from_seq", ["5", None, 5.5, 2**64, 0, -1]),
     ("from_index", ["a", -1, 2**40, None]),
     ("epoch", [0, -1, "x", 2**40]),
+    ("after", [("", 1, 1, 1), LogPosition("x", 1, 1, 1), LogPosition("", 0, 1, 1), LogPosition("", 1, 1, 2**63)]),
     ("behind_max", [-1, "x", 1.5]),
     ("key", ["abc", None]),
     ("user", [None, "a b", "x" * 17]),

@@ -65,6 +65,13 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
         with pytest.raises(PositionGone, match=str(journal_start(journal))):
             open_reader()
 
+    with pytest.raises(PositionGone) as gone:
+        follow(journal_start(journal) - 1, "events", journal=journal)
+    lines = list(map(json.loads, run_journal("dump", journal, "--events", "--json", "--count", 50).splitlines()))
+    dumped_seqs = [line["seq"] for line in lines if "event" in line]
+    assert lines[0]["seq"] == gone.value.seq
+    assert dumped_seqs == [seq for seq in events["seq"] if gone.value.seq <= seq < gone.value.seq + 50] != []
+
     result, log_lines = record_once(journal, venue_folder / "log")  # resumes
     assert (result["state_hash"], log_lines[0]["event"]) == (state["state_hash"], "recorder started")
     assert np.array_equal(logged(venue_folder / "log")[: len(events)], events)

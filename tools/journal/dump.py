@@ -24,7 +24,11 @@ DUMPED_BY_DEFAULT = 50
 @option("--from-seq", type=Integer(1), show_default="the oldest", help="First seq to print.")
 @option("--count", type=Integer(0), help=f"Maximum number of messages. [default: {DUMPED_BY_DEFAULT}; all with --json]")
 @option("--raw", is_flag=True, help="Show the bytes of each message in hexadecimal instead of its fields.")
-@option("--events", is_flag=True, help="Print each command's events below it. This replays the journal.")
+@option(
+    "--events",
+    is_flag=True,
+    help="Print each command's events below it. This replays the journal, a truncated one from its oldest snapshot.",
+)
 @option("--ticks", is_flag=True, help="Include Tick messages, which only record the passing of time.")
 @option("--salvage", is_flag=True, help="If blocks are missing, print the remaining ones and report the gaps.")
 @KEY_FILE
@@ -61,8 +65,8 @@ def dump_command(
     context = click.get_current_context()
     if salvage and events:
         raise click.UsageError("--events needs a complete journal: make one with `seriatim journal backup --salvage`")
-    from_seq = from_seq or (1 if salvage else journal_start(folder))
     lookup = context.with_resource(EventLookup(folder, from_seq, read_key(key_file))) if events else None
+    from_seq = lookup.from_seq if lookup is not None else from_seq or (1 if salvage else journal_start(folder))
     if as_json:
         decode, format_message, format_event = (
             hexadecimal_json if raw else command_writer(folder),

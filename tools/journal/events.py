@@ -8,19 +8,27 @@ from pathlib import Path
 from seriatim._common.closeable import Closeable
 from seriatim.engine import Event
 from seriatim.engine.event_text import event_text
+from seriatim.errors import PositionGone
 from seriatim.recorder.event_log import SequencedEvent
 from seriatim.recorder.follow.sources import ReplicaSource
 from seriatim.schemas.plain import plain
 
 
 class EventLookup(Closeable):
-    """Replays the journal in a replica and returns the events of each seq, from `from_seq` on.
+    """Replays the journal in a replica and returns the events of each seq, from `from_seq` on. By default that is
+    the first seq whose events can be computed.
 
     A context manager. `key` authenticates the journal's overrides. Raises the errors of `follow`.
     """
 
-    def __init__(self, folder: Path, from_seq: int, key: bytes) -> None:
-        self._source = ReplicaSource(folder, from_seq, key=key)
+    def __init__(self, folder: Path, from_seq: int | None, key: bytes) -> None:
+        try:
+            self._source = ReplicaSource(folder, from_seq or 1, key=key)
+        except PositionGone as gone:
+            if from_seq or not gone.seq:
+                raise
+            self._source = ReplicaSource(folder, gone.seq, key=key)
+        self.from_seq = self._source.next_seq
         self._pending: deque[SequencedEvent] = deque()
 
     def has_events(self, seq: int) -> bool:

@@ -1,0 +1,149 @@
+"""A reader's position, which proves that it is on a log's history.
+
+After a restore, or a crash of a `relaxed` node, the same seqs are assigned to other commands. These have a later epoch
+or a later time, so the three together identify a command.
+"""
+
+import bisect
+from collections.abc import Callable
+from typing import NamedTuple, Protocol
+
+from seriatim.errors import FollowRefused, LogRewound, PositionGone
+from seriatim.journal.errors import HistoryTruncated
+from seriatim.recorder.event_log.layout import read_meta
+from seriatim.recorder.event_log.reader import EventLog
+from seriatim.schemas import FollowEnd
+
+
+class LogPosition(NamedTuple):
+    """The last command that a reader has read. `LogPosition(*json.loads(text))` reverses `json.dumps(position)`."""
+
+    journal_id: str
+    """The journal's cluster id in hexadecimal; empty if unknown."""
+    seq: int
+    epoch: int
+    time_ns: int | None
+    """The command's timestamp. With None, only the start of a later epoch is noticed."""
+    event_index: int | None = None
+    """Index of the last event that was read of this command; None if all were."""
+
+
+class Span(NamedTuple):
+    """Consecutive commands of one epoch: a block or a record."""
+
+    first_seq: int
+    epoch: int
+    time_ns: int
+    """The timestamp of the last command."""
+    has_time: Callable[[int, int], bool]
+    """Takes a seq and a time, and returns False if that command has another time."""
+
+
+class History(Protocol):
+    """A journal or an event log."""
+
+    def journal_id(self) -> str:
+        """The journal's id; empty if it is unknown at the moment."""
+        ...
+
+    def seqs(self) -> range:
+        """The seqs that it holds."""
+        ...
+
+    def span(self, seq: int) -> Span | None:
+        """The span that holds `seq`; None if it has just been removed. Raises `HistoryTruncated`."""
+        ...
+
+    def first_after_epoch(self, epoch: int) -> int | None:
+        """The first seq of the first later epoch, if there is one."""
+        ...
+
+
+class LogHistory:
+    """The `History` of an event log."""
+
+    def __init__(self, log: EventLog) -> None:
+        self._log = log
+
+    def journal_id(self) -> str:
+        return str((read_meta(self._log.folder) or {}).get("cluster", ""))
+
+    def seqs(self) -> range:
+        return range(self._log.first_seq, self._log.next_seq)
+
+    def span(self, seq: int) -> Span | None:
+        record = self._log.at(seq)
+        if record is None:
+            return None
+        seqs, times_ns = record.events.rows["seq"], record.events.rows["time_ns"]
+
+        def has_time(seq: int, time_ns: int) -> bool:
+            if seq == record.next_seq - 1:
+                return time_ns == record.time_ns
+            # A command without events has no row, so only its neighbours bound its time.
+            is_between = (times_ns[seqs <= seq] <= time_ns).all() and (times_ns[seqs >= seq] >= time_ns).all()
+            return bool(is_between) and time_ns <= record.time_ns
+
+        return Span(record.first_seq, record.epoch, record.time_ns, has_time)
+
+    def first_after_epoch(self, epoch: int) -> int | None:
+        return self._log.first_after_epoch(epoch)
+
+
+def check_position(log: EventLog, position: LogPosition) -> bool:
+    """True if `position` is on the log's history. False if the log has not reached it, and nothing contradicts it yet.
+
+    Raises LogRewound with the seq at which the histories part, FollowRefused for another journal's position, and
+    PositionGone if the log begins too late to tell.
+    """
+    return check_history(LogHistory(log), position)
+
+
+def check_history(history: History, position: LogPosition) -> bool:
+    """`check_position` for any history."""
+    journal_id = history.journal_id()
+    if not journal_id:
+        return False
+    if position.journal_id not in ("", journal_id):
+        raise FollowRefused(
+            f"the position is from the journal {position.journal_id}, and this is {journal_id}: they have no command "
+            "in common. Discard what was read and follow from the start, or follow the original journal",
+            FollowEnd.OTHER_JOURNAL,
+        )
+    if not position.seq:
+        return True
+    seqs = history.seqs()
+    if position.time_ns is None:
+        first_later_seq = history.first_after_epoch(position.epoch)
+        if first_later_seq is not None and first_later_seq <= position.seq:
+            raise LogRewound(first_later_seq)
+        return position.seq < seqs.stop
+    try:
+        return bool(seqs) and _check_time(history, seqs, position, position.time_ns)
+    except HistoryTruncated:
+        return False  # truncated meanwhile; the next check reports it
+
+
+def _check_time(history: History, seqs: range, position: LogPosition, time_ns: int) -> bool:
+    def is_later(span: Span | None) -> bool:
+        return span is None or span.epoch > position.epoch or span.time_ns > time_ns
+
+    nearest = history.span(min(max(position.seq, seqs.start), seqs[-1]))
+    if nearest is None or (position.seq >= seqs.stop and not is_later(nearest)):
+        return False
+    if position.seq < seqs.start:
+        if position.seq + 1 == seqs.start and nearest.epoch == position.epoch and nearest.time_ns >= time_ns:
+            return True
+        raise PositionGone(
+            f"seq {position.seq} was truncated; the log begins with seq {seqs.start}: follow from there", seqs.start
+        )
+    if position.seq in seqs and nearest.epoch == position.epoch and nearest.has_time(position.seq, time_ns):
+        return True
+    seq = bisect.bisect_left(range(nearest.first_seq), True, seqs.start, key=lambda seq: is_later(history.span(seq)))
+    if seq == seqs.start > 1:
+        raise PositionGone(
+            f"seq {position.seq} is not on this log's history, and the seq at which they part was truncated. Discard "
+            f"what was read, and follow from seq {seq}",
+            seq,
+        )
+    raise LogRewound(seq)
