@@ -60,6 +60,7 @@ nav:
       - operations/administration.md
       - operations/security.md
       - operations/journal.md
+      - operations/retention.md
       - operations/snapshots.md
       - operations/upgrading.md
   - Reference:

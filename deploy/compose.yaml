@@ -7,7 +7,7 @@ services:
   venue: # clients connect over the host's loopback, at the addresses that `seriatim up` prints
     image: seriatim
     build: {context: .., dockerfile: deploy/Dockerfile}
-    command: up venue
+    command: up venue ${RETENTION_OPTIONS:-}
     network_mode: host
     volumes: ["venue:/var/lib/seriatim", *memory]
     restart: unless-stopped

@@ -71,7 +71,14 @@ PANELS = (
             "commands per block": f"{rate('seriatim_node_commands_total')} / {rate('seriatim_node_blocks_total')}",
         },
     ),
-    Panel("Free space on the journal's disk", "bytes", {"free": "seriatim_node_disk_free_bytes"}),
+    Panel(
+        "Disk space",
+        "bytes",
+        {
+            "free on the journal's disk": "seriatim_node_disk_free_bytes",
+            "kept by the {{name}}": "seriatim_retention_kept_bytes",
+        },
+    ),
     Panel(
         "Live orders and clients",
         "short",

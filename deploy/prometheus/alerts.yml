@@ -42,7 +42,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The journal's disk is nearly full, or will be full within four hours
-          action: Truncate the journal with `seriatim journal truncate`, or move backups to another disk.
+          action: Set or lower `--keep`, see in `seriatim top` who holds segments back, or move backups away.
 
       - alert: DiskSlow
         expr: histogram_quantile(0.5, rate(seriatim_node_stage_seconds_bucket{stage="commit"}[5m])) > 0.02

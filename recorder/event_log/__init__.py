@@ -1,6 +1,7 @@
 """The event log: the events of every command, on disk, derived from the journal. See docs/guides/recorder.md."""
 
 from seriatim._aliases import add_aliases
+from seriatim.recorder.event_log.claim import LogClaim
 from seriatim.recorder.event_log.examination import Examination, SegmentEnd, examine
 from seriatim.recorder.event_log.reader import EventLog
 from seriatim.recorder.event_log.record import NO_EVENTS, TERMS, Events, Record, SequencedEvent, encode_record
@@ -14,6 +15,7 @@ __all__ = [
     "EventLogWriter",
     "Events",
     "Examination",
+    "LogClaim",
     "Record",
     "SegmentEnd",
     "SequencedEvent",

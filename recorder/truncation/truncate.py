@@ -65,11 +65,11 @@ def truncate(
     incomplete, and the errors of reading, `backup` and deleting.
     """
     check_complete(folder)  # otherwise the new start would hide a lost segment
+    excess, holds = _excess(folder, log, policy)
+    if not excess.removable(*holds):  # without the lock, which would make another truncation fail
+        return _result(folder, excess, holds, 0)
     archive, archive_holds = policy.archive, []
     if archive is not None:
-        excess, holds = _excess(folder, log, policy)
-        if not excess.removable(*holds):
-            return _result(folder, excess, holds, 0)
         # A reader may advance after the backup, releasing blocks that the archive does not have.
         archive_holds = [Hold("archive", backup(folder, archive).last_index + 1, f"{archive} ends there")]
     with truncating(folder), JournalReader(folder) as reader:
@@ -87,6 +87,11 @@ def truncate(
     if archive is not None and result.removed:
         add_segment_snapshots(archive, result.first_index, key, log)
     return result
+
+
+def held_by_error(folder: Path, policy: RetentionPolicy) -> TruncationResult:
+    """The state of a journal whose truncation has failed. Raises `JournalError`, OSError."""
+    return _result(folder, Excess(folder, policy, partial(_end_time_ns, folder)), [Hold("error", 0, "it failed")], 0)
 
 
 def _result(folder: Path, excess: Excess, holds: list[Hold], removed_bytes: int) -> TruncationResult:

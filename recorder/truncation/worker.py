@@ -9,6 +9,7 @@ import os
 import select
 import sys
 import time
+from contextlib import suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -16,7 +17,7 @@ from typing import Any
 from seriatim.config import RetentionPolicy
 from seriatim.errors import SeriatimError
 from seriatim.journal import JournalLocked
-from seriatim.recorder.truncation.truncate import truncate
+from seriatim.recorder.truncation.truncate import TruncationResult, held_by_error, truncate
 from seriatim.sequencer.node.retention import USAGE, RetentionSettings
 
 INTERVAL_S, PAUSE_FACTOR = 2.0, 10
@@ -40,6 +41,10 @@ class JsonLogger:
     def warning(self, event: str, /, **details: Any) -> None:
         self.emit("warning", event, **details)
 
+    def usage(self, result: TruncationResult) -> None:
+        """Print the journal's usage, for the node's counters."""
+        self.emit(USAGE, "", kept_bytes=result.kept_bytes, held_bytes=result.held_bytes)
+
 
 def truncate_once(settings: RetentionSettings, log: JsonLogger) -> None:
     """Truncate as far as possible, and log the result."""
@@ -51,10 +56,12 @@ def truncate_once(settings: RetentionSettings, log: JsonLogger) -> None:
         return  # a backup or verification is running
     except (SeriatimError, OSError) as error:
         log.warning("the journal cannot be truncated", error=str(error))
+        with suppress(SeriatimError, OSError):
+            log.usage(held_by_error(Path(settings.journal), policy))
         return
     if result.removed:
         log.emit("info", "journal truncated", **asdict(result))
-    log.emit(USAGE, "", kept_bytes=result.kept_bytes, held_bytes=result.held_bytes)
+    log.usage(result)
 
 
 def main() -> None:

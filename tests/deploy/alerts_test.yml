@@ -70,7 +70,7 @@ tests:
           - exp_labels: {severity: page}
             exp_annotations:
               summary: The journal's disk is nearly full, or will be full within four hours
-              action: Truncate the journal with `seriatim journal truncate`, or move backups to another disk.
+              action: Set or lower `--keep`, see in `seriatim top` who holds segments back, or move backups away.
       - eval_time: 25m
         alertname: NodeDown
         exp_alerts:

@@ -40,8 +40,10 @@ def trading(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Cal
     with http_venue(folder) as (deployment, web), ExitStack() as stack:
         node, aeron_dir = deployment.node, deployment.aeron_dir
         server, fix = stack.enter_context(PostgresServer()), GatewayProcess(aeron_dir)
+        publisher = deployment.publisher()
+        publisher.command += ["--keep", "1"]
         for process in (
-            deployment.publisher(),
+            publisher,
             fix,
             SupervisedProcess(
                 ("sink", "postgres", str(folder / "log"), "--to", server.address, "--aeron-dir", aeron_dir),

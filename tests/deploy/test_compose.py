@@ -28,7 +28,7 @@ def test_containers_run_valid_commands_and_share_memory():
     seriatim_services = [service for service in SERVICES.values() if service["image"] == "seriatim"]
     assert len(seriatim_services) == 4
     for service in seriatim_services:
-        parse(shlex.split(service["command"]))
+        parse(shlex.split(service["command"].replace("${RETENTION_OPTIONS:-}", "--keep 20")))
         assert any(volume["target"] == "/dev/shm" for volume in service["volumes"] if isinstance(volume, dict))
 
 

@@ -27,6 +27,8 @@ from seriatim.recorder.event_log.writer import SEGMENT_BYTES_MIN
 from seriatim.recorder.truncation import log_retention
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.truncate import truncate
+from seriatim.recorder.truncation.worker import JsonLogger, truncate_once
+from seriatim.sequencer.node.retention import RetentionSettings
 from seriatim.sequencer.recovery.snapshot_store import loadable_snapshots
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.metrics import CounterCollector
@@ -168,6 +170,14 @@ def test_a_journal_is_truncated_by_age_and_its_archive_has_a_snapshot_per_segmen
     backup(journal, archive)
     assert [segment_snapshots(archive)[first] + 1 for first in first_indices[1:3]] == first_indices[1:3]
     assert list(loadable_snapshots(archive, log)) == scan(archive).snapshots
+
+
+def test_a_journal_whose_archive_fails_is_reported_as_held_back(venue_folder: Path, capsys: pytest.CaptureFixture[str]):
+    settings = RetentionSettings(str(venue_folder / "journal"), 0, None, str(venue_folder / "log"), "")
+    truncate_once(settings, JsonLogger())
+    warning, usage = map(json.loads, capsys.readouterr().out.splitlines())
+    assert "is not a copy of a journal" in warning["error"]
+    assert list(usage["held_bytes"]) == ["error"]
 
 
 def test_an_archive_needs_a_limit_and_a_directory_of_its_own(tmp_path: Path):

@@ -9,7 +9,13 @@ import click
 import pytest
 from page_reader import ROOT, Reader, blocks, pages, parse
 
-PAGES_NEEDING_A_JOURNAL = {"guides/recorder", "operations/journal", "operations/running", "operations/snapshots"}
+PAGES_NEEDING_A_JOURNAL = {
+    "guides/recorder",
+    "operations/journal",
+    "operations/retention",
+    "operations/running",
+    "operations/snapshots",
+}
 """Pages that assume an existing `my-journal` with trades."""
 
 INLINE_COMMAND = re.compile(r"`seriatim ([^`…|]+)`")
