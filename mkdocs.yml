@@ -80,3 +80,4 @@ nav:
       - internals/journal-format.md
       - internals/snapshot-format.md
       - internals/event-log-format.md
+      - internals/checkpoint-format.md

@@ -8,8 +8,8 @@ from seriatim.aeron import Aeron, Counter
 from seriatim.config import FOLLOW_STREAM, RecorderConfig
 from seriatim.errors import ServiceTaken
 from seriatim.metrics.counters import RECORDER
+from seriatim.recorder.ledger import LedgerReplica
 from seriatim.recorder.replay.service import ReplayService
-from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.service.channel_lock import ChannelUse, lock_channels
 from seriatim.sequencer.service.lag import Lag
 from seriatim.sequencer.service.opening import ChannelOpenGuard
@@ -56,7 +56,7 @@ class EndpointOpener:
     """
 
     def __init__(
-        self, config: RecorderConfig, cluster_id: bytes, replica: Replica, may_be_stale: Callable[[], bool]
+        self, config: RecorderConfig, cluster_id: bytes, replica: LedgerReplica, may_be_stale: Callable[[], bool]
     ) -> None:
         self._may_be_stale = may_be_stale
         self._config = config

@@ -10,12 +10,15 @@ from typing import Any
 
 from seriatim.config import RecorderConfig, check_settings
 from seriatim.errors import ReplicaDiffers
+from seriatim.journal import HistoryTruncated
 from seriatim.journal.format.run import Run
 from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
+from seriatim.recorder.checkpointer import Checkpointer
 from seriatim.recorder.endpoints import EndpointOpener
+from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.hash_check import HashChecker
-from seriatim.recorder.replica import RecordingReplica
-from seriatim.sequencer.recovery.snapshot_store import restore_replica
+from seriatim.recorder.ledger import LedgerReplica, newest_snapshot_has_ledger, restore_with_ledger
+from seriatim.recorder.truncation.holds import Hold
 from seriatim.sequencer.service.driver_link import DriverLink
 from seriatim.sequencer.service.lag import Lag
 
@@ -42,10 +45,20 @@ class Recorder(LogBuilder):
     def _snapshot_folder(self) -> Path:
         return self.config.journal  # where a node finds them
 
-    def _begin(self, last_index: int | None) -> RecordingReplica:
-        key = self.config.key
-        self._recording = restore_replica(self._reader, key, self.log, RecordingReplica, last_index=last_index)
+    def _begin(self, last_index: int | None) -> LedgerReplica:
+        config = self.config
+        self._recording = restore_with_ledger(
+            self._reader, config.key, self.log, last_index=last_index, on_progress=lambda _, seq: self._report(seq)
+        )
+        lacks_history = self._recording.ledger is None and not segments(config.log)
+        if lacks_history and newest_snapshot_has_ledger(config.journal, config.key, self.log):
+            self._recording.close()
+            raise HistoryTruncated("a new event log begins at a later snapshot, which has checkpoints", 0)
         return self._recording
+
+    def _report(self, seq: int) -> None:
+        if self._on_progress is not None:
+            self._on_progress(seq)
 
     def _execute(self, run: Run) -> None:
         self._recording.apply(run.data)
@@ -56,12 +69,22 @@ class Recorder(LogBuilder):
         if not recorded.commands:
             return
         rows, terms = recorded.events.rows, recorded.events.terms
-        first_events, eventless, commands = recorded.first_events, recorded.eventless, recorded.gateway_commands
-        self._append(run, rows, terms, recorded.sessions, told=first_events, answered=eventless, kept=commands)
+        self._append(
+            run,
+            rows,
+            terms,
+            recorded.sessions,
+            told=recorded.first_events,
+            answered=recorded.eventless,
+            kept=recorded.gateway_commands,
+            checkpoints=self._checkpointer.take_due(self._seq),
+        )
         self.recorded += recorded.commands
         self.events += len(recorded.events)
 
     def _begin_serving(self, cluster_id: bytes) -> None:
+        self._checkpointer = Checkpointer(self._recording, self.config.log, self.snapshots, self._report)
+        self._writer.segment_checkpoints = self._checkpointer.take_all
         self.watch = HashChecker(self.live)  # `live` has the running node's counters
         opener = EndpointOpener(self.config, cluster_id, self._recording, lambda: self._is_stale)
         self._link = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.who, opener))
@@ -73,6 +96,13 @@ class Recorder(LogBuilder):
             self.snapshots.withdraw(self.watch.agreed_seq)
             raise
         return self._link.do_work()
+
+    def _holds(self) -> list[Hold]:
+        return self._checkpointer.holds()
+
+    def _housekeeping(self, now: float) -> None:
+        self._checkpointer.do_work()
+        super()._housekeeping(now)
 
     def _publish(self, lag: Lag) -> dict[str, Any]:
         agreed = self.watch.agreed

@@ -456,11 +456,13 @@ class LogBuilder(ABC):
         told: Iterable[tuple[int, int]] = (),
         answered: Iterable[tuple[int, int, int]] = (),
         kept: bytes = b"",
+        checkpoints: Iterable[tuple[bytes, bytes]] = (),
     ) -> None:
         """Append the record of the blocks just executed. See `EventLogWriter.append` for the index entries."""
         state, end = self.state, run.end
         position = RecordPosition(end.index, run.first_seq, end.next_seq, end.time_ns, state.state_hash, state.epoch)
-        self._writer.append(run.first_seq, encode_record(position, rows, terms), sessions, told, answered, kept=kept)
+        record = encode_record(position, rows, terms)
+        self._writer.append(run.first_seq, record, sessions, told, answered, kept=kept, checkpoints=checkpoints)
         self._appended_index = end.index
 
     def _note(self, run: Run) -> None:

@@ -27,23 +27,34 @@ class SnapshotSchedule(Closeable):
         self._cluster_id = cluster_id
         self._log = log
         self._last_seq = start_seq
+        self._is_hastened = False
         self._started_at = self._next_at = 0.0
         self._executor = ThreadPoolExecutor(1, "snapshots")
         self._pending_write: Future[Path] | None = None
         self.taken: dict[int, Path] = {}
         """The verified snapshots on disk, by their last seq."""
 
+    @property
+    def is_enabled(self) -> bool:
+        """True if it takes snapshots at all."""
+        return self._interval_commands > 0
+
     def is_due(self, seq: int) -> bool:
         """True if a snapshot should be taken now that `seq` has been executed."""
         if self._pending_write is not None and self._pending_write.done():
             self._finish()
         is_idle = self._pending_write is None and time.monotonic() >= self._next_at
-        return is_idle and 0 < self._interval_commands <= seq - self._last_seq
+        is_reached = self._is_hastened or self._interval_commands <= seq - self._last_seq
+        return is_idle and self.is_enabled and is_reached
+
+    def hasten(self) -> None:
+        """Make the next snapshot due at once, unless snapshots are disabled."""
+        self._is_hastened = True
 
     def take(self, replica: Replica) -> None:
         """Serialise the replica, and write it in the background."""
         self._started_at, state = time.monotonic(), replica.state
-        self._last_seq = state.seq
+        self._last_seq, self._is_hastened = state.seq, False
         data = replica.save(self._cluster_id)
         self._pending_write = self._executor.submit(
             store_snapshot, self._folder, data, state, self._cluster_id, type(replica)

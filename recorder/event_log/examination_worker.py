@@ -14,8 +14,9 @@ import lmdb
 from seriatim.journal.errors import EventLogDamaged, JournalError
 from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.environment import open_environment
+from seriatim.recorder.event_log.checkpoints import payload_of
 from seriatim.recorder.event_log.examination import SegmentEnd
-from seriatim.recorder.event_log.layout import COMMANDS, RECORDS, record_key, row_bytes
+from seriatim.recorder.event_log.layout import CHECKPOINTS, COMMANDS, RECORDS, VENUE_CHECKPOINTS, record_key, row_bytes
 from seriatim.recorder.event_log.record import check_record
 from seriatim.recorder.event_log.session_commands import unseal
 
@@ -34,6 +35,10 @@ def examine_segment(folder: Path, first_seq: int, row_size: int) -> SegmentEnd:
             while has_entry and bytes(cursor.key()[:1]) == COMMANDS:
                 unseal(cursor.value())  # raises on a checksum mismatch
                 has_entry = cursor.next()
+            if cursor.set_range(CHECKPOINTS):
+                for key, value in cursor:
+                    if bytes(key[:1]) in (CHECKPOINTS, VENUE_CHECKPOINTS):
+                        payload_of(value)
         environment.close()
     except (JournalError, OSError, lmdb.Error) as error:
         return SegmentEnd(first_seq, str(error))

@@ -16,8 +16,10 @@ In a segment, one unnamed LMDB database holds the records and their indexes:
     't' session event            first seq of the record in which the session's events begin with that event number
     'u' seq                      session and number of a command that no event in its record refers to
     'w' seq                      the commands with gateway fields, of the record with that first seq
+    'x' session event            a named session's checkpoint after that event
+    'y' seq                      the venue's checkpoint after that seq
 
-The last three exist from logic version 6 on, which introduced event numbers.
+'t', 'u' and 'w' exist from logic version 6 on, which introduced event numbers.
 """
 
 import json
@@ -47,6 +49,7 @@ START_NAME = "start"
 
 SEQ = struct.Struct(">Q")
 RECORDS, SESSIONS, EVENTS, EVENTLESS, COMMANDS = b"r", b"s", b"t", b"u", b"w"
+CHECKPOINTS, VENUE_CHECKPOINTS = b"x", b"y"
 COMMAND = struct.Struct(">IQ")
 """The value of an `EVENTLESS` entry: session and command number."""
 _UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json|start)\.new")
@@ -75,8 +78,16 @@ def commands_key(first_seq: int) -> bytes:
     return _RECORD_KEY.pack(COMMANDS, first_seq)
 
 
+def checkpoint_key(session: int, event: int) -> bytes:
+    return _SESSION_KEY.pack(CHECKPOINTS, session, event)
+
+
+def venue_checkpoint_key(seq: int) -> bytes:
+    return _RECORD_KEY.pack(VENUE_CHECKPOINTS, seq)
+
+
 def seq_of(key: bytes) -> int:
-    """The seq in an 'r' or 'u' key."""
+    """The seq in an 'r', 'u', 'w' or 'y' key."""
     return int(_RECORD_KEY.unpack(key)[1])
 
 

@@ -9,7 +9,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, ClassVar, SupportsIndex
+from typing import Any, ClassVar, NamedTuple, SupportsIndex
 
 import lmdb
 import numpy as np
@@ -46,6 +46,14 @@ READ_BATCH_BYTES = 256 << 10
 SEQ_MAX = 2**64 - 1
 # A directory's mtime can miss the second of two changes within one clock tick.
 _POLLS_PER_SCAN = 64
+
+
+class IndexEntry(NamedTuple):
+    """A key and its value, with the first seq of their segment."""
+
+    segment: int
+    key: bytes
+    value: bytes
 
 
 class EventLog(Closeable):
@@ -166,17 +174,47 @@ class EventLog(Closeable):
         self, segment: int, session: int, first_event: int, first_seq: int, batch_bytes: int
     ) -> SessionEventBatch:
         record = self._indexed_record(segment, first_seq, batch_bytes)
-        with self._cursor(segment) as cursor, self._adding_rebuild_hint():
-            entries = _entries(cursor, eventless_key(first_seq), eventless_key(record.next_seq))
-            eventless = [(seq_of(key), *COMMAND.unpack(value)) for key, value in entries]
-            entries = _entries(cursor, commands_key(first_seq), commands_key(record.next_seq))
-            bodies = b"".join(unseal(value) for _, value in entries)
+        eventless, bodies = self._commands(segment, record)
         rows = session_events(record.events.rows, eventless, session)
         self._last_reads[session] = first_event, segment
         self._last_reads.move_to_end(session)
         if len(self._last_reads) > LAST_READS_MAX:
             self._last_reads.popitem(last=False)
         return SessionEventBatch(first_event, record.epoch, rows, answered_commands(bodies, rows)[1])
+
+    def _commands(self, segment: int, record: Record) -> tuple[list[tuple[int, int, int]], bytes]:
+        with self._cursor(segment) as cursor, self._adding_rebuild_hint():
+            entries = _entries(cursor, eventless_key(record.first_seq), eventless_key(record.next_seq))
+            eventless = [(seq_of(key), *COMMAND.unpack(value)) for key, value in entries]
+            entries = _entries(cursor, commands_key(record.first_seq), commands_key(record.next_seq))
+            return eventless, b"".join(unseal(value) for _, value in entries)
+
+    def with_commands(self, seq: int) -> tuple[Record, list[tuple[int, int, int]], bytes] | None:
+        """Like `at`. Also returns seq, session and number of the record's commands that no event refers to, and its
+        commands with gateway fields.
+        """
+        if (record := self.at(seq)) is None:
+            return None
+        return record, *self._commands(self._first_seqs[bisect.bisect_right(self._first_seqs, seq) - 1], record)
+
+    def first_entry(self, first_key: bytes, last_key: bytes) -> IndexEntry | None:
+        """The first entry with a key in this inclusive range, in the oldest segment that has one."""
+        self._scan()
+        for segment in self._first_seqs:
+            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:  # truncated since the scan
+                if cursor.set_range(first_key) and bytes(cursor.key()) <= last_key:
+                    return IndexEntry(segment, bytes(cursor.key()), bytes(cursor.value()))
+        return None
+
+    def last_entry(self, first_key: bytes, last_key: bytes) -> IndexEntry | None:
+        """The last entry with a key in this inclusive range, in the newest segment that has one."""
+        self._scan()
+        for segment in reversed(self._first_seqs):
+            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:
+                has_entry = cursor.prev() if cursor.set_range(last_key + b"\0") else cursor.last()
+                if has_entry and bytes(cursor.key()) >= first_key:
+                    return IndexEntry(segment, bytes(cursor.key()), bytes(cursor.value()))
+        return None
 
     def _first_event(self, session: int) -> int | None:
         """Number of a session's first event in the log."""

@@ -13,17 +13,17 @@ from seriatim.journal.format.block import crc32c
 _CRC_BYTES = 4
 
 
-def seal(commands: bytes) -> bytes:
-    """Prefix a record's commands with their checksum."""
-    return crc32c(0, commands).to_bytes(_CRC_BYTES, "little") + commands
+def seal(data: bytes) -> bytes:
+    """Prefix a record's commands, or a checkpoint, with a checksum."""
+    return crc32c(0, data).to_bytes(_CRC_BYTES, "little") + data
 
 
-def unseal(value: Any) -> bytes:
-    """A copy of the commands without their checksum. Raises `EventLogDamaged` if it does not match."""
-    crc, commands = value[:_CRC_BYTES], bytes(value[_CRC_BYTES:])
-    if int.from_bytes(crc, "little") != crc32c(0, commands):
-        raise EventLogDamaged("the commands stored with a record: the checksum does not match")
-    return commands
+def unseal(value: Any, what: str = "the commands stored with a record") -> bytes:
+    """A copy of a sealed value without its checksum. Raises `EventLogDamaged` if it does not match."""
+    crc, data = value[:_CRC_BYTES], bytes(value[_CRC_BYTES:])
+    if int.from_bytes(crc, "little") != crc32c(0, data):
+        raise EventLogDamaged(f"{what}: the checksum does not match")
+    return data
 
 
 def answered_commands(commands: bytes, rows: np.ndarray, bytes_max: int | None = None) -> tuple[int, bytes]:

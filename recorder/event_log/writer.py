@@ -6,7 +6,7 @@ with a complete record and the recorder can resume there.
 
 import errno
 import os
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 import lmdb
@@ -50,6 +50,8 @@ BATCH_BYTES = 32 << 20
 """Pending bytes at which a commit is due."""
 SPACE_FACTOR = 2
 """Segment space needed per byte of a batch, because pages are not completely filled."""
+CHECKPOINT_FACTOR = 8
+"""Minimum size of a segment per byte of the checkpoints that it begins with, so that they do not crowd out records."""
 COMMIT_ATTEMPTS = 3
 """Commit attempts on EIO, which LMDB also reports for a disk that was only briefly full. A failing disk fails all."""
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)
@@ -87,6 +89,10 @@ class EventLogWriter(Closeable):
         self._open_file: tuple[Path, tuple[int, int]] | None = None
         self._pending: list[tuple[int, bytes, list[tuple[bytes, bytes]]]] = []
         self.pending_bytes = 0
+        self.segment_checkpoints: Callable[[], list[tuple[bytes, bytes]]] = list
+        """Returns the entries that every segment gets with its first commit, as of the last record appended."""
+        self._checkpoints: list[tuple[bytes, bytes]] = []
+        """The result of that for the next commit."""
         try:
             self._open(cluster_id, row, can_remake)
         except OSError as error:
@@ -131,6 +137,7 @@ class EventLogWriter(Closeable):
         answered: Iterable[tuple[int, int, int]] = (),
         *,
         kept: bytes = b"",
+        checkpoints: Iterable[tuple[bytes, bytes]] = (),
     ) -> None:
         """Buffer the next record; `commit` writes it. The other arguments are its index entries:
 
@@ -138,6 +145,7 @@ class EventLogWriter(Closeable):
         - `told`: each session and its first event number in the record
         - `answered`: seq, session and number of the commands that no event refers to
         - `kept`: the commands that carry gateway fields
+        - `checkpoints`: the keys and values of checkpoints as of this record or the previous one
         """
         location = SEQ.pack(first_seq)
         index = [(session_key(*pair), location) for pair in sessions]
@@ -145,6 +153,9 @@ class EventLogWriter(Closeable):
         index += [(eventless_key(seq), COMMAND.pack(*command)) for seq, *command in answered]
         if kept:
             index.append((commands_key(first_seq), seal(kept)))
+        for key, value in checkpoints:
+            index.append((key, value))
+            self.pending_bytes += len(value)
         self._pending.append((first_seq, record, index))
         self.pending_bytes += len(record) + len(kept)
 
@@ -157,6 +168,7 @@ class EventLogWriter(Closeable):
         if self._pending:
             self._commit(tries=COMMIT_ATTEMPTS)
             self._pending.clear()
+            self._checkpoints = []
             self.pending_bytes = 0
 
     def _commit(self, tries: int) -> None:
@@ -179,7 +191,11 @@ class EventLogWriter(Closeable):
     @property
     def _needed_bytes(self) -> int:
         """Segment space needed for the pending records."""
-        return SPACE_FACTOR * self.pending_bytes + SEGMENT_BYTES_MIN
+        return SPACE_FACTOR * (self.pending_bytes + self._checkpoint_bytes) + SEGMENT_BYTES_MIN
+
+    @property
+    def _checkpoint_bytes(self) -> int:
+        return sum(len(key) + len(value) for key, value in self._checkpoints)
 
     def check_place(self) -> None:
         """Raise `EventLogDamaged` if the directory or the current segment was moved, deleted or replaced, so that
@@ -200,6 +216,7 @@ class EventLogWriter(Closeable):
             for first_seq, record, index in self._pending:
                 cursor.put(record_key(first_seq), record)
                 cursor.putmulti(index)
+            cursor.putmulti(self._checkpoints)
 
     def enter(self) -> None:
         """Open the last segment for writing, so that `check_place` detects a move. Raises `JournalError`, OSError."""
@@ -223,7 +240,9 @@ class EventLogWriter(Closeable):
         """Start a segment at the first pending record, large enough for all of them."""
         self._close_segment()
         path = segment_path(self.folder, self._pending[0][0])
-        make_segment_file(path, max(self._segment_bytes, self._needed_bytes), _extend_sparse)
+        self._checkpoints = self.segment_checkpoints()
+        size_bytes = max(self._segment_bytes, self._needed_bytes, CHECKPOINT_FACTOR * self._checkpoint_bytes)
+        make_segment_file(path, size_bytes, _extend_sparse)
         self._open_segment(path)
 
     def _close_segment(self) -> None:

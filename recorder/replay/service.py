@@ -7,9 +7,9 @@ Without a key, anyone who can reach the driver may follow. That is acceptable on
 the log shows whether it has any. A service without a key therefore sends only blocks that its replica has already
 executed, and ends all sessions once the first user appears.
 
-A client may send a query instead of a `FollowRequest`. `EventsRequest` and `OrdersRequest` return a session's events or
-live orders to anyone who may log on to it. `InstrumentsRequest` returns the instruments to any user, and
-`NamedSessionsRequest` the user's own named sessions. A disabled user is refused.
+A client may send a query instead of a `FollowRequest`. `EventsRequest`, `OrdersRequest` and `CheckpointRequest` return
+a session's events, live orders or checkpoint to anyone who may log on to it. `InstrumentsRequest` returns the
+instruments to any user, and `NamedSessionsRequest` the user's own named sessions. A disabled user is refused.
 """
 
 import contextlib
@@ -28,6 +28,8 @@ from seriatim.config import FOLLOW_STREAM, RecorderConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.ledger import LedgerReplica
+from seriatim.recorder.replay.checkpoint_source import CheckpointSource
 from seriatim.recorder.replay.orders_source import OrdersSource
 from seriatim.recorder.replay.response import Response
 from seriatim.recorder.replay.session import ReplaySession
@@ -35,6 +37,7 @@ from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.recorder.replay.table_source import TableSource
 from seriatim.schemas import (
     Challenge,
+    CheckpointRequest,
     CodecError,
     Connect,
     EventsRequest,
@@ -48,7 +51,6 @@ from seriatim.schemas import (
     Roles,
     decode,
 )
-from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.service.admission import has_slot_for
 from seriatim.sequencer.service.response_channel import response_channel_for
 
@@ -59,7 +61,7 @@ NO_SPACE = (
     "the recorder's media driver has no space in its directory for another follower. Stop an unneeded follower, or "
     "give the directory more memory (in a container: --shm-size)"
 )
-Query = EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest
+Query = EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest | CheckpointRequest
 END_REFRESH_CYCLES = 64
 """The end of the journal is refreshed once per this many duty cycles."""
 
@@ -74,7 +76,7 @@ class ReplayService(Closeable):
         aeron: Aeron,
         config: RecorderConfig,
         cluster_id: bytes,
-        replica: Replica,
+        replica: LedgerReplica,
         may_be_stale: Callable[[], bool],
     ) -> None:
         self._replica = replica
@@ -170,6 +172,8 @@ class ReplayService(Closeable):
         is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=is_gateway)
         if isinstance(request, OrdersRequest):
             return OrdersSource(self._event_log, self._replica, request, is_allowed)
+        if isinstance(request, CheckpointRequest):
+            return CheckpointSource(self._event_log, self._replica, request, is_allowed)
         return SessionSource(self._event_log, self._replica, request, is_allowed)
 
     def _open(self, session_id: int, connect: Connect) -> None:

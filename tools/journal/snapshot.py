@@ -9,7 +9,7 @@ from seriatim.errors import SnapshotRefused
 from seriatim.journal import JournalReader
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_file import check_target, save_snapshot
-from seriatim.sequencer.recovery.snapshot_store import restore_replica, store_snapshot
+from seriatim.sequencer.recovery.snapshot_store import store_snapshot
 
 log = Log("seriatim.journal")
 
@@ -29,12 +29,14 @@ def write_snapshot(
     Raises `JournalError`, BadBlockError, PoisonMessage, OverrideRefused, UnknownLogic, OSError, or SnapshotRefused if
     the log ends before `at_seq` or `path` is an existing file other than a snapshot.
     """
+    from seriatim.recorder.ledger import restore_with_ledger  # noqa: PLC0415 - other journal commands need no NumPy
+
     if path is not None:
         check_target(path, folder)  # fail before a long replay; checked again when the file is written
     with JournalReader(folder) as reader:
         reader.check_complete()
         last_index = _index_of(reader, at_seq)
-        with restore_replica(reader, key, log, last_index=last_index) as replica:
+        with restore_with_ledger(reader, key, log, last_index=last_index, on_progress=on_progress) as replica:
             replay(remaining_blocks(reader, last_index), replica, on_progress)
             state = replica.state
             if at_seq is not None and state.seq < at_seq:

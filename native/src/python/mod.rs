@@ -14,6 +14,7 @@ mod fix;
 mod http_market;
 mod http_orders;
 mod journal;
+mod ledger;
 pub mod marketdata;
 mod member;
 mod node;
@@ -47,6 +48,8 @@ mod seriatim_core {
     use super::http_orders::http_orders;
     #[pymodule_export]
     use super::journal::journal;
+    #[pymodule_export]
+    use super::ledger::ledger;
     #[pymodule_export]
     use super::marketdata::marketdata;
     #[pymodule_export]

@@ -6,6 +6,7 @@ use crate::engine::handle::InstrumentRow;
 use engine::event::Event;
 use engine::logic::EVENT_NUMBERS;
 use engine::rows::EventRow;
+use sequencer::collections::by_session::BySession;
 use sequencer::event_log::session_commands::keep;
 use sequencer::log::block::split;
 use sequencer::log::frame::SequencedFrame;
@@ -48,7 +49,7 @@ pub struct Recorded {
 #[derive(Default)]
 pub struct Recording {
     output: Recorded,
-    seen: Vec<Seen>,
+    seen: SeenSessions,
     calls: u64,
     /// The sessions with events in the current frame.
     recipients: Vec<u32>,
@@ -113,7 +114,7 @@ impl Recording {
     #[inline]
     fn note_first(&mut self, session: u32, number: u64) {
         let calls = self.calls;
-        let seen = seen_of(&mut self.seen, session);
+        let seen = self.seen.of(session);
         if seen.command != calls {
             seen.command = calls;
             self.output.sessions.push((session, number));
@@ -124,14 +125,14 @@ impl Recording {
     fn note_recipients(&mut self, frame: &SequencedFrame, replica: &Replica) {
         let (events, sender) = (replica.events(), frame.command.sender());
         each_recipient(events, sender, |session, _, _| {
-            let seen = seen_of(&mut self.seen, session);
+            let seen = self.seen.of(session);
             if seen.count == 0 {
                 self.recipients.push(session);
             }
             seen.count += 1;
         });
         for session in self.recipients.drain(..) {
-            let seen = seen_of(&mut self.seen, session);
+            let seen = self.seen.of(session);
             let count = std::mem::take(&mut seen.count);
             if seen.event != self.calls
                 && let Some(known) = replica.sessions().get(session)
@@ -152,10 +153,36 @@ impl Recording {
     }
 }
 
-fn seen_of(seen: &mut Vec<Seen>, session: u32) -> &mut Seen {
-    let place = session as usize;
-    if seen.len() <= place {
-        seen.resize(place + 1, Seen::default());
+/// The progress of each session. After a restore the ids are in the millions, so they cannot index an array.
+#[derive(Default)]
+struct SeenSessions {
+    /// Each session's index in `seen`, plus 1.
+    slots: BySession,
+    seen: Vec<Seen>,
+}
+
+impl SeenSessions {
+    #[inline]
+    fn of(&mut self, session: u32) -> &mut Seen {
+        let mut slot = self.slots.get(session);
+        if slot == 0 {
+            self.seen.push(Seen::default());
+            slot = self.seen.len() as u32;
+            self.slots.replace(session, slot);
+        }
+        &mut self.seen[slot as usize - 1]
     }
-    &mut seen[place]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SeenSessions;
+
+    #[test]
+    fn memory_does_not_grow_with_the_session_ids_of_a_generation() {
+        let mut sessions = SeenSessions::default();
+        sessions.of(1).count = 1;
+        sessions.of(1 << 24).count = 2;
+        assert_eq!((sessions.of(1).count, sessions.of(1 << 24).count, sessions.seen.len()), (1, 2, 2));
+    }
 }

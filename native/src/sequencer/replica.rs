@@ -59,6 +59,14 @@ pub fn loaded_replica(bytes: &[u8], cluster: &ClusterId) -> Result<Replica, Snap
     Replica::load(bytes, cluster).map(for_this_process)
 }
 
+/// Like [`loaded_replica`], and also returns the encoded ledger if the snapshot has one.
+pub fn loaded_with_ledger<'a>(
+    bytes: &'a [u8],
+    cluster: &ClusterId,
+) -> Result<(Replica, Option<&'a [u8]>), SnapshotError> {
+    Replica::load_with_ledger(bytes, cluster).map(|(replica, ledger)| (for_this_process(replica), ledger))
+}
+
 fn for_this_process(mut replica: Replica) -> Replica {
     replica.set_hash_secret(secret());
     if fault_injection::is_armed() {

@@ -52,6 +52,8 @@ class RecorderLine:
         self._streams: Streams | None = None
         self.is_reached = False
         """True once a recorder has subscribed to the requests."""
+        self.schema_version = 0
+        """The recorder's schema version, once it has sent its challenge."""
         self._nonce = b""
         self._sender: int | None = None
 
@@ -114,6 +116,7 @@ class RecorderLine:
                 message = decode(data)
                 if isinstance(message, Challenge):
                     self._sender, self._nonce = header.session_id, bytes(message.nonce)
+                    self.schema_version = message.acting_version
                     return
         elif header.session_id != self._sender:
             return  # another recorder on the same stream

@@ -66,6 +66,11 @@ class Question:
         """Whether a recorder has the question, and has not said that this was all."""
         return self._line is not None and self._steps is None
 
+    @property
+    def schema_version(self) -> int:
+        """The schema version of the connected recorder; 0 without one."""
+        return 0 if self._line is None else self._line.schema_version
+
     def poll(self) -> list[tuple[Any, memoryview]]:
         """Takes one step and never waits; gives the answers that have come, each with what stands behind it. Behind a
         FollowEnded there is none, and the next step asks anew. Raises NoRecorder."""

@@ -3,9 +3,16 @@
 import hashlib
 import hmac
 
-from seriatim.schemas import EventsRequest, FollowRequest, InstrumentsRequest, NamedSessionsRequest, OrdersRequest
+from seriatim.schemas import (
+    CheckpointRequest,
+    EventsRequest,
+    FollowRequest,
+    InstrumentsRequest,
+    NamedSessionsRequest,
+    OrdersRequest,
+)
 
-Request = FollowRequest | EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest
+Request = FollowRequest | EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest | CheckpointRequest
 
 PROTOCOL_VERSION = 3
 """The version of the replay service's protocol."""

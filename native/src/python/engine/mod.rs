@@ -2,7 +2,7 @@
 
 pub mod class;
 mod executor;
-mod order_state;
+pub mod order_state;
 
 use pyo3::prelude::*;
 

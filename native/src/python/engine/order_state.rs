@@ -30,7 +30,7 @@ pub struct OrderStateRow {
 unsafe impl Plain for OrderStateRow {}
 
 impl OrderStateRow {
-    fn of(order: &Order) -> Self {
+    pub fn of(order: &Order) -> Self {
         Self {
             order_id: order.order_id,
             cl_ord_id: order.cl_ord_id,

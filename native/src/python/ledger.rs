@@ -1,0 +1,179 @@
+//! `seriatim._core.ledger`: the ledger of orders and positions, and the checkpoints of its sessions.
+
+use super::buffer::{Buffer, Plain, row_bytes};
+use super::call::{ForkAwareMutex, detached, lock};
+use super::engine::class::Rows;
+use super::engine::order_state::OrderStateRow;
+use super::replica::ReplicaHandle;
+use crate::sequencer::replica::loaded_with_ledger;
+use engine::order_state::Order;
+use engine::rows::EventRow;
+use fix::client::SessionState;
+use pyo3::prelude::*;
+use recorder::checkpoint::LiveOrder;
+use recorder::ledger::{Ledger, Record};
+use sequencer::replica::Replica;
+use sequencer::replica::snapshot::ClusterId;
+use sequencer_io::secret::secret;
+
+/// Session, account and instrument.
+type PositionKey = (u32, u32, u32);
+
+/// A `VENUE_ORDER` row.
+#[derive(Clone, Copy)]
+#[repr(C)]
+struct VenueOrderRow {
+    state: OrderStateRow,
+    seq: u64,
+    time_ns: i64,
+    session: u32,
+    instrument: u32,
+    account: u32,
+    side: u8,
+    ord_type: u8,
+    time_in_force: u8,
+    reserved: u8,
+}
+
+// SAFETY: a `repr(C)` struct of integers without padding.
+unsafe impl Plain for VenueOrderRow {}
+
+impl VenueOrderRow {
+    fn of((session, order): (u32, &LiveOrder)) -> Self {
+        let (seq, time_ns, state) = (order.seq, order.time_ns, OrderStateRow::of(&order.now));
+        let Order { instrument, account, side, ord_type, time_in_force, .. } = order.now;
+        Self { state, seq, time_ns, session, instrument, account, side, ord_type, time_in_force, reserved: 0 }
+    }
+}
+
+#[pyclass(frozen, name = "Ledger", module = "seriatim._core.ledger")]
+pub struct LedgerHandle(ForkAwareMutex<Ledger<SessionState>>);
+
+impl LedgerHandle {
+    fn decoded(bytes: &[u8]) -> Option<Self> {
+        Ledger::decode(bytes, secret()).map(|ledger| Self(ForkAwareMutex::new(ledger)))
+    }
+
+    /// Runs `call` without the GIL.
+    fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&mut Ledger<SessionState>) -> T + Send) -> PyResult<T> {
+        let ledger = self.0.get(py)?;
+        detached(py, || Ok(call(&mut lock(ledger))))
+    }
+
+    fn call_with<T: Send>(
+        &self,
+        py: Python<'_>,
+        replica: &ReplicaHandle,
+        call: impl FnOnce(&mut Ledger<SessionState>, &Replica) -> T + Send,
+    ) -> PyResult<T> {
+        let ledger = self.0.get(py)?;
+        replica.call(py, |replica| Ok(call(&mut lock(ledger), replica)))
+    }
+}
+
+#[pymethods]
+impl LedgerHandle {
+    #[new]
+    fn new() -> Self {
+        Self(ForkAwareMutex::new(Ledger::new(secret())))
+    }
+
+    #[staticmethod]
+    fn decode(py: Python<'_>, data: Buffer<'_, u8>) -> PyResult<Option<Self>> {
+        let data = &*data;
+        detached(py, || Ok(Self::decoded(data)))
+    }
+
+    #[staticmethod]
+    fn load(
+        py: Python<'_>,
+        snapshot: Buffer<'_, u8>,
+        cluster_id: ClusterId,
+    ) -> PyResult<(ReplicaHandle, Option<Self>)> {
+        let snapshot = &*snapshot;
+        detached(py, || {
+            let (replica, ledger) = loaded_with_ledger(snapshot, &cluster_id)?;
+            Ok((ReplicaHandle::of(replica), ledger.and_then(Self::decoded)))
+        })
+    }
+
+    fn save(&self, py: Python<'_>, replica: &ReplicaHandle, cluster_id: ClusterId) -> PyResult<Vec<u8>> {
+        self.call_with(py, replica, |ledger, replica| {
+            ledger.prune(replica);
+            replica.save_with_ledger(&cluster_id, Some(&ledger.encode(true)))
+        })
+    }
+
+    fn encode_without_names(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<Vec<u8>> {
+        self.call_with(py, replica, |ledger, replica| {
+            ledger.prune(replica);
+            ledger.encode(false)
+        })
+    }
+
+    fn apply(
+        &self,
+        py: Python<'_>,
+        rows: Buffer<'_, EventRow>,
+        eventless: Vec<(u64, u32, u64)>,
+        commands: Buffer<'_, u8>,
+        epoch: u32,
+        replica: Option<&ReplicaHandle>,
+    ) -> PyResult<()> {
+        let record = Record { rows: &rows, eventless: &eventless, commands: &commands, epoch };
+        match replica {
+            Some(replica) => self.call_with(py, replica, |ledger, replica| ledger.apply(record, Some(replica))),
+            None => self.call(py, |ledger| ledger.apply(record, None)),
+        }
+    }
+
+    fn fill_gap(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<()> {
+        self.call_with(py, replica, Ledger::fill_gap)
+    }
+
+    fn is_partial(&self, py: Python<'_>) -> PyResult<bool> {
+        self.call(py, |ledger| ledger.is_partial())
+    }
+
+    fn last_event(&self, py: Python<'_>, session: u32) -> PyResult<u64> {
+        self.call(py, |ledger| ledger.last_event(session))
+    }
+
+    fn checkpoint(&self, py: Python<'_>, session: u32) -> PyResult<Vec<u8>> {
+        self.call(py, |ledger| ledger.checkpoint(session))
+    }
+
+    #[pyo3(signature = (*, of_all))]
+    fn take_checkpoints(&self, py: Python<'_>, of_all: bool) -> PyResult<Vec<(u32, u64, Vec<u8>)>> {
+        self.call(py, |ledger| ledger.take_checkpoints(of_all))
+    }
+
+    fn unconfirmed(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<Vec<(u32, String, u64)>> {
+        self.call_with(py, replica, |ledger, replica| {
+            let first_unconfirmed = |(session, state): (u32, &SessionState)| {
+                let name = String::from_utf8_lossy(&replica.sessions().get(session)?.name.as_ref()?[..]);
+                Some((session, name.trim_end_matches('\0').to_owned(), state.first_unconfirmed()?))
+            };
+            ledger.gateway_states().filter_map(first_unconfirmed).collect()
+        })
+    }
+
+    fn orders<'py>(&self, py: Python<'py>) -> Rows<'py> {
+        Ok(row_bytes(py, &self.call(py, |ledger| Vec::from_iter(ledger.orders().map(VenueOrderRow::of)))?))
+    }
+
+    fn positions(&self, py: Python<'_>) -> PyResult<Vec<(PositionKey, i128)>> {
+        self.call(py, |ledger| {
+            ledger.positions().map(|(session, held)| ((session, held.account, held.instrument), held.lots)).collect()
+        })
+    }
+}
+
+#[pymodule(submodule)]
+pub mod ledger {
+    #[pymodule_export]
+    use super::LedgerHandle;
+
+    #[pymodule_export]
+    const SNAPSHOT_LOGIC_VERSION_MIN: u32 = engine::logic::GENERATIONS;
+}

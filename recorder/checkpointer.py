@@ -1,0 +1,75 @@
+"""Takes the checkpoints that a recorder stores in its event log, and sees that a snapshot holds its ledger."""
+
+from collections.abc import Callable
+from pathlib import Path
+
+from seriatim._common.log import Log
+from seriatim._core.ledger import SNAPSHOT_LOGIC_VERSION_MIN
+from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
+from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.checkpoints import (
+    Entry,
+    VenueCheckpoint,
+    last_segment_has_checkpoints,
+    session_entries,
+)
+from seriatim.recorder.ledger import LedgerReplica
+from seriatim.recorder.truncation.holds import Hold
+
+log = Log("seriatim.recorder")
+
+AWAITING_SNAPSHOT = Hold(
+    "checkpoints",
+    1,
+    f"the recorder rebuilds its checkpoints from it, until a snapshot of logic version {SNAPSHOT_LOGIC_VERSION_MIN} "
+    "holds them",
+    lapses=True,
+)
+
+
+class Checkpointer:
+    """The checkpoints of a replica that is at the end of the event log in `folder`. Rebuilds the ledger if the replica
+    has none, and then calls `on_progress` with each seq reached. Raises `EventLogDamaged`.
+    """
+
+    def __init__(
+        self, replica: LedgerReplica, folder: Path, snapshots: SnapshotSchedule, on_progress: Callable[[int], None]
+    ) -> None:
+        self._replica, self._snapshots = replica, snapshots
+        self._needs_snapshot = replica.is_ledger_rebuilt
+        self._awaited_seq = 0
+        """The ledger is safe once a snapshot at or after this seq is stored."""
+        with EventLog(folder) as event_log:
+            self._ledger = replica.ledger or replica.rebuild_ledger(event_log, on_progress)
+            is_lacking = replica.state.seq > 0 and not last_segment_has_checkpoints(event_log)
+        self._initial = self.take_all() if is_lacking else []
+        if replica.is_ledger_rebuilt and self._ledger.is_partial():
+            log.warning(
+                "the beginning of the history is gone: older orders lack their gateway fields, and positions the older "
+                "trades"
+            )
+
+    def take_all(self) -> list[Entry]:
+        """The checkpoints of the venue and of every named session."""
+        replica, state = self._replica, self._replica.state
+        venue = VenueCheckpoint(state.seq, state.time_ns, state.epoch, replica.instruments(), replica.encode_ledger())
+        return [*session_entries(state.seq, self._ledger.take_checkpoints(of_all=True)), venue.entry()]
+
+    def take_due(self, seq: int) -> list[Entry]:
+        """The checkpoints to store with the record that ends at `seq`."""
+        initial, self._initial = self._initial, []
+        return initial + session_entries(seq, self._ledger.take_checkpoints(of_all=False))
+
+    def do_work(self) -> None:
+        """Hasten the first snapshot that can hold the ledger, if the earlier ones do not."""
+        state = self._replica.state
+        if 0 < state.logic_version < SNAPSHOT_LOGIC_VERSION_MIN:
+            self._needs_snapshot = True
+        elif self._needs_snapshot:
+            self._needs_snapshot, self._awaited_seq = False, state.seq
+            self._snapshots.hasten()
+
+    def holds(self) -> list[Hold]:
+        """Keeps the whole event log while a restart would rebuild the ledger from it."""
+        is_awaiting = self._needs_snapshot or max(self._snapshots.taken, default=0) < self._awaited_seq
+        return [AWAITING_SNAPSHOT] if is_awaiting and self._snapshots.is_enabled else []

@@ -1,0 +1,128 @@
+"""A replica with a ledger: what gateways and sinks need to continue without the log's earlier events."""
+
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Self
+
+from seriatim._core.ledger import Ledger
+from seriatim.journal import JournalError, JournalReader
+from seriatim.journal.storage.claims import WarningLogger
+from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.record import Record
+from seriatim.recorder.replica import Recorded, RecordingReplica
+from seriatim.sequencer.recovery.overrides import authenticated_skips
+from seriatim.sequencer.recovery.replay import remaining_blocks, replay
+from seriatim.sequencer.recovery.snapshot_store import restore_replica
+from seriatim.sequencer.replica import NativeReplica, Skip
+
+
+class LedgerReplica(RecordingReplica):
+    """A replica that advances a ledger beside it, and saves it in its snapshots. The blocks of one call must be of one
+    epoch, as those of a run are.
+    """
+
+    def __init__(self, skips: Iterable[Skip] = ()) -> None:
+        super().__init__(skips)
+        self.ledger: Ledger | None = Ledger()
+        """None after loading a snapshot without one, until `rebuild_ledger`."""
+        self.is_ledger_rebuilt = False
+        """True if the snapshot to start from had no ledger."""
+
+    @classmethod
+    def load(cls, snapshot: bytes | memoryview, cluster_id: bytes, skips: Iterable[Skip] = ()) -> Self:
+        native, ledger = Ledger.load(snapshot, cluster_id)
+        replica = cls.adopt(native, skips)
+        replica.ledger, replica.is_ledger_rebuilt = ledger, ledger is None
+        return replica
+
+    def save(self, cluster_id: bytes) -> bytes:
+        return super().save(cluster_id) if self.ledger is None else self.ledger.save(self._native, cluster_id)
+
+    def apply(self, block: bytes | memoryview) -> int:
+        return super().apply(block) if self.ledger is None else self.record(block).commands
+
+    def record(self, block: bytes | memoryview) -> Recorded:
+        recorded = super().record(block)
+        if self.ledger is not None:
+            epoch = self._native.state().epoch
+            self.ledger.apply(recorded.events.rows, recorded.eventless, recorded.gateway_commands, epoch, self._native)
+        return recorded
+
+    def rebuild_ledger(self, log: EventLog, on_progress: Callable[[int], None]) -> Ledger:
+        """Build the ledger from an event log that is empty or ends at this replica's position. What precedes the log is
+        taken from the engine. Raises `EventLogDamaged`.
+        """
+        ledger, first_seq = Ledger(), log.first_seq
+        for record in apply_records(ledger, log, first_seq, self.state.seq, self._native):
+            on_progress(record.next_seq - 1)
+        if first_seq > 1 or log.next_seq == first_seq:
+            ledger.fill_gap(self._native)
+        self.ledger = ledger
+        return ledger
+
+    def unconfirmed(self) -> list[tuple[int, str, int]]:
+        """Id, name and first such event of each FIX session with reports that its client has not confirmed."""
+        return [] if self.ledger is None else self.ledger.unconfirmed(self._native)
+
+    def encode_ledger(self) -> bytes:
+        """All sessions' orders and positions, as the event log stores them."""
+        assert self.ledger is not None, "a recorder rebuilds a missing ledger before it records"
+        return self.ledger.encode_without_names(self._native)
+
+    def close(self) -> None:
+        """Free the native replica and the ledger."""
+        super().close()
+        self.ledger = None
+
+
+def apply_records(
+    ledger: Ledger, log: EventLog, first_seq: int, last_seq: int, replica: NativeReplica | None = None
+) -> Iterator[Record]:
+    """Apply the log's events from the record that begins at `first_seq`, up to `last_seq` or the end of the log. Yields
+    each record with the events that were applied.
+    """
+    while first_seq <= last_seq and (found := log.with_commands(first_seq)) is not None:
+        record, eventless, commands = found
+        if record.next_seq > last_seq + 1:
+            record = record.with_events(record.events.where(record.events.rows["seq"] <= last_seq))
+        ledger.apply(record.events.rows, eventless, commands, record.epoch, replica)
+        yield record
+        first_seq = record.next_seq
+
+
+def restore_with_ledger(
+    reader: JournalReader,
+    key: bytes,
+    log: WarningLogger,
+    *,
+    last_index: int | None = None,
+    on_progress: Callable[[int, int], None] | None = None,
+) -> LedgerReplica:
+    """Like `restore_replica`. If the snapshot has no ledger, the journal is replayed from its first block; if that is
+    truncated or unreadable, the replica has no ledger.
+    """
+    loaded = restore_replica(reader, key, log, LedgerReplica, last_index=last_index)
+    if loaded.ledger is not None or reader.first_index > 1:
+        return loaded
+    with ExitStack() as stack:
+        stack.callback(loaded.close)
+        replayed = stack.enter_context(LedgerReplica(authenticated_skips(reader.meta, key)))
+        state = loaded.state
+        try:
+            reader.seek(1)
+            replay(remaining_blocks(reader, state.index), replayed, on_progress)
+        except JournalError as error:
+            log.warning("the journal cannot be replayed for its checkpoints", error=str(error))
+        if replayed.state == state:
+            loaded.ledger = replayed.ledger
+        replayed.close()
+        reader.seek(state.index + 1)
+        stack.pop_all()
+    return loaded
+
+
+def newest_snapshot_has_ledger(journal: Path, key: bytes, log: WarningLogger) -> bool:
+    """True if the journal's newest valid snapshot has a ledger. Raises as `restore_replica`."""
+    with JournalReader(journal) as reader, restore_replica(reader, key, log, LedgerReplica) as replica:
+        return replica.ledger is not None

@@ -1,0 +1,93 @@
+"""The venue's instruments, live orders and positions at a seq, from the event log alone."""
+
+from dataclasses import dataclass
+
+import numpy as np
+
+from seriatim._core.ledger import Ledger
+from seriatim.engine import TERMS, EventKind
+from seriatim.engine.order_state import ORDER_STATE
+from seriatim.errors import PositionGone
+from seriatim.journal.errors import EventLogMismatch
+from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.checkpoints import VenueCheckpoint, venue_checkpoint
+from seriatim.recorder.ledger import apply_records
+
+VENUE_ORDER = np.dtype(
+    [
+        ("state", ORDER_STATE),
+        ("seq", "<u8"),
+        ("time_ns", "<i8"),
+        *((name, "<u4") for name in ("session", "instrument", "account")),
+        *((name, "u1") for name in ("side", "ord_type", "time_in_force")),
+    ],
+    align=True,
+)
+"""The layout of `VenueOrderRow` in `native/src/python/ledger.rs`. Seq and time are those of the order's acceptance."""
+_BEFORE_FIRST_SEQ = VenueCheckpoint(0, 0, 0, np.zeros(0, TERMS), b"")
+
+
+@dataclass(frozen=True, slots=True)
+class VenueState:
+    """The venue's state after the command `seq`."""
+
+    seq: int
+    epoch: int
+    """The epoch of that command."""
+    time_ns: int
+    """The timestamp of that command. If it caused no event, it may be that of an earlier one."""
+    terms: np.ndarray
+    """The instruments as a TERMS array, by ascending id and without phases."""
+    orders: np.ndarray
+    """The live orders as a VENUE_ORDER array, by ascending id."""
+    positions: dict[tuple[int, int, int], int]
+    """Net lots by session, account and instrument. Flat positions of expired sessions may be missing."""
+    is_partial: bool
+    """True if the recorder lacked the beginning of the history. The positions then lack its trades, and its orders have
+    no seq or time.
+    """
+
+
+def venue_state(log: EventLog, at_seq: int | None = None) -> VenueState:
+    """The state after `at_seq`, or at the end of a log that ends before it. The default is the oldest state from which
+    the log continues.
+
+    Raises PositionGone with the seq of that oldest state if `at_seq` precedes it, `EventLogDamaged`,
+    `EventLogMismatch`, and `HistoryTruncated` if the log is truncated meanwhile.
+    """
+    start = _checkpoint_for(log, at_seq)
+    ledger = Ledger.decode(start.ledger) if start.seq else Ledger()
+    if ledger is None:
+        raise EventLogMismatch(f"the checkpoints in {log.folder} are from a later release; upgrade this program")
+    last_seq = start.seq if at_seq is None else at_seq
+    seq, epoch, time_ns, terms = start.seq, start.epoch, start.time_ns, [start.terms]
+    for record in apply_records(ledger, log, start.seq + 1, last_seq):
+        rows, defined = record.events.rows, record.events.terms
+        seq, epoch = min(record.next_seq - 1, last_seq), record.epoch
+        time_ns = record.time_ns if seq == record.next_seq - 1 else int(rows["time_ns"].max(initial=time_ns))
+        if len(defined):
+            terms.append(defined[: np.count_nonzero(rows["kind"] == EventKind.INSTRUMENT_DEFINED)])
+    instruments, orders = np.concatenate(terms, dtype=TERMS), np.frombuffer(ledger.orders(), VENUE_ORDER)
+    instruments["phase"] = 0
+    instruments = instruments[np.unique(instruments["id"], return_index=True)[1]]  # a definition may be repeated
+    orders = orders[np.argsort(orders["state"]["order_id"])]
+    return VenueState(seq, epoch, time_ns, instruments, orders, dict(ledger.positions()), ledger.is_partial())
+
+
+def _checkpoint_for(log: EventLog, seq: int | None) -> VenueCheckpoint:
+    if seq is not None and (found := venue_checkpoint(log, seq)) is not None:
+        return found
+    if (first_seq := log.first_seq) == 1:
+        return _BEFORE_FIRST_SEQ
+    oldest = venue_checkpoint(log, None)
+    if oldest is None:
+        raise PositionGone(
+            f"the event log in {log.folder} begins with seq {first_seq} and has no checkpoint yet; this release's "
+            "recorder writes one with its next record",
+            first_seq,
+        )
+    if seq is not None:
+        raise PositionGone(
+            f"the state at seq {seq} is gone: the oldest checkpoint in {log.folder} is of seq {oldest.seq}", oldest.seq
+        )
+    return oldest

@@ -1,0 +1,67 @@
+from collections.abc import Sequence
+from typing import Any, Self, final
+
+from numpy.typing import NDArray
+from typing_extensions import Buffer
+
+from seriatim._core.replica import Replica
+
+__all__ = ["SNAPSHOT_LOGIC_VERSION_MIN", "Ledger"]
+
+SNAPSHOT_LOGIC_VERSION_MIN: int
+"""The first logic version whose snapshots hold the ledger."""
+
+@final
+class Ledger:
+    """Every session's live orders and positions, and the checkpoints of named sessions: `recorder/src/ledger.rs`.
+    Unless noted, a `replica` is at the ledger's position.
+    """
+
+    def __new__(cls) -> Self: ...
+    @staticmethod
+    def decode(data: Buffer) -> Ledger | None:
+        """Decode the result of `encode_without_names`. None if it is malformed or of another version."""
+
+    @staticmethod
+    def load(snapshot: Buffer, cluster_id: bytes) -> tuple[Replica, Ledger | None]:
+        """Load a snapshot, with its ledger if it has one. Raises SnapshotRefused."""
+
+    def save(self, replica: Replica, cluster_id: bytes) -> bytes:
+        """The replica's snapshot, with this ledger."""
+
+    def encode_without_names(self, replica: Replica) -> bytes:
+        """Encode the orders and positions."""
+
+    def apply(
+        self,
+        rows: NDArray[Any],
+        eventless: Sequence[tuple[int, int, int]],
+        commands: Buffer,
+        epoch: int,
+        replica: Replica | None,
+    ) -> None:
+        """Apply the next record. `replica` has executed at least that far; without one, new sessions have no name."""
+
+    def fill_gap(self, replica: Replica) -> None:
+        """Take the live orders from the engine that were accepted before the first record."""
+
+    def is_partial(self) -> bool:
+        """True if it has missed orders or trades at the beginning of the log."""
+
+    def last_event(self, session: int) -> int:
+        """The number of a named session's last event; 0 for any other session."""
+
+    def checkpoint(self, session: int) -> bytes:
+        """A session's checkpoint as of `last_event`."""
+
+    def take_checkpoints(self, *, of_all: bool) -> list[tuple[int, int, bytes]]:
+        """Session, event number and checkpoint of the named sessions whose checkpoint is due, or of all."""
+
+    def unconfirmed(self, replica: Replica) -> list[tuple[int, str, int]]:
+        """Id, name and first such event of each FIX session with reports that its client has not confirmed."""
+
+    def orders(self) -> bytearray:
+        """All live orders as `VENUE_ORDER` rows."""
+
+    def positions(self) -> list[tuple[tuple[int, int, int], int]]:
+        """The net lots of each session, account and instrument."""

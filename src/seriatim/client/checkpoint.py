@@ -1,0 +1,70 @@
+"""Queries a recorder for a session's checkpoint, so that a gateway need not replay the events before it."""
+
+from typing import Any, NamedTuple
+
+from seriatim._transport.recorder_connection import RecorderLines
+from seriatim._transport.recorder_query import FINAL, Question
+from seriatim.config import ClientConfig
+from seriatim.schemas import CheckpointRequest, SessionCheckpoint
+
+SCHEMA_VERSION_MIN = 6
+"""Recorders of earlier schema versions ignore the request."""
+
+
+class Checkpoint(NamedTuple):
+    """A session's state after one of its events."""
+
+    last_event: int
+    """The number of that event; 0 if the session must be replayed from its first."""
+    data: bytes
+    """The encoded state (docs/internals/checkpoint-format.md); empty before the first event."""
+
+
+class CheckpointQuery:
+    """A query for a session's newest checkpoint at or before `event`. If the recorder no longer has the events after
+    that, the result is its oldest checkpoint, which is later than `event`.
+
+    Unnamed sessions and recorders of earlier releases have no checkpoints. Several queries can share `lines`.
+    """
+
+    def __init__(self, config: ClientConfig, session: int, event: int, *, lines: RecorderLines | None = None) -> None:
+        self._config, self._session, self._event = config, session, event
+        self._chunks: list[memoryview] = []
+        self._result: Checkpoint | None = None
+        what = f"the checkpoint of session {session}"
+        self._question = Question(config, what, self._request, config.reconnect_s, lines)
+
+    def poll(self) -> Checkpoint | None:
+        """Return the checkpoint, or None if it has not arrived yet. Never blocks.
+
+        Raises NoRecorder if no recorder has responded for `config.reconnect_s`, and FollowRefused.
+        """
+        if self._result is None or self._question.is_asked:
+            for message, data in self._question.poll():
+                self._on_message(message, data)
+            if 0 < self._question.schema_version < SCHEMA_VERSION_MIN:
+                self._question.close()
+                self._result = Checkpoint(0, b"")
+        return None if self._question.is_asked else self._result  # a shared line is free after the last message
+
+    def _request(self, correlation_id: int, proof: bytes) -> CheckpointRequest:
+        self._chunks.clear()  # a new connection delivers all of them again
+        return CheckpointRequest(
+            correlation_id=correlation_id,
+            last_event=self._event,
+            session=self._session,
+            proof=proof,
+            user=self._config.user,
+        )
+
+    def _on_message(self, message: Any, data: memoryview) -> None:
+        if isinstance(message, SessionCheckpoint):
+            self._chunks.append(data)
+            if not message.bytes_left:
+                self._result = Checkpoint(message.last_event, b"".join(self._chunks))
+        elif message.reason in FINAL:
+            raise self._question.refused(message.reason)
+
+    def close(self) -> None:
+        """Disconnect from the recorder. Idempotent."""
+        self._question.close()

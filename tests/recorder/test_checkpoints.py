@@ -1,0 +1,343 @@
+"""Checkpoints equal a replay from the first event, wherever the ledger was resumed, and recorders serve them."""
+
+import random
+import shutil
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from copy import deepcopy
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from seriatim._transport.recorder_connection import RecorderLines
+from seriatim.auth.users import User
+from seriatim.client import Client
+from seriatim.client.checkpoint import Checkpoint as Response
+from seriatim.client.checkpoint import CheckpointQuery
+from seriatim.config import IPC, ClientConfig, RecorderConfig
+from seriatim.engine import BustTrade, EventKind, ReduceOrder, ReplaceOrder
+from seriatim.errors import FollowRefused, PositionGone
+from seriatim.journal import JournalReader
+from seriatim.journal.format.layout import scan, segment_path, snapshot_path
+from seriatim.recorder import Recorder
+from seriatim.recorder.checkpointer import Checkpointer
+from seriatim.recorder.event_log import EventLog, examine
+from seriatim.recorder.event_log.checkpoints import payload_of, session_checkpoint
+from seriatim.recorder.event_log.layout import checkpoint_key, entry_of, segments
+from seriatim.recorder.event_log.reader import SEQ_MAX
+from seriatim.recorder.replay import service
+from seriatim.recorder.replay import session as replay_session
+from seriatim.recorder.venue_state import venue_state
+from seriatim.schemas import CancelOrder, Challenge, Roles, Side, decode
+from seriatim.sequencer.replica import Replica
+from seriatim.tools.journal.snapshot import write_snapshot
+from tests.bus.bus_help import MID_TICKS, flow, instrument, order, send_all, wait_for
+from tests.files import flip_last
+from tests.recorder.checkpoint_model import Checkpoint, replayed
+from tests.recorder.recorder_help import recording, remove_segments, running
+
+ANNA, BERT, FIRM, UNNAMED, BUSY = range(1, 6)
+NAMES = {ANNA: "anna", BERT: "bert", FIRM: "firm", UNNAMED: "", BUSY: "busy"}
+"""The sessions by id. The commands of `FIRM` have FIX fields, and `BUSY` sends enough for periodic checkpoints."""
+STARTS = 4
+BUSY_COMMANDS = 4_000
+CHECKPOINT_EVENTS = 16_384
+
+
+def trade_at_random(clients: dict[int, Client], rng: random.Random, trade_ids: list[int]) -> None:
+    """Send a random command of a random session."""
+    session = rng.choice((ANNA, BERT, FIRM, UNNAMED))
+    client, price = clients[session], MID_TICKS + rng.randint(-4, 4)
+    new_id, old_id = client.next_number, max(1, client.next_number - rng.randint(1, 6))
+    fields = b"11=id-%d\x01" % new_id if session == FIRM else rng.choice((b"", b"oid=%d" % new_id))
+    side, account = rng.choice((Side.BUY, Side.SELL)), rng.randint(0, 2)
+    commands = {
+        bytes(order(new_id, side, price, rng.randint(1, 30), instrument=2, account=account)) + fields: 10,
+        bytes(CancelOrder(orig_cl_ord_id=old_id)) + fields: 2,
+        ReplaceOrder(new_id, old_id, price, rng.randint(1, 40)): 3,
+        ReduceOrder(old_id, 1): 1,
+        BustTrade(rng.choice(trade_ids or [1])): 2,
+    }
+    events = client.call(rng.choices(list(commands), list(commands.values()))[0])
+    trade_ids += events["orig_cl_ord_id"][events["kind"] == EventKind.FILLED].tolist()
+
+
+def record(folder: Path, log: str = "log", snapshot_every: int = 0) -> None:
+    """Record the whole journal."""
+    settings = {"segment_bytes": 1 << 20, "snapshot_every": snapshot_every, "aeron_dir": str(folder / "no-driver")}
+    with Recorder(RecorderConfig(journal=folder / "journal", log=folder / log, **settings)) as recorder:
+        recorder.catch_up()
+        if snapshot_every:
+            wait_for(lambda: recorder.turn() is None or recorder.snapshots.taken)
+
+
+@pytest.fixture(scope="module")
+def history(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) -> Path:
+    """A directory with `journal`, which has a segment and a snapshot per start, and its event log `log`. Each start's
+    recorder resumes from the previous snapshot.
+    """
+    folder, rng, trade_ids = tmp_path_factory.mktemp("history"), random.Random(7), []
+    for start in range(STARTS):
+        with running(folder, aeron_dir, is_recorded=False), ExitStack() as stack:
+            clients = {}
+            for session, name in NAMES.items():
+                resumed = {"name": name} if name or not start else {"session": session}
+                clients[session] = stack.enter_context(Client(config_of(aeron_dir, recorder=""), **resumed))
+                assert clients[session].session == session
+            clients[ANNA].call(instrument(1 + start))
+            clients[ANNA].call(instrument(2 + start))
+            for part in range(10):
+                first_id = 1 + start * BUSY_COMMANDS + part * BUSY_COMMANDS // 10
+                send_all(clients[BUSY], flow(first_id, BUSY_COMMANDS // 10, first_id))
+                for _ in range(12):
+                    trade_at_random(clients, rng, trade_ids)
+        record(folder)
+        write_snapshot(folder / "journal")
+    return folder
+
+
+@pytest.fixture
+def folder(history: Path, tmp_path: Path) -> Path:
+    """A writable copy of `history`."""
+    return Path(shutil.copytree(history, tmp_path / "copy", ignore=shutil.ignore_patterns("*.claim")))
+
+
+def config_of(aeron_dir: str, **settings: object) -> ClientConfig:
+    return replace(ClientConfig(aeron_dir=aeron_dir, timeout_s=60.0, reconnect_s=60.0, recorder=IPC), **settings)
+
+
+def stored(log_folder: Path, session: int) -> dict[int, bytes]:
+    """A session's stored checkpoints by event number."""
+    checkpoints, event = {}, SEQ_MAX
+    with EventLog(log_folder) as log:
+        while event >= 0 and (entry := log.last_entry(checkpoint_key(session, 0), checkpoint_key(session, event))):
+            _, event = entry_of(entry.key, b"x") or (0, 0)
+            checkpoints[event], event = payload_of(entry.value), event - 1
+    return checkpoints
+
+
+def compared(history: Path, session: int, checkpoints: dict[int, bytes]) -> Iterator[tuple[Checkpoint, Checkpoint]]:
+    """Yield each checkpoint, decoded, with the result of a replay from the first event."""
+    assert checkpoints
+    unmatched = set(checkpoints)
+    with EventLog(history / "log") as log:
+        for expected in replayed(log, session):
+            if expected.last_event in unmatched:
+                unmatched.remove(expected.last_event)
+                decoded = Checkpoint.decode(checkpoints[expected.last_event])
+                yield decoded, replace(deepcopy(expected), gateway=decoded.gateway)
+    assert not unmatched
+
+
+def assert_exact(history: Path, log: Path, sessions: tuple[int, ...] = (ANNA, BERT, FIRM)) -> None:
+    for session in sessions:
+        for decoded, expected in compared(history, session, stored(log, session)):
+            assert decoded == expected
+            assert bool(decoded.gateway) == (session == FIRM) or not decoded.orders
+
+
+def newest_snapshot(journal: Path) -> bytes:
+    return snapshot_path(journal, scan(journal).snapshots[-1]).read_bytes()
+
+
+def remove_ledgers(journal: Path, kept: int = 0) -> None:
+    """Rewrite all but the last `kept` snapshots as earlier releases wrote them."""
+    with JournalReader(journal) as reader:
+        indices = scan(journal).snapshots
+        for path in (snapshot_path(journal, index) for index in indices[: len(indices) - kept]):
+            with Replica.load(path.read_bytes(), reader.meta.cluster_id) as replica:
+                path.write_bytes(replica.save(reader.meta.cluster_id))
+
+
+def ask(config: ClientConfig, session: int, event: int, lines: RecorderLines | None = None) -> Response:
+    with closing(CheckpointQuery(config, session, event, lines=lines)) as query:
+        return wait_for(query.poll, 60)
+
+
+def test_every_stored_checkpoint_equals_a_replay_from_the_first_event(history: Path):
+    assert_exact(history, history / "log", (ANNA, BERT, FIRM, BUSY))
+    anna = Checkpoint.decode(max(stored(history / "log", ANNA).items())[1])
+    assert any(execution[-2] for execution in anna.executions), "the history has busts"
+    assert any(order.fields for order in anna.orders.values())
+    assert stored(history / "log", UNNAMED) == {}
+
+
+def test_a_resumed_ledger_is_saved_as_one_from_the_first_block(history: Path, folder: Path):
+    for index in scan(folder / "journal").snapshots:
+        snapshot_path(folder / "journal", index).unlink()
+    write_snapshot(folder / "journal")
+    assert newest_snapshot(folder / "journal") == newest_snapshot(history / "journal")
+
+
+def test_a_busy_session_gets_checkpoints_within_a_segment(folder: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(Checkpointer, "take_all", lambda _: [])
+    config = RecorderConfig(journal=folder / "journal", log=folder / "large", aeron_dir=str(folder / "no-driver"))
+    with Recorder(config) as recorder:
+        recorder.catch_up()
+    assert [event // CHECKPOINT_EVENTS for event in stored(config.log, BUSY)] == [1]
+    assert stored(config.log, ANNA) == {}
+
+
+def test_each_segment_suffices_without_the_earlier_ones(history: Path, folder: Path):
+    first_seqs = segments(folder / "log")
+    assert len(first_seqs) >= 3
+    for first_seq in first_seqs[:-1]:
+        segment_path(folder / "log", first_seq).unlink()
+        with EventLog(folder / "log") as log, EventLog(history / "log") as whole:
+            for session in (ANNA, BERT, FIRM, BUSY):
+                oldest = session_checkpoint(log, session, 1)
+                assert oldest is not None
+                assert oldest.last_event > 1
+                assert (log.told(session, oldest.last_event + 1) is None) == (
+                    whole.told(session, oldest.last_event + 1) is None
+                )
+            oldest_state = venue_state(log)
+            with pytest.raises(PositionGone):
+                venue_state(log, oldest_state.seq - 1)
+            for seq in (oldest_state.seq, oldest_state.seq + 7, SEQ_MAX):
+                state, expected = venue_state(log, seq), venue_state(whole, seq)
+                assert (state.seq, state.time_ns, state.positions) == (
+                    expected.seq,
+                    expected.time_ns,
+                    expected.positions,
+                )
+                assert state.orders.tolist() == expected.orders.tolist()
+
+
+@pytest.mark.parametrize("seq", [500, 9_000, SEQ_MAX])
+def test_the_venue_state_has_the_orders_and_positions_of_all_sessions(history: Path, seq: int):
+    orders, positions = {}, {}
+    with EventLog(history / "log") as log:
+        for session in (ANNA, BERT, FIRM, UNNAMED):
+            before = Checkpoint()
+            for state in replayed(log, session):
+                if state.stamp[0] <= seq:
+                    before = replace(state, orders=dict(state.orders), positions=dict(state.positions))
+            orders |= {order_id: (session, live.leaves, live.seq) for order_id, live in before.orders.items()}
+            positions |= {(session, *key): lots for key, lots in before.positions.items()}
+        venue = venue_state(log, seq)
+        definitions = [events.rows[events.rows["kind"] == EventKind.INSTRUMENT_DEFINED] for events in log.range(1, seq)]
+    rows = venue.orders[venue.orders["session"] != BUSY]
+    assert {row["state"]["order_id"]: (row["session"], row["state"]["leaves"], row["seq"]) for row in rows} == orders
+    assert {key: lots for key, lots in venue.positions.items() if key[0] != BUSY} == positions
+    assert venue.terms["id"].tolist() == sorted(
+        {number for rows in definitions for number in rows["instrument"].tolist()}
+    )
+    assert not venue.is_partial
+
+
+def test_a_new_log_on_a_truncated_journal_begins_with_exact_checkpoints(history: Path, folder: Path):
+    remove_segments(folder / "journal", 2)
+    record(folder, "new")
+    assert_exact(history, folder / "new")
+    with EventLog(folder / "new") as log:
+        assert venue_state(log).seq == log.first_seq - 1 > 0
+
+
+@pytest.mark.parametrize("is_truncated", [False, True])
+def test_a_snapshot_without_a_ledger_is_completed_from_the_journal_or_the_log(
+    history: Path, folder: Path, is_truncated: bool
+):
+    remove_ledgers(folder / "journal")
+    if is_truncated:
+        remove_segments(folder / "journal", 2)
+    else:
+        for first_seq in segments(folder / "log")[1:]:
+            segment_path(folder / "log", first_seq).unlink()
+        write_snapshot(folder / "journal")
+        assert newest_snapshot(folder / "journal") == newest_snapshot(history / "journal")
+        remove_ledgers(folder / "journal")
+    record(folder, snapshot_every=10**9 if is_truncated else 1)
+    assert_exact(history, folder / "log")
+    if is_truncated:
+        assert newest_snapshot(folder / "journal") == newest_snapshot(history / "journal")
+
+
+def test_retention_spares_the_log_until_a_snapshot_holds_the_ledger(folder: Path):
+    remove_ledgers(folder / "journal")
+    remove_segments(folder / "journal", 2)
+    paths = {"journal": folder / "journal", "log": folder / "log", "aeron_dir": str(folder / "no-driver")}
+    first_seqs = segments(folder / "log")
+    with Recorder(RecorderConfig(**paths, keep_bytes=0)) as recorder:
+        recorder.truncate_log()
+        assert segments(folder / "log") == first_seqs
+        wait_for(lambda: recorder.turn() is None or recorder.snapshots.taken)
+        recorder.truncate_log()
+        assert segments(folder / "log") == first_seqs[-2:]
+
+
+def test_a_new_log_skips_snapshots_without_a_ledger_if_a_later_one_has_it(history: Path, folder: Path):
+    remove_ledgers(folder / "journal", kept=2)
+    remove_segments(folder / "journal", 2)
+    record(folder, "new")
+    assert_exact(history, folder / "new")
+
+
+def test_without_any_history_a_checkpoint_has_the_engines_orders(history: Path, folder: Path):
+    remove_ledgers(folder / "journal")
+    remove_segments(folder / "journal", 2)
+    record(folder, "new")
+    for session in (ANNA, FIRM):
+        for decoded, expected in compared(history, session, stored(folder / "new", session)):
+            assert decoded.is_partial
+            assert {
+                order_id: (live.cl_ord_id, live.price, live.leaves) for order_id, live in decoded.orders.items()
+            } == {order_id: (live.cl_ord_id, live.price, live.leaves) for order_id, live in expected.orders.items()}
+    with EventLog(folder / "new") as log:
+        assert venue_state(log).is_partial
+
+
+def test_a_damaged_checkpoint_is_found(folder: Path):
+    first_seq = segments(folder / "log")[-1]
+    with EventLog(folder / "log") as log:
+        entry = log.last_entry(checkpoint_key(BUSY, 0), checkpoint_key(BUSY, SEQ_MAX))
+    assert entry is not None
+    flip_last(segment_path(folder / "log", first_seq), entry.value[8:72])
+    assert "a checkpoint" in (examine(folder / "log")[-1].problem or "")
+
+
+def test_a_recorder_serves_the_checkpoint_from_which_its_log_continues(
+    history: Path, folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(replay_session, "PIECE_ROWS", 8)  # many chunks
+    checkpoints, config = stored(folder / "log", BUSY), config_of(aeron_dir)
+    second = sorted(checkpoints)[1]
+    recorder = RecorderConfig(journal=folder / "journal", log=folder / "log", aeron_dir=aeron_dir)
+    with recording(recorder), closing(RecorderLines()) as lines:
+        newest = ask(config, BUSY, SEQ_MAX, lines)
+        for decoded, expected in compared(history, BUSY, {newest.last_event: newest.data}):
+            assert decoded == expected
+        with EventLog(history / "log") as log:
+            assert log.told(BUSY, newest.last_event + 1) is None
+        assert ask(config, BUSY, second + 1, lines) == ask(config, BUSY, second, lines) == (second, checkpoints[second])
+        assert ask(config, BUSY, 1, lines) == ask(config, UNNAMED, SEQ_MAX, lines) == (0, b"")
+        segment_path(folder / "log", segments(folder / "log")[0]).unlink()
+        assert ask(config, BUSY, 1, lines) == min(stored(folder / "log", BUSY).items())
+
+
+def test_only_a_sessions_user_gets_its_checkpoint(tmp_path: Path, aeron_dir: str):
+    users = {name: User(name, name.encode() * 8, Roles.TRADE) for name in ("anna", "bert")}
+    anna, bert = (config_of(aeron_dir, user=name, key=user.key) for name, user in users.items())
+    with (
+        running(tmp_path, aeron_dir, key=b"venue" * 8, users=tuple(users.values())),
+        Client(anna, name="own") as client,
+    ):
+        client.call(order(1))
+        wait_for(lambda: ask(anna, client.session, SEQ_MAX).last_event == 1)
+        for config in (bert, replace(anna, key=bert.key)):
+            with pytest.raises(FollowRefused):
+                ask(config, client.session, SEQ_MAX)
+
+
+def test_a_recorder_of_an_earlier_release_means_a_replay_from_the_first_event(
+    folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    def challenge_of_schema_5(correlation_id: int, nonce: bytes) -> object:
+        message = Challenge(correlation_id=correlation_id, nonce=nonce).encode()
+        return decode(message[:6] + (5).to_bytes(2, "little") + message[8:])
+
+    monkeypatch.setattr(service, "Challenge", challenge_of_schema_5)
+    monkeypatch.setattr(service, "Query", service.EventsRequest)
+    with recording(RecorderConfig(journal=folder / "journal", log=folder / "log", aeron_dir=aeron_dir)):
+        assert ask(config_of(aeron_dir), ANNA, SEQ_MAX) == (0, b"")
