@@ -43,6 +43,11 @@ class Endpoints:
         """Serve followers. Return True if any work was done."""
         return self._replay is not None and self._replay.do_work()
 
+    def close_removed_segments(self) -> None:
+        """Free the disk space of truncated segments."""
+        if self._replay is not None:
+            self._replay.close_removed_segments()
+
     def publish(self, lag: Lag, agreed: int) -> None:
         """Update the counters. `agreed` is the number of state hash comparisons that matched."""
         values = (lag.seq, lag.behind_seq, lag.behind_ns, agreed, self.followers)

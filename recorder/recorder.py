@@ -106,5 +106,6 @@ class Recorder(LogBuilder):
 
     def _publish(self, lag: Lag) -> dict[str, Any]:
         agreed = self.watch.agreed
+        self._link.attempt(lambda endpoints: endpoints.close_removed_segments(), None)
         self._link.attempt(lambda endpoints: endpoints.publish(lag, agreed), None)
         return {"hashes_agreed": agreed, "followers": self._link.attempt(lambda endpoints: endpoints.followers, 0)}

@@ -219,10 +219,10 @@ class EventLog(Closeable):
     def _first_event(self, session: int) -> int | None:
         """Number of a session's first event in the log."""
         for segment in self._first_seqs:
-            with self._cursor(segment) as cursor:
+            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:  # truncated since the scan
                 entry = entry_of(bytes(cursor.key()), EVENTS) if cursor.set_range(event_key(session, 0)) else None
-            if entry is not None and entry[0] == session:
-                return entry[1]
+                if entry is not None and entry[0] == session:
+                    return entry[1]
         return None
 
     def _indexed_record(self, segment: int, first_seq: int, batch_bytes: int = 0) -> Record:
@@ -265,8 +265,10 @@ class EventLog(Closeable):
             if record is None and self._scan_if_changed():
                 record = self._at(seq)
             return record
-        except FileNotFoundError:  # deleted since the scan: it is being rebuilt
+        except FileNotFoundError:  # deleted since the scan: it was truncated, or is being rebuilt
             self._scan()
+            with contextlib.suppress(FileNotFoundError):
+                return self._at(seq)
             return None
 
     def _at(self, seq: int) -> Record | None:
@@ -324,7 +326,9 @@ class EventLog(Closeable):
         return None
 
     def _last_record_of(self, segment: int) -> Record | None:
-        return self._read_record(segment, SEQ_MAX)
+        with contextlib.suppress(FileNotFoundError):  # truncated since the scan
+            return self._read_record(segment, SEQ_MAX)
+        return None
 
     def _decode(self, cursor: Any, batch_bytes: int) -> Record:
         records = []
@@ -345,7 +349,7 @@ class EventLog(Closeable):
 
     def _find_entry(self, segment: int, key: bytes, kind: bytes, session: int) -> tuple[int, int] | None:
         """A session's last entry at or before `key` in the index `kind`: its number, and its record's first seq."""
-        with self._cursor(segment) as cursor:
+        with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:  # truncated since the scan
             exact = cursor.set_range(key) and bytes(cursor.key()) == key
             if not exact and not (cursor.prev() if cursor.key() else cursor.last()):
                 return None
@@ -353,6 +357,7 @@ class EventLog(Closeable):
             if entry is None or entry[0] != session:
                 return None
             return entry[1], SEQ.unpack(bytes(cursor.value()))[0]
+        return None
 
     @contextmanager
     def _cursor(self, segment: int) -> Iterator[Any]:
@@ -380,6 +385,10 @@ class EventLog(Closeable):
     @property
     def _rebuild_hint(self) -> str:
         return f"restart the {self.who}, which rebuilds it"
+
+    def close_removed_segments(self) -> None:
+        """Free the disk space of truncated segments that are still open. Reading does this too."""
+        self._scan_if_changed()
 
     def _scan_if_changed(self) -> bool:
         """Rescan if one `stat` shows that segments may have been added or removed. Return True after a scan."""

@@ -100,6 +100,10 @@ class ReplayService(Closeable):
         """Number of connected followers."""
         return len(self._followers)
 
+    def close_removed_segments(self) -> None:
+        """Free the disk space of truncated segments that an earlier follower has read."""
+        self._event_log.close_removed_segments()
+
     def do_work(self) -> bool:
         """Process requests and send to followers within their quotas. Return True if any work was done."""
         for subscription in self._subscriptions:

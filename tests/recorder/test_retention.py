@@ -1,7 +1,9 @@
 """The retention policy: by size and by age, on the journal and the derived logs, with holds and archives."""
 
 import json
+import os
 import shutil
+from glob import glob
 from pathlib import Path
 from typing import Any
 
@@ -9,9 +11,9 @@ import numpy as np
 import pytest
 
 from seriatim._common.log import Log
-from seriatim.config import NodeConfig, RecorderConfig, RetentionPolicy
+from seriatim.config import IPC, NodeConfig, RecorderConfig, RetentionPolicy
 from seriatim.errors import ConfigError
-from seriatim.journal import JournalReader
+from seriatim.journal import HistoryTruncated, JournalReader
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup, segment_snapshots
 from seriatim.journal.storage.claims import readers
@@ -24,6 +26,7 @@ from seriatim.recorder.event_log.claim import LogClaim
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.event_log.segment_file import record_header
 from seriatim.recorder.event_log.writer import SEGMENT_BYTES_MIN
+from seriatim.recorder.follow import follow
 from seriatim.recorder.truncation import log_retention
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.truncate import truncate
@@ -36,7 +39,16 @@ from seriatim.tools.output.tables import console
 from seriatim.tools.top import view
 from seriatim.tools.up import api_key, plan_components
 from tests.bus.bus_help import wait_for
-from tests.recorder.recorder_help import logged, make_journal, record_once, recording, replayed_events, run_journal
+from tests.recorder.recorder_help import (
+    logged,
+    make_journal,
+    record_once,
+    recorder_counters,
+    recording,
+    replayed_events,
+    run_journal,
+    take_until,
+)
 
 log = Log("seriatim.test")
 
@@ -141,6 +153,32 @@ def test_top_and_the_metrics_name_the_holders(venue_folder: Path):
         (archive / "thesis.txt").unlink()
         wait_for(lambda: segments(folder) == first_seqs[1:])
     assert activity.sample()["retention"] == {}
+
+
+def test_a_reader_notices_segments_that_are_removed_after_its_scan(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
+    first_seqs = record(venue_folder)
+    with EventLog(venue_folder / "small") as events:
+        record(venue_folder, keep_bytes=0)
+        with pytest.raises(HistoryTruncated):
+            list(events.range(1, 10))
+        monkeypatch.setattr("seriatim.recorder.event_log.reader.segments", lambda _: first_seqs)
+        assert (events.holding(1, 1), events.told(1, 1)) == (None, None)
+        assert events.first_after_epoch(0) == first_seqs[-2]
+
+
+def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aeron_dir: str):
+    def open_removed_segments() -> list[str]:
+        targets = [os.path.realpath(descriptor) for descriptor in glob("/proc/self/fd/*")]
+        return [target for target in targets if target.startswith(str(folder)) and target.endswith("(deleted)")]
+
+    first_seqs, folder = record(venue_folder), venue_folder / "small"
+    config = RecorderConfig(**settings(venue_folder, keep_bytes=0, aeron_dir=aeron_dir))
+    with LogClaim(folder, "ledger") as claim, recording(config):
+        with follow(1, "events", channel=IPC, aeron_dir=aeron_dir, timeout_s=30.0) as follower:
+            take_until(follower, first_seqs[-1])
+        wait_for(lambda: recorder_counters(aeron_dir)["followers"] == 0)
+        claim.advance(first_seqs[-1])
+        wait_for(lambda: segments(folder) == first_seqs[-2:] and not open_removed_segments())
 
 
 def test_an_archive_sets_aside_what_a_new_log_replaces(venue_folder: Path):
