@@ -106,13 +106,14 @@ def test_a_follower_ahead_of_a_restore_learns_where_the_histories_part(
         assert ahead["commands"].poll() is None
         shutil.copytree(folder / restored / "journal", journal)
         record(tmp_path, driver)
+        end_seq = journal_end(journal)
         with running(tmp_path, driver):
             for source, follower in ahead.items():
                 assert rewound_to(follower) == rewound_to(follower) == first_lost_seq, source
                 with pytest.raises(LogRewound) as rewound:
                     follow(source, after=LogPosition(*json.loads(json.dumps(follower.position))))
                 assert rewound.value.seq == first_lost_seq, source
-                assert take_until(follow(source, after=common[source]), first_lost_seq + 4)["seq"][-1] > first_lost_seq
+                assert take_until(follow(source, after=common[source]), end_seq)["seq"][-1] > first_lost_seq
 
 
 def test_a_follower_within_the_backup_continues_and_an_unproven_one_waits(

@@ -12,8 +12,9 @@ import pytest
 
 from seriatim._common.log import Log
 from seriatim.config import IPC, NodeConfig, RecorderConfig, RetentionPolicy
+from seriatim.engine import EVENT
 from seriatim.errors import ConfigError
-from seriatim.journal import HistoryTruncated, JournalReader
+from seriatim.journal import HistoryTruncated, JournalReader, Meta
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup, segment_snapshots
 from seriatim.journal.storage.claims import readers
@@ -28,6 +29,7 @@ from seriatim.recorder.event_log.segment_file import record_header
 from seriatim.recorder.event_log.writer import SEGMENT_BYTES_MIN
 from seriatim.recorder.follow import follow
 from seriatim.recorder.truncation import log_retention
+from seriatim.recorder.truncation.archive import archive_segment
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.truncate import truncate
 from seriatim.recorder.truncation.worker import JsonLogger, truncate_once
@@ -55,9 +57,9 @@ log = Log("seriatim.test")
 
 @pytest.fixture(scope="module")
 def long_lived(long_lived: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The usual directory with a fifth journal segment, so that a log has at least five too."""
+    """The usual directory with a fifth journal segment, long enough for a log of many segments."""
     folder = Path(shutil.copytree(long_lived, tmp_path_factory.mktemp("longer") / "venue"))
-    make_journal(folder / "journal", 6_000)
+    make_journal(folder / "journal", 12_000)
     readers(folder / "journal")[0].path.unlink()
     record_once(folder / "journal", folder / "log")
     return folder
@@ -181,15 +183,17 @@ def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aero
         wait_for(lambda: segments(folder) == first_seqs[-2:] and not open_removed_segments())
 
 
-def test_an_archive_sets_aside_what_a_new_log_replaces(venue_folder: Path):
-    archive = venue_folder / "archive"
+def test_an_archive_sets_aside_what_another_log_replaces(venue_folder: Path):
+    archive, other = venue_folder / "archive", venue_folder / "log"
     record(venue_folder, keep_bytes=0, archive=archive)
     archived = logged(archive)
-    shutil.rmtree(venue_folder / "small")
-    record(venue_folder, keep_bytes=0, archive=archive, segment_bytes=2 * SEGMENT_BYTES_MIN)
-    assert np.array_equal(logged(archive / "set-aside-0001"), archived)
-    with EventLog(venue_folder / "small") as rest:
-        assert len(logged(archive)) + len(logged(rest.folder, rest.first_seq)) == len(logged(venue_folder / "log"))
+    with Meta(venue_folder / "journal") as meta:
+        for _ in range(2):  # as after a crash before the segment was removed
+            archive_segment(other, 1, archive, meta.cluster_id, EVENT)
+    (quarantine,) = archive.glob("set-aside-*")
+    assert np.array_equal(logged(quarantine), archived)
+    events = logged(other)
+    assert np.array_equal(logged(archive), events[events["seq"] < segments(other)[1]])
 
 
 def test_a_journal_is_truncated_by_age_and_its_archive_has_a_snapshot_per_segment(venue_folder: Path):
