@@ -5,6 +5,7 @@ from collections.abc import Collection
 
 from seriatim._core.fix import Gateway, Request
 from seriatim._transport.recorder_connection import RecorderLines
+from seriatim.client.checkpoint import CheckpointQuery
 from seriatim.client.history import SessionHistory
 from seriatim.config import ClientConfig
 from seriatim.errors import PositionGone, SeriatimError
@@ -22,6 +23,7 @@ class SessionQueries:
         self._config, self._lines, self._gateway = config, lines, gateway
         self._requests: dict[int, deque[Request.Events | Request.Checkpoint]] = {}
         self._histories: dict[int, SessionHistory] = {}
+        self._checkpoints: dict[int, CheckpointQuery] = {}
 
     @property
     def waiting_clients(self) -> Collection[int]:
@@ -35,13 +37,8 @@ class SessionQueries:
     def poll(self) -> None:
         """Advance the oldest request of the first few clients. A client whose request fails is disconnected."""
         for client, requests in list(self._requests.items())[:RUNNING_MAX]:
-            request = requests[0]
             try:
-                if (
-                    self._poll_events(request)
-                    if isinstance(request, Request.Events)
-                    else self._poll_checkpoint(request)
-                ):
+                if self._poll_request(requests[0]):
                     requests.popleft()
             except SeriatimError as error:
                 self._gateway.refuse(client, f"the session's events cannot be read from a recorder: {error}")
@@ -54,14 +51,19 @@ class SessionQueries:
         self._requests.pop(client, None)
         if history := self._histories.pop(client, None):
             history.close()
+        if query := self._checkpoints.pop(client, None):
+            query.close()
 
     def close(self) -> None:
         """Drop all requests."""
         for client in list(self._requests):
             self.cancel(client)
 
-    def _poll_events(self, request: Request.Events) -> bool:
+    def _poll_request(self, request: Request.Events | Request.Checkpoint) -> bool:
         """Return True once the request is complete."""
+        return self._poll_events(request) if isinstance(request, Request.Events) else self._poll_checkpoint(request)
+
+    def _poll_events(self, request: Request.Events) -> bool:
         client = request.client
 
         def deliver(first: int, rows: memoryview, commands: memoryview) -> None:
@@ -79,6 +81,11 @@ class SessionQueries:
         return True
 
     def _poll_checkpoint(self, request: Request.Checkpoint) -> bool:
-        """Return True once the request is complete."""
-        self._gateway.deliver_checkpoint(request.client, request.event, b"")
+        client = request.client
+        if client not in self._checkpoints:
+            self._checkpoints[client] = CheckpointQuery(self._config, request.session, request.event, lines=self._lines)
+        if (checkpoint := self._checkpoints[client].poll()) is None:
+            return False
+        self._checkpoints.pop(client).close()
+        self._gateway.deliver_checkpoint(client, request.event, checkpoint.data)
         return True

@@ -88,6 +88,11 @@ impl Delivery {
         self.receipt_ns
     }
 
+    /// Returns the last event whose message a resend may not gap-fill.
+    pub fn last_resendable(&self) -> u64 {
+        self.last_report.max(self.last_reject)
+    }
+
     /// Returns the event after which copies are not carried over a reset, because their originals are.
     pub fn first_unconfirmed_reset(&self) -> u64 {
         self.first_unconfirmed_reset

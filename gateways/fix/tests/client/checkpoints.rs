@@ -97,6 +97,19 @@ fn a_notice_replaces_deleted_reports_after_each_reset_until_it_is_confirmed() {
 }
 
 #[test]
+fn deleted_session_messages_are_no_loss() {
+    let mut firm = Firm::logged_on();
+    firm.buy("rests");
+    firm.request("5", "");
+    firm.node.truncate();
+    firm.node.sell_as_operator();
+    firm.reconnect(Gateway::Restarted);
+    assert_eq!(kinds(&firm.request("A", RESUME)), "A");
+    assert_eq!(kinds(&firm.request("2", "7=3|16=3")), "4");
+    assert_eq!(kinds(&firm.request("A", RESET)), "A 8");
+}
+
+#[test]
 fn a_session_continues_from_its_live_orders_alone() {
     let mut firm = varied_orders();
     firm.request("A", RESET);

@@ -2,7 +2,6 @@
 //! needs, it gets a `News` (B) instead.
 
 use super::OrderEntryHandler;
-use crate::client::cursor::LogCursor;
 use crate::client::replay::Purpose;
 use crate::client::state::SessionState;
 use crate::session::news;
@@ -29,7 +28,7 @@ impl OrderEntryHandler {
             return Ok(());
         }
         if self.replay.is_some() {
-            self.replay_from(checkpoint.into_cursor(), now_ns);
+            self.replay_from(checkpoint, now_ns);
             return Ok(());
         }
         if checkpoint.next_event() > self.state.next_event() {
@@ -46,35 +45,41 @@ impl OrderEntryHandler {
         Ok(())
     }
 
-    fn replay_from(&mut self, cursor: LogCursor, now_ns: i64) {
+    fn replay_from(&mut self, checkpoint: SessionState, now_ns: i64) {
         let Some(replay) = &mut self.replay else { return };
-        let gone = replay.skip_to(cursor);
+        let last_resendable = checkpoint.delivery.last_resendable();
+        let gone = replay.skip_to(checkpoint.into_cursor());
         self.history.continue_at(replay.cursor.next_event);
         if let Some((first, last)) = gone {
+            let is_loss = last_resendable >= first; // otherwise only session messages are gone
             match &mut replay.purpose {
                 Purpose::Resend(resender) => {
                     let events = [first, last.min(replay.last_event)];
                     let [first, last] = events.map(|event| (event + 1).saturating_sub(self.state.counts_from));
                     resender.skip(first, last, now_ns);
-                    if self.is_logged_on {
+                    if is_loss && self.is_logged_on {
                         self.push_news(|body| news::write_unavailable(&format!("Messages {first} to {last}"), body));
                     }
                 }
-                Purpose::CarryOver => self.carry_over_notice(last),
+                Purpose::CarryOver => self.skip_carry_over(last, is_loss),
             }
         }
         self.end_replay_if_finished(now_ns);
     }
 
-    /// Logs a notice as the copy of all reports up to `last_gone`, so that the carry-over continues after them.
-    fn carry_over_notice(&mut self, last_gone: u64) {
+    /// Continues the carry-over after `last_gone`. With `is_loss`, logs a notice as the copy of the reports up to it.
+    fn skip_carry_over(&mut self, last_gone: u64, is_loss: bool) {
         let (Some(batch), Some((_, last))) = (&mut self.batch, self.state.delivery.pending_carry_over()) else {
             return;
         };
-        let mut fields = Vec::new();
-        news::write_unavailable("Unconfirmed reports from before the sequence reset", &mut Body::new(&mut fields));
-        let notice = SentMessage { number: 0, time_ns: 0, kind: NEWS, route: &[], fields: &fields };
-        batch.copy(last_gone.min(last), &notice, self.next_in, &mut self.commands);
-        self.received_ns.resize(self.commands.len(), None);
+        let last_gone = last_gone.min(last);
+        batch.last_event = batch.last_event.max(last_gone);
+        if is_loss {
+            let mut fields = Vec::new();
+            news::write_unavailable("Unconfirmed reports from before the sequence reset", &mut Body::new(&mut fields));
+            let notice = SentMessage { number: 0, time_ns: 0, kind: NEWS, route: &[], fields: &fields };
+            batch.copy(last_gone, &notice, self.next_in, &mut self.commands);
+            self.received_ns.resize(self.commands.len(), None);
+        }
     }
 }
