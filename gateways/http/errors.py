@@ -36,6 +36,15 @@ def venue_busy() -> HttpError:
     return HttpError(503, "venue_busy", "the venue is busy; nothing was done, try again", retry_after_s=1.0)
 
 
+def history_changed(advice: str) -> HttpError:
+    """Return the error for a number or cursor that is not of the venue's present history."""
+    return HttpError(
+        409,
+        "history_changed",
+        f"this was lost when the venue was restored from a backup, or is of another venue or key. {advice}",
+    )
+
+
 def outcome_unknown(number: int) -> HttpError:
     """Return the error for a command that got no response in time."""
     return HttpError(

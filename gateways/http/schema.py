@@ -128,7 +128,8 @@ class Order(BaseModel):
 class Execution(BaseModel):
     """A fill of one of your orders, or the bust of one."""
 
-    number: int = Field(description="pass it as `after` to continue from here")
+    number: int = Field(description="identifies it among your executions; rises, with gaps, and is below 2^53")
+    cursor: str = Field(description="pass it as `cursor` to continue from here")
     order_id: int
     client_order_id: str | None = None
     trade_id: int

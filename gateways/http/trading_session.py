@@ -11,13 +11,15 @@ import numpy as np
 from seriatim.client import LinkSession
 from seriatim.engine import EventKind
 from seriatim.errors import NoAnswer
-from seriatim.gateways.http.errors import HttpError, outcome_unknown, venue_busy
+from seriatim.gateways.http.errors import HttpError, history_changed, outcome_unknown, venue_busy
 from seriatim.gateways.http.native_orders import CommandResult, OrderCodec, OrderTracker
 
 COMMAND_TIMEOUT_S = 10.0
 TIMED_OUT_MAX = 10_000
 KEY_LIFE_S = 86_400.0
 """The documented lifetime of an Idempotency-Key: one day."""
+FIRST_GENERATION, IDS_PER_GENERATION = 1, 1 << 21
+"""As in `sequencer/src/replica/generation.rs`."""
 
 ResultCallback = Callable[[CommandResult | HttpError], None]
 
@@ -48,11 +50,14 @@ class PendingCommand:
 
 
 class TradingSession:
-    """A logged-on session, with order state built from its first event on."""
+    """A logged-on session, with its order state."""
 
     def __init__(self, session: LinkSession, enqueue: Callable[[PendingCommand], None], codec: OrderCodec) -> None:
         self.session, self._enqueue = session, enqueue
         self.orders = OrderTracker(codec)
+        self.generation = session.generation
+        self._outcome_base = 0 if self.generation == FIRST_GENERATION else self.generation * IDS_PER_GENERATION
+        """Added to a command number for GET /outcomes, because a restore makes the venue use the same numbers again."""
         self.is_logged_off = False
         self._buffered: list[np.ndarray] | None = []
         """Events buffered while the history is replayed; None afterwards."""
@@ -62,10 +67,6 @@ class TradingSession:
         """Results of commands that timed out; None until the result arrives."""
         self._waiters: list[asyncio.Future[None]] = []
         """Futures that wait for the next event."""
-
-    def read_history(self, _: int, rows: memoryview, commands: memoryview) -> None:
-        """Replay events from before the logon."""
-        self.orders.replay(rows, commands)
 
     def finish_replay(self) -> None:
         """Apply the buffered events, once the history has been replayed."""
@@ -102,8 +103,10 @@ class TradingSession:
         """Send a command, and call `on_result` once with its result or HttpError."""
         self._enqueue(PendingCommand(self, message, key, on_result, key_life_s))
 
-    async def outcome(self, number: int) -> CommandResult:
-        """Return the final result of a command that timed out. Raises HttpError."""
+    async def outcome(self, outcome_number: int) -> CommandResult:
+        """Return the final result of a command that timed out, by the number in its error. Raises HttpError."""
+        if (number := outcome_number - self._outcome_base) <= 0:
+            raise history_changed("Retry the request if it had an Idempotency-Key; otherwise check GET /orders")
         result = self._timed_out.get(number) or await self.submit(number)
         if isinstance(result, HttpError):
             raise result
@@ -115,7 +118,7 @@ class TradingSession:
             if self.session.query(pending.message):
                 self._in_flight[pending.message] = pending
             else:
-                pending.on_result(HttpError(404, "unknown_command", f"you have sent no command {pending.message}"))
+                pending.on_result(HttpError(404, "unknown_command", "you have sent no command with this number"))
             return
         try:
             number = self.session.submit(pending.message, key=pending.key, key_life_s=pending.key_life_s)
@@ -131,7 +134,7 @@ class TradingSession:
         cutoff = time.monotonic() - COMMAND_TIMEOUT_S
         timed_out = list(takewhile(lambda item: item[1].submitted_at < cutoff, self._in_flight.items()))
         for number, pending in timed_out:
-            pending.on_result(outcome_unknown(number))
+            pending.on_result(outcome_unknown(self._outcome_base + number))
             del self._in_flight[number]
             self._timed_out[number] = None
             if len(self._timed_out) > TIMED_OUT_MAX:
@@ -141,7 +144,7 @@ class TradingSession:
         """Mark the session as logged off, and fail its pending commands."""
         self.is_logged_off = True
         for number, pending in self._in_flight.items():
-            pending.on_result(outcome_unknown(number))
+            pending.on_result(outcome_unknown(self._outcome_base + number))
         self._in_flight.clear()
         self._wake()
 

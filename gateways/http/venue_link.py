@@ -16,7 +16,6 @@ from seriatim._transport.session_claim import check_session_name
 from seriatim.client import Link, LinkSession
 from seriatim.client._instruments import instruments
 from seriatim.client._named_sessions import named_sessions
-from seriatim.client.history import SessionHistory
 from seriatim.config import ClientConfig
 from seriatim.engine import Instrument, instrument_of
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, OutcomeUnknown, SeriatimError
@@ -24,6 +23,7 @@ from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachab
 from seriatim.gateways.http.key_sessions import KeySession, assign_sessions
 from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.native_orders import OrderCodec
+from seriatim.gateways.http.session_loader import load_session
 from seriatim.gateways.http.trading_session import COMMAND_TIMEOUT_S, PendingCommand, TradingSession
 from seriatim.schemas import RefusalReason
 
@@ -38,8 +38,6 @@ RECONNECT_TIMEOUT_S, RECONNECT_PAUSE_S = 2.0, 0.25
 """Timeout of one reconnect attempt, which also delays a shutdown, and the pause between attempts."""
 INSTRUMENTS_PAUSE_S = 1.0
 """Minimum interval between instrument queries, which any request with an unknown symbol triggers."""
-HISTORY_PAUSE_S = 0.0005
-"""Pause between polls of the recorder for a session's history."""
 FORBIDDEN: dict[int, str] = {
     RefusalReason.USER_DISABLED: "user_disabled",
     RefusalReason.USER_NOT_LISTED: "user_not_listed",
@@ -79,11 +77,14 @@ class VenueLink:
         self._instrument_query: asyncio.Task[None] | None = None
         self._next_instrument_query_at = 0.0
         self._watched_fd: int | None = None
+        self._checked_connection = 0
+        """The last connection on which the sessions were checked for a restore."""
 
     async def start(self) -> None:
         """Connect. Raises SeriatimError if the node or the recorder is unreachable."""
         self._loop = asyncio.get_running_loop()
         await self._run_blocking(self._link.connect)
+        self._checked_connection = self._link.connections
         await self.refresh_instruments()
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
 
@@ -137,6 +138,14 @@ class VenueLink:
     def is_unreachable(self) -> bool:
         """True while no node is reachable."""
         return self._reconnecting is not None
+
+    async def catch_up(self) -> None:
+        """Apply all that the node has sent, such as the takeover of a session. Raises HttpError if it is away."""
+        async with self._link_lock:
+            pass
+        self._poll()
+        if self.is_unreachable:
+            raise venue_unreachable()
 
     async def refresh_instruments(self) -> None:
         """Fetch the current instruments. Concurrent callers share one query."""
@@ -224,13 +233,11 @@ class VenueLink:
         )
 
     async def _load_history(self, session: LinkSession) -> TradingSession:
-        """Replay the session's history. Events that arrive meanwhile are buffered."""
+        """Load the session's state. Events that arrive meanwhile are buffered."""
         if session.last_event.epoch:
             raise ConfigError("the node's durability is `relaxed`, so a crash could lose acknowledged orders")
         self._by_session[session] = trader = TradingSession(session, self._enqueue, self.codec)
-        history = SessionHistory(self._config, session.session, 1, session.last_event.number, trader.read_history)
-        with contextlib.closing(history):
-            await asyncio.to_thread(_read_all, history)
+        await asyncio.to_thread(load_session, self._config, trader, session.session, session.last_event.number)
         return trader
 
     def _enqueue(self, pending: PendingCommand) -> None:
@@ -253,6 +260,8 @@ class VenueLink:
             self._send(pending)
         try:
             while ready_sessions := self._link.ready():
+                if self._link.connections != self._checked_connection:
+                    raise Disconnected("the link has reconnected during a blocking call")
                 for session in ready_sessions:
                     self._receive(session)
         except Disconnected:
@@ -311,9 +320,21 @@ class VenueLink:
             return
         self._reconnecting = None
         log.info("the venue is back")
-        for session in failed:
-            self._receive(session)
+        self._checked_connection = self._link.connections
+        self._drop_lost_history(failed)
+        with contextlib.suppress(Disconnected):  # `_poll` notices that too
+            for session in list(self._by_session):
+                self._receive(session)
         self._poll()
+
+    def _drop_lost_history(self, failed: list[LinkSession]) -> None:
+        """Drop what a restore may have outdated. Only a session that resumes in its generation rules one out."""
+        for session, trader in list(self._by_session.items()):
+            if session.generation != trader.generation:
+                self._drop_session(trader, "the venue was restored from a backup")
+        if self._by_session.keys() <= set(failed):  # the id of a lost instrument may now be another's
+            self.instruments.clear()
+            self.codec.clear()
 
     async def _run_blocking(self, work: Callable[[], T]) -> T:
         """Run a blocking operation in a thread, with exclusive use of the link."""
@@ -336,8 +357,3 @@ class VenueLink:
         elif self._watched_fd is not None:
             self._loop.remove_reader(self._watched_fd)
             self._watched_fd = None
-
-
-def _read_all(history: SessionHistory) -> None:
-    while not history.poll():
-        time.sleep(HISTORY_PAUSE_S)

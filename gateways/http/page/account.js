@@ -6,6 +6,8 @@ import { Stream } from "./gateway.js";
 import { conditions, IN_FORCE } from "./terms.js";
 
 const EXECUTIONS_MAX = 200;
+const START = "0-0";
+const GONE = 410;
 const ROWS_MAX = 200;
 const POSITIONS_THROTTLE_MS = 500;
 
@@ -18,17 +20,26 @@ export class Account {
     this.orders = new Map();
     this.executions = [];
     this.positions = [];
-    this.lastEvent = 0;
+    this.cursor = START;
     this.positionsTimer = 0;
     this.isStale = false;
+    this.wasRestored = false;
+    this.#openStream(onRefused);
+  }
+
+  #openStream(onRefused) {
     this.stream = new Stream({
-      address: () => new URL(`stream?after=${this.lastEvent}`, location.href.replace(/^http/, "ws")).href,
+      address: () => new URL(`stream?cursor=${this.cursor}`, location.href.replace(/^http/, "ws")).href,
       greeting: () => {
         this.hasSnapshot = false;
-        return { key: gateway.key };
+        return { key: this.gateway.key };
       },
       onMessage: (message) => this.#onMessage(message),
-      refused: onRefused,
+      refused: (reason) => {
+        if (reason !== "history_changed") return onRefused();
+        Object.assign(this, { cursor: START, executions: [], wasRestored: true });
+        this.#openStream(onRefused);
+      },
       closed: () => {
         this.isStale = true;
         this.views.forEach(requestRedraw);
@@ -37,7 +48,7 @@ export class Account {
   }
 
   /** Applies a message. The first starts the snapshot of live orders; later ones continue it or carry updates. */
-  #onMessage({ number, orders, executions }) {
+  #onMessage({ cursor, orders, executions }) {
     if (!this.hasSnapshot) this.orders.clear();
     for (const order of orders) {
       if (order.status === "open") this.orders.set(order.id, order);
@@ -47,7 +58,7 @@ export class Account {
     if (executions.length || !this.hasSnapshot) this.#loadPositions();
     this.hasSnapshot = true;
     this.isStale = false;
-    this.lastEvent = number;
+    this.cursor = cursor;
     this.views.forEach(requestRedraw);
   }
 
@@ -57,10 +68,11 @@ export class Account {
         this.positionsTimer = 0;
         try {
           this.positions = await this.gateway.get("positions");
-          this.views.forEach(requestRedraw);
-        } catch {
-          this.#loadPositions();
+        } catch ({ status }) {
+          if (status === GONE) this.positions = null;
+          else this.#loadPositions();
         }
+        this.views.forEach(requestRedraw);
       },
       this.hasSnapshot ? POSITIONS_THROTTLE_MS : 0,
     );
@@ -159,9 +171,11 @@ export class Holdings {
 
   draw() {
     const { executions, positions } = this.account;
+    find("#restored").hidden = !this.account.wasRestored;
     this.executions.show(executions);
-    this.positions.show(positions);
+    this.positions.show(positions ?? []);
     find("#executions .empty").hidden = executions.length > 0;
-    find("#positions .empty").hidden = positions.length > 0;
+    find("#positions .empty").hidden = positions?.length > 0;
+    write(find("#positions .empty"), positions ? "None" : "Unknown");
   }
 }

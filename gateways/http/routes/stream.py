@@ -5,14 +5,15 @@ import json
 
 from fastapi import APIRouter, WebSocket, WebSocketDisconnect
 
+from seriatim.gateways.http import resume
 from seriatim.gateways.http.auth import Authenticator, KeyHolder
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.keys import Scope
-from seriatim.gateways.http.native_orders import NUMBER_MAX
 from seriatim.gateways.http.trading_session import TradingSession
 from seriatim.gateways.http.venue_link import VenueLink
 
 KEY_TIMEOUT_S = 10.0
+PARAMETERS = "after", "cursor"
 EMPTY_UPDATE = b'"orders":[],"executions":[]}'
 """The end of an update without content."""
 POLICY_VIOLATION, TRY_AGAIN_LATER = 1008, 1013
@@ -27,18 +28,20 @@ class StreamRoutes:
         self.router = APIRouter()
         self.router.websocket("/stream")(self.stream)
 
-    async def stream(self, socket: WebSocket, after: int | None = None) -> None:
+    async def stream(self, socket: WebSocket, after: int | None = None, cursor: str | None = None) -> None:
         """Stream updates until either side closes the connection."""
         await socket.accept()
-        if unknown_parameters := set(socket.query_params) - {"after"}:
+        if unknown_parameters := set(socket.query_params) - set(PARAMETERS):
             await socket.close(POLICY_VIOLATION, f"invalid_request: unknown parameter {min(unknown_parameters)[:80]!r}")
             return
-        if len(set(socket.query_params.getlist("after"))) > 1:
-            await socket.close(POLICY_VIOLATION, "invalid_request: 'after' takes one value")
-            return
+        for name in PARAMETERS:
+            if len(set(socket.query_params.getlist(name))) > 1:
+                await socket.close(POLICY_VIOLATION, f"invalid_request: {name!r} takes one value")
+                return
         try:
             caller = await self._authorize(socket)
-            trader = await self._venue.trader(caller.owner)
+            start = resume.point_of(after or 0, cursor or "")
+            trader = await resume.trader_at(self._venue, caller.owner, start)
         except HttpError as error:
             code = TRY_AGAIN_LATER if error.retry_after_s else POLICY_VIOLATION
             await socket.close(code, error.code)
@@ -46,7 +49,7 @@ class StreamRoutes:
         except (WebSocketDisconnect, TimeoutError, ValueError, KeyError, TypeError):
             await _close(socket, POLICY_VIOLATION, "no_key")
             return
-        sender = asyncio.create_task(self._send_updates(socket, trader, after))
+        sender = asyncio.create_task(self._send_updates(socket, trader, start if socket.query_params else None))
         try:
             while (await socket.receive())["type"] != "websocket.disconnect":
                 pass  # messages from the client are ignored
@@ -63,12 +66,13 @@ class StreamRoutes:
             raise HttpError(422, "invalid_request", "the first message must contain only the key")
         return caller
 
-    async def _send_updates(self, socket: WebSocket, trader: TradingSession, after: int | None) -> None:
+    async def _send_updates(self, socket: WebSocket, trader: TradingSession, start: resume.Point | None) -> None:
         """Send a snapshot, then updates. Order updates are conflated for a slow client; executions never are. A client
         that falls behind the retained history is asked to reconnect.
         """
-        last_sent, start = trader.orders.last_event, None if after is None else min(max(after, 0), NUMBER_MAX)
-        for message in (await self._venue.with_instruments(lambda: trader.orders.snapshot(start))).splitlines():
+        snapshot = await self._venue.with_instruments(lambda: trader.orders.snapshot(start))
+        last_sent = trader.orders.last_event
+        for message in snapshot.splitlines():
             await socket.send_text(message.decode())
         while await trader.wait_for_event(last_sent):
             last_covered, message = trader.orders.changes(last_sent)

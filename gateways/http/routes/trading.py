@@ -6,12 +6,12 @@ The native core parses the bodies (`src/trading/body.rs`); `schema.py` only desc
 from collections.abc import Callable
 from typing import Annotated, Any
 
-from fastapi import APIRouter, Path, Request, Response
+from fastapi import APIRouter, Path, Query, Request, Response
 from pydantic import Field
 
 from seriatim._common.log import Log
 from seriatim.engine import Instrument, MassCancel
-from seriatim.gateways.http import idempotency, schema
+from seriatim.gateways.http import idempotency, resume, schema
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.errors import HttpError, venue_unreachable
@@ -26,6 +26,7 @@ from seriatim.schemas import OutcomeKind
 log = Log("seriatim.http")
 
 CommandNumber = Annotated[int, Path(ge=1, lt=1 << 63)]
+CursorText = Annotated[str, Query(pattern=f"^({resume.CURSOR.pattern})?$")]
 OrderList = Annotated[list[schema.NewOrder], Field(min_length=1, max_length=schema.ORDERS_MAX)]
 
 
@@ -54,10 +55,10 @@ class TradingRoutes:
         change = documented(schema.Order, body=schema.Change, problems=(404, 408, 409, 413, 504), key=True)
         router.patch(order_path, **change)(self.change_order)
         router.get("/instruments", **documented(list[schema.Instrument]))(self.instruments)
-        router.get("/executions", **documented(list[schema.Execution], problems=(410,)))(self.executions)
-        settled = documented(schema.Settled, problems=(404, 504))
+        router.get("/executions", **documented(list[schema.Execution], problems=(409, 410)))(self.executions)
+        settled = documented(schema.Settled, problems=(404, 409, 504))
         router.get("/outcomes/{number}", **settled)(self.settle)
-        router.get("/positions", **documented(list[schema.Position]))(self.positions)
+        router.get("/positions", **documented(list[schema.Position], problems=(410,)))(self.positions)
 
     async def place_orders(self, request: Request) -> Response:
         """Place an order, or a list of orders, whose response is a list of results.
@@ -111,7 +112,7 @@ class TradingRoutes:
         return JsonResponse(await self._venue.with_instruments(trader.orders.live_orders))
 
     async def one_order(self, request: Request, order_id: int) -> Response:
-        """Get the current state of an order that is live, or among the last 50,000 that have ended."""
+        """Get the current state of an order that is live, or has ended recently."""
         return await self._current_order(await self._trader(request, Scope.READ), order_id)
 
     async def cancel_order(self, request: Request, order_id: int) -> Response:
@@ -146,14 +147,18 @@ class TradingRoutes:
         sizes = [(listing.symbol, f"{listing.tick_size:f}", f"{listing.lot_size:f}") for listing in listed]
         return JsonResponse([{"symbol": symbol, "tick_size": tick, "lot_size": lot} for symbol, tick, lot in sizes])
 
-    async def executions(self, request: Request, after: int = 0) -> Response:
-        """List your executions after number `after`, from the last 10,000. A busted trade appears a second time, with
-        `busted` set.
+    async def executions(self, request: Request, after: int = 0, cursor: CursorText = "") -> Response:
+        """List your executions, from the last 10,000: those after the one with this `cursor`, or with the number
+        `after`. A busted trade appears a second time, with `busted` set.
         """
-        trader, start = await self._trader(request, Scope.READ), min(max(after, 0), NUMBER_MAX)
+        owner = self._auth.authorize(request, Scope.READ).owner
+        start = resume.point_of(after, cursor)
+        trader = await resume.trader_at(self._venue, owner, start)
         if text := await self._venue.with_instruments(lambda: trader.orders.executions(start)):
             return JsonResponse(text)
-        raise HttpError(410, "too_long_ago", f"executions after number {after} are no longer retained; omit `after`")
+        raise HttpError(
+            410, "too_long_ago", "the gateway no longer has the history since then; omit `after` and `cursor`"
+        )
 
     async def settle(self, request: Request, number: CommandNumber) -> Response:
         """Get the outcome of a request that timed out with status 504, by the number in that response. The outcome is
@@ -171,7 +176,9 @@ class TradingRoutes:
     async def positions(self, request: Request) -> Response:
         """List your net position in each instrument that you have traded."""
         trader = await self._trader(request, Scope.READ)
-        return JsonResponse(await self._venue.with_instruments(trader.orders.positions))
+        if text := await self._venue.with_instruments(trader.orders.positions):
+            return JsonResponse(text)
+        raise HttpError(410, "too_long_ago", "the venue no longer has this key's first trades; keep your own positions")
 
     async def _trader(self, request: Request, scope: Scope) -> TradingSession:
         return await self._venue.trader(self._auth.authorize(request, scope).owner)
@@ -233,4 +240,6 @@ class TradingRoutes:
 
 def unknown_order(order_id: int) -> HttpError:
     """Return the error for an order that does not exist or belongs to another owner."""
-    return HttpError(404, "unknown_order", f"you have no order {order_id}, or it ended long ago")
+    return HttpError(
+        404, "unknown_order", f"you have no order {order_id}, or it ended long ago or was lost in a restore"
+    )

@@ -6,6 +6,10 @@ pub const ORDERS_MAX: usize = 1_000;
 /// Characters in a client order id: as many as in an Idempotency-Key, which is its default.
 pub const CLIENT_ORDER_ID_CHARACTERS_MAX: usize = 255;
 
+/// A session's last events at which a client can resume, and which a logon replays. They include the 50,000 ended
+/// orders that are kept for retries, if each has two events. Their cursors take 1.6 MB.
+pub const RESUMABLE_EVENTS: usize = 100_000;
+
 /// Default number of price levels per side: enough to fill a screen.
 pub const DEPTH: usize = 20;
 

@@ -13,4 +13,5 @@ pub mod listings;
 mod names;
 pub mod orders;
 pub mod problem;
+pub mod timeline;
 mod timestamp;

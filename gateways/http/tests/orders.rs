@@ -9,16 +9,20 @@ use engine::event::Event;
 use engine::rows::EventRow;
 use messages::event_flags::EventFlags;
 use proptest::prelude::*;
+use recorder::checkpoint::SessionCheckpoint;
 use sequencer::replica::recipients::each_recipient;
+use web::limits::RESUMABLE_EVENTS;
 use web::trading::account::{AccountQuery, QueryError, changes, run_query, snapshot};
 use web::trading::body::Body;
 use web::trading::fast_path::Recognized;
 use web::trading::listings::Listings;
 use web::trading::orders::{CommandResult, OrderTracker};
+use web::trading::timeline::ResumePoint;
 
 const OWNER: u32 = 1;
 const OTHER: u32 = 2;
 const OPERATOR: u32 = 3;
+const START_NS: i64 = 1_798_106_400_000_000_000;
 
 /// A venue with one book, in cents.
 struct TradingFixture {
@@ -27,6 +31,7 @@ struct TradingFixture {
     orders: OrderTracker,
     results: Vec<CommandResult>,
     seq: u64,
+    time_ns: i64,
 }
 
 impl TradingFixture {
@@ -35,7 +40,8 @@ impl TradingFixture {
         let symbol = *b"OAK\0\0\0\0\0\0\0\0\0\0\0\0\0";
         let oak = Instrument { id: 7, symbol, tick_size: size(-2), lot_size: size(0) };
         let (listings, orders) = (Listings::default(), OrderTracker::default());
-        let mut venue = Self { engine: Engine::new(), listings, orders, results: Vec::new(), seq: 0 };
+        let mut venue =
+            Self { engine: Engine::new(), listings, orders, results: Vec::new(), seq: 0, time_ns: START_NS };
         venue.apply(OPERATOR, Command::DefineInstrument(oak));
         venue.listings.add(&oak);
         venue
@@ -62,7 +68,7 @@ impl TradingFixture {
             if to == OWNER {
                 let number = if session == OWNER { self.seq } else { 0 };
                 let row = EventRow::from_event(&events[index], number, index as u32).for_recipient(recipient);
-                output.push(EventRow { seq: self.seq, time_ns: 1_798_106_400_000_000_000, ..row });
+                output.push(EventRow { seq: self.seq, time_ns: self.time_ns, ..row });
             }
         });
         if let Some(last) = output.last_mut() {
@@ -87,6 +93,18 @@ impl TradingFixture {
         );
     }
 
+    /// Makes a trade of the owner, which takes two events, and returns the cursor of its execution.
+    fn trade(&mut self) -> ResumePoint {
+        self.order(OTHER, Side::Sell, 1, 10_000);
+        self.order(OWNER, Side::Buy, 1, 10_000);
+        self.cursor()
+    }
+
+    fn cursor(&self) -> ResumePoint {
+        let last = self.orders.timeline.last();
+        ResumePoint { number: last.number, time_ns: Some(last.time_ns) }
+    }
+
     fn query(&self, query: AccountQuery) -> String {
         text(run_query(query, &self.orders, &self.listings).expect("the query succeeds"))
     }
@@ -100,6 +118,10 @@ impl TradingFixture {
             .collect::<Vec<_>>()
             .join(" ")
     }
+}
+
+fn after(number: u64) -> ResumePoint {
+    ResumePoint { number, time_ns: None }
 }
 
 fn text(json: Vec<u8>) -> String {
@@ -133,7 +155,8 @@ fn an_order_has_a_current_state_and_a_state_at_entry() {
     assert_eq!(venue.state(AccountQuery::Entered(2)), "open 9 2 7 100.01 100.00 -");
     assert_eq!(venue.query(AccountQuery::Live), "[]");
     assert_eq!(venue.query(AccountQuery::Positions), r#"[{"instrument":"OAK","quantity":"1"}]"#);
-    let executions: serde_json::Value = serde_json::from_str(&venue.query(AccountQuery::Executions(2))).expect("JSON");
+    let executions: serde_json::Value =
+        serde_json::from_str(&venue.query(AccountQuery::Executions(after(2)))).expect("JSON");
     let busted: Vec<_> =
         executions.as_array().expect("a list").iter().map(|execution| execution["busted"].as_bool()).collect();
     assert_eq!(busted, [Some(false), Some(true)]);
@@ -181,7 +204,9 @@ fn a_snapshot_is_split_into_bounded_messages() {
     for _ in 0..1_500 {
         venue.order(OWNER, Side::Buy, 1, 1);
     }
-    let output = |after| text(snapshot(&venue.orders, after, &venue.listings).expect("the snapshot succeeds"));
+    let output = |number: Option<u64>| {
+        text(snapshot(&venue.orders, number.map(after), &venue.listings).expect("the snapshot succeeds"))
+    };
     let messages = output(Some(21_000));
     let messages: Vec<serde_json::Value> =
         messages.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
@@ -190,19 +215,19 @@ fn a_snapshot_is_split_into_bounded_messages() {
     };
     assert_eq!((count("orders"), count("executions")), (vec![1_000, 500], vec![1_000, 500]));
     assert_eq!(messages[0]["number"], messages[0]["executions"][999]["number"]);
-    assert_eq!(messages[1]["number"], venue.orders.last_event);
+    assert_eq!(messages[1]["number"], venue.orders.timeline.last_event());
     assert_eq!((&messages[0]["whole"], &messages[1]["whole"]), (&true.into(), &serde_json::Value::Null));
     assert!(output(Some(10)).starts_with(r#"{"whole":true,"executions_skipped":true,"number""#));
     assert_eq!(output(None).lines().count(), 2);
-    assert_eq!(run_query(AccountQuery::Executions(10), &venue.orders, &venue.listings), Err(QueryError::Gone));
-    assert!(run_query(AccountQuery::Executions(0), &venue.orders, &venue.listings).is_ok());
+    assert_eq!(run_query(AccountQuery::Executions(after(10)), &venue.orders, &venue.listings), Err(QueryError::Gone));
+    assert!(run_query(AccountQuery::Executions(after(0)), &venue.orders, &venue.listings).is_ok());
 }
 
 #[test]
 fn changes_list_each_order_once_and_expire() {
     let mut venue = TradingFixture::new();
     venue.order(OWNER, Side::Buy, 9_000, 10_000);
-    let first = venue.orders.last_event;
+    let first = venue.orders.timeline.last_event();
     for _ in 0..1_500 {
         venue.order(OTHER, Side::Sell, 1, 10_000);
     }
@@ -214,8 +239,58 @@ fn changes_list_each_order_once_and_expire() {
         venue.order(OWNER, Side::Buy, 1, 1);
     }
     assert_eq!(changes(&venue.orders, first, &venue.listings), Err(QueryError::Gone));
-    assert!(changes(&venue.orders, venue.orders.last_event - 10_000, &venue.listings).is_ok());
+    assert!(changes(&venue.orders, venue.orders.timeline.last_event() - 10_000, &venue.listings).is_ok());
     assert_eq!(changes(&venue.orders, first + 1_000_000, &venue.listings), Err(QueryError::Gone));
+}
+
+#[test]
+fn a_resume_point_is_only_on_its_own_history() {
+    let mut lost = TradingFixture::new();
+    let (kept, ahead) = (lost.trade(), lost.trade());
+    let [copied, restored, restored_again] = [(1, false), (2, true), (3, true)].map(|(seconds, is_restored)| {
+        let mut venue = TradingFixture::new();
+        venue.trade();
+        assert_eq!(venue.orders.is_on_history(after(ahead.number)), Some(false));
+        (venue.time_ns, venue.orders.timeline.is_restored) = (START_NS + seconds * 1_000_000_000, is_restored);
+        venue.trade();
+        assert!(venue.orders.can_resume(kept) && venue.orders.can_resume(after(kept.number)));
+        assert_eq!(venue.orders.is_on_history(ahead), Some(false));
+        assert_eq!(venue.orders.is_on_history(after(ahead.number)), Some(!is_restored));
+        venue
+    });
+    assert_eq!(copied.cursor().number, ahead.number);
+    assert!(ahead.number < restored.cursor().number && restored_again.cursor().number < 1 << 53);
+    assert_eq!(restored_again.orders.is_on_history(after(restored.cursor().number)), Some(false));
+    let (_, update) = changes(&restored.orders, kept.number, &restored.listings).expect("the events are retained");
+    let update: serde_json::Value = serde_json::from_slice(&update).expect("JSON");
+    let cursor = format!("{}-{}", restored.cursor().number, restored.time_ns);
+    assert_eq!((&update["cursor"], &update["executions"][0]["cursor"]), (&cursor.as_str().into(), &cursor.into()));
+}
+
+#[test]
+fn an_old_resume_point_holds_only_if_it_is_an_execution_or_a_plain_number() {
+    for is_restored in [false, true] {
+        let mut venue = TradingFixture::new();
+        venue.orders.timeline.is_restored = is_restored;
+        let execution = venue.trade();
+        venue.order(OWNER, Side::Buy, 1, 1);
+        let other = venue.cursor();
+        (0..=RESUMABLE_EVENTS).for_each(|_| venue.orders.timeline.push(START_NS));
+        assert!(venue.orders.can_resume(execution) && venue.orders.can_resume(after(0)));
+        assert_eq!(venue.orders.is_on_history(ResumePoint { time_ns: Some(1), ..execution }), Some(false));
+        assert_eq!(run_query(AccountQuery::Executions(other), &venue.orders, &venue.listings), Err(QueryError::Gone));
+        assert_eq!(venue.orders.can_resume(after(other.number)), !is_restored);
+    }
+}
+
+#[test]
+fn positions_are_refused_if_the_first_trades_are_lost() {
+    let checkpoint = SessionCheckpoint { last_event: 9, last_evicted: 9, is_partial: true, ..Default::default() };
+    let orders = OrderTracker::from_checkpoint(&checkpoint, u32::MAX);
+    let query = |query| run_query(query, &orders, &Listings::default());
+    assert_eq!(query(AccountQuery::Positions), Err(QueryError::Gone));
+    assert_eq!(query(AccountQuery::Executions(after(8))), Err(QueryError::Gone));
+    assert!(query(AccountQuery::Executions(after(9))).is_ok());
 }
 
 #[test]

@@ -6,6 +6,7 @@ use crate::engine::handle::InstrumentRow;
 use engine::rows::EventRow;
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
+use recorder::checkpoint::SessionCheckpoint;
 use sequencer::event_log::session_commands::bodies;
 use web::trading::account::{self, AccountQuery, QueryError};
 use web::trading::body::{Body, digest};
@@ -14,6 +15,7 @@ use web::trading::fast_path::Recognized;
 use web::trading::listings::Listings;
 use web::trading::orders;
 use web::trading::problem::Problem;
+use web::trading::timeline::ResumePoint;
 
 /// Runs `body`, and raises its panic as `RuntimeError`, which fails one request.
 fn checked<T>(body: impl FnOnce() -> T) -> PyResult<T> {
@@ -59,6 +61,13 @@ enum Parsed<'a> {
 /// The fields of a [`orders::CommandResult`].
 type ResultFields = (u64, u64, u64, u8, u8, u8);
 
+/// The fields of a [`ResumePoint`].
+type PointFields = (u64, Option<i64>);
+
+fn resume_point((number, time_ns): PointFields) -> ResumePoint {
+    ResumePoint { number, time_ns }
+}
+
 /// The instruments, and the order that was parsed last.
 #[derive(Default)]
 #[pyclass(subclass, module = "seriatim._core.http_orders")]
@@ -76,6 +85,10 @@ impl OrderCodec {
 
     fn add(&mut self, terms: Buffer<'_, InstrumentRow>) -> PyResult<()> {
         checked(|| terms.iter().for_each(|row| self.listings.add(&row.into())))
+    }
+
+    fn clear(&mut self) {
+        *self = Self::default();
     }
 
     fn parse_request<'a>(&mut self, data: &'a [u8]) -> Parsed<'a> {
@@ -129,6 +142,12 @@ impl OrderTracker {
     #[new]
     fn new(codec: Py<OrderCodec>) -> Self {
         Self { orders: Exclusive::new(orders::OrderTracker::default()), codec }
+    }
+
+    fn start_at(&self, py: Python<'_>, checkpoint: &[u8], restored_epoch: u32) -> PyResult<bool> {
+        let tracker = &self.orders;
+        let start = |checkpoint| *tracker.lock() = orders::OrderTracker::from_checkpoint(&checkpoint, restored_epoch);
+        py.detach(|| checked(|| SessionCheckpoint::decode(checkpoint).map(start).is_some()))
     }
 
     fn replay(&self, py: Python<'_>, rows: Buffer<'_, EventRow>, commands: Buffer<'_, u8>) -> PyResult<()> {
@@ -208,16 +227,24 @@ impl OrderTracker {
         self.find(py, AccountQuery::Entered(order_id))
     }
 
-    fn executions(&self, py: Python<'_>, after: u64) -> Response {
-        self.list(py, AccountQuery::Executions(after))
+    fn mark_restored(&self) {
+        self.orders.lock().timeline.is_restored = true;
+    }
+
+    fn is_on_history(&self, point: PointFields) -> PyResult<Option<bool>> {
+        checked(|| self.orders.lock().is_on_history(resume_point(point)))
+    }
+
+    fn executions(&self, py: Python<'_>, after: PointFields) -> Response {
+        self.list(py, AccountQuery::Executions(resume_point(after)))
     }
 
     fn positions(&self, py: Python<'_>) -> Response {
         self.list(py, AccountQuery::Positions)
     }
 
-    fn snapshot(&self, py: Python<'_>, after: Option<u64>) -> Response {
-        self.read(py, |orders, listings| response(account::snapshot(orders, after, listings)))
+    fn snapshot(&self, py: Python<'_>, after: Option<PointFields>) -> Response {
+        self.read(py, |orders, listings| response(account::snapshot(orders, after.map(resume_point), listings)))
     }
 
     fn changes(&self, py: Python<'_>, after: u64) -> PyResult<(u64, Option<Vec<u8>>)> {
@@ -229,7 +256,7 @@ impl OrderTracker {
 
     #[getter]
     fn last_event(&self) -> u64 {
-        self.orders.lock().last_event
+        self.orders.lock().timeline.last_event()
     }
 }
 

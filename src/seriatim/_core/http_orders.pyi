@@ -8,6 +8,9 @@ __all__ = ["OrderCodec", "OrderTracker"]
 _Prepared: TypeAlias = bytes | tuple[int, str, str] | int
 """A command; or the HTTP status, code and message of a problem; or the `RejectReason` that the venue would give."""
 
+_Point: TypeAlias = tuple[int, int | None]
+"""A client's resume point: an event's number in responses, and its time if the client has sent a cursor."""
+
 @disjoint_base
 class OrderCodec:
     """The known instruments, and the order that was parsed last. For one thread at a time."""
@@ -15,6 +18,9 @@ class OrderCodec:
     def __new__(cls) -> Self: ...
     def add(self, terms: NDArray[Any]) -> None:
         """Add or update the instruments of a TERMS array."""
+
+    def clear(self) -> None:
+        """Forget all instruments."""
 
     def parse_request(self, data: bytes) -> tuple[bytes, bytes | None] | bool:
         """For a request with one valid order, its authorization and Idempotency-Key. Otherwise, whether the bytes may
@@ -25,11 +31,16 @@ class OrderCodec:
 class OrderTracker:
     """An owner's orders, executions and positions. For one thread at a time.
 
-    A query returns JSON. That is empty if the order is unknown or the executions are no longer retained, and None if
+    A query returns JSON. That is empty if the order is unknown or the history is no longer retained, and None if
     the codec does not know an instrument yet.
     """
 
     def __new__(cls, codec: OrderCodec) -> Self: ...
+    def start_at(self, checkpoint: bytes, restored_epoch: int) -> bool:
+        """Take the state of a recorder's checkpoint; False if it cannot be read. A restore precedes the events from
+        `restored_epoch` on.
+        """
+
     def replay(self, rows: Buffer, commands: Buffer) -> None:
         """Replay past EVENT rows and their commands. Safe in any thread while no other uses this tracker."""
 
@@ -51,10 +62,16 @@ class OrderTracker:
     def entered_order(self, order_id: int) -> bytes | None:
         """An order's state in the response to its entry."""
 
-    def executions(self, after: int) -> bytes | None: ...
+    def mark_restored(self) -> None:
+        """Record that a restore precedes all events that are applied from now on."""
+
+    def is_on_history(self, point: _Point) -> bool | None:
+        """Whether the session has an event at this point; None if it is too old to tell."""
+
+    def executions(self, after: _Point) -> bytes | None: ...
     def positions(self) -> bytes | None: ...
-    def snapshot(self, after: int | None) -> bytes | None:
-        """The live orders, and the executions after event `after` if given, as one message per line."""
+    def snapshot(self, after: _Point | None) -> bytes | None:
+        """The live orders, and the executions after `after` if given, as one message per line."""
 
     def changes(self, after: int) -> tuple[int, bytes | None]:
         """The last event covered and the changes after event `after`. The number is `after` itself if those events are

@@ -4,8 +4,9 @@ use crate::json::{Object, list, write_time};
 use crate::trading::listings::Listings;
 use crate::trading::names::{LIQUIDITIES, SELF_TRADE_PREVENTIONS, SIDES, TIMES_IN_FORCE, TYPES, name_of};
 use crate::trading::orders::{Execution, OrderTracker, TrackedOrder};
+use crate::trading::timeline::{Cursor, ResumePoint};
 use engine::order_state::{Order, State};
-use gateways::decimal::{Decimal, Size, append_amount};
+use gateways::decimal::{Decimal, Size, append_amount, append_integer};
 use marketdata::Terms;
 use messages::cancel_reason::CancelReason;
 use messages::liquidity::Liquidity;
@@ -22,8 +23,8 @@ pub enum AccountQuery {
     Order(u64),
     /// The state of one order in the response to its entry.
     Entered(u64),
-    /// The executions after this event number.
-    Executions(u64),
+    /// The executions after this point; all that are retained if it is the default.
+    Executions(ResumePoint),
     /// The net position in each instrument.
     Positions,
 }
@@ -50,19 +51,24 @@ pub fn run_query(query: AccountQuery, orders: &OrderTracker, listings: &Listings
             let tracked = orders.find(id).ok_or(QueryError::Gone)?;
             write_order(&mut text, tracked, &tracked.entered, terms_of(&tracked.now, listings)?);
         }
-        AccountQuery::Executions(after) if after > 0 && orders.has_evicted(after) => return Err(QueryError::Gone),
-        AccountQuery::Executions(after) => write_executions(&mut text, orders.executions(after, u64::MAX), listings)?,
+        AccountQuery::Executions(after) if after != ResumePoint::default() && !orders.can_resume(after) => {
+            return Err(QueryError::Gone);
+        }
+        AccountQuery::Executions(after) => {
+            write_executions(&mut text, orders.executions(after.number, u64::MAX), listings)?;
+        }
+        AccountQuery::Positions if orders.is_partial => return Err(QueryError::Gone),
         AccountQuery::Positions => write_positions(&mut text, orders, listings)?,
     }
     Ok(text)
 }
 
-/// Returns the live orders, and the executions after event `after` if given, as one JSON message per line. A message's
+/// Returns the live orders, and the executions after `after` if given, as one JSON message per line. A message's
 /// `number` is the event up to which the client has all executions once it has that message.
-pub fn snapshot(orders: &OrderTracker, after: Option<u64>, listings: &Listings) -> Result<Vec<u8>, QueryError> {
+pub fn snapshot(orders: &OrderTracker, after: Option<ResumePoint>, listings: &Listings) -> Result<Vec<u8>, QueryError> {
     let mut text = Vec::with_capacity(512);
     let live: Vec<_> = orders.live().collect();
-    let executions: Vec<_> = after.map_or_else(Vec::new, |after| orders.executions(after, u64::MAX).collect());
+    let executions: Vec<_> = after.map_or_else(Vec::new, |after| orders.executions(after.number, u64::MAX).collect());
     let (mut live, mut executions) = (live.as_slice(), executions.as_slice());
     loop {
         let (order_batch, remaining_orders) = live.split_at(live.len().min(ITEMS_PER_MESSAGE_MAX));
@@ -71,18 +77,12 @@ pub fn snapshot(orders: &OrderTracker, after: Option<u64>, listings: &Listings) 
         let mut fields = Object::new(&mut text);
         if is_first {
             fields.flag("whole");
-            if after.is_some_and(|after| orders.has_evicted(after)) {
+            if after.is_some_and(|after| !orders.can_resume(after)) {
                 fields.flag("executions_skipped");
             }
         }
-        fields.number(
-            "number",
-            if remaining_executions.is_empty() {
-                orders.last_event
-            } else {
-                execution_batch[ITEMS_PER_MESSAGE_MAX - 1].number
-            },
-        );
+        let last_execution = execution_batch.last().filter(|_| !remaining_executions.is_empty());
+        write_cursor(&mut fields, last_execution.map_or(orders.timeline.last(), |execution| execution.cursor));
         write_orders(fields.name("orders"), order_batch.iter().copied(), listings)?;
         write_executions(fields.name("executions"), execution_batch.iter().copied(), listings)?;
         fields.end();
@@ -94,16 +94,28 @@ pub fn snapshot(orders: &OrderTracker, after: Option<u64>, listings: &Listings) 
     }
 }
 
-/// Returns the number of the last event covered, and a message with the changes after event `after`.
+/// Returns the last event covered, and a message with the changes after event `after`. Both are the venue's numbers.
 pub fn changes(orders: &OrderTracker, after: u64, listings: &Listings) -> Result<(u64, Vec<u8>), QueryError> {
     let mut text = Vec::with_capacity(512);
-    let until = orders.last_event.min(after.saturating_add(ITEMS_PER_MESSAGE_MAX as u64));
+    let until = orders.timeline.last_event().min(after.saturating_add(ITEMS_PER_MESSAGE_MAX as u64));
+    let (first, last) = orders.timeline.cursor(after).zip(orders.timeline.cursor(until)).ok_or(QueryError::Gone)?;
     let mut fields = Object::new(&mut text);
-    fields.number("number", until);
+    write_cursor(&mut fields, last);
     write_orders(fields.name("orders"), orders.changed(after, until).ok_or(QueryError::Gone)?, listings)?;
-    write_executions(fields.name("executions"), orders.executions(after, until), listings)?;
+    write_executions(fields.name("executions"), orders.executions(first.number, last.number), listings)?;
     fields.end();
     Ok((until, text))
+}
+
+/// Writes `number`, and `cursor` in the form that `resume.py` parses.
+fn write_cursor(fields: &mut Object, cursor: Cursor) {
+    fields.number("number", cursor.number);
+    let text = fields.name("cursor");
+    text.push(b'"');
+    append_integer(cursor.number, 1, text);
+    text.push(b'-');
+    append_integer(cursor.time_ns as u64, 1, text);
+    text.push(b'"');
 }
 
 fn write_orders<'a>(
@@ -210,7 +222,7 @@ fn write_executions<'a>(
     let executions = executions.map(with_terms).collect::<Result<Vec<_>, _>>()?;
     list(text, executions.into_iter(), |(execution, terms), text| {
         let mut fields = Object::new(text);
-        fields.number("number", execution.number);
+        write_cursor(&mut fields, execution.cursor);
         fields.number("order_id", execution.order_id);
         if let Some(id) = &execution.client_order_id {
             fields.text("client_order_id", id);
@@ -224,7 +236,7 @@ fn write_executions<'a>(
             fields.literal("liquidity", name_of(LIQUIDITIES, execution.liquidity));
         }
         fields.boolean("busted", execution.is_busted);
-        write_time(execution.time_ns, fields.name("time"));
+        write_time(execution.cursor.time_ns, fields.name("time"));
         fields.end();
     });
     Ok(())

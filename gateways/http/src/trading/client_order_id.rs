@@ -12,5 +12,10 @@ pub fn append_client_order_id(command: &mut Vec<u8>, id: &str) {
 
 /// Returns the client order id of a command, if it has one.
 pub fn client_order_id(command: &[u8]) -> Option<&str> {
-    str::from_utf8(engine::trailer(command).strip_prefix(CLIENT_ORDER_ID)?).ok()
+    from_trailer(engine::trailer(command))
+}
+
+/// Returns the client order id in a command's trailer, if there is one.
+pub fn from_trailer(trailer: &[u8]) -> Option<&str> {
+    str::from_utf8(trailer.strip_prefix(CLIENT_ORDER_ID)?).ok()
 }

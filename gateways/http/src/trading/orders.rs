@@ -1,6 +1,9 @@
 //! An owner's orders, executions, positions and command results, derived from the session's events.
 
+mod checkpoint;
+
 use crate::trading::client_order_id::client_order_id;
+use crate::trading::timeline::{Cursor, ResumePoint, Timeline};
 use engine::order_state::{Order, State, trade_id};
 use engine::rows::EventRow;
 use messages::event_flags::EventFlags;
@@ -36,10 +39,8 @@ pub struct TrackedOrder {
 
 /// A fill of an order, or the bust of one.
 pub struct Execution {
-    /// The session's event number, which a client passes as `after` to continue.
-    pub number: u64,
-    /// Log time of the event.
-    pub time_ns: i64,
+    /// The event's number and time, which a client sends back to continue.
+    pub cursor: Cursor,
     /// The owner's order.
     pub order_id: u64,
     /// The trade id, which is the same for both sides.
@@ -89,8 +90,10 @@ pub struct OrderTracker {
     executions: VecDeque<Execution>,
     /// By instrument: lots bought less lots sold.
     pub positions: BTreeMap<u32, i64>,
-    /// The number of the last event.
-    pub last_event: u64,
+    /// True if the venue has lost the session's first events, so that `positions` may lack trades.
+    pub is_partial: bool,
+    /// The last events.
+    pub timeline: Timeline,
     /// The order that each recent event affected; 0 for none.
     changed: VecDeque<u64>,
     /// By command number: results of commands whose last event has not arrived.
@@ -103,8 +106,8 @@ pub struct OrderTracker {
     pending_client_order_ids: BTreeMap<u64, Rc<str>>,
     /// The highest `cl_ord_id` without [`KEYED`] that was seen or handed out.
     last_cl_ord_id: u64,
-    /// Event number of the last execution that was evicted.
-    evicted: u64,
+    /// The last execution that is not retained.
+    evicted: Cursor,
 }
 
 impl OrderTracker {
@@ -160,21 +163,36 @@ impl OrderTracker {
         self.known.get(&order_id)
     }
 
-    /// Returns true if some executions after event `after` have been evicted.
-    pub fn has_evicted(&self, after: u64) -> bool {
-        after < self.evicted
+    /// Returns whether a client's resume point is on this history, or `None` if it is too old to tell.
+    pub fn is_on_history(&self, point: ResumePoint) -> Option<bool> {
+        let first = self.timeline.first();
+        if point.number >= first.number {
+            return Some(self.timeline.contains(point));
+        }
+        let index = self.executions.partition_point(|item| item.cursor.number < point.number);
+        let known = self.executions.get(index).map(|item| item.cursor).into_iter();
+        match known.chain([self.evicted, Cursor::default()]).find(|cursor| cursor.number == point.number) {
+            Some(cursor) => Some(point.matches(cursor)),
+            None => (point.time_ns.is_none() && first.is_plain()).then_some(true),
+        }
     }
 
-    /// Returns the executions after event `after`, up to event `until`.
+    /// Returns true if the point is known to be on this history, and all executions after it are retained.
+    pub fn can_resume(&self, point: ResumePoint) -> bool {
+        point.number >= self.evicted.number && self.is_on_history(point) == Some(true)
+    }
+
+    /// Returns the executions with a number above `after`, up to `until`.
     pub fn executions(&self, after: u64, until: u64) -> impl Iterator<Item = &Execution> {
-        let first = self.executions.partition_point(|item| item.number <= after);
-        self.executions.range(first..).take_while(move |item| item.number <= until)
+        let first = self.executions.partition_point(|item| item.cursor.number <= after);
+        self.executions.range(first..).take_while(move |item| item.cursor.number <= until)
     }
 
     /// Returns the orders affected by the events after `after` up to `until`, each once and in its current state.
     /// Returns `None` if those events are not retained.
     pub fn changed(&self, after: u64, until: u64) -> Option<impl Iterator<Item = &TrackedOrder>> {
-        let index = |number| self.changed.len().checked_sub(self.last_event.checked_sub(number)? as usize);
+        let last_event = self.timeline.last_event();
+        let index = |number| self.changed.len().checked_sub(last_event.checked_sub(number)? as usize);
         let mut ids: Vec<_> = self.changed.range(index(after)?..index(until)?).collect();
         ids.sort_unstable();
         ids.dedup();
@@ -182,7 +200,7 @@ impl OrderTracker {
     }
 
     fn apply_event(&mut self, event: &EventRow) {
-        self.last_event += 1;
+        self.timeline.push(event.time_ns);
         push_bounded(&mut self.changed, event.order_id, EVENTS_KEPT);
         if event.cl_ord_id < KEYED {
             self.last_cl_ord_id = self.last_cl_ord_id.max(event.cl_ord_id);
@@ -216,13 +234,10 @@ impl OrderTracker {
         let is_buy = event.side == Side::Buy as u8;
         *self.positions.entry(event.instrument).or_default() +=
             if is_buy == is_busted { -event.quantity } else { event.quantity };
-        let is_same_trade = |item: &&Execution| (item.trade_id, item.order_id) == (trade_id(event), event.order_id);
-        let original = if is_busted { self.executions.iter().rfind(is_same_trade) } else { None };
-        let execution = Execution {
+        self.push_execution(Execution {
             client_order_id: self.find(event.order_id).and_then(|known| known.client_order_id.clone()),
-            liquidity: original.map_or(event.liquidity.into(), |original| original.liquidity),
-            number: self.last_event,
-            time_ns: event.time_ns,
+            liquidity: event.liquidity.into(),
+            cursor: self.timeline.last(),
             order_id: event.order_id,
             trade_id: trade_id(event),
             instrument: event.instrument,
@@ -230,9 +245,17 @@ impl OrderTracker {
             price: event.price,
             quantity: event.quantity,
             is_busted,
-        };
+        });
+    }
+
+    fn push_execution(&mut self, mut execution: Execution) {
+        if execution.is_busted {
+            let trade = (execution.trade_id, execution.order_id);
+            let original = self.executions.iter().rfind(|item| (item.trade_id, item.order_id) == trade);
+            execution.liquidity = original.map_or(execution.liquidity, |original| original.liquidity);
+        }
         if let Some(execution) = push_bounded(&mut self.executions, execution, EVENTS_KEPT) {
-            self.evicted = execution.number;
+            self.evicted = execution.cursor;
         }
     }
 

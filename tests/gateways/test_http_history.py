@@ -1,0 +1,138 @@
+"""The HTTP gateway across restores, and on more history than it replays."""
+
+import shutil
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+from websockets.exceptions import ConnectionClosed
+
+from seriatim.gateways.http.session_loader import RESUMABLE_EVENTS
+from tests.bus.bus_help import run_command, wait_for
+from tests.gateways.browser import CHROMIUM, Browser
+from tests.gateways.deployment import Deployment
+from tests.gateways.http_venue import KEYS, HttpClient, Response, http_venue
+from tests.gateways.test_http_page import log_in
+from tests.gateways.test_http_stream import receive, stream
+
+Venue = tuple[Deployment, HttpClient]
+
+
+@pytest.fixture(scope="module")
+def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    with http_venue(tmp_path_factory.mktemp("history")) as venue:
+        yield venue
+
+
+def get(web: HttpClient, path: str, who: str = "alice") -> Response:
+    """Repeat a request while the gateway reconnects."""
+    return wait_for(lambda: response if (response := web.request("GET", path, who=who)).status != 503 else None, 60)
+
+
+def trade(web: HttpClient, who: str = "alice", key: str = "") -> dict[str, Any]:
+    """Buy one lot from bob, and return the execution."""
+    assert web.order("sell", 1, "50.00", who="bob").status == 201
+    assert web.order("buy", 1, "50.00", who=who, headers={"Idempotency-Key": key} if key else {}).status == 201
+    return get(web, "/executions", who).body[-1]
+
+
+def account(web: HttpClient, who: str = "alice") -> list[Any]:
+    return [get(web, path, who).body for path in ("/orders", "/positions", "/executions")]
+
+
+@contextmanager
+def lost_in_a_restore(venue: Venue, copy: Path) -> Iterator[None]:
+    """Back up, run the block, and restore to an empty disk while the gateway stays up."""
+    deployment, web = venue
+    node, log = deployment.node, deployment.node.folder / "log"
+    run_command("journal", "backup", node.journal, copy)
+    yield
+    deployment.recorder.stop(), node.stop()
+    wait_for(lambda: web.request("GET", "/ready").status == 503, 60)
+    shutil.rmtree(node.journal), shutil.rmtree(log)
+    run_command("journal", "restore", copy, node.journal)
+    node.start(), deployment.recorder.start()
+    get(web, "/ready")
+
+
+def test_a_client_that_is_ahead_of_a_restore_is_refused_and_can_continue(venue: Venue, tmp_path: Path):
+    deployment, web = venue
+    kept, idle = trade(web, key="kept"), trade(web, "few")
+    before = account(web)
+    with stream(web) as client:
+        receive(client)
+        with lost_in_a_restore(venue, tmp_path / "copy"):
+            lost = trade(web, key="lost")
+            deployment.define(2, "ELM")
+            assert web.order("buy", 1, "1.00", instrument="ELM").status == 201
+        with pytest.raises(ConnectionClosed, match="1013"):
+            list(client)
+    assert account(web) == before
+    deployment.define(2, "ASH")
+    assert web.order("buy", 1, "1.00", instrument="ELM").body["error"] == "unknown_instrument"
+
+    assert web.order("buy", 1, "50.00", headers={"Idempotency-Key": "kept"}).body["id"] == kept["order_id"]
+    again = trade(web, key="lost")
+    assert all(lost[name] < 2**32 < again[name] < 2**53 for name in ("number", "order_id", "trade_id"))
+    assert get(web, f"/orders/{again['order_id']}").body["client_order_id"] == "lost"
+    assert get(web, f"/orders/{lost['order_id']}").status == 404
+    assert get(web, "/outcomes/1").body["error"] == "history_changed"
+    later = trade(web, "few")  # this session has lost nothing, and was resumed
+    for is_replayed in (False, True):
+        if is_replayed:
+            deployment.crash_gateway()
+        for name, field in (("after", "number"), ("cursor", "cursor")):
+            assert get(web, f"/executions?{name}={kept[field]}").body == [again]
+            assert get(web, f"/executions?{name}={idle[field]}", "few").body == [later]
+            refusal = get(web, f"/executions?{name}={lost[field]}")
+            assert (refusal.status, refusal.body["error"]) == (409, "history_changed")
+            with stream(web, f"?{name}={lost[field]}") as client, pytest.raises(ConnectionClosed, match=r"1008.*hist"):
+                receive(client)
+            with stream(web, f"?{name}={kept[field]}") as client:
+                assert receive(client)["executions"] == [again]
+
+
+@pytest.mark.parametrize(("query", "status"), [("cursor=1", 422), ("cursor=0-0&after=1", 422), ("cursor=1-1", 409)])
+def test_an_invalid_cursor_is_refused(venue: Venue, query: str, status: int):
+    assert get(venue[1], f"/executions?{query}").status == status
+    with stream(venue[1], f"?{query}") as client, pytest.raises(ConnectionClosed, match="1008"):
+        receive(client)
+
+
+@pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
+def test_the_page_drops_lost_executions_and_cancels_an_order_with_a_large_id(venue: Venue, tmp_path: Path):
+    web, executions = venue[1], "document.querySelector('#executions').innerText"
+    with Browser(tmp_path / "profile") as browser:
+        log_in(browser, web.port, KEYS["alice"])
+        with lost_in_a_restore(venue, tmp_path / "copy"):
+            web.order("sell", 777, "50.00", who="bob"), web.order("buy", 777, "50.00")
+            browser.until(f"{executions}.includes('\\t777\\t')")
+        browser.until(f"{executions}.includes('Venue restored') && !{executions}.includes('\\t777\\t')")
+        order = web.order("buy", 1, "2.00").body
+        browser.click(f"[aria-label='Cancel order {order['id']}']")
+        wait_for(lambda: get(web, f"/orders/{order['id']}").body["status"] == "cancelled")
+        assert browser.problems == []
+
+
+@pytest.mark.timeout(300)
+def test_a_logon_starts_at_a_checkpoint(venue: Venue):
+    deployment, web = venue
+    resting, key = {"instrument": "OAK", "side": "buy", "quantity": 9, "price": "20.00"}, {"Idempotency-Key": "rests"}
+    entered = web.request("POST", "/orders", resting, headers=key).body
+    web.order("sell", 2, "20.00", who="bob")
+    first = trade(web, key="ended")
+    for side, who in (("sell", "bob"), ("buy", "alice")):
+        web.request("POST", "/orders", [{**resting, "side": side, "quantity": 1, "price": "50.00"}] * 101, who=who)
+    orders, positions, executions = account(web)
+    for _ in range((RESUMABLE_EVENTS + 40_000) // 2_000):  # far enough for a stored checkpoint
+        assert web.request("POST", "/orders", [{**resting, "time_in_force": "ioc"}] * 1_000).status == 201
+    deployment.crash_gateway()
+
+    assert account(web) == [orders, positions, executions[-100:]]
+    assert get(web, f"/executions?cursor={executions[-2]['cursor']}").body == executions[-1:]
+    assert get(web, f"/executions?cursor={first['cursor']}").body["error"] == "too_long_ago"
+    assert web.request("POST", "/orders", resting, headers=key).body == entered
+    assert web.order("buy", 1, "50.00", headers={"Idempotency-Key": "ended"}).body["error"] == "done_before"
+    assert web.request("DELETE", f"/orders/{entered['id']}").body["average_price"] == "20.00"
