@@ -64,7 +64,12 @@ def states_after(events: np.ndarray, earlier: Iterable[OrderState]) -> dict[int,
     rows = np.concatenate((np.array(list(map(_row_of, earlier)), ORDER_STATE), new), dtype=ORDER_STATE)
     rows = rows[np.argsort(rows["order_id"])]
     apply_events(rows, events)
-    return {row[0]: _state_of(row) for row in rows.tolist()}
+    return {state.order_id: state for state in order_states(rows)}
+
+
+def order_states(rows: np.ndarray) -> list[OrderState]:
+    """Convert `ORDER_STATE` rows."""
+    return list(map(_state_of, rows.tolist()))
 
 
 def apply_events(rows: np.ndarray, events: np.ndarray) -> None:

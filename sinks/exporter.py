@@ -2,25 +2,26 @@
 
 import time
 from collections.abc import Callable
+from contextlib import ExitStack
 from pathlib import Path
 from threading import Event
 
-import numpy as np
-
 from seriatim._common.log import Log
-from seriatim.errors import ConfigError
-from seriatim.recorder.event_log import EventLog, Events
+from seriatim.errors import ConfigError, LogRewound, PositionGone
+from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.claim import LogClaim
 from seriatim.recorder.event_log.layout import read_meta
-from seriatim.recorder.follow.sources import LogSource
+from seriatim.sinks.baseline import common_baseline, oldest_baseline
+from seriatim.sinks.cursor import Cursor
 from seriatim.sinks.passwords import redact
-from seriatim.sinks.store import BatchRefused, Checkpoint, Store, StoreBusy, StoreUnavailable
+from seriatim.sinks.store import START, BatchRefused, Store, StoreBusy, StoreUnavailable
 
 log = Log("seriatim.sink")
 
 POLL_S = 0.02
 RETRY_S = 1.0
 CHECK_INTERVAL_S = 1.0
-"""While nothing is written, the store is checked at this interval."""
+"""While nothing is written, the store and the log's history are checked at this interval."""
 SHRINK_FACTOR = 4
 BATCHES_BEFORE_GROWTH = 8
 
@@ -63,10 +64,10 @@ class Exporter:
     """
 
     def __init__(
-        self, folder: Path, kind: str, open_store: Callable[[str], Store], *, once: bool, address: str
+        self, folder: Path, kind: str, open_store: Callable[[str], Store], *, once: bool, take_back: bool, address: str
     ) -> None:
         self._folder, self._kind, self._open_store = folder, kind, open_store
-        self._once, self._address = once, address
+        self._once, self._take_back, self._address = once, take_back, address
         self._journal = journal_id_of(folder)
         self._limit = BatchLimit()
         self.stopped = Event()
@@ -78,10 +79,13 @@ class Exporter:
 
     def run(self) -> None:
         """Copy until stopped; with `once`, only up to the log's current end. Raises ConfigError and PositionGone."""
-        with EventLog(self._folder) as self._log:
+        with EventLog(self._folder) as self._log, ExitStack() as stack:
             while not self.stopped.is_set():
                 try:
                     with self._open_store(self._journal) as store:
+                        if not self.location:
+                            claim = LogClaim(self._folder, f"sink-{self._kind}", store.location)
+                            self._claim = stack.enter_context(claim)
                         self.store, self.seq, self.location = store, store.checkpoint.seq - 1, store.location
                         log.info("sink started", seq=store.checkpoint.seq)
                         self._export(store)
@@ -99,35 +103,109 @@ class Exporter:
         self.stopped.wait(RETRY_S)
 
     def _export(self, store: Store) -> None:
-        checked_at = time.monotonic()
+        """Write batches. Whenever the log does not continue the store, bring the store to a state that it does."""
         while not self.stopped.is_set():
-            has_written = self._write_batch(store)
-            is_at_end = not has_written or self.seq + 1 >= self._log.next_seq
-            if self._once and not has_written:
-                return
-            deadline = time.monotonic() + (0.0 if self._once else store.pause_s if has_written else POLL_S)
-            while is_at_end and time.monotonic() < deadline and not self.stopped.wait(POLL_S):
-                if time.monotonic() - checked_at >= CHECK_INTERVAL_S:
-                    store.check()
-                    checked_at = time.monotonic()
+            try:
+                return self._write_batches(store)
+            except LogRewound:
+                self._resolve_divergence(store)
+            except PositionGone:
+                self._resolve_gap(store)
+        return None
 
-    def _write_batch(self, store: Store) -> bool:
+    def _write_batches(self, store: Store) -> None:
+        cursor = Cursor(self._log, self._journal, store.checkpoint)
+        self._checked_at = time.monotonic()
+        if cursor.verify():
+            self._claim.advance(cursor.needed_seq)
+        else:
+            self._await_log(store, cursor)
+        while not self.stopped.is_set():
+            has_written = self._write_batch(store, cursor)
+            self.seq = cursor.next_seq - 1
+            if self._once and cursor.is_at_end:
+                return
+            if cursor.is_at_end or not has_written:
+                self._idle(store, cursor, store.pause_s if has_written else POLL_S)
+
+    def _write_batch(self, store: Store, cursor: Cursor) -> bool:
         """Write the next events. Return False if there are none."""
-        limit, parts = self._limit.of(store), list[Events]()
-        source = LogSource(self._log, *store.checkpoint[:2])
-        while sum(map(len, parts)) < limit and (part := source.poll()) is not None:
-            parts.append(part)
-        if not any(map(len, parts)):
-            self.seq = source.next_seq - 1
+        batch = cursor.read(self._limit.of(store))
+        if batch is None:
             return False
-        rows, terms = np.concatenate([part.rows for part in parts]), np.concatenate([part.terms for part in parts])
-        events = Events(rows[:limit], terms)
+        events, checkpoint = batch
         try:
-            store.write(events, Checkpoint.after(events))
+            store.write(events, checkpoint)
         except BatchRefused:
             self._limit.on_refused(len(events))
             raise
         self._limit.on_written(len(events))
-        self.seq = (source.next_seq if len(rows) <= limit else store.checkpoint.seq) - 1
+        self._claim.advance(cursor.needed_seq)
+        self._checked_at = time.monotonic()
         self.events += len(events)
         return True
+
+    def _idle(self, store: Store, cursor: Cursor, seconds: float) -> None:
+        """Wait, unless a full batch accumulates."""
+        deadline = time.monotonic() + seconds
+        while (left_s := deadline - time.monotonic()) > 0 and not self.stopped.wait(min(left_s, CHECK_INTERVAL_S)):
+            if time.monotonic() - self._checked_at >= CHECK_INTERVAL_S:
+                store.check()
+                cursor.verify()
+                self._checked_at = time.monotonic()
+                if self._log.next_seq - cursor.next_seq >= store.events_max:
+                    return
+
+    def _await_log(self, store: Store, cursor: Cursor) -> None:
+        """Wait for a log that ends before the store. Its next events show whether it lags or was restored."""
+        problem = (
+            f"the store is ahead of the event log, which ends with seq {self._log.next_seq - 1}: the recorder is "
+            "behind, or the journal was restored"
+        )
+        if self._once:
+            raise ConfigError(f"{problem}. Run the sink again once node and recorder have started")
+        log.warning(f"{problem}; waiting")
+        while not self.stopped.is_set() and not cursor.verify():
+            self._idle(store, cursor, CHECK_INTERVAL_S)
+
+    def _resolve_divergence(self, store: Store) -> None:
+        problem = "the store holds events that this venue does not have, as after a restore"
+        baseline = common_baseline(self._log, store.checkpoint)
+        if baseline is None:
+            raise ConfigError(
+                f"{problem}. They cannot be taken back, because the event log, which begins with seq "
+                f"{self._log.first_seq}, has no state that the store is known to share: use a new store"
+            ) from None
+        seq = baseline.checkpoint.seq
+        self._claim.advance(max(seq - 1, START.seq))
+        if not self._take_back:
+            raise ConfigError(
+                f"{problem}. The store is unchanged, and may be their only record. Add --take-back to undo what it "
+                f"has from seq {seq} on, or use a new store"
+            ) from None
+        log.warning(f"{problem}; taking them back", from_seq=seq, to_seq=store.checkpoint.seq)
+        store.reset(baseline)
+
+    def _resolve_gap(self, store: Store) -> None:
+        first_seq = self._log.first_seq
+        if store.checkpoint != START:
+            raise PositionGone(
+                f"the store ends at seq {store.checkpoint.seq}, but the event log in {self._folder} begins with seq "
+                f"{first_seq}: run the sink on a log or an archive that has the events in between, or use a new store",
+                first_seq,
+            ) from None
+        try:
+            baseline = oldest_baseline(self._log)
+        except PositionGone:
+            problem = (
+                f"the event log in {self._folder} begins with seq {first_seq}, and lacks the instruments, live orders "
+                "and positions from before that: run this release's recorder on it"
+            )
+            if self._once:
+                raise PositionGone(problem, first_seq) from None
+            log.warning(f"{problem}; waiting")
+            self.stopped.wait(RETRY_S)
+            return
+        lacks = "ended orders and trades" if baseline.positions is not None else "ended orders, trades and positions"
+        log.warning(f"the event log is truncated, so the store lacks earlier {lacks}", from_seq=baseline.checkpoint.seq)
+        store.reset(baseline)

@@ -11,7 +11,7 @@ from psycopg import errors
 from seriatim._common.closeable import Closeable
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
-from seriatim.sinks.postgres_connection import connect, interrupt, transaction, translated_errors
+from seriatim.sinks.postgres_connection import connect, interrupt, location_of, transaction, translated_errors
 from seriatim.sinks.postgres_schema import MIGRATIONS
 from seriatim.sinks.postgres_tables import load_baseline, take_back, write_events
 from seriatim.sinks.store import START, Baseline, BatchRefused, Checkpoint, StoreBusy, StoreUnavailable
@@ -40,8 +40,7 @@ class PostgresStore(Closeable):
         with translated_errors():
             self._connection = connect(address)
             try:
-                pgconn = self._connection.pgconn
-                self.location = (b"%s:%s/%s" % (pgconn.host, pgconn.port, pgconn.db)).decode(errors="replace")
+                self.location = location_of(address, self._connection)
                 with transaction(self._connection):
                     self._connection.execute(NO_STATEMENT_TIMEOUT)
                     self._migrate()

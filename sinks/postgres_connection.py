@@ -37,6 +37,7 @@ SET_TIMEOUTS = f"""
             WHEN '0' THEN set_config('idle_in_transaction_session_timeout', '{IDLE_IN_TRANSACTION}', true) END
 """
 CANCEL_TIMEOUT_S = 1.0
+DEFAULT_PORT = "5432"
 BUSY_STATES = "25", "40", "53", "55P03", "57014"
 """SQLSTATE prefixes: read-only or a transaction's timeout, a deadlock, no resources, a lock's or a statement's
 timeout.
@@ -52,11 +53,24 @@ INVALID_ADDRESS = (
 def connect(address: str) -> Connection:
     """Connect. Parameters in the address override the defaults."""
     settings = _parse(address)
-    if "," in settings.get("host", "") and "PGTARGETSESSIONATTRS" not in os.environ:
+    if "," in _setting(address, "host") and "PGTARGETSESSIONATTRS" not in os.environ:
         settings.setdefault("target_session_attrs", "read-write")  # or the sink would wait on a standby
     connection = psycopg.connect(autocommit=True, prepare_threshold=None, **{**DEFAULTS, **settings})
     connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
     return connection
+
+
+def location_of(address: str, connection: Connection) -> str:
+    """Return `HOST:PORT/DATABASE`. It names the sink's claim, so it lists all hosts and survives a failover."""
+    pgconn = connection.pgconn
+    host, port, database = (name.decode(errors="replace") for name in (pgconn.host, pgconn.port, pgconn.db))
+    if "," in (hosts := _setting(address, "host")):
+        host, port = hosts, _setting(address, "port").strip(",") or DEFAULT_PORT
+    return f"{host}:{port}/{database}"
+
+
+def _setting(address: str, name: str) -> str:
+    return _parse(address).get(name) or os.environ.get(f"PG{name.upper()}", "")
 
 
 def _parse(address: str) -> dict[str, Any]:

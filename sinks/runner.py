@@ -25,16 +25,18 @@ def run_sink(
     *,
     aeron_dir: str,
     once: bool = False,
+    take_back: bool = False,
     address: str = "",
 ) -> None:
     """Copy the event log to a store until `should_stop()`; with `once`, only up to the log's current end.
 
     `open_store` takes a journal id. `kind` labels the sink's metrics, which are published under `aeron_dir`, the
-    directory of the venue's media driver. No message contains the password in `address`.
+    directory of the venue's media driver. `take_back` allows undoing events that a restore has lost. No message
+    contains the password in `address`.
 
     Raises ConfigError if the store cannot be used, and PositionGone if the log lacks the events that continue it.
     """
-    exporter = Exporter(folder, kind, open_store, once=once, address=address)
+    exporter = Exporter(folder, kind, open_store, once=once, take_back=take_back, address=address)
     result: Future[None] = Future()
     Thread(target=_export, args=(exporter, result), name="sink", daemon=True).start()
     with ExitStack() as stack:

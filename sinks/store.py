@@ -90,6 +90,12 @@ class Store(Protocol):
     def check(self) -> None:
         """Raise StoreUnavailable if the connection is gone, or the stored checkpoint is no longer `checkpoint`."""
 
+    def reset(self, baseline: Baseline) -> None:
+        """Take back all events from the baseline's checkpoint on, and continue from its state.
+
+        Must be atomic, or repeatable until the checkpoint is saved.
+        """
+
     def interrupt(self) -> None:
         """Make a call that is blocked in another thread raise StoreUnavailable."""
 

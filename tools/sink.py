@@ -27,6 +27,7 @@ def command() -> None:
 _sink_options = stacked(
     click.argument("log", type=NonEmptyPath(file_okay=False)),
     option("--once", is_flag=True, help="Exit after catching up with the event log."),
+    option("--take-back", is_flag=True, help="After a restore, undo the events that were lost instead of stopping."),
     driver_option("Directory of the venue's media driver, so that `seriatim top` lists this sink"),
     service(),
 )

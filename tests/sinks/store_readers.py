@@ -163,16 +163,19 @@ class ParquetReader:
 def events_of(log: Path) -> Events:
     """Return all events of the log."""
     with EventLog(log) as events:
-        batches = list(events.range(1, events.next_seq))
+        batches = list(events.range(events.first_seq, events.next_seq))
     return Events(np.concatenate([batch.rows for batch in batches]), np.concatenate([batch.terms for batch in batches]))
 
 
-def expected_contents(log: Path) -> Contents:
-    """Compute the expected contents by applying the events in order."""
+def expected_contents(log: Path, *later_logs: Path) -> Contents:
+    """Compute the expected contents by applying the events in order. Each later log continues the previous one."""
+    rows = events_of(log).rows
+    for later in (events_of(later_log).rows for later_log in later_logs):
+        rows = np.concatenate((rows, later[later["seq"] > rows["seq"][-1]]))
     leaves: dict[int, int] = {}
     trades: dict[int, Trade] = {}
     positions: dict[int, int] = defaultdict(int)
-    for row in event_values(events_of(log).rows):
+    for row in event_values(rows):
         sign = 1 if row.side == Side.BUY else -1
         match row.kind:
             case EventKind.ACCEPTED | EventKind.ACCEPTED_EXTENDED:

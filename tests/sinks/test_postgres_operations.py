@@ -5,12 +5,13 @@ from pathlib import Path
 
 import psycopg
 import pytest
+from psycopg.conninfo import make_conninfo
 
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import EventLog
 from seriatim.sinks.exporter import journal_id_of
 from seriatim.sinks.postgres import PostgresStore
-from tests.bus.bus_help import popen, wait_for
+from tests.bus.bus_help import free_port, popen, wait_for
 from tests.sinks.crashes import SinkProcess
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.sink_thread import SinkThread, sink_thread
@@ -68,6 +69,13 @@ def test_commits_that_a_failover_loses_on_a_quiet_venue_are_written_again(
         wait_for(lambda: sink.metric("connected") == 0, BOUND_S)
         postgres.execute("ALTER DATABASE standby RENAME TO failing")
         wait_for(lambda: sink.metric("connected") and store.contents() == expected, BOUND_S)
+
+
+def test_the_location_that_names_the_claim_does_not_depend_on_the_host_that_responds(postgres: PostgresServer):
+    ports = f"{free_port()},{postgres.port}"
+    address = make_conninfo(postgres.database("two_hosts"), host="127.0.0.1,127.0.0.1", port=ports)
+    with PostgresStore(address, "a journal") as store:
+        assert store.location == f"127.0.0.1,127.0.0.1:{ports}/two_hosts"
 
 
 def test_the_sink_waits_for_a_read_only_database(log: Path, postgres: PostgresServer, expected: Contents):

@@ -57,7 +57,7 @@ def test_a_parquet_directory_continues_and_can_be_merged(golden_log: Path, store
         for table in TABLES:
             query = f"SELECT * REPLACE (epoch_ns(time) AS time) FROM {table} ORDER BY seq, event"
             assert old.fetch_all(query) == new.fetch_all(query)
-    assert len(list(old.folder.glob("*/*/*/*.parquet"))) == len(list(new.folder.glob("*/*/*/*.parquet")))
+    assert len(list(old.folder.glob("*/*/*/*.parquet"))) == len(list(new.folder.glob("*/day=*/instrument=*")))
     assert pq.read_table(old.folder / "instruments") == pq.read_table(new.folder / "instruments")
     manifest.write_text(manifest.read_text().replace('"format": 2', '"format": 3'))
     with pytest.raises(ConfigError, match="later release"):

@@ -1,0 +1,132 @@
+"""Reads the event log in batches from a store's checkpoint, and makes sure that log and store have the same history."""
+
+import numpy as np
+
+from seriatim.engine import EventKind
+from seriatim.errors import LogRewound, PositionGone
+from seriatim.journal import HistoryTruncated
+from seriatim.recorder.event_log import EventLog, Events, Record
+from seriatim.recorder.event_log.position import LogPosition, check_position
+from seriatim.recorder.follow.sources import at_or_after, truncated_error
+from seriatim.sinks.baseline import first_event, oldest_mark
+from seriatim.sinks.proof import Mark, Proof
+from seriatim.sinks.store import START, Checkpoint
+
+RESTORED_EPOCH_MIN = 1 << 20
+"""`RESTORED_GENERATION_MIN` of the sequencer: only a restore leads to such an epoch."""
+
+
+class Cursor:
+    """A position in the event log.
+
+    Its methods raise LogRewound if the store holds events that the log's history does not have, and PositionGone if the
+    log begins after the checkpoint.
+    """
+
+    def __init__(self, log: EventLog, journal: str, checkpoint: Checkpoint) -> None:
+        self._log, self._journal = log, journal
+        self._checkpoint, self._proof = checkpoint, Proof.decode(checkpoint.epochs)
+        self._verified_start = 0
+        self._seek()
+
+    def _seek(self) -> None:
+        """Go back to the end of the last event that was returned. Commands without events may have followed it, but
+        another history may have events in their place.
+        """
+        self.next_seq, self._next_event = self._checkpoint.seq, self._checkpoint.event
+        self._last_read = self._proof.last if self._proof.spans else None
+        if self._last_read is not None and not self._next_event:
+            self.next_seq = self._last_read.seq + 1
+        self.is_at_end = False
+        """True if the last `read` has returned all that the log had."""
+
+    @property
+    def needed_seq(self) -> int:
+        """The first seq that a sink needs to resume from the last batch."""
+        return self._proof.last.seq if self._proof.spans else self._checkpoint.seq
+
+    def verify(self) -> bool:
+        """Check that the position is on the log's history. Return False if the log has not reached it."""
+        if self._last_read is None:
+            return self._checkpoint == START or self._adopt()
+        try:
+            return check_position(self._log, LogPosition(self._journal, *self._last_read))
+        except LogRewound:
+            if self._proof.spans and self._last_read == self._proof.last:
+                raise
+            self._seek()
+            return self.verify()
+        except PositionGone as gone:
+            if gone.seq <= self._last_read.seq:  # the log has that seq, but is of another history from its start on
+                raise LogRewound(gone.seq) from None
+            self._continue_at_start(gone.seq)
+            return True
+
+    def _adopt(self) -> bool:
+        """Trust a store of an older release, which has no proof, unless the journal was restored before its end."""
+        seq, first_seq, end_seq = self._checkpoint.seq, self._log.first_seq, self._log.next_seq
+        if seq < first_seq:
+            raise truncated_error(seq, first_seq)
+        record = self._record_at(min(seq, end_seq - 1)) if end_seq > first_seq else None
+        if record is not None and record.epoch >= RESTORED_EPOCH_MIN:
+            raise LogRewound(first_seq)
+        if record is None or seq >= end_seq:
+            return False
+        self._last_read = first_event(self._log, seq)
+        if self._last_read is None or self._last_read.seq != seq:
+            raise LogRewound(first_seq)
+        self._proof = self._proof.extended(self._last_read)
+        return True
+
+    def _continue_at_start(self, first_seq: int) -> None:
+        """The log no longer has the last command that was read. Continue if it has all events that follow."""
+        if first_seq > max(self._checkpoint.seq, self.next_seq):
+            raise truncated_error(self._checkpoint.seq, first_seq)
+        if first_seq != self._verified_start and not self._proof.admits(oldest_mark(self._log)):
+            raise LogRewound(first_seq)
+        self.next_seq, self._verified_start = max(self.next_seq, first_seq), first_seq
+
+    def read(self, events_max: int) -> tuple[Events, Checkpoint] | None:
+        """Return the next events, all of one epoch, and the checkpoint after them; None if there are none."""
+        position = self.next_seq, self._next_event
+        records, is_at_end = self._records(events_max)
+        self.is_at_end = not records
+        # Verify last: the recorder may cut the log and continue it with another history at any time.
+        if not records or not self.verify() or position != (self.next_seq, self._next_event):
+            return None
+        last, rows = records[-1], np.concatenate([record.events.rows for record in records])
+        events = _with_own_terms(rows[:events_max], np.concatenate([record.events.terms for record in records]))
+        is_cut = len(rows) > events_max
+        self.next_seq, self._next_event = Checkpoint.after(events)[:2] if is_cut else (last.next_seq, 0)
+        self._last_read = Mark(last.next_seq - 1, last.epoch, last.time_ns)
+        self.is_at_end = is_at_end
+        if not len(events):
+            return None
+        for row in events.rows[[0, -1]]:
+            self._proof = self._proof.extended(Mark(int(row["seq"]), last.epoch, int(row["time_ns"])))
+        if is_cut:
+            self._last_read = self._proof.last
+        self._checkpoint = Checkpoint(self.next_seq, self._next_event, self._proof.encode())
+        return events, self._checkpoint
+
+    def _records(self, events_max: int) -> tuple[list[Record], bool]:
+        """Return the next records of one epoch, from the position on, and whether they are the last."""
+        records: list[Record] = []
+        seq, event, count = self.next_seq, self._next_event, 0
+        while (record := self._record_at(seq)) is not None:
+            if count >= events_max or (records and record.epoch != records[0].epoch):
+                return records, False
+            records.append(record.with_events(record.events.where(at_or_after(record.events.rows, seq, event))))
+            seq, event, count = record.next_seq, 0, count + len(records[-1].events)
+        return records, count <= events_max
+
+    def _record_at(self, seq: int) -> Record | None:
+        try:
+            return self._log.at(seq)
+        except HistoryTruncated as error:
+            raise truncated_error(seq, error.first_index) from error
+
+
+def _with_own_terms(rows: np.ndarray, terms: np.ndarray) -> Events:
+    """Omit the instruments that are defined after the rows: a restore may give their ids to others."""
+    return Events(rows, terms[np.isin(terms["id"], rows["instrument"][rows["kind"] == EventKind.INSTRUMENT_DEFINED])])

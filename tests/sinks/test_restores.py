@@ -1,0 +1,223 @@
+"""Sinks after restores and truncation. The oracle is the event log of the journal that the venue now has."""
+
+import shutil
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import nullcontext
+from functools import partial
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from seriatim.errors import ConfigError, PositionGone
+from seriatim.journal.storage.claims import readers
+from seriatim.recorder.event_log import EventLog, Events
+from seriatim.sinks.cursor import Cursor
+from seriatim.sinks.exporter import journal_id_of
+from seriatim.sinks.parquet import ParquetStore
+from seriatim.sinks.postgres import PostgresStore
+from seriatim.sinks.proof import EPOCHS_MAX, Mark, Proof
+from seriatim.sinks.store import START, Checkpoint
+from tests.bus.bus_help import external_driver, wait_for
+from tests.sinks.histories import Histories
+from tests.sinks.postgres_server import PostgresServer
+from tests.sinks.redis_server import RedisServer
+from tests.sinks.sink_thread import sink_thread
+from tests.sinks.store_readers import (
+    ParquetReader,
+    PostgresReader,
+    RedisReader,
+    StoreReader,
+    events_of,
+    expected_contents,
+    write,
+    write_batch,
+)
+
+STORES = "postgres", "redis", "parquet"
+BOUND_S = 60.0
+DATABASE_NUMBERS = count(1)
+TABLES = "instruments", "orders", "trades", "busts", "positions WHERE lots <> 0"
+
+pytestmark = pytest.mark.timeout(300)
+
+
+@pytest.fixture(scope="module")
+def histories(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Histories]:
+    with external_driver() as aeron_dir:
+        yield Histories(tmp_path_factory.mktemp("histories"), aeron_dir)
+
+
+@pytest.fixture(params=STORES)
+def store(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[StoreReader]:
+    """An empty store of each kind."""
+    if request.param == "redis":
+        with RedisServer() as server:
+            yield RedisReader(server, 0)
+    else:
+        yield request.getfixturevalue("database") if request.param == "postgres" else ParquetReader(tmp_path / "tables")
+
+
+@pytest.fixture
+def database(postgres: PostgresServer) -> PostgresReader:
+    return PostgresReader(postgres, f"restore_{next(DATABASE_NUMBERS)}")
+
+
+def rows_of(postgres: PostgresServer, database: PostgresReader, *tables: str) -> dict[str, set[Any]]:
+    return {
+        table: set(postgres.fetch_all(f"SELECT * FROM seriatim.{table}", database.name)) for table in tables or TABLES
+    }
+
+
+def rows_from(log: Path, postgres: PostgresServer, *tables: str) -> dict[str, set[Any]]:
+    """Return the rows of a new database that has seen only this log."""
+    database = PostgresReader(postgres, f"restore_{next(DATABASE_NUMBERS)}")
+    write(log, database)
+    return rows_of(postgres, database, *tables)
+
+
+def record(journal: Path, log: Path) -> None:
+    """Continue a log that this process is reading, from a copy of the journal."""
+    copy = shutil.copytree(journal, log.with_name("journal"))
+    recorder = "recorder", copy, log, "--once", "--aeron-dir", log.with_name("driver")
+    subprocess.run([sys.executable, "-m", "seriatim", *recorder], check=True, capture_output=True)
+
+
+def last_seq_with_events(log: Path) -> int:
+    return int(events_of(log).rows["seq"][-1])
+
+
+def test_a_store_stops_after_a_restore_or_takes_back_what_was_lost(histories: Histories, store: StoreReader):
+    write(histories.log("lost"), store)
+    with pytest.raises(ConfigError, match=rf"--take-back .* seq {last_seq_with_events(histories.log('early')) + 1} on"):
+        write(histories.log("restored"), store)
+    assert store.contents() == expected_contents(histories.log("lost"))
+    write(histories.log("restored"), store, "--take-back")
+    write(histories.log("restored"), store)
+    assert store.contents() == expected_contents(histories.log("restored"))
+
+
+def test_every_column_is_exact_after_restores_in_turn(
+    histories: Histories, postgres: PostgresServer, database: PostgresReader
+):
+    """`second` has more of the first history than `restored`, and older times than the store's last row."""
+    write(histories.log("lost"), database)
+    for name in ("quiet", "restored", "second", "lost", "by_hand", "lost"):
+        with pytest.raises(ConfigError, match="--take-back") if name != "restored" else nullcontext():
+            write(histories.log(name), database)
+        write(histories.log(name), database, "--take-back")
+        assert rows_of(postgres, database) == rows_from(histories.log(name), postgres), name
+
+
+def test_a_log_that_merely_ends_earlier_takes_nothing_back(histories: Histories, database: PostgresReader):
+    write(histories.log("lost"), database)
+    with pytest.raises(ConfigError, match="ahead of the event log"):
+        write(histories.log("early"), database, "--take-back")
+    assert database.contents() == expected_contents(histories.log("lost"))
+
+
+@pytest.mark.parametrize("name", ["quiet", "restored"])
+def test_a_running_sink_notices_a_restore(histories: Histories, database: PostgresReader, tmp_path: Path, name: str):
+    log = shutil.copytree(histories.log("lost"), tmp_path / "log")
+    expected = expected_contents(histories.log(name))
+    with sink_thread(log, partial(PostgresStore, database.address), take_back=True) as sink:
+        wait_for(lambda: sink.metric("events"), BOUND_S)
+        record(histories.folder / name, log)
+        wait_for(lambda: sink.logged("taking them back") and database.contents() == expected, BOUND_S)
+
+
+def test_a_store_without_a_proof_continues_and_notices_a_restore(histories: Histories, postgres: PostgresServer):
+    """Older releases stored only seq and index."""
+    for name, options in (("lost", ()), ("restored", ("--take-back",))):
+        database = PostgresReader(postgres, f"unproven_{name}")
+        with PostgresStore(database.address, journal_id_of(histories.log("later"))) as older:
+            write_batch(older, events_of(histories.log("later")))
+        if options:
+            with pytest.raises(ConfigError, match="from seq 1 on"):
+                write(histories.log(name), database)
+        write(histories.log(name), database, *options)
+        assert rows_of(postgres, database) == rows_from(histories.log(name), postgres)
+
+
+def test_a_new_store_on_a_truncated_log_has_all_live_orders_and_positions(
+    histories: Histories, postgres: PostgresServer, database: PostgresReader
+):
+    with EventLog(histories.log("short")) as log:
+        assert log.first_seq > last_seq_with_events(histories.log("restored"))
+    write(histories.log("short"), database)
+    tables = "instruments", "orders WHERE left_to_trade > 0", "positions WHERE lots <> 0"
+    assert rows_of(postgres, database, *tables) == rows_from(histories.log("long"), postgres, *tables)
+
+
+def test_a_store_that_began_on_a_truncated_log_survives_a_restore(histories: Histories, store: StoreReader):
+    write(histories.log("short_lost"), store)
+    write(histories.log("short_restored"), store, "--take-back")
+    whole = expected_contents(histories.log("long"), histories.log("short_restored"))
+    contents = store.contents()
+    assert contents.trades == [trade for trade in whole.trades if trade[0] >= contents.trades[0][0]]
+    if not isinstance(store, ParquetReader):  # it has only events
+        assert (contents.left, contents.positions) == (whole.left, whole.positions)
+
+
+def test_a_store_that_ends_before_the_log_says_what_is_missing(histories: Histories, database: PostgresReader):
+    write(histories.log("early"), database)
+    with pytest.raises(PositionGone, match=r"store ends at seq \d+, but the event log .* begins with seq \d+"):
+        write(histories.log("short"), database, "--take-back")
+
+
+def test_a_sink_claims_its_position_in_the_event_log(histories: Histories, database: PostgresReader, tmp_path: Path):
+    log = shutil.copytree(histories.log("lost"), tmp_path / "log", ignore=shutil.ignore_patterns("*.claim"))
+    write(log, database)
+    assert [claim.claimed.index for claim in readers(log)] == [last_seq_with_events(log) - 1]
+
+
+def test_a_sink_that_stops_after_a_restore_claims_the_state_to_return_to(histories: Histories, tmp_path: Path):
+    log = shutil.copytree(histories.log("restored"), tmp_path / "log", ignore=shutil.ignore_patterns("*.claim"))
+    store = ParquetReader(tmp_path / "tables")
+    write(histories.log("lost"), store)
+    with pytest.raises(ConfigError, match="--take-back"):
+        write(log, store)
+    assert [claim.claimed.index for claim in readers(log)] == [last_seq_with_events(histories.log("early")) - 1]
+
+
+def test_a_batch_has_only_the_instruments_that_it_defines(histories: Histories):
+    with EventLog(histories.log("later")) as log:
+        cursor = Cursor(log, journal_id_of(log.folder), START)
+        batches = [events for events, _ in iter(partial(cursor.read, 50), None)]
+    assert [number for events in batches for number in events.terms["id"]] == [1, 2]
+
+
+def test_a_sink_pauses_although_the_log_grew_while_it_wrote(histories: Histories, tmp_path: Path):
+    """Otherwise a busy venue would fill a directory with tiny files."""
+    log, calls = shutil.copytree(histories.log("early"), tmp_path / "log"), list[str]()
+
+    class BusyVenueStore(ParquetStore):
+        def write(self, events: Events, checkpoint: Checkpoint) -> None:
+            super().write(events, checkpoint)
+            if not calls:
+                record(histories.folder / "later", log)
+            calls.append("write")
+            self.pause_s = 600.0
+
+        def check(self) -> None:
+            calls.append("check")
+
+    with sink_thread(log, partial(BusyVenueStore, tmp_path / "tables")) as sink:
+        wait_for(lambda: sink.metric("events") and len(calls) > 1, BOUND_S)
+    assert calls[:2] == ["write", "check"]
+
+
+def test_a_proof_is_bounded_and_tells_histories_apart():
+    proof = Proof()
+    for seq in range(1, 1_000):
+        proof = Proof.decode(proof.extended(Mark(seq, seq // 10, 100 * seq)).encode())
+    assert len(proof.spans) == EPOCHS_MAX
+    assert proof.covers(Mark(995, 99, 99_500))
+    assert proof.admits(Mark(1_005, 100, 100_500))
+    for other_history in (Mark(995, 99, 100_000), Mark(995, 100, 99_500), Mark(995, 99, 98_000)):
+        assert not proof.admits(other_history)
+        assert not proof.covers(other_history)
+    assert proof.ending_with(Mark(985, 98, 98_500)).spans[-1] == (Mark(980, 98, 98_000), Mark(985, 98, 98_500))
