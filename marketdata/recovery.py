@@ -4,7 +4,7 @@ import os
 import time
 from typing import NamedTuple
 
-from seriatim._transport.response_stream import open_answers
+from seriatim._transport.response_stream import subscribe_to_responses
 from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch
 from seriatim.marketdata.books import Books, Gap
 from seriatim.marketdata.settings import MESSAGES_PER_REQUEST_MAX, PROTOCOL_VERSION, REQUEST_STREAM, ReceiverChannels
@@ -45,7 +45,7 @@ class GapRecovery:
         self._first_gap_progress = GapProgress(0, 0.0)
         if channels.requests is None:
             return
-        self._subscription, self._response_stream = open_answers(aeron, channels.requests, channels.response)
+        self._subscription, self._response_stream = subscribe_to_responses(aeron, channels.requests, channels.response)
         channel = Channel.parse(channels.requests).with_defaults(term_length_bytes=TERM_BYTES)
         self._publication = aeron.add_exclusive_publication(channel, REQUEST_STREAM)
         self._response_channel = self._subscription.resolved_channel or self._subscription.channel

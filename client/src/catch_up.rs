@@ -109,11 +109,16 @@ impl<C: Connection> CatchUp<C> {
         self.turn.is_some()
     }
 
-    /// Takes one step, unless the queue holds `room` events. Returns true once it has all through `last`, or a report
-    /// of their loss.
-    pub fn poll(&mut self, queue: &mut EventQueue, room: usize, cycle: Cycle<impl Transport<Connection = C>>) -> bool {
+    /// Takes one step, unless the queue holds `queue_limit` events. Returns true once it has all through `last`, or a
+    /// report of their loss.
+    pub fn poll(
+        &mut self,
+        queue: &mut EventQueue,
+        queue_limit: usize,
+        cycle: Cycle<impl Transport<Connection = C>>,
+    ) -> bool {
         if !self.is_complete(queue) {
-            self.advance(queue, room, cycle);
+            self.advance(queue, queue_limit, cycle);
         }
         let is_complete = self.is_complete(queue);
         if is_complete && self.has_missed_copies {
@@ -127,12 +132,12 @@ impl<C: Connection> CatchUp<C> {
         queue.last_received() == LastEvent { number: self.last, epoch: 0 }
     }
 
-    fn advance(&mut self, queue: &mut EventQueue, room: usize, cycle: Cycle<impl Transport<Connection = C>>) {
+    fn advance(&mut self, queue: &mut EventQueue, queue_limit: usize, cycle: Cycle<impl Transport<Connection = C>>) {
         let Cycle { transport, recorders, config, now_ns } = cycle;
         if recorders.count(config) == 0 || self.turn.is_none() && now_ns < recorders.absent_until_ns {
             return self.give_up(queue, MissedReason::NoRecorder);
         }
-        let is_full = queue.len() >= room;
+        let is_full = queue.len() >= queue_limit;
         if self.turn.is_none() && !is_full && recorders.turns < CONNECTIONS_MAX {
             recorders.turns += 1;
             self.turn = Some(Turn::new(recorders.preferred, config, now_ns));

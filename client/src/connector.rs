@@ -90,7 +90,7 @@ impl<C: Connection> Candidate<C> {
         self.follows.is_none() && self.peer.as_ref().is_some_and(is_alive)
     }
 
-    /// Says why it does not serve this client.
+    /// Returns the reason why the endpoint does not serve this client.
     fn describe(&self, config: &Config) -> String {
         let channel = match self.endpoint {
             Endpoint::Member(index) => &config.members[index],
@@ -181,11 +181,11 @@ impl<C: Connection> Connector<C> {
     }
 
     /// Returns true if a handshake is likely to advance soon.
-    pub fn is_eager(&self, now_ns: i64) -> bool {
+    pub fn expects_response(&self, now_ns: i64) -> bool {
         self.candidates
             .iter()
             .filter_map(|candidate| candidate.peer.as_ref())
-            .any(|peer| peer.handshake.is_eager(now_ns))
+            .any(|peer| peer.handshake.expects_response(now_ns))
     }
 
     /// Returns the error for which a first connection need not wait for its timeout.

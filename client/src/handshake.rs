@@ -27,7 +27,7 @@ pub struct Peer<C> {
 
 pub struct Handshake {
     pub endpoint: Endpoint,
-    /// That of the last `Connect`; 0 before the first.
+    /// The correlation id of the last `Connect`; 0 before the first.
     pub correlation_id: u64,
     pub nonce: Option<Nonce>,
     /// Time since the last message.
@@ -97,7 +97,7 @@ impl Handshake {
     }
 
     /// Returns true if the handshake is likely to advance soon.
-    pub fn is_eager(&self, now_ns: i64) -> bool {
+    pub fn expects_response(&self, now_ns: i64) -> bool {
         self.nonce.is_none() && now_ns - self.requested_ns < EAGER_NS
     }
 

@@ -23,9 +23,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The interval of [`Link::do_work`] while nothing is in progress.
 pub const IDLE_INTERVAL_NS: i64 = 10 * MS_NS;
-/// Its interval during a handshake, a catch-up or back pressure.
+/// The interval of [`Link::do_work`] during a handshake, a catch-up or back pressure.
 const BUSY_INTERVAL_NS: i64 = MS_NS;
-/// Time after which the program's calls do the periodic work themselves.
+/// Time without a [`Link::do_work`] after which the program's calls do the periodic work themselves.
 const OVERDUE_NS: i64 = 5 * IDLE_INTERVAL_NS;
 const NOTICES_MAX: usize = 64;
 
@@ -47,8 +47,8 @@ pub enum Notice {
 pub struct Link<T: Transport> {
     /// The connection that the sessions use.
     active: Option<Peer<T::Connection>>,
-    /// The connection before a change of path. It stays open until the logon has moved, because a node may cancel
-    /// orders when it closes.
+    /// The connection that was active before a change between UDP and the fallback. It stays open until the session has
+    /// logged on over the new one, because closing it may trigger cancel-on-disconnect.
     previous: Option<Peer<T::Connection>>,
     /// `None` while the link is closed.
     pub(crate) connector: Option<Connector<T::Connection>>,
@@ -60,26 +60,26 @@ pub struct Link<T: Transport> {
     pub transport: T,
     pub(crate) config: Config,
     spare_memory: SpareMemory,
-    /// The number of connections that it has used.
+    /// The number of connections that the link has used.
     pub connections: u64,
     /// Entries for the program's log, which the owner takes.
     pub notices: Vec<Notice>,
     /// True from a failed reconnect of an unshared link until the program's next call, so that old commands are not
-    /// resent behind its back.
+    /// resent without the program's knowledge.
     is_suspended: bool,
     /// Time of the program's first [`Link::poll_ready`] without a connection.
-    outage_ns: Option<i64>,
-    worked_ns: i64,
-    ticked_ns: i64,
+    outage_start_ns: Option<i64>,
+    last_work_ns: i64,
+    last_tick_ns: i64,
     /// Time at which the program last read the connection.
-    read_ns: i64,
+    last_read_ns: i64,
 }
 
 /// The sessions, and the indexes that route frames to them.
 struct Sessions<C> {
     all: Vec<Option<Session<C>>>,
     free: Vec<Slot>,
-    /// By session id: the slot plus 1 of each that is logged on over the active connection.
+    /// Maps the id of each session that is logged on over the active connection to its slot plus 1.
     routes: BySession,
     /// The logons that await a response, by correlation id.
     requests: BTreeMap<u64, Slot>,
@@ -87,7 +87,7 @@ struct Sessions<C> {
     logging_on: BTreeSet<Slot>,
     ready: VecDeque<Slot>,
     /// Set if the node is of an early release that does not address drop copies: every event goes to this slot.
-    only: Option<Slot>,
+    sole_slot: Option<Slot>,
     /// The bytes in all inboxes, as of the last tick plus those added since.
     unread_bytes: usize,
 }
@@ -122,7 +122,7 @@ impl<C: Connection> Sessions<C> {
         if self.route(id) == Some(slot) {
             self.routes.replace(id, 0);
         }
-        self.only = self.only.filter(|only| *only != slot);
+        self.sole_slot = self.sole_slot.filter(|sole_slot| *sole_slot != slot);
         match is_logging_on {
             true => self.logging_on.insert(slot),
             false => self.logging_on.remove(&slot),
@@ -148,7 +148,7 @@ impl<T: Transport> Link<T> {
             active: None,
             previous: None,
             connector: None,
-            sessions: Sessions { all, free, routes, requests, logging_on, ready, only: None, unread_bytes: 0 },
+            sessions: Sessions { all, free, routes, requests, logging_on, ready, sole_slot: None, unread_bytes: 0 },
             recorders: Recorders::default(),
             catching_up: BTreeSet::new(),
             transport,
@@ -157,14 +157,14 @@ impl<T: Transport> Link<T> {
             connections: 0,
             notices: Vec::new(),
             is_suspended: false,
-            outage_ns: None,
-            worked_ns: 0,
-            ticked_ns: 0,
-            read_ns: 0,
+            outage_start_ns: None,
+            last_work_ns: 0,
+            last_tick_ns: 0,
+            last_read_ns: 0,
         }
     }
 
-    /// Returns its settings.
+    /// Returns the link's settings.
     pub fn config(&self) -> &Config {
         &self.config
     }
@@ -172,7 +172,7 @@ impl<T: Transport> Link<T> {
     /// Begins to connect.
     pub fn open(&mut self, now_ns: i64) {
         self.connector.get_or_insert_with(|| Connector::new(&self.config, now_ns));
-        (self.is_suspended, self.outage_ns, self.worked_ns) = (false, None, now_ns);
+        (self.is_suspended, self.outage_start_ns, self.last_work_ns) = (false, None, now_ns);
     }
 
     /// Closes all sessions and connections, without waiting for responses.
@@ -189,23 +189,23 @@ impl<T: Transport> Link<T> {
         self.connector.is_some()
     }
 
-    /// Returns true if it has a connection, over which all sessions that had lost theirs have logged on again.
+    /// Returns true if the link has a connection, and no session is still logging on again after a reconnect.
     pub fn is_connected(&self) -> bool {
         self.active.is_some() && self.sessions.logging_on.iter().all(|slot| !self.session(*slot).is_resuming)
     }
 
-    /// Returns the endpoint that it uses, or has used last.
+    /// Returns the current or most recent endpoint.
     pub fn endpoint(&self) -> Option<Endpoint> {
         self.connector.as_ref()?.chosen
     }
 
-    /// Returns the connection that it uses.
+    /// Returns the active connection.
     #[inline]
     pub fn connection(&self) -> Option<&T::Connection> {
         self.active.as_ref().map(|peer| &peer.connection)
     }
 
-    /// Adds a closed session. `last_event` is the last that the program has; `None` if it wants only new ones.
+    /// Adds a closed session. `last_event` is the last event that the program has; `None` for new events only.
     pub fn add_session(&mut self, claim: Claim, last_event: Option<LastEvent>) -> Slot {
         let Sessions { all, free, .. } = &mut self.sessions;
         let slot = free.pop().unwrap_or(all.len());
@@ -249,12 +249,12 @@ impl<T: Transport> Link<T> {
 
     /// Does the periodic work, and returns the time after which to call it again.
     pub fn do_work(&mut self, now_ns: i64) -> i64 {
-        self.worked_ns = now_ns;
+        self.last_work_ns = now_ns;
         if !self.is_open() {
             return IDLE_INTERVAL_NS;
         }
-        let is_unattended = now_ns - self.read_ns >= BUSY_INTERVAL_NS;
-        if is_unattended {
+        let is_program_idle = now_ns - self.last_read_ns >= BUSY_INTERVAL_NS;
+        if is_program_idle {
             self.read(None, now_ns);
         }
         self.transport.do_work(now_ns); // after the read, because it may close the streams
@@ -264,25 +264,25 @@ impl<T: Transport> Link<T> {
         let has_turn = |slot: &&Slot| self.session(**slot).catch_up.as_ref().is_some_and(|state| state.has_turn());
         self.recorders.turns = catching_up.iter().filter(has_turn).count();
         catching_up.into_iter().for_each(|slot| self.catch_up(slot, EVENTS_PER_POLL, now_ns));
-        if now_ns - self.ticked_ns >= IDLE_INTERVAL_NS {
+        if now_ns - self.last_tick_ns >= IDLE_INTERVAL_NS {
             self.tick(now_ns);
         }
-        let is_busy = !self.flush() && is_unattended
+        let is_busy = !self.flush() && is_program_idle
             || self.recorders.turns > 0
             || self.previous.is_some()
             || !self.sessions.requests.is_empty()
-            || self.connector.as_ref().is_some_and(|connector| connector.is_eager(now_ns));
+            || self.connector.as_ref().is_some_and(|connector| connector.expects_response(now_ns));
         if is_busy { BUSY_INTERVAL_NS } else { IDLE_INTERVAL_NS }
     }
 
     #[inline]
     pub(crate) fn do_work_if_overdue(&mut self, now_ns: i64) {
-        if now_ns - self.worked_ns > OVERDUE_NS {
+        if now_ns - self.last_work_ns > OVERDUE_NS {
             self.do_work(now_ns);
         }
     }
 
-    /// Sends the queued frames. Returns false while back pressure holds some up.
+    /// Sends the queued frames. Returns false if back pressure leaves some unsent.
     #[inline]
     pub fn flush(&mut self) -> bool {
         match self.active.as_mut().map(|peer| peer.connection.flush()) {
@@ -295,7 +295,7 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    /// Notices at once if the transport knows that the connection has ended.
+    /// Drops the active connection if the transport reports that it has ended, without waiting for [`Link::do_work`].
     #[inline]
     pub fn check_connection(&mut self, now_ns: i64) {
         if self.active.as_mut().is_some_and(|peer| peer.connection.status() != Status::Connected) {
@@ -321,7 +321,7 @@ impl<T: Transport> Link<T> {
         match peer.handshake.endpoint {
             Endpoint::FallbackNode if !was_fallback => self.notice(Notice::FellBack(hold_ns)),
             Endpoint::Member(_) if was_fallback => self.notice(Notice::Returned),
-            // The leader's recorder is the least behind, and the old leader's may be stuck.
+            // The leader's recorder lags least, and the old leader's may be stuck.
             Endpoint::Member(index) if self.config.recorders == self.config.members.len() => {
                 self.recorders.preferred = index;
             }
@@ -331,12 +331,12 @@ impl<T: Transport> Link<T> {
         self.lose_connection();
         peer.handshake.silent_ns = 0;
         self.recorders.is_over_fallback = peer.handshake.endpoint == Endpoint::FallbackNode;
-        (self.active, self.outage_ns) = (Some(peer), None);
+        (self.active, self.outage_start_ns) = (Some(peer), None);
         self.connections += 1;
     }
 
-    /// Reads a connection that has ended or is silent, and gives it up. If the server has rejected it with a reason, a
-    /// first logon fails with that, unless there are other members to try.
+    /// Drains and drops a connection that has ended or timed out. If a single node has rejected it, sessions in their
+    /// first logon fail with the node's reason.
     #[cold]
     fn on_connection_ended(&mut self, now_ns: i64) {
         self.drain(now_ns);
@@ -351,7 +351,7 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    /// Gives up the active connection. Its sessions log on again over the next one.
+    /// Drops the active connection. Its sessions log on again over the next one.
     #[cold]
     fn lose_connection(&mut self) {
         let Some(peer) = self.active.take() else { return };
@@ -369,17 +369,17 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    /// Takes one step of a session's catch-up, unless its queue holds `room` events.
-    fn catch_up(&mut self, slot: Slot, room: usize, now_ns: i64) {
+    /// Takes one step of a session's catch-up, unless its queue holds `queue_limit` events.
+    fn catch_up(&mut self, slot: Slot, queue_limit: usize, now_ns: i64) {
         let Self { transport, recorders, config, .. } = self;
         let session = self.sessions.get(slot);
         let (received, cycle) = (session.queue.received(), Cycle { transport, recorders, config, now_ns });
-        // Without a logon the range may still change: a crash can have lost its end.
+        // Until the next logon the range of missed events may change: a crash may have lost the last of them.
         let is_logged_on = session.is_logged_on();
         if let Some(catch_up) = &mut session.catch_up {
             if !is_logged_on {
                 catch_up.pause();
-            } else if catch_up.poll(&mut session.queue, room, cycle) {
+            } else if catch_up.poll(&mut session.queue, queue_limit, cycle) {
                 session.end_catch_up();
             }
         }
@@ -395,9 +395,9 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    /// Resends what is due for each session that has no unread responses.
+    /// Runs the resend timers of each session that has no unread responses, and recounts the unread bytes.
     fn tick(&mut self, now_ns: i64) {
-        (self.ticked_ns, self.sessions.unread_bytes) = (now_ns, 0);
+        (self.last_tick_ns, self.sessions.unread_bytes) = (now_ns, 0);
         for slot in 0..self.sessions.all.len() {
             let Some(session) = &mut self.sessions.all[slot] else { continue };
             self.sessions.unread_bytes += session.inbox.len_bytes();

@@ -66,7 +66,7 @@ pub struct Session<C> {
     /// The program has been given an error about the commands up to this number.
     pub(crate) reported_through: u64,
     /// Time of the program's first call since it was last logged on.
-    pub(crate) outage_ns: Option<i64>,
+    pub(crate) outage_start_ns: Option<i64>,
     /// True from the loss of the connection until it has logged on again.
     pub(crate) is_resuming: bool,
     /// True while it is in the link's ready queue.
@@ -99,7 +99,7 @@ impl<C: Connection> Session<C> {
             last_failure: None,
             acked_through: 0,
             reported_through: 0,
-            outage_ns: None,
+            outage_start_ns: None,
             is_resuming: false,
             is_ready: false,
             logged_on_ns: 0,
@@ -211,12 +211,12 @@ impl<C: Connection> Session<C> {
         protocol.read(bytes, now_ns, &mut self.queue.sink((logon.next_event != 0).then_some(logon.session)));
     }
 
-    /// Decodes the inbox until the queue holds `room` events.
+    /// Decodes the inbox until the queue holds `queue_limit` events.
     #[inline]
-    pub(crate) fn decode_inbox(&mut self, room: usize, now_ns: i64) {
-        while !self.inbox.is_empty() && !self.is_behind() && self.queue.len() < room {
+    pub(crate) fn decode_inbox(&mut self, queue_limit: usize, now_ns: i64) {
+        while !self.inbox.is_empty() && !self.is_behind() && self.queue.len() < queue_limit {
             let mut inbox = std::mem::take(&mut self.inbox);
-            let frames = inbox.first(room - self.queue.len());
+            let frames = inbox.first(queue_limit - self.queue.len());
             self.decode(frames, now_ns);
             inbox.pop(frames.len());
             self.inbox = inbox;
@@ -266,7 +266,7 @@ impl<C: Connection> Session<C> {
         protocol.resume(logon, out).map_err(|error| session_error(logon.session, error))?;
         self.path = (path, protocol.next_number());
         (self.claim.session, self.logon, self.state) = (logon.session, Some(logon), State::LoggedOn);
-        (self.outage_ns, self.last_failure, self.is_resuming, self.logged_on_ns) = (None, None, false, now_ns);
+        (self.outage_start_ns, self.last_failure, self.is_resuming, self.logged_on_ns) = (None, None, false, now_ns);
         let has_history = std::mem::replace(&mut self.has_history, true);
         let has_missed_copies = has_history && opened.takes_copies;
         let missed = self.queue.last_received().missed(logon.next_event, logon.relaxed_epoch).filter(|_| has_history);
@@ -293,7 +293,7 @@ impl<C: Connection> Session<C> {
     /// Discards all but its decoded events. What else it had received, the next logon reports as missed.
     pub(crate) fn close(&mut self) {
         (self.state, self.protocol, self.catch_up, self.error) = (State::Closed, None, None, None);
-        (self.outage_ns, self.is_resuming) = (None, false);
+        (self.outage_start_ns, self.is_resuming) = (None, false);
         self.inbox.clear();
     }
 

@@ -14,15 +14,15 @@ pub enum Goal {
     Connected,
     /// The link has a connection again, and its sessions have logged on or failed.
     Reconnected,
-    /// A session of the link has something to read. A timeout is no error.
+    /// A session of the link has something to read. A timeout is not an error.
     Ready,
     /// The session is logged on.
     LoggedOn(Slot),
-    /// It may send a command.
-    Room(Slot),
-    /// It has events. A timeout is no error.
+    /// The session may send a command.
+    Capacity(Slot),
+    /// The session has events. A timeout is not an error.
     Events(Slot),
-    /// Likewise, but time without a logon does not count.
+    /// Like `Events`, but the timeout does not run while the session is not logged on.
     NextEvents(Slot),
     /// All commands up to the reserved one have their responses.
     Response(Slot, Reservation),
@@ -30,14 +30,14 @@ pub enum Goal {
     Outcome(Slot, Reservation),
     /// All commands up to this number have their responses.
     Acknowledged(Slot, u64),
-    /// The node has all of the session's commands, other than those that the program had an error about.
+    /// The node has all of the session's commands, except those already reported in an error.
     Delivered(Slot),
 }
 
 impl Goal {
-    /// Returns true if it is for events, which another call may take first. It must then be checked again.
+    /// Returns true if the goal must be checked again after it was met, because another call may take its events first.
     #[inline]
-    pub fn is_contested(self) -> bool {
+    pub fn needs_recheck(self) -> bool {
         matches!(self, Self::Events(_) | Self::NextEvents(_) | Self::Outcome(..))
     }
 }
@@ -45,10 +45,10 @@ impl Goal {
 /// A call that waits.
 #[derive(Clone, Copy, Debug)]
 pub struct Wait {
-    /// Its condition.
+    /// The condition that ends the wait.
     pub goal: Goal,
     timeout_ns: i64,
-    /// Time of its start, or of the session's last event if it waits for responses.
+    /// Start of the timeout. A wait for responses restarts it at each event of the session.
     since_ns: i64,
 }
 
@@ -59,7 +59,7 @@ impl Wait {
         Self { goal, timeout_ns, since_ns: now_ns }
     }
 
-    /// Returns the time until its timeout, or 0 if that has passed. A reconnect may extend it.
+    /// Returns the time until the timeout, or 0 if that has passed. A reconnect may extend it.
     #[inline]
     pub fn remaining_ns(&self, now_ns: i64) -> i64 {
         (self.timeout_ns - (now_ns - self.since_ns)).max(0)
@@ -68,31 +68,31 @@ impl Wait {
     /// Reads what has arrived, and returns true if the wait is over.
     #[inline]
     pub fn check<T: Transport>(&mut self, link: &mut Link<T>, now_ns: i64) -> Result<bool, Error> {
-        let is_late = self.remaining_ns(now_ns) == 0;
-        if let Some(error) = self.shared_failure(link) {
+        let is_expired = self.remaining_ns(now_ns) == 0;
+        if let Some(error) = self.concurrent_failure(link) {
             return Err(error);
         }
         match self.goal {
             Goal::Response(slot, reservation) => self.check_responses(link, slot, reservation.number(), now_ns),
             Goal::Acknowledged(slot, number) => self.check_responses(link, slot, number, now_ns),
             Goal::Outcome(slot, reservation) => self.check_outcome(link, slot, reservation, now_ns),
-            Goal::Events(slot) => Ok(link.poll(slot, EVENTS_PER_POLL, now_ns)? > 0 || is_late),
+            Goal::Events(slot) => Ok(link.poll(slot, EVENTS_PER_POLL, now_ns)? > 0 || is_expired),
             Goal::NextEvents(slot) => {
                 Ok(link.poll(slot, EVENTS_PER_POLL, now_ns)? > 0 || self.has_timed_out(link, slot, now_ns))
             }
-            Goal::Ready => Ok(link.poll_ready(now_ns)? || is_late),
+            Goal::Ready => Ok(link.poll_ready(now_ns)? || is_expired),
             Goal::Connected | Goal::Reconnected => self.check_connected(link, now_ns),
-            Goal::LoggedOn(slot) | Goal::Room(slot) => self.check_writable(link, slot, now_ns),
+            Goal::LoggedOn(slot) | Goal::Capacity(slot) => self.check_writable(link, slot, now_ns),
             Goal::Delivered(slot) => self.check_delivered(link, slot, now_ns),
         }
     }
 
-    /// Returns the error that another call of the session has had during this wait, unless the wait is over anyway.
-    /// Otherwise each call would start the reconnect timeout anew, and they would fail one after the other.
+    /// Returns the error with which a concurrent call on the session failed during this wait, unless the goal is met.
+    /// Otherwise each call would restart the reconnect timeout, and they would fail one after the other.
     #[inline]
-    fn shared_failure<T: Transport>(&self, link: &Link<T>) -> Option<Error> {
+    fn concurrent_failure<T: Transport>(&self, link: &Link<T>) -> Option<Error> {
         let (Goal::LoggedOn(slot)
-        | Goal::Room(slot)
+        | Goal::Capacity(slot)
         | Goal::Events(slot)
         | Goal::NextEvents(slot)
         | Goal::Response(slot, _)
@@ -113,15 +113,15 @@ impl Wait {
         (*failed_ns > self.since_ns && !is_over).then(|| error.clone())
     }
 
-    /// Each logon restarts the timeout, which does not run without one: the link's own limit applies then. A node that
-    /// keeps ending the logon gets the sum of both.
+    /// Returns true if the wait has timed out. Each logon restarts the timeout, and between logons `reconnect_ns`
+    /// applies instead. If the node keeps ending the logon, the wait ends after the sum of both.
     fn has_timed_out<T: Transport>(&self, link: &Link<T>, slot: Slot, now_ns: i64) -> bool {
         let (session, overdue_ns) = (link.session(slot), now_ns - self.since_ns - self.timeout_ns);
-        let is_settled = session.is_logged_on() && now_ns - session.logged_on_ns >= self.timeout_ns;
-        overdue_ns >= 0 && (is_settled || overdue_ns > link.config.reconnect_ns)
+        let is_logon_stable = session.is_logged_on() && now_ns - session.logged_on_ns >= self.timeout_ns;
+        overdue_ns >= 0 && (is_logon_stable || overdue_ns > link.config.reconnect_ns)
     }
 
-    /// Reads a session's events. Each restarts the timeout.
+    /// Reads a session's events. Each event restarts the timeout.
     #[inline]
     fn receive<T: Transport>(&mut self, link: &mut Link<T>, slot: Slot, now_ns: i64) {
         let received = link.session(slot).queue.received();
@@ -151,7 +151,7 @@ impl Wait {
         }
         link.check_session(slot, now_ns)?;
         match link.session(slot).pending().filter(|_| self.has_timed_out(link, slot, now_ns)) {
-            Some(commands) => Err(link.report(slot, self.unknown(commands))),
+            Some(commands) => Err(link.report(slot, self.outcome_unknown(commands))),
             None => Ok(false),
         }
     }
@@ -200,10 +200,10 @@ impl Wait {
             return Ok(false);
         }
         match self.goal {
-            Goal::Room(_) if link.room(slot) == 0 && self.has_timed_out(link, slot, now_ns) => {
+            Goal::Capacity(_) if link.send_capacity(slot) == 0 && self.has_timed_out(link, slot, now_ns) => {
                 Err(Error::WindowFull(link.session(slot).logon()?.window))
             }
-            Goal::Room(_) => Ok(link.room(slot) > 0),
+            Goal::Capacity(_) => Ok(link.send_capacity(slot) > 0),
             _ => Ok(true),
         }
     }
@@ -215,13 +215,13 @@ impl Wait {
         let Some(commands) = link.session(slot).unconfirmed() else { return Ok(true) };
         match link.check_session(slot, now_ns) {
             Ok(()) if self.remaining_ns(now_ns) > 0 => Ok(false),
-            Ok(()) => Err(link.report(slot, self.unknown(commands))),
+            Ok(()) => Err(link.report(slot, self.outcome_unknown(commands))),
             Err(error @ Error::OutcomeUnknown { .. }) => Err(error),
             Err(error) => Err(Error::OutcomeUnknown { commands, cause: error.to_string() }),
         }
     }
 
-    fn unknown(&self, commands: Commands) -> Error {
+    fn outcome_unknown(&self, commands: Commands) -> Error {
         Error::OutcomeUnknown { commands, cause: format!("no response after {}", Seconds(self.timeout_ns)) }
     }
 }

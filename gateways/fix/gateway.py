@@ -21,7 +21,7 @@ from typing import Self
 from seriatim._common.log import Log
 from seriatim._core.fix import Request
 from seriatim._transport.recorder_choice import prefer_recorder_of
-from seriatim._transport.recorder_connection import RecorderLines, recorder_channel
+from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
 from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import instruments
 from seriatim.config import IPC, check_settings
@@ -85,7 +85,7 @@ class FixGateway:
         ]
         self._clients: dict[int, _Client] = {}
         self._subscribers: set[int] = set()
-        self._recorder_lines = RecorderLines()  # a pool of connections
+        self._recorder_pool = RecorderConnectionPool()
         self._pending_logons: dict[int, tuple[float, Logon]] = {}
         self._has_started = False
         self._next_status_at = 0.0
@@ -104,9 +104,9 @@ class FixGateway:
             counts = stack.enter_context(Counts("fix", name, self.config.venue.aeron_dir))
             self._metrics = GatewayMetrics(self._gateway, counts)
             self._lookup = InstrumentLookup(
-                self._recorder_config, self._recorder_lines, self._gateway.deliver_instruments
+                self._recorder_config, self._recorder_pool, self._gateway.deliver_instruments
             )
-            self._queries = SessionQueries(self._recorder_config, self._recorder_lines, self._gateway)
+            self._queries = SessionQueries(self._recorder_config, self._recorder_pool, self._gateway)
             self._failure = ""
             self._market = MarketFeed(
                 self.config.market_channel,
@@ -144,7 +144,7 @@ class FixGateway:
                     self._handle(request)
         self._queries.close()
         self._lookup.close()
-        self._recorder_lines.close()
+        self._recorder_pool.close()
 
     def __exit__(self, *_: object) -> None:
         self._stack.close()

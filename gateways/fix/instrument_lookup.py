@@ -7,8 +7,8 @@ from collections.abc import Callable
 import numpy as np
 
 from seriatim._common.log import Log
-from seriatim._transport.recorder_connection import RecorderLines
-from seriatim._transport.recorder_query import Question
+from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim._transport.recorder_query import RecorderQuery
 from seriatim.config import ClientConfig
 from seriatim.engine import TERMS
 from seriatim.errors import SeriatimError
@@ -31,9 +31,11 @@ class InstrumentLookup:
     pool of recorder connections.
     """
 
-    def __init__(self, config: ClientConfig, lines: RecorderLines, deliver: Callable[[np.ndarray], None]) -> None:
+    def __init__(
+        self, config: ClientConfig, lines: RecorderConnectionPool, deliver: Callable[[np.ndarray], None]
+    ) -> None:
         self._config, self._lines, self._deliver = config, lines, deliver
-        self._query: Question | None = None
+        self._query: RecorderQuery | None = None
         self._chunks: list[np.ndarray] = []
         self._rows: np.ndarray | None = None
         self._is_requested = self._is_unavailable = False
@@ -55,7 +57,7 @@ class InstrumentLookup:
         """Advance the lookup without blocking."""
         now = time.monotonic()
         if self._query is None and (self._is_requested or self._is_unavailable) and now >= self._next_query_at:
-            self._query = Question(
+            self._query = RecorderQuery(
                 self._config, "the instruments", self._build_request, self._config.timeout_s, self._lines
             )
         try:
@@ -81,16 +83,16 @@ class InstrumentLookup:
         self._chunks.clear()  # a new connection starts over
         return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=self._config.user)
 
-    def _receive(self, query: Question) -> np.ndarray | None:
+    def _receive(self, query: RecorderQuery) -> np.ndarray | None:
         """Return all rows once the response has ended. Only then can the connection be reused."""
         for head, data in query.poll():
             if isinstance(head, FollowEnded):
                 if self._rows is not None:
                     return self._rows
                 if head.reason is not FollowEnd.STOPPING:
-                    raise query.refused(head.reason)
+                    raise query.refusal_error(head.reason)
             elif head.row_bytes != TERMS.itemsize:
-                query.lose("the recorder uses another protocol version")
+                query.retry("the recorder uses another protocol version")
             else:
                 self._chunks.append(np.frombuffer(data, TERMS))
                 self._rows = None if head.rows_left else np.concatenate(self._chunks)

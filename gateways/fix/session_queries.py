@@ -4,7 +4,7 @@ from collections import deque
 from collections.abc import Collection
 
 from seriatim._core.fix import Gateway, Request
-from seriatim._transport.recorder_connection import RecorderLines
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client.checkpoint import CheckpointQuery
 from seriatim.client.history import SessionHistory
 from seriatim.config import ClientConfig
@@ -19,7 +19,7 @@ class SessionQueries:
     connections.
     """
 
-    def __init__(self, config: ClientConfig, lines: RecorderLines, gateway: Gateway) -> None:
+    def __init__(self, config: ClientConfig, lines: RecorderConnectionPool, gateway: Gateway) -> None:
         self._config, self._lines, self._gateway = config, lines, gateway
         self._requests: dict[int, deque[Request.Events | Request.Checkpoint]] = {}
         self._histories: dict[int, SessionHistory] = {}

@@ -9,7 +9,7 @@ from typing import Any
 
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._common.log import Log
-from seriatim._transport.recorder_connection import RecorderLine
+from seriatim._transport.recorder_connection import RecorderConnection
 from seriatim.aeron import AeronError
 from seriatim.auth._follow_proof import NO_CLUSTER
 from seriatim.errors import Disconnected, FollowRefused, LogRewound, NoAnswer, PositionGone, SeriatimError
@@ -80,7 +80,7 @@ class RemoteSource:
         self._returned_seq = 0  # last seq returned to the caller
         self._cluster = bytes.fromhex(after.journal_id) or NO_CLUSTER
         self._returned_epoch = 0
-        self._connection: RecorderLine | None = None
+        self._connection: RecorderConnection | None = None
         self._batches: deque[tuple[Batch, int, int]] = deque()
         self._blocks: list[bytes] = []
         self._lost_reason: str | None = None
@@ -214,7 +214,7 @@ class RemoteSource:
         """Connect step by step. Whenever it must wait, yields the message to report if that wait times out."""
         self._is_streaming, self._lost_reason = False, None
         self._channel = next(self._channels)
-        self._connection = RecorderLine(self._aeron_dir, self._channel, self._response_channel, self._on_message)
+        self._connection = RecorderConnection(self._aeron_dir, self._channel, self._response_channel, self._on_message)
         for timeout_message in self._connection.connecting(self._key, self._request):
             if self._lost_reason is not None:
                 raise Disconnected(self._lost_reason)

@@ -61,7 +61,7 @@ _MODULES = {
 sys.meta_path.insert(0, AliasImporter())
 
 
-if not TYPE_CHECKING:  # or a type checker would accept any name
+if not TYPE_CHECKING:  # otherwise a type checker would accept any name
 
     def __getattr__(name: str) -> Any:
         if name not in _MODULES:

@@ -60,9 +60,9 @@ def driver_folder(aeron_dir: str | Path) -> str:
     """Resolve `aeron_dir` to the absolute path of a media driver directory.
 
     A name without a slash refers to a directory in shared memory, so that it means the same in every working directory.
-    The exception is a driver directory of that name in the current one.
+    The exception is a name that matches an existing driver directory in the working directory.
 
-    Raises ConfigError if the name is empty (as an unset shell variable gives) or not UTF-8.
+    Raises ConfigError if the name is empty (for example from an unset shell variable) or not UTF-8.
     """
     if not isinstance(aeron_dir, str | Path):
         raise ConfigError(f"aeron_dir is {aeron_dir!r}; it must be the name of a directory")
@@ -83,8 +83,8 @@ class RetentionPolicy:
     and no reader needs them.
 
     Attributes:
-        keep_bytes: A segment may go if the later ones have at least this size. None for no size limit.
-        keep_ns: A segment may go if it ends at least this long before the log does. None for no age limit.
+        keep_bytes: A segment may be removed if the later ones total this size. None for no size limit.
+        keep_ns: A segment may be removed if it ends this long before the log does. None for no age limit.
         archive: Directory that receives segments before they are removed.
     """
 
@@ -133,8 +133,8 @@ class NodeConfig:
         tick_interval_ns: Idle time after which the node appends a `Tick`.
         session_expiry_ns: Time without a logon after which a session expires, unless it has a name, a live order, a
             position or a kill switch; 0 for never.
-        park_max_ns: Longest time that an idle node parks while it has a network client, for which not every media
-            driver wakes it. Without such a client it parks for up to 10 ms.
+        park_max_ns: Longest time that an idle node parks while it has a network client, because not every media
+            driver wakes it for network traffic. Without such a client it parks for up to 10 ms.
         room_orders: Number of live orders (64 bytes each) to allocate at start. Beyond it memory grows by 2 MiB at a
             time, which delays one command by a quarter of a millisecond.
         backlog_bytes: Unread events that the node buffers per client. Any excess goes to a shared pool of 16 times this

@@ -79,7 +79,7 @@ def test_a_yielding_logon_does_not_take_over_a_session_in_use(config: NodeConfig
 
 @pytest.mark.parametrize("name", ["two\nlines", "x" * 65, "ü" * 33, "\0", "\ud800", 7])
 def test_an_invalid_name_is_refused_at_once(name: object):
-    with pytest.raises(ConfigError, match="no session's name"):
+    with pytest.raises(ConfigError, match="not a valid session name"):
         Client(name=name)
     with pytest.raises(ConfigError, match="not a valid user name"):
         Client(on_behalf_of="a b")

@@ -196,9 +196,9 @@ def test_tls_authenticates_gateway_and_client(venue: SupervisedNode, tmp_path: P
         with tls_client("venue", "desk") as client:
             assert client.path == "grpc"
         for untrusted in (tls_client("venue", "stranger"), tls_client("desk", "desk")):
-            with pytest.raises(NoAnswer, match="no way by gRPC"):
+            with pytest.raises(NoAnswer, match="the gRPC fallback failed"):
                 untrusted.connect()
-        with pytest.raises(NoAnswer, match="no way by gRPC"):
+        with pytest.raises(NoAnswer, match="the gRPC fallback failed"):
             Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}")).connect()
 
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from seriatim._transport.recorder_connection import RecorderLines
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.auth.users import User
 from seriatim.client import Client
 from seriatim.client.checkpoint import Checkpoint as Response
@@ -150,7 +150,7 @@ def remove_ledgers(journal: Path, kept: int = 0) -> None:
                 path.write_bytes(replica.save(reader.meta.cluster_id))
 
 
-def ask(config: ClientConfig, session: int, event: int, lines: RecorderLines | None = None) -> Response:
+def ask(config: ClientConfig, session: int, event: int, lines: RecorderConnectionPool | None = None) -> Response:
     with closing(CheckpointQuery(config, session, event, lines=lines)) as query:
         return wait_for(query.poll, 60)
 
@@ -304,7 +304,7 @@ def test_a_recorder_serves_the_checkpoint_from_which_its_log_continues(
     checkpoints, config = stored(folder / "log", BUSY), config_of(aeron_dir)
     second = sorted(checkpoints)[1]
     recorder = RecorderConfig(journal=folder / "journal", log=folder / "log", aeron_dir=aeron_dir)
-    with recording(recorder), closing(RecorderLines()) as lines:
+    with recording(recorder), closing(RecorderConnectionPool()) as lines:
         newest = ask(config, BUSY, SEQ_MAX, lines)
         for decoded, expected in compared(history, BUSY, {newest.last_event: newest.data}):
             assert decoded == expected

@@ -14,7 +14,7 @@ from typing import Any, Self
 import numpy as np
 import pytest
 
-from seriatim._transport.recorder_connection import LOOK_FOR_S
+from seriatim._transport.recorder_connection import DISCOVERY_TIMEOUT_S
 from seriatim.auth.users import User
 from seriatim.client import Client, Link
 from seriatim.client.history import SessionHistory
@@ -249,7 +249,7 @@ def test_events_that_a_recorder_refuses_are_reported_as_missed(
             MissedReason.REFUSED,
             last_event,
         )
-    assert "a recorder does not tell a client what it missed" in capsys.readouterr().out
+    assert "a recorder refused to replay a client's missed events" in capsys.readouterr().out
 
 
 def test_a_user_can_read_its_own_events_but_not_another_users(tmp_path: Path, aeron_dir: str):
@@ -399,7 +399,7 @@ def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path,
 
             started_at = time.monotonic()
             wait_for(all_received)
-            assert is_recorded or time.monotonic() - started_at < 2 * LOOK_FOR_S, (
+            assert is_recorded or time.monotonic() - started_at < 2 * DISCOVERY_TIMEOUT_S, (
                 "only the first session waits for a recorder"
             )
 

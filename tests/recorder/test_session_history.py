@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 
 from seriatim._common.log import Log
-from seriatim._transport.recorder_connection import RecorderLines
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.auth.users import User
 from seriatim.client import Client
 from seriatim.client.history import SessionHistory
@@ -129,7 +129,7 @@ def test_each_event_comes_with_its_command_even_after_truncation(tmp_path: Path)
 
 
 def test_queries_reuse_one_connection_while_the_recorder_lives(tmp_path: Path, aeron_dir: str):
-    pool, received = RecorderLines(), Collected()
+    pool, received = RecorderConnectionPool(), Collected()
     with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
         config = venue.client_config(recorder=IPC)
         with Client(config) as client, RecorderProcess(venue.journal, tmp_path / "log", aeron_dir) as recorder:
@@ -138,9 +138,9 @@ def test_queries_reuse_one_connection_while_the_recorder_lives(tmp_path: Path, a
             used = set()
             for event in range(1, 6):
                 wait_for(SessionHistory(config, client.session, event, event, received, lines=pool).poll)
-                used.add(connection := pool.take())
+                used.add(connection := pool.acquire())
                 assert connection is not None
-                pool.give(connection)
+                pool.release(connection)
             assert (len(used), len(received.rows)) == (1, 5)
             recorder.stop()
             recorder.start()

@@ -26,7 +26,7 @@ pub struct AeronConnection {
     driver: Rc<Driver>,
     /// `None` for the route through the relay.
     route: Option<Route>,
-    /// Tells the transport that the relay is needed.
+    /// Held so that the transport's reference count shows that the relay is needed.
     _relay: Option<Rc<RefCell<Option<String>>>>,
     stream_id: i32,
     response_stream: i32,
@@ -59,7 +59,7 @@ impl AeronConnection {
     }
 
     /// Returns true if the server wakes this client when it sends. Waking is mutual, so the outbox shows it.
-    pub fn is_woken(&self) -> bool {
+    pub fn can_be_woken(&self) -> bool {
         self.streams.as_ref().and_then(|streams| streams.outbox.as_ref()).is_some_and(Outbox::wakes_receiver)
     }
 
@@ -238,7 +238,7 @@ impl Connection for AeronConnection {
             (_, None) => self.begin(),
         };
         if !matches!(status, Ok(Status::Connected)) {
-            self.driver.is_awaited.set(true);
+            self.driver.needs_check.set(true);
         }
         status.unwrap_or_else(|failure| Status::Failed(self.failure.insert(failure).clone()))
     }

@@ -1,7 +1,7 @@
 //! A link that any thread may use, with a conductor thread that does its periodic work.
 //!
 //! One mutex guards the state machine. No thread holds it while it waits, and the conductor takes it for microseconds a
-//! hundred times per second, so a program's call finds it free.
+//! hundred times per second, so the program's calls rarely contend for it.
 
 use crate::transport::{AeronTransport, Channels};
 use crate::wakeup::WakeupFd;
@@ -22,18 +22,18 @@ use std::time::{Duration, Instant};
 /// The state machine over Aeron.
 pub type AeronLink = Link<AeronTransport>;
 
-/// Twice the response time of a parked `relaxed` node on a virtual machine. Yielding for so long is faster than
-/// parking.
+/// Time for which a wait yields instead of parking: twice the response time of a parked `relaxed` node on a virtual
+/// machine.
 const BUSY_WAIT_NS: i64 = 200_000;
-/// The first park if the server cannot wake this client, or if there are commands to flush. It doubles.
+/// Initial park time if the server cannot wake this client, or if there are commands to flush. It doubles each time.
 const PARK_MIN_NS: i64 = 50_000;
-/// The longest park, because a wake-up can be missed.
+/// Maximum park time. It is short because a wake-up can be missed.
 const PARK_MAX_NS: i64 = MS_NS;
 
 /// The number of forks between the first process and this one.
 static FORKS: AtomicU64 = AtomicU64::new(0);
 
-/// A handle of a link. Dropping the last one closes the link without waiting.
+/// A handle to a link. Dropping the last one closes the link without waiting.
 #[derive(Clone)]
 pub struct SharedLink(Arc<Shared>);
 
@@ -41,7 +41,7 @@ struct Shared {
     state: ManuallyDrop<Mutex<State>>,
     channels: Channels,
     start: Instant,
-    /// The value of [`FORKS`] in the process that owns it.
+    /// The value of [`FORKS`] in the process that created the link.
     forks: u64,
 }
 
@@ -81,9 +81,9 @@ impl SharedLink {
         extern "C" fn count_fork() {
             FORKS.fetch_add(1, Ordering::Relaxed);
         }
-        static COUNTING: Once = Once::new();
+        static REGISTER_FORK_HANDLER: Once = Once::new();
         // SAFETY: the handler is async-signal-safe.
-        COUNTING.call_once(|| _ = unsafe { libc::pthread_atfork(None, None, Some(count_fork)) });
+        REGISTER_FORK_HANDLER.call_once(|| _ = unsafe { libc::pthread_atfork(None, None, Some(count_fork)) });
         let link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
         let state = ManuallyDrop::new(Mutex::new(State { link, wakeup: None, generation: 0 }));
         Self(Arc::new(Shared { state, channels, start: Instant::now(), forks: FORKS.load(Ordering::Relaxed) }))
@@ -113,7 +113,7 @@ impl SharedLink {
         }
         let (shared, generation) = (Arc::downgrade(&self.0), link.0.generation);
         let conductor = std::thread::Builder::new().name("seriatim-client".into());
-        let spawned = conductor.spawn(move || conduct(&shared, generation));
+        let spawned = conductor.spawn(move || run_conductor(&shared, generation));
         spawned.map_err(|error| Error::System(format!("cannot start the client's thread: {error}")))?;
         link.transport.open_routes(routes);
         link.open(self.now_ns());
@@ -147,15 +147,15 @@ impl SharedLink {
                 std::thread::yield_now(); // the node may have been woken on this core
                 continue;
             }
-            let word = link.transport.with_word(|word| (announce_park(word), ptr::from_ref(word)));
-            if word.is_some_and(|(is_news, _)| is_news) {
+            let word = link.transport.with_futex_word(|word| (announce_park(word), ptr::from_ref(word)));
+            if word.is_some_and(|(was_woken, _)| was_woken) {
                 continue;
             }
-            let is_woken =
-                link.connection().is_some_and(|connection| connection.is_woken() && connection.queued_bytes() == 0);
+            let can_be_woken =
+                link.connection().is_some_and(|connection| connection.can_be_woken() && connection.queued_bytes() == 0);
             drop(link);
             let left_ns = Some(wait.remaining_ns(now_ns)).filter(|left_ns| *left_ns > 0).unwrap_or(PARK_MAX_NS);
-            let park = Duration::from_nanos((if is_woken { PARK_MAX_NS } else { park_ns }).min(left_ns) as u64);
+            let park = Duration::from_nanos((if can_be_woken { PARK_MAX_NS } else { park_ns }).min(left_ns) as u64);
             match word {
                 // Another thread may unmap the word meanwhile, which the kernel tolerates.
                 Some((_, word)) => wait_for_sender(word, park),
@@ -165,7 +165,7 @@ impl SharedLink {
         }
     }
 
-    /// Waits for microseconds if the wait is likely to end within them. Returns true if it has.
+    /// Busy-waits for up to `BUSY_WAIT_NS` if a response is imminent. Returns true if the wait is over.
     pub fn wait_if_imminent(&self, wait: &mut Wait) -> Result<bool, Error> {
         let is_imminent = self.lock()?.is_imminent(wait);
         Ok(is_imminent && self.wait(wait, BUSY_WAIT_NS)?)
@@ -178,7 +178,8 @@ impl SharedLink {
 }
 
 impl Guard<'_> {
-    /// Returns true if the wait is for the only pending response of a `relaxed` node.
+    /// Returns true if the wait is likely to end within microseconds: it is for the only pending response, and the node
+    /// is `relaxed`.
     #[inline]
     fn is_imminent(&self, wait: &Wait) -> bool {
         let Goal::Response(slot, reservation) = wait.goal else { return false };
@@ -207,7 +208,7 @@ impl Guard<'_> {
     /// more afterwards. Returns false if there is no descriptor.
     pub fn arm(&mut self) -> bool {
         let State { link, wakeup: Some(wakeup), .. } = &mut *self.0 else { return false };
-        wakeup.arm(link.transport.with_word(ptr::from_ref).unwrap_or(ptr::null()));
+        wakeup.arm(link.transport.with_futex_word(ptr::from_ref).unwrap_or(ptr::null()));
         true
     }
 }
@@ -233,7 +234,7 @@ impl Drop for Shared {
 }
 
 /// The conductor thread. It ends when the link is closed or dropped.
-fn conduct(shared: &Weak<Shared>, generation: u64) {
+fn run_conductor(shared: &Weak<Shared>, generation: u64) {
     let do_work = |shared: SharedLink| {
         let mut link = shared.lock().ok().filter(|link| link.0.generation == generation)?;
         Some(link.do_work(shared.now_ns()))

@@ -1,4 +1,4 @@
-//! The link's transport: Aeron streams over one media driver, which may come and go.
+//! The link's transport: Aeron streams over one media driver, which may stop and restart.
 
 use crate::aeron_client::AeronClient;
 use crate::connection::AeronConnection;
@@ -13,7 +13,7 @@ use std::sync::atomic::AtomicI64;
 const INGRESS_STREAM: i32 = 101;
 const RECORDER_STREAM: i32 = 102;
 const IPC: &str = "aeron:ipc";
-/// Response streams are drawn from here on, so that they do not meet the servers' own.
+/// The lowest id of a response stream. Ids are random, and must not collide with those of the servers' streams.
 const RESPONSE_STREAM_MIN: i32 = 1_000;
 /// Interval at which the driver is checked while a connection is being opened.
 const DRIVER_CHECK_NS: i64 = 100 * MS_NS;
@@ -31,7 +31,7 @@ pub struct Channels {
     pub egress: Option<String>,
 }
 
-/// The channel on which a server reads, and that on which it responds.
+/// A server's request channel and response channel.
 #[derive(Clone)]
 pub(crate) struct Route {
     pub requests: String,
@@ -45,7 +45,7 @@ pub struct Routes {
 }
 
 impl Channels {
-    /// Returns the routes as they are now.
+    /// Resolves the channels to routes.
     pub fn routes(&self) -> Routes {
         let route = |requests: &String, egress: Option<&String>| Route {
             requests: requests.clone(),
@@ -61,10 +61,10 @@ impl Channels {
 
 /// The state that the transport shares with its connections.
 pub(crate) struct Driver {
-    /// The client, or the reason why there is none.
+    /// The Aeron client, or the reason why it is not connected.
     pub client: RefCell<Result<Rc<AeronClient>, String>>,
-    /// Set by a connection that is not connected yet.
-    pub is_awaited: Cell<bool>,
+    /// Set by a connection that is still connecting, to request a check that the driver is alive.
+    pub needs_check: Cell<bool>,
     /// The channel of the relay that carries the fallback. Connections that need one hold a reference to it.
     pub relay: Rc<RefCell<Option<String>>>,
 }
@@ -80,15 +80,15 @@ pub struct AeronTransport {
     aeron_dir: PathBuf,
     routes: Routes,
     driver: Rc<Driver>,
-    checked_ns: i64,
+    last_check_ns: i64,
 }
 
 impl AeronTransport {
     /// Creates a transport that is closed until [`AeronTransport::open_routes`].
     pub fn new(aeron_dir: PathBuf) -> Self {
-        let (client, is_awaited, relay) = (RefCell::new(Err(String::new())), Cell::default(), Rc::default());
+        let (client, needs_check, relay) = (RefCell::new(Err(String::new())), Cell::default(), Rc::default());
         let routes = Routes { members: Vec::new(), recorders: Vec::new() };
-        Self { aeron_dir, routes, driver: Rc::new(Driver { client, is_awaited, relay }), checked_ns: 0 }
+        Self { aeron_dir, routes, driver: Rc::new(Driver { client, needs_check, relay }), last_check_ns: 0 }
     }
 
     /// Sets the routes of the connections that are opened from now on.
@@ -107,7 +107,7 @@ impl AeronTransport {
         Rc::strong_count(&self.driver.relay) > 1
     }
 
-    /// Returns the channel of the fallback's relay. It is forgotten when the driver is lost.
+    /// Returns the channel of the fallback's relay. It is cleared when the driver is lost.
     pub fn relay(&self) -> Option<String> {
         self.driver.relay.borrow().clone()
     }
@@ -119,7 +119,7 @@ impl AeronTransport {
 
     /// Passes the futex word on which senders wake this client to `use_word`, if there is one.
     #[inline]
-    pub fn with_word<R>(&self, use_word: impl FnOnce(&AtomicI64) -> R) -> Option<R> {
+    pub fn with_futex_word<R>(&self, use_word: impl FnOnce(&AtomicI64) -> R) -> Option<R> {
         self.driver.client.borrow().as_ref().ok()?.word().map(use_word)
     }
 }
@@ -138,7 +138,7 @@ impl Transport for AeronTransport {
         AeronConnection::new(Rc::clone(&self.driver), route, stream_id, response_stream)
     }
 
-    /// Asks the kernel, because a forked child would repeat the numbers of a seeded generator.
+    /// Returns a random number from the kernel, because a forked child would repeat the numbers of a seeded generator.
     fn random(&mut self) -> u64 {
         let mut number = 0_u64;
         // SAFETY: `number` has eight writable bytes.
@@ -151,8 +151,8 @@ impl Transport for AeronTransport {
     fn do_work(&mut self, now_ns: i64) {
         let mut client = self.driver.client.borrow_mut();
         if let Ok(connected) = &*client {
-            if now_ns - self.checked_ns >= DRIVER_CHECK_NS && self.driver.is_awaited.take() {
-                self.checked_ns = now_ns;
+            if now_ns - self.last_check_ns >= DRIVER_CHECK_NS && self.driver.needs_check.take() {
+                self.last_check_ns = now_ns;
                 connected.check_driver();
             }
             connected.do_work();

@@ -1,4 +1,4 @@
-//! The blocking client: each call is a wait of the state machine, and one step after it.
+//! The blocking client: each call waits for a [`Goal`] of the state machine, and then acts under the same lock.
 
 use crate::command::Command;
 use crate::config::{Config, nanoseconds};
@@ -16,9 +16,9 @@ use std::time::Duration;
 
 /// One session on a venue: it sends commands and receives events. Any number of threads may use it.
 ///
-/// It numbers its commands and resends the unanswered ones after a reconnect, so that each is executed exactly once.
-/// Events that it missed meanwhile come first, from a recorder. A thread of its own keeps the logon and sends the
-/// commands while the program does something else.
+/// It numbers its commands and resends the unacknowledged ones after a reconnect, so that each is executed exactly
+/// once. Events that it missed meanwhile are replayed from a recorder first. A background thread keeps the session
+/// logged on, and sends queued commands.
 ///
 /// Dropping it is like [`Client::close`], but ignores the error.
 pub struct Client {
@@ -38,7 +38,7 @@ impl Client {
         let mut client = Self { link, slot, session: 0, timeout_ns };
         client.link.open()?;
         client.link.lock()?.log_on(slot, client.link.now_ns())?;
-        let session = client.after(Goal::LoggedOn(slot), timeout_ns)?.session(slot).logon()?.session;
+        let session = client.wait_for(Goal::LoggedOn(slot), timeout_ns)?.session(slot).logon()?.session;
         client.session = session;
         Ok(client)
     }
@@ -48,22 +48,22 @@ impl Client {
         self.session
     }
 
-    /// Returns the last event that the program was given, together with all before it. Pass it to the session's next
+    /// Returns the last event up to which the program has received every event. Pass it to the session's next
     /// client to continue from there.
     pub fn last_event(&self) -> Result<LastEvent, Error> {
         Ok(self.link.lock()?.session(self.slot).events().last_taken())
     }
 
     /// Sends one command and returns its number, which its events carry. It waits only for a reconnect, or while the
-    /// window is full; polling makes room.
+    /// window is full; polling frees the window.
     pub fn submit(&self, command: &(impl Command + ?Sized)) -> Result<u64, Error> {
         self.push(command).map(|(_, number)| number)
     }
 
-    /// Sends commands until the window is full, and returns the range of their numbers. Poll to make room for the rest.
+    /// Sends commands until the window is full, and returns the range of their numbers. Poll before sending the rest.
     /// It waits only for a reconnect. It stops before an invalid command, and fails if that is the first.
     pub fn send(&self, commands: &[impl Command]) -> Result<Range<u64>, Error> {
-        let mut link = self.after(Goal::LoggedOn(self.slot), self.timeout_ns)?;
+        let mut link = self.wait_for(Goal::LoggedOn(self.slot), self.timeout_ns)?;
         let (first, mut buffer) = (link.session(self.slot).next_number()?, [0; COMMAND_BODY_BYTES_MAX]);
         let mut end = first;
         for command in commands {
@@ -86,7 +86,7 @@ impl Client {
     }
 
     /// Returns the events that have arrived, as many as fit into `buffer`. It never waits. When there are none, it
-    /// returns the error of a session that cannot go on.
+    /// returns the error of a session that has failed.
     pub fn poll<'a>(&self, buffer: &'a mut [Event]) -> Result<&'a [Event], Error> {
         check_capacity(buffer)?;
         let (mut link, mut count) = (self.link.lock()?, 0);
@@ -100,12 +100,13 @@ impl Client {
 
     /// Waits until [`Client::poll`] has events, but not longer than `timeout`, and returns true if it has.
     pub fn wait(&self, timeout: Duration) -> Result<bool, Error> {
-        let link = self.after(Goal::Events(self.slot), nanoseconds(timeout))?;
+        let link = self.wait_for(Goal::Events(self.slot), nanoseconds(timeout))?;
         Ok(link.session(self.slot).events().available(1) > 0)
     }
 
-    /// Asks the log for the outcome of a command after [`Error::OutcomeUnknown`]; see [`Event::outcome`]. The result is
-    /// final: a command that is not executed by then never will be. Once a response was acknowledged, it is forgotten.
+    /// Queries the outcome of a command after [`Error::OutcomeUnknown`]; see [`Event::outcome`]. The result is
+    /// final: a command that is not executed by then never will be. The venue forgets an outcome once the client has
+    /// acknowledged the response.
     pub fn outcome(&self, number: u64) -> Result<Event, Error> {
         let mut link = self.link.lock()?;
         if !link.query(self.slot, number, self.link.now_ns())? {
@@ -127,13 +128,13 @@ impl Client {
             return Ok(());
         }
         // Closing under the wait's lock keeps another thread from adding a command that nobody would wait for.
-        let delivered = self.after(Goal::Delivered(self.slot), self.timeout_ns).map(|mut link| link.close());
+        let delivered = self.wait_for(Goal::Delivered(self.slot), self.timeout_ns).map(|mut link| link.close());
         self.link.close().and(delivered)
     }
 
     /// Waits for a goal, and returns the lock under which it was found to hold.
     #[inline]
-    fn after(&self, goal: Goal, timeout_ns: i64) -> Result<Guard<'_>, Error> {
+    fn wait_for(&self, goal: Goal, timeout_ns: i64) -> Result<Guard<'_>, Error> {
         let mut wait = Wait::new(goal, timeout_ns, self.link.now_ns());
         loop {
             let mut link = self.link.lock()?;
@@ -145,13 +146,14 @@ impl Client {
         }
     }
 
-    /// Sends a command once there is room. Returns its number, and the lock that keeps its response from being read.
+    /// Sends a command once the window has capacity. Returns its number and the lock, so that the caller can reserve
+    /// the response before another thread reads it.
     #[inline]
     fn push(&self, command: &(impl Command + ?Sized)) -> Result<(Guard<'_>, u64), Error> {
         let mut buffer = [0; COMMAND_BODY_BYTES_MAX];
         let body = command.encode(&mut buffer)?;
-        let mut link = self.after(Goal::Room(self.slot), self.timeout_ns)?;
-        let number = link.push_body(self.slot, body)?.expect("there is room");
+        let mut link = self.wait_for(Goal::Capacity(self.slot), self.timeout_ns)?;
+        let number = link.push_body(self.slot, body)?.expect("the window has capacity");
         link.flush();
         Ok((link, number))
     }
@@ -165,7 +167,7 @@ impl Client {
         buffer: &'a mut [Event],
     ) -> Result<&'a [Event], Error> {
         let release = |_: &Error| _ = self.link.lock().map(|mut link| link.release(self.slot, reservation));
-        let mut link = self.after(goal, self.timeout_ns).inspect_err(release)?;
+        let mut link = self.wait_for(goal, self.timeout_ns).inspect_err(release)?;
         let (mut count, mut excess) = (0, Vec::new());
         link.take_reserved(self.slot, reservation, |row, position| match buffer.get_mut(count) {
             Some(event) => (*event, count) = (Event(*row), count + 1),
@@ -186,7 +188,7 @@ impl Drop for Client {
 
 fn check_capacity(buffer: &[Event]) -> Result<(), Error> {
     match buffer {
-        [] => Err(Error::InvalidArgument("the buffer for events is empty; give it room for at least one".into())),
+        [] => Err(Error::InvalidArgument("the buffer for events is empty; it must hold at least one".into())),
         _ => Ok(()),
     }
 }

@@ -119,7 +119,7 @@ impl Config {
     }
 }
 
-/// Converts a duration. The result is small enough for sums of a few.
+/// Converts a duration to nanoseconds, clamped so that a sum of a few cannot overflow.
 pub(crate) fn nanoseconds(duration: Duration) -> i64 {
     duration.as_nanos().min(i64::MAX as u128 / 8) as i64
 }

@@ -5,7 +5,7 @@ use messages::outcome_kind::OutcomeKind;
 use messages::reject_reason::RejectReason;
 use std::ops::Deref;
 
-/// An event. It has the fields of its row, and methods for those whose meaning depends on its kind.
+/// An event. It dereferences to its [`EventRow`], and has accessors for the fields whose meaning depends on the kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(transparent)]
 pub struct Event(pub EventRow);
@@ -19,9 +19,9 @@ pub enum EventKind {
     Unknown = 0,
     /// The outcome of a resent or queried command.
     Outcome = 25,
-    /// A plain order is live.
+    /// An order without extended attributes was accepted.
     Accepted = 40,
-    /// A command changed nothing.
+    /// A command was rejected, and changed nothing.
     Rejected = 41,
     /// An order has traded.
     Filled = 42,
@@ -37,7 +37,7 @@ pub enum EventKind {
     SessionClosed = 48,
     /// An instrument was defined.
     InstrumentDefined = 49,
-    /// An order with further attributes is live.
+    /// An order with extended attributes was accepted.
     AcceptedExtended = 50,
     /// A stop was triggered.
     Triggered = 51,
@@ -56,7 +56,7 @@ pub enum EventKind {
 }
 
 impl Event {
-    /// Returns its kind.
+    /// Returns the event's kind.
     #[inline]
     pub fn kind(&self) -> EventKind {
         use EventKind::*;

@@ -1,4 +1,4 @@
-//! The program's calls that send. They take a command only while the session is logged on and has room for it.
+//! The program's calls that send. They accept a command only while the session is logged on and has send capacity.
 
 use super::{Link, Slot};
 use crate::error::Error;
@@ -8,7 +8,7 @@ use engine::rows::CommandRow;
 use sequencer::client::{ClientSession, FrameOutput};
 use sequencer::limits::COMMAND_BODY_BYTES_MAX;
 
-/// Commands that a session of a shared link may queue ahead of the others at once.
+/// Maximum number of commands that a session of a shared link queues in one batch, so that it cannot starve the others.
 const QUOTA_COMMANDS: usize = 512;
 /// While this many bytes are queued on a shared link, a session may have [`CONGESTED_WINDOW`] commands in flight.
 const CONGESTION_BYTES: usize = 64 * 1024;
@@ -25,17 +25,17 @@ impl<T: Transport> Link<T> {
 
     /// Returns how many commands the session may send now.
     #[inline]
-    pub fn room(&self, slot: Slot) -> usize {
+    pub fn send_capacity(&self, slot: Slot) -> usize {
         let session = self.session(slot);
         let (Some(protocol), Some(connection), true) = (&session.protocol, self.connection(), session.is_logged_on())
         else {
             return 0;
         };
-        let room = protocol.window_remaining() as usize;
+        let window_remaining = protocol.window_remaining() as usize;
         match connection.queued_bytes() {
-            _ if !self.config.is_shared => room,
-            ..CONGESTION_BYTES => room.min(QUOTA_COMMANDS),
-            _ => room
+            _ if !self.config.is_shared => window_remaining,
+            ..CONGESTION_BYTES => window_remaining.min(QUOTA_COMMANDS),
+            _ => window_remaining
                 .min(CONGESTED_WINDOW.saturating_sub(protocol.next_number() - 1 - protocol.acked_through()) as usize),
         }
     }
@@ -45,14 +45,14 @@ impl<T: Transport> Link<T> {
         self.sessions.get(slot).protocol.as_mut().zip(self.active.as_mut().map(|peer| &mut peer.connection))
     }
 
-    /// Numbers rows and queues them for [`Link::flush`], as far as there is room. Returns how many.
+    /// Numbers rows and queues them for [`Link::flush`], up to the send capacity. Returns their count.
     #[inline]
     pub fn push_rows(&mut self, slot: Slot, rows: &[CommandRow]) -> usize {
-        let rows = &rows[..self.room(slot).min(rows.len())];
+        let rows = &rows[..self.send_capacity(slot).min(rows.len())];
         self.sender(slot).map_or(0, |(protocol, connection)| protocol.send_rows(rows, connection))
     }
 
-    /// Numbers and sends rows, as far as there is room. Returns how many.
+    /// Numbers and sends rows, up to the send capacity. Returns their count.
     pub fn send_rows(&mut self, slot: Slot, rows: &[CommandRow]) -> usize {
         let mut sent = 0;
         while let count @ 1.. = self.push_rows(slot, &rows[sent..]) {
@@ -63,20 +63,21 @@ impl<T: Transport> Link<T> {
         sent
     }
 
-    /// Numbers an encoded command and queues it for [`Link::flush`]. Returns its number, or `None` without room.
+    /// Numbers an encoded command and queues it for [`Link::flush`]. Returns its number, or `None` without send
+    /// capacity.
     #[inline]
     pub fn push_body(&mut self, slot: Slot, body: &[u8]) -> Result<Option<u64>, Error> {
         if body.len() > COMMAND_BODY_BYTES_MAX {
             return Err(Error::InvalidArgument(format!("a command of {} bytes is too long", body.len())));
         }
-        let has_room = self.room(slot) > 0;
-        Ok(self.sender(slot).filter(|_| has_room).map(|(protocol, connection)| {
+        let has_capacity = self.send_capacity(slot) > 0;
+        Ok(self.sender(slot).filter(|_| has_capacity).map(|(protocol, connection)| {
             protocol.send(body, connection);
             protocol.next_number() - 1
         }))
     }
 
-    /// Keeps the events of a command that was just pushed for [`Link::take_reserved`].
+    /// Reserves the events of a command that was just pushed for [`Link::take_reserved`].
     #[inline]
     pub fn reserve(&mut self, slot: Slot, number: u64) -> Reservation {
         let session = self.sessions.get(slot);
@@ -87,22 +88,24 @@ impl<T: Transport> Link<T> {
     pub fn query(&mut self, slot: Slot, number: u64, now_ns: i64) -> Result<bool, Error> {
         let is_used = match self.is_writable(slot, now_ns)? {
             true => self.sender(slot).map(|(protocol, connection)| protocol.query(number, connection)),
-            false => self.sessions.get(slot).protocol.as_mut().map(|protocol| protocol.query(number, &mut Unsent)),
+            false => {
+                self.sessions.get(slot).protocol.as_mut().map(|protocol| protocol.query(number, &mut DiscardOutput))
+            }
         };
         self.flush();
         is_used.ok_or(Error::NotConnected)
     }
 
-    /// Keeps the response to a query that was just sent for [`Link::take_reserved`].
+    /// Reserves the response to a query that was just sent for [`Link::take_reserved`].
     pub fn reserve_outcome(&mut self, slot: Slot, number: u64) -> Reservation {
         let session = self.sessions.get(slot);
         session.queue.reserve(session.claim.session, number, true)
     }
 }
 
-/// Discards a frame that the next logon resends.
-struct Unsent;
+/// An output that discards its frames, for a query that the next logon resends.
+struct DiscardOutput;
 
-impl FrameOutput for Unsent {
+impl FrameOutput for DiscardOutput {
     fn push(&mut self, _: usize, _: impl FnOnce(&mut [u8]) -> usize) {}
 }

@@ -9,13 +9,13 @@ use engine::rows::EventRow;
 use sequencer::client::SessionError;
 
 impl<T: Transport> Link<T> {
-    /// Returns how many events [`Link::take`] can give, up to `limit`. It reads more only if there are none, and fails
-    /// only then.
+    /// Returns how many events [`Link::take`] can deliver, up to `limit`. It reads the connection, and can fail, only
+    /// if none is queued.
     #[inline]
     pub fn poll(&mut self, slot: Slot, limit: usize, now_ns: i64) -> Result<usize, Error> {
         if self.session(slot).queue.available(1) == 0 {
-            let room = self.session(slot).queue.len().saturating_add(limit);
-            self.receive(slot, room, now_ns);
+            let queue_limit = self.session(slot).queue.len().saturating_add(limit);
+            self.receive(slot, queue_limit, now_ns);
         }
         match self.session(slot).queue.available(limit) {
             0 => self.check_session(slot, now_ns).map(|()| 0),
@@ -23,20 +23,20 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    /// Moves a session's events into its queue, until that holds `room`.
+    /// Moves a session's events into its queue, until the queue holds `queue_limit`.
     #[inline]
-    pub fn receive(&mut self, slot: Slot, room: usize, now_ns: i64) {
+    pub fn receive(&mut self, slot: Slot, queue_limit: usize, now_ns: i64) {
         if self.session(slot).is_catching_up() {
-            self.catch_up(slot, room, now_ns);
+            self.catch_up(slot, queue_limit, now_ns);
         }
         let session = self.sessions.get(slot);
         let received = session.queue.received();
         session.queue.borrow(&mut self.spare_memory);
-        session.decode_inbox(room, now_ns);
+        session.decode_inbox(queue_limit, now_ns);
         // On a shared link this keeps a round of polls from flushing each session's next commands separately.
         if session.queue.received() == received || !self.config.is_shared {
-            self.read_ns = now_ns;
-            self.read(Some((slot, room)), now_ns);
+            self.last_read_ns = now_ns;
+            self.read(Some((slot, queue_limit)), now_ns);
             self.do_work_if_overdue(now_ns);
             self.flush();
         }
@@ -83,14 +83,14 @@ impl<T: Transport> Link<T> {
         self.release(slot, reservation);
     }
 
-    /// Ends a reservation. Its remaining events go to the next poll, in their place.
+    /// Ends a reservation. Its remaining events go to the next poll, in their original order.
     #[inline]
     pub fn release(&mut self, slot: Slot, reservation: Reservation) {
         self.sessions.get(slot).queue.release(reservation);
         self.after_take(slot);
     }
 
-    /// Returns taken events that never reached the program to their places.
+    /// Returns taken events that never reached the program to their positions in the queue.
     pub fn put_back(&mut self, slot: Slot, events: impl Iterator<Item = (EventRow, Position)>) {
         self.sessions.get(slot).queue.put_back(events);
         self.after_take(slot);
@@ -115,15 +115,15 @@ impl<T: Transport> Link<T> {
         if self.first_ready().is_some() {
             return Ok(true);
         }
-        if self.active.is_none() && now_ns - *self.outage_ns.get_or_insert(now_ns) >= self.config.reconnect_ns {
-            self.outage_ns = None;
+        if self.active.is_none() && now_ns - *self.outage_start_ns.get_or_insert(now_ns) >= self.config.reconnect_ns {
+            self.outage_start_ns = None;
             return Err(self.link_outage_error(self.config.reconnect_ns));
         }
         Ok(false)
     }
 
     pub(crate) fn read_all(&mut self, now_ns: i64) {
-        self.read_ns = now_ns;
+        self.last_read_ns = now_ns;
         self.read(None, now_ns);
         self.do_work_if_overdue(now_ns);
         self.check_connection(now_ns);
@@ -138,8 +138,8 @@ impl<T: Transport> Link<T> {
         ))
     }
 
-    /// Takes the session that has had something to read for the longest time. It comes again when it gets more, or if
-    /// a poll leaves some.
+    /// Takes the session that has had something to read for the longest time. It becomes ready again when more arrives,
+    /// or if a poll leaves some events.
     #[inline]
     pub fn take_ready(&mut self) -> Option<Slot> {
         let slot = self.first_ready()?;

@@ -14,7 +14,7 @@ const INBOX_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// While all inboxes together exceed this, any session with more than [`INBOX_BYTES_GUARANTEED`] is cut off.
 const INBOXES_BYTES_MAX: usize = 1024 * 1024 * 1024;
 const INBOX_BYTES_GUARANTEED: usize = 64 * 1024;
-/// More polls than a stream has unread messages for.
+/// Upper bound on the polls that drain a stream.
 const DRAIN_POLLS_MAX: usize = 4_096;
 
 /// A session whose program is reading, and the number of events at which its queue counts as full.
@@ -46,9 +46,9 @@ impl<T: Transport> Link<T> {
             }
             if let Some(session) = sole.map(|slot| sessions.get(slot)) {
                 match reader {
-                    Some((_, room)) if session.is_logged_on() && session.is_current() => {
+                    Some((_, queue_limit)) if session.is_logged_on() && session.is_current() => {
                         let len = session.queue.len();
-                        let fits = len == 0 || len + message.len() / EGRESS_FRAME_BYTES_MIN <= room;
+                        let fits = len == 0 || len + message.len() / EGRESS_FRAME_BYTES_MIN <= queue_limit;
                         return fits.then(|| session.decode(message, now_ns)).is_some();
                     }
                     _ if matches!(session.state, State::Moving { .. }) => return false,
@@ -62,7 +62,12 @@ impl<T: Transport> Link<T> {
                     EgressFrame::CopyTo(session) => subscriber = Some(session),
                     EgressFrame::Session(session) => {
                         let addressed = subscriber.take().unwrap_or(session);
-                        sessions.deliver(sessions.only.or_else(|| sessions.route(addressed)), bytes, reader, now_ns);
+                        sessions.deliver(
+                            sessions.sole_slot.or_else(|| sessions.route(addressed)),
+                            bytes,
+                            reader,
+                            now_ns,
+                        );
                     }
                     EgressFrame::Refused { number, reason, expected, .. }
                         if sessions.requests.contains_key(&number) =>
@@ -74,7 +79,7 @@ impl<T: Transport> Link<T> {
                         sessions.deliver(logged_on.or_else(|| sessions.route(session)), bytes, reader, now_ns);
                     }
                     EgressFrame::Opened => responses.extend(Opened::read(bytes).map(LogonResponse::Opened)),
-                    // What follows concerns another node's state: it denies a logon that was meant for its predecessor.
+                    // The remaining frames come from a restarted node, which refuses a logon meant for its predecessor.
                     EgressFrame::Challenge if !handshake.on_challenge(bytes) => {
                         is_lost = true;
                         break;
@@ -112,7 +117,9 @@ impl<C: Connection> Sessions<C> {
         let Some(slot) = slot else { return };
         let is_crowded = self.unread_bytes > INBOXES_BYTES_MAX;
         let session = self.get(slot);
-        if reader.is_some_and(|(reader, room)| reader == slot && session.queue.len() < room) && session.is_current() {
+        if reader.is_some_and(|(reader, queue_limit)| reader == slot && session.queue.len() < queue_limit)
+            && session.is_current()
+        {
             return session.decode(frame, now_ns);
         }
         let inbox = &mut session.inbox;

@@ -54,9 +54,9 @@ impl<T: Transport> Link<T> {
 
     /// Ends a session's logon without waiting for responses. Its decoded events remain.
     pub fn close_session(&mut self, slot: Slot) {
-        let (is_only, session) = (self.sessions.only.is_some(), self.sessions.get(slot));
+        let (has_sole_slot, session) = (self.sessions.sole_slot.is_some(), self.sessions.get(slot));
         if let (true, Some(protocol), Some(peer)) = (session.is_logged_on(), &session.protocol, &mut self.active)
-            && !is_only
+            && !has_sole_slot
         {
             peer.connection.push_message(&requests::disconnect(protocol.id(), protocol.epoch()));
         }
@@ -131,7 +131,7 @@ impl<T: Transport> Link<T> {
             }
             return;
         };
-        if self.sessions.only.is_some() {
+        if self.sessions.sole_slot.is_some() {
             return self.sessions.fail(slot, State::Closed, Error::SingleSessionNode);
         }
         if let Some(replaced) = self.sessions.route(id) {
@@ -155,7 +155,7 @@ impl<T: Transport> Link<T> {
             self.catching_up.insert(slot);
         }
         self.sessions.routes.replace(opened.logon.session, slot as u32 + 1);
-        self.sessions.only = opened.correlation_id.is_none().then_some(slot);
+        self.sessions.sole_slot = opened.correlation_id.is_none().then_some(slot);
         self.sessions.mark_ready(slot);
     }
 
@@ -177,8 +177,8 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    /// Fails if the session cannot go on, or has not been logged on for too long. That time counts from the program's
-    /// first call in it, so that an idle program survives any outage.
+    /// Fails if the session has an error, or its outage has lasted too long. An outage is timed from the program's
+    /// first call during it, so that an idle program survives any outage.
     #[inline]
     pub fn check_session(&mut self, slot: Slot, now_ns: i64) -> Result<(), Error> {
         let session = self.sessions.get(slot);
@@ -206,11 +206,11 @@ impl<T: Transport> Link<T> {
     fn check_outage(&mut self, slot: Slot, now_ns: i64) -> Option<Error> {
         self.is_suspended = false;
         if self.sessions.get(slot).state == State::Refused {
-            self.sessions.get(slot).outage_ns = None;
+            self.sessions.get(slot).outage_start_ns = None;
             self.sessions.set_state(slot, State::Waiting { retry_ns: 0 });
         }
         let session = self.sessions.get(slot);
-        let waited_ns = now_ns - *session.outage_ns.get_or_insert(now_ns);
+        let waited_ns = now_ns - *session.outage_start_ns.get_or_insert(now_ns);
         if session.protocol.is_none() {
             let fatal = self
                 .connector
@@ -226,7 +226,7 @@ impl<T: Transport> Link<T> {
             return None;
         }
         let (id, pending) = (session.claim.session, session.pending());
-        (session.outage_ns, self.is_suspended) = (None, !self.config.is_shared);
+        (session.outage_start_ns, self.is_suspended) = (None, !self.config.is_shared);
         let (limit, cause) = (Seconds(self.config.reconnect_ns), self.outage_error(self.config.reconnect_ns));
         let cause = format!("no node took session {id} back in {limit}: {cause}");
         Some(match pending {
@@ -235,13 +235,13 @@ impl<T: Transport> Link<T> {
         })
     }
 
-    /// Says why there has been no connection for `waited_ns`.
+    /// Returns the error that explains why there has been no connection for `waited_ns`.
     pub fn connect_error(&self, waited_ns: i64) -> Error {
         let fatal = self.connector.as_ref().and_then(|connector| connector.fatal_error(&self.config));
         fatal.unwrap_or_else(|| self.outage_error(waited_ns))
     }
 
-    /// Says why a logon has not succeeded within `waited_ns`.
+    /// Returns the error that explains why a logon has not succeeded within `waited_ns`.
     pub(crate) fn outage_error(&self, waited_ns: i64) -> Error {
         let channel = match (self.active.as_ref().map(|peer| peer.handshake.endpoint), &self.connector) {
             (Some(Endpoint::Member(index)), _) => &self.config.members[index],

@@ -1,7 +1,7 @@
-"""The way by gRPC, as a client sees it: a channel of its own media driver on which a venue seems to listen.
+"""The client's side of the gRPC fallback: a relay on an IPC channel of its media driver, which stands in for the venue.
 
-What is sent there goes to a `seriatim gateway grpc`, and its answers come back, so nothing of a client but its channels
-knows of gRPC.
+The relay forwards requests to a `seriatim gateway grpc`, and responses back, so the rest of the client sees only Aeron
+channels.
 """
 
 import threading
@@ -21,20 +21,20 @@ from seriatim.config import IPC, Fallback
 from seriatim.errors import ConfigError
 from seriatim.schemas import CodecError, Connect, decode
 
-LOOK_S = 0.002
-"""So often it is looked for new connections."""
-NAP_MIN_S, NAP_MAX_S = 0.0001, 0.001
-"""Between two looks for something to carry; each nap is twice as long as the one before until something has come."""
-HEARD_WITHIN_S = 1.0
-"""A client that has begun to listen is there after so long."""
-END_S = 1.0
-"""What a client has sent before it closed its connection may take so long to get through."""
+ACCEPT_INTERVAL_S = 0.002
+"""Interval between checks for new connections."""
+PARK_MIN_S, PARK_MAX_S = 0.0001, 0.001
+"""Bounds of the park between two polls of an idle connection. It doubles until a message arrives."""
+SUBSCRIBE_TIMEOUT_S = 1.0
+"""Time within which a client's response subscription must be connected."""
+LINGER_S = 1.0
+"""Time for which a closing relay still forwards what its clients have sent."""
 REASON_BYTES_MAX = 500
-"""Aeron tells a client no longer one."""
+"""Maximum length of the reason for rejecting an image; Aeron does not deliver a longer reason."""
 
 
 def load_grpc() -> ModuleType:
-    """gRPC, which need not be installed. Raises ConfigError without it."""
+    """Import the optional package `grpc`. Raises ConfigError if it is not installed."""
     try:
         import grpc  # noqa: PLC0415
     except ImportError as error:
@@ -43,25 +43,25 @@ def load_grpc() -> ModuleType:
 
 
 def open_channel(fallback: Fallback) -> Any:
-    """A channel of gRPC to the gateway. Raises ConfigError for files that cannot be read."""
+    """Open a gRPC channel to the gateway. Raises ConfigError if a PEM file is unreadable."""
     grpc = load_grpc()
     options = [
         ("grpc.max_receive_message_length", CARRIED_BYTES_MAX),
         ("grpc.max_reconnect_backoff_ms", 1_000),
-        ("grpc.use_local_subchannel_pool", 1),  # another client's trouble is not ours
+        ("grpc.use_local_subchannel_pool", 1),  # do not share another client's failed connection
     ]
     if fallback.authorities is None:
         return grpc.insecure_channel(fallback.address, options)
-    own = (None if fallback.key is None else read(fallback.key), None)
+    key_pair = (None if fallback.key is None else read_pem(fallback.key), None)
     if fallback.certificate is not None:
-        own = own[0], read(fallback.certificate)
+        key_pair = key_pair[0], read_pem(fallback.certificate)
     return grpc.secure_channel(
-        fallback.address, grpc.ssl_channel_credentials(read(fallback.authorities), *own), options
+        fallback.address, grpc.ssl_channel_credentials(read_pem(fallback.authorities), *key_pair), options
     )
 
 
-def read(path: Path | str) -> bytes:
-    """What a file in PEM holds. Raises ConfigError."""
+def read_pem(path: Path | str) -> bytes:
+    """Read a PEM file. Raises ConfigError."""
     try:
         return Path(path).read_bytes()
     except OSError as error:
@@ -69,19 +69,20 @@ def read(path: Path | str) -> bytes:
 
 
 class Relay:
-    """Carries each connection that is made to `channel` to the gateway, until it is closed. Raises AeronError without a
-    media driver, and what `open_channel` raises."""
+    """Forwards each connection on `channel` to the gateway. Raises AeronError without a media driver, and any error of
+    `open_channel`.
+    """
 
     def __init__(self, fallback: Fallback, aeron_dir: str) -> None:
         self._gateway = open_channel(fallback)
-        self._passages: list[Passage] = []
+        self._connections: list[RelayedConnection] = []
         self._is_over = threading.Event()
         stream = new_stream_id()
         self.channel = f"{IPC}?stream-id={stream}"
-        """Where the venue seems to listen."""
+        """The channel that stands in for the venue's."""
         self._aeron = Aeron(aeron_dir, name="seriatim-relay", driver_timeout_ms=DRIVER_TIMEOUT_MS)
         try:
-            self._subscription = self._aeron.add_subscription(IPC, stream, on_available_image=self._begin)
+            self._subscription = self._aeron.add_subscription(IPC, stream, on_available_image=self._on_image)
         except AeronError:
             self._aeron.close()
             raise
@@ -89,72 +90,72 @@ class Relay:
         self._thread.start()
 
     def _run(self) -> None:
-        while not self._is_over.wait(LOOK_S):
+        while not self._is_over.wait(ACCEPT_INTERVAL_S):
             self._subscription.dispatch_image_events()
-        until = time.monotonic() + END_S
-        for passage in self._passages:
-            passage.wait(until - time.monotonic())
-        self._gateway.close()  # ends those that are left
+        deadline = time.monotonic() + LINGER_S
+        for connection in self._connections:
+            connection.wait(deadline - time.monotonic())
+        self._gateway.close()  # cancels the remaining calls
         with suppress(AeronError):
             self._aeron.close()
 
-    def _begin(self, event: ImageEvent) -> None:
-        self._passages = [passage for passage in self._passages if not passage.is_over]
+    def _on_image(self, event: ImageEvent) -> None:
+        self._connections = [connection for connection in self._connections if not connection.is_over]
         with suppress(AeronError):
             image = self._subscription.image(event.session_id)
             if image is not None:
-                self._passages.append(Passage(self._gateway, self._aeron, image))
+                self._connections.append(RelayedConnection(self._gateway, self._aeron, image))
 
     def retire(self) -> None:
-        """Ends it as soon as all that clients have sent is carried; does not wait."""
+        """Stop the relay once it has forwarded what its clients have sent. Does not wait."""
         self._is_over.set()
 
     def close(self) -> None:
-        """The same, and waits for it."""
+        """Stop the relay like `retire`, and wait until it has stopped."""
         self.retire()
         self._thread.join()
 
 
-class Passage:
-    """One connection, and the call that carries it."""
+class RelayedConnection:
+    """One Aeron connection, and the gRPC call that carries it."""
 
     def __init__(self, gateway: Any, aeron: Aeron, image: Image) -> None:
         self._aeron, self._image = aeron, image
-        self._answers: ExclusivePublication | None = None
+        self._responses: ExclusivePublication | None = None
         self._is_over = threading.Event()
         self._has_client_closed = False
-        self._call = gateway.stream_stream(METHOD)(self._sent())
+        self._call = gateway.stream_stream(METHOD)(self._requests())
         self._thread = threading.Thread(target=self._run, name="seriatim-relay-answers", daemon=True)
         self._thread.start()
 
     @property
     def is_over(self) -> bool:
-        """Whether nothing more is carried."""
+        """True once the call has ended."""
         return self._is_over.is_set()
 
     def wait(self, timeout_s: float) -> None:
-        """Waits until it is over, and not longer."""
+        """Wait up to `timeout_s` for the call to end."""
         self._is_over.wait(max(timeout_s, 0.0))
 
-    def _sent(self) -> Iterator[bytes]:
-        """What the client sends, for gRPC, in a thread of its own."""
-        batch, nap_s = MessageBatch(BATCH_BYTES, 1_024), NAP_MIN_S
+    def _requests(self) -> Iterator[bytes]:
+        """Yield the client's messages in batches. gRPC iterates over them in its own thread."""
+        batch, park_s = MessageBatch(BATCH_BYTES, 1_024), PARK_MIN_S
         with suppress(AeronError):
             while not self._is_over.is_set():
                 if self._image.poll_batch(batch):
-                    if self._answers is None:
-                        self._answers = self._open_answers(bytes(batch[0]))
+                    if self._responses is None:
+                        self._responses = self._open_responses(bytes(batch[0]))
                     yield pack(batch)
-                    nap_s = NAP_MIN_S
+                    park_s = PARK_MIN_S
                 elif self._image.is_closed or self._image.is_end_of_stream:
                     self._has_client_closed = True
                     return
                 else:
-                    time.sleep(nap_s)
-                    nap_s = min(2 * nap_s, NAP_MAX_S)
+                    time.sleep(park_s)
+                    park_s = min(2 * park_s, PARK_MAX_S)
 
-    def _open_answers(self, message: bytes) -> ExclusivePublication | None:
-        """To where the client wants to be answered, as its first message says."""
+    def _open_responses(self, message: bytes) -> ExclusivePublication | None:
+        """Add a publication on the response stream that the client's `Connect` names."""
         with suppress(CodecError):
             connect = decode(message)
             if isinstance(connect, Connect):
@@ -163,34 +164,34 @@ class Passage:
         return None
 
     def _run(self) -> None:
-        """Takes what the gateway sends."""
-        grpc, why = load_grpc(), "it has ended the connection"
+        """Forward the gateway's responses to the client."""
+        grpc, reason = load_grpc(), "the gateway has ended the connection"
         try:
             for data in self._call:
                 for message in unpack(data):
-                    self._tell(message)
+                    self._forward(message)
         except grpc.RpcError:
-            why = self._call.details() or self._call.code().name
+            reason = self._call.details() or self._call.code().name
         except (AeronError, ValueError) as error:
-            why = str(error)
+            reason = str(error)
         self._call.cancel()
         self._is_over.set()
-        self._end(f"no way by gRPC: {why}")
+        self._end(f"the gRPC fallback failed: {reason}")
 
-    def _tell(self, message: bytes) -> None:
-        until = time.monotonic() + HEARD_WITHIN_S
-        while self._answers is not None:
-            result = self._answers.offer(message)
+    def _forward(self, message: bytes) -> None:
+        deadline = time.monotonic() + SUBSCRIBE_TIMEOUT_S
+        while self._responses is not None:
+            result = self._responses.offer(message)
             if result >= 0 or self._has_client_closed:  # the gateway's last responses then have no reader
                 return
-            if result is OfferResult.NOT_CONNECTED and time.monotonic() > until:
+            if result is OfferResult.NOT_CONNECTED and time.monotonic() > deadline:
                 raise ValueError("the client is gone")
-            time.sleep(NAP_MAX_S)
+            time.sleep(PARK_MAX_S)
 
-    def _end(self, why: str) -> None:
+    def _end(self, reason: str) -> None:
         with suppress(AeronError):
-            self._image.reject(why.encode()[:REASON_BYTES_MAX].decode(errors="ignore"))
+            self._image.reject(reason.encode()[:REASON_BYTES_MAX].decode(errors="ignore"))
         with suppress(AeronError):
             self._image.close()
-            if self._answers is not None:
-                self._answers.close()
+            if self._responses is not None:
+                self._responses.close()

@@ -14,13 +14,13 @@ _preferred: dict[tuple[str, ...], str] = {}
 
 
 def prefer_recorder_of(config: ClientConfig, leader_channel: str) -> None:
-    """Ask the leader's recorder first from now on: it is the least behind, and the old leader's may be stuck."""
+    """Ask the leader's recorder first from now on: it lags least, and the old leader's may be stuck."""
     if config.members and len(config.recorders) == len(config.members):
         _preferred[config.recorders] = config.recorders[config.members.index(leader_channel)]
 
 
 class RecorderChoice:
-    """Tries the recorders in turn. Its timeouts double with each round, so that slow ones respond at last."""
+    """Tries the recorders in turn. Its timeouts double with each round, so that slow ones have time to respond."""
 
     def __init__(self, config: ClientConfig) -> None:
         self._channels = config.recorders or (recorder_channel(config),)

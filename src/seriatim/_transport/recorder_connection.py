@@ -1,4 +1,4 @@
-"""A connection to a recorder's replay service, made step by step by whoever must not wait."""
+"""A connection to a recorder's replay service, opened step by step so that the caller never blocks."""
 
 import time
 from collections.abc import Callable, Iterator
@@ -14,15 +14,15 @@ from seriatim.errors import Disconnected
 from seriatim.schemas import Challenge, CodecError, decode
 
 FRAGMENTS_PER_POLL = 64
-ASK_INTERVAL_S = 0.5
+CONNECT_INTERVAL_S = 0.5
 
 MakeRequest = Callable[[int, bytes], Request]
-"""Makes a request of a correlation id and a proof."""
+"""Builds a request from a correlation id and a proof."""
 
-IDLE_S = 2.0
-"""A line that nobody has used for so long is not used again: the recorder ends it soon."""
-LOOK_FOR_S = 2.0
-"""How long a client that was told of no recorder looks for one."""
+IDLE_TIMEOUT_S = 2.0
+"""Idle time after which a pooled connection is discarded, because the recorder will soon close it."""
+DISCOVERY_TIMEOUT_S = 2.0
+"""How long a client without a configured recorder looks for one."""
 
 
 def recorder_channel(config: ClientConfig) -> str:
@@ -34,10 +34,10 @@ def recorder_channel(config: ClientConfig) -> str:
     return config.ingress if config.ingress.startswith(IPC) and not config.members else ""
 
 
-class RecorderLine:
-    """After `connecting` the recorder sends what was asked for, and `poll` gives each message to `on_message`, which
-    may raise. When all has come, `connecting` puts the next question over the same streams. `response_channel` is
-    where to answer; without one the same kind as `channel`, on a free port.
+class RecorderConnection:
+    """A connection to one recorder. `connecting` sends a request, and `poll` passes each message of the response to
+    `on_message`, which may raise. After a complete response, `connecting` can send another request over the same
+    streams. `response_channel` defaults to the medium of `channel`, on a free port.
     """
 
     def __init__(
@@ -46,8 +46,8 @@ class RecorderLine:
         self._aeron_dir, self.channel = aeron_dir, channel
         self._response_channel = response_channel
         self.on_message = on_message
-        """Takes each message; whoever asks next over the line sets another."""
-        self._assembler = FragmentAssembler(self._take)
+        """The message handler. A query that reuses the connection replaces it."""
+        self._assembler = FragmentAssembler(self._on_fragment)
         self._aeron: Aeron | None = None
         self._streams: Streams | None = None
         self.is_reached = False
@@ -58,13 +58,15 @@ class RecorderLine:
         self._sender: int | None = None
 
     @classmethod
-    def of_client(cls, config: ClientConfig, channel: str, on_message: Callable[[memoryview], None]) -> "RecorderLine":
-        """To one of a client's recorders."""
+    def for_client(
+        cls, config: ClientConfig, channel: str, on_message: Callable[[memoryview], None]
+    ) -> "RecorderConnection":
+        """Create a connection to one of a client's recorders."""
         return cls(config.aeron_dir, channel, None if channel.startswith(IPC) else config.egress, on_message)
 
     def connecting(self, key: bytes, request: MakeRequest) -> Iterator[str]:
-        """Connects, if need be, proves the key and asks; gives what it waits for whenever there is nothing to do but
-        look again. Raises Disconnected, and what `on_message` raises.
+        """Connect if necessary, and send the signed request. Whenever it must wait, it yields the message to report if
+        that wait times out. Raises Disconnected, and any error of `on_message`.
         """
         no_recorder = f"no recorder serves followers on {self.channel}"
         try:
@@ -72,15 +74,15 @@ class RecorderLine:
                 yield from self._open(no_recorder)
             streams = self._streams
             assert streams is not None
-            plain = request(streams.correlation_id, bytes(32))
-            signed = request(streams.correlation_id, proof_of(key, self._nonce, plain)).encode()
+            unsigned = request(streams.correlation_id, bytes(32))
+            signed = request(streams.correlation_id, proof_of(key, self._nonce, unsigned)).encode()
             while streams.publication.offer(signed) < 0:
                 yield no_recorder
         except AeronError as error:
             raise Disconnected(f"cannot reach a recorder on {self.channel}: {error}") from error
 
     def _open(self, no_recorder: str) -> Iterator[str]:
-        """Both streams, and what the recorder wants to be answered."""
+        """Open both streams, and wait for the recorder's challenge."""
         while not driver_runs(self._aeron_dir):
             yield f"no media driver in {self._aeron_dir}"
         self._aeron = aeron = Aeron(self._aeron_dir, name="seriatim-follower", driver_timeout_ms=DRIVER_TIMEOUT_MS)
@@ -91,11 +93,11 @@ class RecorderLine:
             yield no_recorder
         self.is_reached = True
         connect = streams.connect(PROTOCOL_VERSION)
-        ask_at = 0.0
+        resend_at = 0.0
         while not self._nonce:
-            # Said again, should a recorder that has died have been all who listened.
-            if time.monotonic() > ask_at and publication.offer(connect) > 0:
-                ask_at = time.monotonic() + ASK_INTERVAL_S
+            # Resend the Connect, because the recorder that read it may have died.
+            if time.monotonic() > resend_at and publication.offer(connect) > 0:
+                resend_at = time.monotonic() + CONNECT_INTERVAL_S
             yield f"the recorder on {self.channel} sent no challenge"
             check_accepted(aeron)
             self.poll()
@@ -103,14 +105,14 @@ class RecorderLine:
 
     @property
     def is_connected(self) -> bool:
-        """Whether the recorder's stream is there. Raises AeronError."""
+        """True if the response stream is connected. Raises AeronError."""
         return self._subscription.is_connected
 
     def poll(self) -> int:
-        """Takes what has come; gives how many fragments that were. Raises AeronError, and what `on_message` raises."""
+        """Read the response stream, and return the fragment count. Raises AeronError, and any error of `on_message`."""
         return self._subscription.poll(self._assembler, FRAGMENTS_PER_POLL)
 
-    def _take(self, data: memoryview, header: Header) -> None:
+    def _on_fragment(self, data: memoryview, header: Header) -> None:
         if self._sender is None:
             with suppress(CodecError):
                 message = decode(data)
@@ -123,35 +125,34 @@ class RecorderLine:
         self.on_message(data)
 
     def close(self) -> None:
-        """Ends it; harmless when repeated."""
+        """Close the connection. Idempotent."""
         if self._aeron is not None:
             self._aeron.close()
             self._aeron = None
 
 
-class RecorderLines:
-    """Connections to a recorder that several questions use, one after the other: to make one takes longer than most
-    answers."""
+class RecorderConnectionPool:
+    """Idle recorder connections that queries reuse, because connecting takes longer than most responses."""
 
     def __init__(self) -> None:
-        self._idle: list[tuple[float, RecorderLine]] = []
+        self._idle: list[tuple[float, RecorderConnection]] = []
 
-    def take(self) -> RecorderLine | None:
-        """One that waits for a question, if there is one."""
+    def acquire(self) -> RecorderConnection | None:
+        """Return an idle connection, or None if there is none."""
         while self._idle:
-            since, line = self._idle.pop()
+            since, connection = self._idle.pop()
             with suppress(AeronError):
-                if time.monotonic() - since < IDLE_S and line.is_connected:
-                    return line
-            line.close()
+                if time.monotonic() - since < IDLE_TIMEOUT_S and connection.is_connected:
+                    return connection
+            connection.close()
         return None
 
-    def give(self, line: RecorderLine) -> None:
-        """A question is answered, and its line is free."""
-        self._idle.append((time.monotonic(), line))
+    def release(self, connection: RecorderConnection) -> None:
+        """Add a connection whose response is complete."""
+        self._idle.append((time.monotonic(), connection))
 
     def close(self) -> None:
-        """Ends those that are free."""
-        for _, line in self._idle:
-            line.close()
+        """Close the idle connections."""
+        for _, connection in self._idle:
+            connection.close()
         self._idle.clear()

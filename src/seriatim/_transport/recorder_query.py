@@ -1,4 +1,4 @@
-"""A question to a recorder, put again whenever the line to it breaks."""
+"""A query to a recorder, which is resent whenever its connection is lost."""
 
 import time
 from collections.abc import Iterator
@@ -9,7 +9,12 @@ import numpy as np
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._core.crc import crc32c
 from seriatim._transport.recorder_choice import RecorderChoice
-from seriatim._transport.recorder_connection import LOOK_FOR_S, MakeRequest, RecorderLine, RecorderLines
+from seriatim._transport.recorder_connection import (
+    DISCOVERY_TIMEOUT_S,
+    MakeRequest,
+    RecorderConnection,
+    RecorderConnectionPool,
+)
 from seriatim.aeron import AeronError
 from seriatim.auth._follow_proof import Request
 from seriatim.config import ClientConfig
@@ -17,18 +22,19 @@ from seriatim.errors import Disconnected, FollowRefused, NoAnswer, NoRecorder
 from seriatim.schemas import CodecError, FollowEnd, FollowEnded, FollowPosition, decode
 
 RETRY_PAUSE_S = 0.05
-PAUSE_S = 0.0005
-FINAL = {FollowEnd.DENIED, FollowEnd.NOT_ALLOWED, FollowEnd.UNSUPPORTED_VERSION, FollowEnd.FAILED}
-"""A recorder that says so says it again."""
+POLL_INTERVAL_S = 0.0005
+FINAL_REASONS = {FollowEnd.DENIED, FollowEnd.NOT_ALLOWED, FollowEnd.UNSUPPORTED_VERSION, FollowEnd.FAILED}
+"""The end reasons for which a retry would get the same response."""
 
 
-class Question:
-    """Asks for `what`. `request` makes the question for each new line, and may ask for less than before.
+class RecorderQuery:
+    """A non-blocking query. `what` names the requested data in errors. `request` builds the request for each new
+    connection, and may leave out data that has already arrived.
 
-    A recorder must answer within `patience_s`; if the client was told of none, one is looked for during `LOOK_FOR_S`.
-    With `lines` it takes one of them, and gives it back when all is answered.
+    A recorder must respond within `timeout_s`; if none is configured, one must be found within `DISCOVERY_TIMEOUT_S`.
+    With a `pool`, the query borrows a connection until the response is complete.
 
-    Of several recorders it asks the next when one is gone, lacks the data, or lags because its member is down.
+    It fails over to the next recorder when one is unreachable, lacks the data, or lags because its member is down.
     """
 
     def __init__(
@@ -36,168 +42,173 @@ class Question:
         config: ClientConfig,
         what: str,
         request: MakeRequest,
-        patience_s: float,
-        lines: RecorderLines | None = None,
+        timeout_s: float,
+        pool: RecorderConnectionPool | None = None,
     ) -> None:
-        self._lines = lines
-        self._config, self._what, self._request, self._patience_s = config, what, request, patience_s
-        self._answers: list[tuple[Any, memoryview]] = []
-        self._line: RecorderLine | None = None
-        self._steps: Iterator[str] | None = None
-        self._why = "none was looked for yet"
-        self._step_at = self._heard_at = 0.0
+        self._pool = pool
+        self._config, self._what, self._request, self._timeout_s = config, what, request, timeout_s
+        self._responses: list[tuple[Any, memoryview]] = []
+        self._connection: RecorderConnection | None = None
+        self._connecting: Iterator[str] | None = None
+        self._failure = "no connection was attempted yet"
+        self._retry_at = self._received_at = 0.0
         self._choice = RecorderChoice(config)
-        self.begin()
+        self.start_timeout()
 
-    def begin(self) -> None:
-        """Its patience begins now."""
-        self._begun_at = time.monotonic()
+    def start_timeout(self) -> None:
+        """Set the deadline for the first response, counted from now."""
+        self._started_at = time.monotonic()
         is_configured = self._config.recorder or self._config.recorders
-        self._give_up_at = self._begun_at + (self._patience_s if is_configured else LOOK_FOR_S)
+        self._deadline = self._started_at + (self._timeout_s if is_configured else DISCOVERY_TIMEOUT_S)
 
-    def ask_by(self, config: ClientConfig) -> None:
-        """Goes on another way, if it is another one."""
+    def reconfigure(self, config: ClientConfig) -> None:
+        """Reconnect with `config`, unless it is the current one."""
         if config is not self._config:
             self._config, self._choice = config, RecorderChoice(config)
-            self.lose("it was asked another way")
+            self.retry("the configuration has changed")
 
     @property
-    def is_asked(self) -> bool:
-        """Whether a recorder has the question, and has not said that this was all."""
-        return self._line is not None and self._steps is None
+    def is_in_flight(self) -> bool:
+        """True if the request is sent and its response has not ended."""
+        return self._connection is not None and self._connecting is None
 
     @property
     def schema_version(self) -> int:
         """The schema version of the connected recorder; 0 without one."""
-        return 0 if self._line is None else self._line.schema_version
+        return 0 if self._connection is None else self._connection.schema_version
 
     def poll(self) -> list[tuple[Any, memoryview]]:
-        """Takes one step and never waits; gives the answers that have come, each with what stands behind it. Behind a
-        FollowEnded there is none, and the next step asks anew. Raises NoRecorder."""
+        """Advance without blocking, and return the messages that have arrived, each with its payload. A FollowEnded is
+        the last message of a response; a poll after it resends the request. Raises NoRecorder.
+        """
         now = time.monotonic()
-        if now < self._step_at:
+        if now < self._retry_at:
             return []
         try:
-            if self._line is None or self._steps is not None:
+            if self._connection is None or self._connecting is not None:
                 self._connect(now)
-            elif self._line.poll():
-                self._heard_at = now
-            elif now - self._heard_at > NODE_SILENCE_S or not self._line.is_connected:
-                self.lose("it is gone")
-            if self._line is not None and self._choice.is_overdue(now, is_reached=self._line.is_reached):
-                self.lose(f"the one on {self._line.channel} lags" if self.is_asked else self._why)
+            elif self._connection.poll():
+                self._received_at = now
+            elif now - self._received_at > NODE_SILENCE_S or not self._connection.is_connected:
+                self.retry("the connection was lost")
+            if self._connection is not None and self._choice.is_overdue(now, is_reached=self._connection.is_reached):
+                self.retry(f"the recorder on {self._connection.channel} lags" if self.is_in_flight else self._failure)
         except (AeronError, Disconnected) as error:
-            self.lose(str(error))
-        if now > self._give_up_at and not self.is_asked:
-            raise self.given_up()
-        answers, self._answers = self._answers, []
-        return answers
+            self.retry(str(error))
+        if now > self._deadline and not self.is_in_flight:
+            raise self.timeout_error()
+        responses, self._responses = self._responses, []
+        return responses
 
     def _connect(self, now: float) -> None:
-        if self._steps is None:
+        if self._connecting is None:
             channel = self._choice.channel
             if not channel:
                 setting = (
                     "`recorder` of each member in the cluster file" if self._config.members else "ClientConfig.recorder"
                 )
-                self._why = f"this client has none ({setting})"
-                raise self.given_up()
-            self._line = self._lines.take() if self._lines is not None else None
-            if self._line is not None:
-                self._line.on_message = self._take
+                self._failure = f"this client has none ({setting})"
+                raise self.timeout_error()
+            self._connection = self._pool.acquire() if self._pool is not None else None
+            if self._connection is not None:
+                self._connection.on_message = self._on_message
             else:
-                self._line = RecorderLine.of_client(self._config, channel, self._take)
-            self._steps = self._line.connecting(self._config.key, self._request)
-        waits_for = next(self._steps, None)
-        if waits_for is None:
-            self._steps, self._heard_at = None, now
-            self._give_up_at = max(self._give_up_at, self._begun_at + self._patience_s)
+                self._connection = RecorderConnection.for_client(self._config, channel, self._on_message)
+            self._connecting = self._connection.connecting(self._config.key, self._request)
+        timeout_message = next(self._connecting, None)
+        if timeout_message is None:
+            self._connecting, self._received_at = None, now
+            self._deadline = max(self._deadline, self._started_at + self._timeout_s)
         else:
-            self._why = waits_for
+            self._failure = timeout_message
 
-    def _take(self, data: memoryview) -> None:
-        if self._line is None:
-            return  # lost by what came before
-        data = memoryview(bytes(data))  # it is valid during this call alone
+    def _on_message(self, data: memoryview) -> None:
+        if self._connection is None:
+            return  # an earlier message of this poll has closed the connection
+        data = memoryview(bytes(data))  # Aeron's buffer is valid only during this call
         try:
             message: Any = decode(data)
         except CodecError:
             return
-        self._give_up_at = time.monotonic() + self._patience_s  # it is there, and perhaps behind
+        self._deadline = time.monotonic() + self._timeout_s  # the recorder is alive, though it may lag
         if isinstance(message, FollowPosition):
             return
         is_lacking = isinstance(message, FollowEnded) and message.reason in (FollowEnd.GONE, FollowEnd.FAILED)
-        if is_lacking and self._choice.should_ask_others(self._line.channel):
-            self.lose(f"the one on {self._line.channel} does not have them")
+        if is_lacking and self._choice.should_ask_others(self._connection.channel):
+            self.retry(f"the recorder on {self._connection.channel} does not have the data")
             return
-        self._choice.on_response(self._line.channel)
-        behind = data[message.encoded_length :]
+        self._choice.on_response(self._connection.channel)
+        payload = data[message.encoded_length :]
         if isinstance(message, FollowEnded):
             is_complete = message.reason is FollowEnd.COMPLETE
-            self._free() if is_complete else self.lose(f"it has said {message.reason.name.lower()}")
-        elif crc32c(behind) != message.crc:
-            self.lose("what it sent was damaged")
+            self._release() if is_complete else self.retry(
+                f"the recorder ended the response: {message.reason.name.lower()}"
+            )
+        elif crc32c(payload) != message.crc:
+            self.retry("the response has an invalid checksum")
             return
-        self._answers.append((message, behind))
+        self._responses.append((message, payload))
 
-    def _free(self) -> None:
-        """All was answered."""
-        if self._lines is not None and self._line is not None:
-            self._lines.give(self._line)
-            self._line = None
+    def _release(self) -> None:
+        """Return the connection to the pool, or close it, after a complete response."""
+        if self._pool is not None and self._connection is not None:
+            self._pool.release(self._connection)
+            self._connection = None
         self.close()
 
-    def lose(self, why: str) -> None:
-        """Nothing more comes over this line: the next step begins anew, in a moment."""
-        if self._line is not None:
-            self._choice.on_failure(self._line.channel)
+    def retry(self, reason: str) -> None:
+        """Close the connection. The query is resent over a new one after `RETRY_PAUSE_S`."""
+        if self._connection is not None:
+            self._choice.on_failure(self._connection.channel)
         self.close()
-        self._why = why
-        self._step_at = time.monotonic() + RETRY_PAUSE_S
+        self._failure = reason
+        self._retry_at = time.monotonic() + RETRY_PAUSE_S
 
-    def given_up(self) -> NoAnswer:
-        """What to raise when there is no more time."""
-        if self.is_asked:
-            return NoAnswer(f"the recorder has not come so far yet as to tell {self._what}")
+    def timeout_error(self) -> NoAnswer:
+        """Return the error to raise when the query has timed out."""
+        if self.is_in_flight:
+            return NoAnswer(f"the recorder has not caught up enough to serve {self._what}")
         self.close()
-        return NoRecorder(f"a recorder tells {self._what}, and {self._why}. Start one: seriatim recorder")
+        return NoRecorder(f"a recorder is needed for {self._what}, but {self._failure}. Start one: seriatim recorder")
 
-    def refused(self, reason: FollowEnd) -> FollowRefused:
-        """What to raise when a recorder gives such a reason."""
-        return FollowRefused(f"a recorder does not tell {self._what}: {reason.name.lower()}", reason)
+    def refusal_error(self, reason: FollowEnd) -> FollowRefused:
+        """Return the error to raise when a recorder refuses the query for `reason`."""
+        return FollowRefused(f"a recorder refused to serve {self._what}: {reason.name.lower()}", reason)
 
     def close(self) -> None:
-        """Lets go of the recorder; `poll` goes on over another line."""
-        self._steps = None
-        if self._line is not None:
-            self._line.close()
-            self._line = None
+        """Disconnect from the recorder. A later `poll` reconnects."""
+        self._connecting = None
+        if self._connection is not None:
+            self._connection.close()
+            self._connection = None
 
 
-def ask_for_rows(config: ClientConfig, what: str, request: MakeRequest, row: np.dtype) -> tuple[Any, np.ndarray]:
-    """Waits for an answer in pieces; gives the head of the last one, and all rows. Raises FollowRefused, and
-    NoRecorder or NoAnswer after `config.timeout_s`."""
-    pieces: list[np.ndarray] = []
+def query_rows(config: ClientConfig, what: str, request: MakeRequest, row: np.dtype) -> tuple[Any, np.ndarray]:
+    """Run a query, blocking until all chunks have arrived. Return the last chunk's header, and all rows.
 
-    def begin(correlation_id: int, proof: bytes) -> Request:
-        pieces.clear()  # over a new line all of them come again
+    Raises FollowRefused, and NoRecorder or NoAnswer after `config.timeout_s`.
+    """
+    chunks: list[np.ndarray] = []
+
+    def build_request(correlation_id: int, proof: bytes) -> Request:
+        chunks.clear()  # a new connection delivers all of them again
         return request(correlation_id, proof)
 
-    question, until = Question(config, what, begin, config.timeout_s), time.monotonic() + config.timeout_s
+    query, deadline = RecorderQuery(config, what, build_request, config.timeout_s), time.monotonic() + config.timeout_s
     try:
         while True:
-            for head, data in question.poll():
-                if isinstance(head, FollowEnded):
-                    if head.reason is not FollowEnd.STOPPING:
-                        raise question.refused(head.reason)
-                elif head.row_bytes != row.itemsize:
-                    question.lose("it speaks another version")
+            for header, data in query.poll():
+                if isinstance(header, FollowEnded):
+                    if header.reason is not FollowEnd.STOPPING:
+                        raise query.refusal_error(header.reason)
+                elif header.row_bytes != row.itemsize:
+                    query.retry("the recorder uses another protocol version")
                 else:
-                    pieces.append(np.frombuffer(data, row))
-                    if not head.rows_left:
-                        return head, np.concatenate(pieces)
-            if time.monotonic() > until:
-                raise question.given_up()
-            time.sleep(PAUSE_S)
+                    chunks.append(np.frombuffer(data, row))
+                    if not header.rows_left:
+                        return header, np.concatenate(chunks)
+            if time.monotonic() > deadline:
+                raise query.timeout_error()
+            time.sleep(POLL_INTERVAL_S)
     finally:
-        question.close()
+        query.close()

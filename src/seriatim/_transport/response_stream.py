@@ -1,5 +1,6 @@
-"""How a client of a node or a recorder begins: it opens a stream to ask on and one for the answers, and says where that
-is. What comes back first is a challenge."""
+"""Opens the request and response streams to a node or a recorder. The client's `Connect` names the response stream,
+and the server responds with a challenge.
+"""
 
 import os
 
@@ -12,17 +13,17 @@ STREAM_IDS = range(1_000, 2**31 - 1)
 
 
 class Streams:
-    """The two streams of one client, asked on `stream_id` of the channel `asked_on`, unless that names another one."""
+    """A client's request and response streams. A stream id in the channel `requests` overrides `stream_id`."""
 
-    def __init__(self, aeron: Aeron, asked_on: str, stream_id: int, answered_on: str | None) -> None:
-        self.subscription, self._stream = open_answers(aeron, asked_on, answered_on)
-        stream_id = Channel.parse(asked_on).parameters.get("stream_id", stream_id)
-        self.publication = aeron.add_exclusive_publication(with_small_terms(asked_on), stream_id)
+    def __init__(self, aeron: Aeron, requests: str, stream_id: int, responses: str | None) -> None:
+        self.subscription, self._stream = subscribe_to_responses(aeron, requests, responses)
+        stream_id = Channel.parse(requests).parameters.get("stream_id", stream_id)
+        self.publication = aeron.add_exclusive_publication(with_small_terms(requests), stream_id)
         self.correlation_id = new_correlation_id()
-        """The first message has it, and the answer to that."""
+        """The correlation id of the `Connect` and of its response."""
 
     def connect(self, protocol_version: int) -> bytes:
-        """The first message: where to answer."""
+        """Encode the `Connect`, which names the response stream."""
         return Connect(
             correlation_id=self.correlation_id,
             response_stream=self._stream,
@@ -31,17 +32,17 @@ class Streams:
         ).encode()
 
 
-def open_answers(aeron: Aeron, asked_on: str, answered_on: str | None) -> tuple[Subscription, int]:
-    """Subscribe to the responses to requests on the channel `asked_on`, and return the subscription and its stream id.
-    The channel `answered_on` defaults to IPC for IPC, and otherwise to the local address that routes to the server.
+def subscribe_to_responses(aeron: Aeron, requests: str, responses: str | None) -> tuple[Subscription, int]:
+    """Subscribe to the responses of the server on the channel `requests`, and return the subscription and its stream
+    id. The channel `responses` defaults to IPC for IPC, and otherwise to the local address that routes to the server.
     """
     stream = new_stream_id()
-    channel = answered_on or response_channel(asked_on)
+    channel = responses or response_channel(requests)
     return aeron.add_subscription(channel, stream), stream
 
 
 def new_stream_id() -> int:
-    """One that nobody else on this driver has, but for a chance in millions."""
+    """Return a random stream id, which is very unlikely to be in use on this driver."""
     return STREAM_IDS.start + int.from_bytes(os.urandom(4), "little") % len(STREAM_IDS)
 
 
@@ -50,5 +51,5 @@ PROTOCOL_VERSION = 2
 
 
 def new_correlation_id() -> int:
-    """What nobody else draws."""
+    """Return a random 63-bit correlation id."""
     return int.from_bytes(os.urandom(8), "little") >> 1

@@ -1,4 +1,4 @@
-"""Which session a client asks for, and for whom."""
+"""The session claim of a logon."""
 
 from dataclasses import dataclass
 
@@ -10,25 +10,25 @@ from seriatim.schemas import Claim as Message
 SESSION_NAME_BYTES_MAX = 64
 """The longest name of a session; the schema's SessionName."""
 NO_TAG = bytes(16)
-"""The schema's ClientTag that leaves a session's as it is."""
+"""The schema's ClientTag that leaves a session's tag unchanged."""
 
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """Which session a client asks for, and for whom. Raises ConfigError for names that cannot be."""
+    """The session that a client requests, and its owner. Raises ConfigError for an invalid name or tag."""
 
     instance: int
-    """What tells this client from others."""
+    """Random number that distinguishes this client from others."""
     session: int = 0
-    """0 for a new one, or the one of that name."""
+    """The session's id; 0 for a new session, or for the one called `name`."""
     resumes: bool = False
-    """It had the session: it takes it from no other instance."""
+    """True if this instance has had the session. The logon is then refused if another has taken it since."""
     name: str = ""
-    """By which the user finds the session again."""
+    """The name by which the user finds the session again."""
     on_behalf_of: str = ""
-    """The user whose the session is, if not the one who logs on."""
+    """The user who owns the session, if not the one who logs on."""
     yields: bool = False
-    """Refused while another client is logged on to the session."""
+    """True to be refused while another client is logged on to the session."""
     tenant: str = ""
     """The label of the gateway's client that owns the session within its user."""
     client_tag: bytes = NO_TAG
@@ -36,14 +36,14 @@ class Claim:
 
     def __post_init__(self) -> None:
         check_session_name(self.name)
-        check_session_name(self.tenant, "tenant's label")
+        check_session_name(self.tenant, "tenant label")
         if not isinstance(self.client_tag, bytes) or len(self.client_tag) != len(NO_TAG):
-            raise ConfigError(f"client_tag is {self.client_tag!r}; it is {len(NO_TAG)} bytes")
+            raise ConfigError(f"client_tag is {self.client_tag!r}; it must be {len(NO_TAG)} bytes")
         if self.on_behalf_of:
             check_user_name(self.on_behalf_of)
 
     def encode(self) -> bytes:
-        """What stands behind the logon; nothing if that says it all."""
+        """Encode the `Claim` message that follows the logon; empty if the logon needs none."""
         name = "" if self.session else self.name
         if not (name or self.on_behalf_of or self.yields or self.tenant or self.client_tag != NO_TAG):
             return b""
@@ -53,11 +53,11 @@ class Claim:
         ).encode()
 
 
-def check_session_name(name: str, what: str = "session's name") -> None:
-    """Raises ConfigError for what is no session's name; an empty one is none."""
+def check_session_name(name: str, what: str = "session name") -> None:
+    """Raise ConfigError unless `name` is a valid session name. An empty name stands for an unnamed session."""
     if not isinstance(name, str) or not (name.isprintable() and _is_short(name)):
         raise ConfigError(
-            f"{name!r} is no {what}: text of one line and at most {SESSION_NAME_BYTES_MAX} bytes in UTF-8"
+            f"{name!r} is not a valid {what}: it must be one line of at most {SESSION_NAME_BYTES_MAX} bytes in UTF-8"
         )
 
 

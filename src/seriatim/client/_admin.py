@@ -1,4 +1,4 @@
-"""What an operator does from Python: a command, carried out or an exception.
+"""Runs an operator's command from Python, and raises an exception if it is rejected.
 
     with Client(ClientConfig(key_file="venue.key")) as client:
         administer(client, Instrument(1, "OAK", Decimal("0.01"), Decimal(1)))
@@ -27,20 +27,20 @@ class Caller(Protocol):
 
 
 def administer(client: Caller, command: AnyCommand) -> EventArray:
-    """Calls `client.call(command)` and gives its events. Raises CommandRejected, with the reason in words, if the venue
-    rejects it, and what `call` raises.
+    """Call `client.call(command)` and return its events. Raises CommandRejected with the reason if the venue rejects
+    the command, and any error of `call`.
     """
     events = client.call(command)
-    # An answer that came twice is an Outcome row the second time.
+    # The response to a resent command is an Outcome row.
     for event in events[(events["kind"] == EventKind.REJECTED) | (events["outcome"] == OutcomeKind.REJECTED)]:
         reason = int(event["reason"])
-        words = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", command_name(command)).lower()
-        raise CommandRejected(f"{words} was rejected: {reject_text(reason)}", reason)
+        name = re.sub(r"(?<=[a-z])(?=[A-Z])", " ", command_name(command)).lower()
+        raise CommandRejected(f"{name} was rejected: {reject_text(reason)}", reason)
     return events
 
 
 def command_name(command: AnyCommand) -> str:
-    """What the schema calls a command; one that comes as bytes is just that."""
+    """Return a command's name in the schema, or "The command" for encoded bytes."""
     if isinstance(command, bytes | bytearray | memoryview):
         return "The command"
     return message_of(command).__name__ if isinstance(command, Command) else type(command).__name__

@@ -36,11 +36,11 @@ class AsyncClient(BaseClient):
                 ...
 
     Any number of tasks of one event loop may use it at once, and their commands leave in the order of the calls. A
-    cancelled call loses no event: they go to the next poll or iteration. Its command may have been sent.
+    cancelled call loses no events: they go to the next poll or iteration. Its command may have been sent.
     """
 
     _disconnects = 0
-    """Counted so that a task that resumes late does not close a newer connection."""
+    """The number of disconnects so far. It ensures that a task that resumes late does not close a newer connection."""
 
     @cached_property
     def _waiters(self) -> Waiters:

@@ -6,7 +6,7 @@ from seriatim.engine import InstrumentTable, instrument_of
 
 
 def fetch_instruments(config: ClientConfig) -> InstrumentTable:
-    """Return the instruments that are defined by now. This queries a recorder, and blocks until it responds.
+    """Return the currently defined instruments. This queries a recorder, and blocks until it responds.
 
     Raises NoRecorder, NoAnswer or FollowRefused.
     """

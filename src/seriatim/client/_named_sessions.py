@@ -1,10 +1,10 @@
-"""A user's named sessions, asked of a recorder."""
+"""Queries a recorder for a user's named sessions."""
 
 from typing import NamedTuple
 
 import numpy as np
 
-from seriatim._transport.recorder_query import ask_for_rows
+from seriatim._transport.recorder_query import query_rows
 from seriatim.config import ClientConfig
 from seriatim.schemas import NamedSessionsRequest
 
@@ -18,7 +18,7 @@ class NamedSession(NamedTuple):
     session: int
     name: str
     client_tag: bytes
-    """The last one that a logon gave it; zeros for none."""
+    """The tag that a logon set last; zeros for none."""
     has_orders: bool
     """Whether it has a live order."""
 
@@ -30,5 +30,5 @@ def named_sessions(config: ClientConfig) -> list[NamedSession]:
     def request(correlation_id: int, proof: bytes) -> NamedSessionsRequest:
         return NamedSessionsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
-    rows = ask_for_rows(config, "the named sessions", request, NAMED_SESSION)[1].tolist()
+    rows = query_rows(config, "the named sessions", request, NAMED_SESSION)[1].tolist()
     return [NamedSession(session, name.decode(), tag, bool(has_orders)) for session, has_orders, name, tag in rows]

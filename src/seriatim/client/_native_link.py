@@ -85,7 +85,7 @@ class NativeLink:
         return True
 
     def close(self, *, waits: bool = True) -> None:
-        """Close the connection without waiting for responses. `waits` for the relay to carry the last messages."""
+        """Close the connection without waiting for responses. If `waits`, let the relay forward the last messages."""
         self.core.close()
         running, self._relay_thread = self._relay_thread, None
         if running is not None:
@@ -94,7 +94,7 @@ class NativeLink:
             thread.join(None if waits else 0)
 
     def recorder_config(self) -> ClientConfig:
-        """The settings for a query to a recorder over the current path, which prefers the leader's recorder."""
+        """Return the settings for recorder queries over the current transport, and prefer the leader's recorder."""
         config, member, relay = self.config, self.core.member, self.core.relay
         if member is not None:
             prefer_recorder_of(config, config.ingress_channels[member])

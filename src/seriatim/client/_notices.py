@@ -6,12 +6,12 @@ log = Log("seriatim.client")
 
 
 def fell_back(tries_udp_in_s: float) -> None:
-    log.warning("UDP does not get through: a client goes by gRPC", tries_udp_in_s=tries_udp_in_s)
+    log.warning("UDP is failing; the client has fallen back to gRPC", tries_udp_in_s=tries_udp_in_s)
 
 
 def returned() -> None:
-    log.info("UDP is good again: a client is back on it")
+    log.info("UDP has recovered; the client has returned to it")
 
 
 def recorder_refused(session: int, reason: str) -> None:
-    log.warning("a recorder does not tell a client what it missed", reason=reason.upper(), session=session)
+    log.warning("a recorder refused to replay a client's missed events", reason=reason.upper(), session=session)

@@ -1,5 +1,6 @@
-"""What a program has the venue keep with a command: a key, by which the command is known when it comes again, and the
-number that a gateway expects next from its own client."""
+"""Encodes a command's `Origin`, which the venue stores with it: an idempotency key, and the sequence number that a
+gateway expects next from its own client.
+"""
 
 import hashlib
 
@@ -9,13 +10,12 @@ from seriatim.schemas import MessageHeader, Origin
 
 KEY_BYTES = 16
 KEY_LIFE_S = 86_400.0
-"""How long a key is remembered unless a program says so: a day."""
+"""Default lifetime of an idempotency key: one day."""
 KEY_LIFE_MAX_S = 2**63 / 1e9
 
 
 def with_origin(message: AnyCommand, key: str | bytes | None, key_life_s: float, next_in: int | None) -> AnyCommand:
-    """The command with what is kept of it; as it is if that is nothing. Raises TypeError or ValueError for what cannot
-    be kept."""
+    """Return the command with its `Origin`, or unchanged if it has none. Raises TypeError or ValueError."""
     if key is None and next_in is None:
         return message
     origin = Origin(
@@ -36,7 +36,7 @@ def encode(message: AnyCommand, key: str | bytes | None, key_life_s: float, next
 
 
 def command_key(key: str | bytes) -> bytes:
-    """The 16 bytes of a key: as they are, or else the first of the SHA-256 of what was given."""
+    """Return a 16-byte key unchanged, and for any other key the first 16 bytes of its SHA-256."""
     if not isinstance(key, str | bytes):
         raise TypeError(f"the key of a command is text or bytes, not {key!r}")
     if not any(key.encode() if isinstance(key, str) else key):
@@ -47,7 +47,7 @@ def command_key(key: str | bytes) -> bytes:
 
 
 def life_ns(key_life_s: float) -> int:
-    """How long a key is remembered, in nanoseconds."""
+    """Validate a key's lifetime, and convert it to nanoseconds."""
     if not 1e-9 <= key_life_s < KEY_LIFE_MAX_S:
         raise ValueError(f"a key is remembered for some time above 0 and below 292 years, not for {key_life_s} s")
     return int(key_life_s * 1e9)

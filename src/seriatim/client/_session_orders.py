@@ -1,6 +1,6 @@
-"""A session's live orders as its venue has them, asked of a recorder."""
+"""Queries a recorder for a session's live orders."""
 
-from seriatim._transport.recorder_query import ask_for_rows
+from seriatim._transport.recorder_query import query_rows
 from seriatim.client._session import LastEvent, SessionOrders
 from seriatim.config import ClientConfig
 from seriatim.engine import LIVE_ORDER
@@ -8,8 +8,10 @@ from seriatim.schemas import OrdersRequest
 
 
 def live_orders(config: ClientConfig, session: int, known: LastEvent) -> SessionOrders:
-    """The live orders of a session, after its event `known` or a later one. Raises NoRecorder, NoAnswer or
-    FollowRefused."""
+    """Return a session's live orders as of its event `known` or a later one.
+
+    Raises NoRecorder, NoAnswer or FollowRefused.
+    """
 
     def request(correlation_id: int, proof: bytes) -> OrdersRequest:
         return OrdersRequest(
@@ -22,5 +24,5 @@ def live_orders(config: ClientConfig, session: int, known: LastEvent) -> Session
         )
 
     what = f"the live orders of session {session} after its event {known.number}"
-    head, orders = ask_for_rows(config, what, request, LIVE_ORDER)
-    return SessionOrders(orders, LastEvent(head.last_event))
+    header, orders = query_rows(config, what, request, LIVE_ORDER)
+    return SessionOrders(orders, LastEvent(header.last_event))

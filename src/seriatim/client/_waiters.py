@@ -6,7 +6,9 @@ from collections import OrderedDict
 from seriatim._core import client as core
 
 IMMEDIATE_MAX = 16
-"""Requests in a row that may end without yielding, so that a busy task neither starves others nor evades a timeout."""
+"""Maximum number of consecutive requests that complete without yielding to the event loop, so that a busy task neither
+starves others nor evades a timeout.
+"""
 
 
 class Waiters:
@@ -18,23 +20,23 @@ class Waiters:
         self._reader: tuple[asyncio.AbstractEventLoop, int] | None = None
         self._unsent: OrderedDict[core.Request, None] = OrderedDict()
         """The requests that wait to send, in the order of the calls. Only the first advances."""
-        self._immediate = 0
+        self._immediate_count = 0
         self._scheduled_on: asyncio.AbstractEventLoop | None = None
 
     async def wait(self, request: core.Request, *, sends: bool = False) -> None:
         """Return when `request.finish()` will not block. If this raises, the request is cancelled.
 
-        A request that `sends` does not overtake an earlier one. It has its turn until its command has a number, or else
-        until the caller yields again.
+        A request that `sends` does not overtake an earlier one. It blocks later ones until its command has a number
+        or this method returns; a caller that sends afterwards must do so before it yields.
         """
         try:
             if sends:
                 self._unsent[request] = None
             is_over = self._step(request)
-            if is_over and self._immediate < IMMEDIATE_MAX:
-                self._immediate += 1
+            if is_over and self._immediate_count < IMMEDIATE_MAX:
+                self._immediate_count += 1
                 return
-            self._immediate = 0
+            self._immediate_count = 0
             if is_over:
                 await asyncio.sleep(0)
             else:
@@ -46,7 +48,7 @@ class Waiters:
             raise
         finally:
             self._unsent.pop(request, None)
-            if self._futures:  # this request's turn, or events that it had reserved, may have held up another
+            if self._futures:  # this request, or events that it had reserved, may have blocked another
                 self._schedule_check()
 
     def _step(self, request: core.Request) -> bool:
@@ -60,7 +62,7 @@ class Waiters:
         return is_over
 
     def _schedule_check(self) -> None:
-        """Check once for all tasks that end in this iteration of the loop."""
+        """Schedule one `_check` for all tasks that finish in this iteration of the event loop."""
         loop = asyncio.get_running_loop()
         if self._scheduled_on is not loop:
             self._scheduled_on = loop

@@ -2,8 +2,8 @@
 
 from typing import Any, NamedTuple
 
-from seriatim._transport.recorder_connection import RecorderLines
-from seriatim._transport.recorder_query import FINAL, Question
+from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim._transport.recorder_query import FINAL_REASONS, RecorderQuery
 from seriatim.config import ClientConfig
 from seriatim.schemas import CheckpointRequest, SessionCheckpoint
 
@@ -15,37 +15,40 @@ class Checkpoint(NamedTuple):
     """A session's state after one of its events."""
 
     last_event: int
-    """The number of that event; 0 if the session must be replayed from its first."""
+    """The number of that event; 0 if the session must be replayed from the start."""
     data: bytes
     """The encoded state (docs/internals/checkpoint-format.md); empty before the first event."""
 
 
 class CheckpointQuery:
     """A query for a session's newest checkpoint at or before `event`. If the recorder no longer has the events after
-    that, the result is its oldest checkpoint, which is later than `event`.
+    that checkpoint, the result is its oldest checkpoint, which is later than `event`.
 
-    Unnamed sessions and recorders of earlier releases have no checkpoints. Several queries can share `lines`.
+    Unnamed sessions and recorders of earlier releases have no checkpoints. Several queries can share the connection
+    pool `lines`.
     """
 
-    def __init__(self, config: ClientConfig, session: int, event: int, *, lines: RecorderLines | None = None) -> None:
+    def __init__(
+        self, config: ClientConfig, session: int, event: int, *, lines: RecorderConnectionPool | None = None
+    ) -> None:
         self._config, self._session, self._event = config, session, event
         self._chunks: list[memoryview] = []
         self._result: Checkpoint | None = None
         what = f"the checkpoint of session {session}"
-        self._question = Question(config, what, self._request, config.reconnect_s, lines)
+        self._query = RecorderQuery(config, what, self._request, config.reconnect_s, lines)
 
     def poll(self) -> Checkpoint | None:
         """Return the checkpoint, or None if it has not arrived yet. Never blocks.
 
         Raises NoRecorder if no recorder has responded for `config.reconnect_s`, and FollowRefused.
         """
-        if self._result is None or self._question.is_asked:
-            for message, data in self._question.poll():
+        if self._result is None or self._query.is_in_flight:
+            for message, data in self._query.poll():
                 self._on_message(message, data)
-            if 0 < self._question.schema_version < SCHEMA_VERSION_MIN:
-                self._question.close()
+            if 0 < self._query.schema_version < SCHEMA_VERSION_MIN:
+                self._query.close()
                 self._result = Checkpoint(0, b"")
-        return None if self._question.is_asked else self._result  # a shared line is free after the last message
+        return None if self._query.is_in_flight else self._result  # a pooled connection is free only after the end
 
     def _request(self, correlation_id: int, proof: bytes) -> CheckpointRequest:
         self._chunks.clear()  # a new connection delivers all of them again
@@ -62,9 +65,9 @@ class CheckpointQuery:
             self._chunks.append(data)
             if not message.bytes_left:
                 self._result = Checkpoint(message.last_event, b"".join(self._chunks))
-        elif message.reason in FINAL:
-            raise self._question.refused(message.reason)
+        elif message.reason in FINAL_REASONS:
+            raise self._query.refusal_error(message.reason)
 
     def close(self) -> None:
         """Disconnect from the recorder. Idempotent."""
-        self._question.close()
+        self._query.close()

@@ -1,11 +1,10 @@
-"""What a session was told and what it had said itself, read again from a recorder: for a gateway, which makes of both
-what it had sent to its client."""
+"""Replays a session's events and commands from a recorder, so that a gateway can rebuild the messages that it sent."""
 
 from collections.abc import Callable
 from typing import Any
 
-from seriatim._transport.recorder_connection import RecorderLines
-from seriatim._transport.recorder_query import FINAL, Question
+from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim._transport.recorder_query import FINAL_REASONS, RecorderQuery
 from seriatim.config import ClientConfig
 from seriatim.engine import EVENT
 from seriatim.errors import PositionGone
@@ -15,12 +14,11 @@ OnEvents = Callable[[int, memoryview, memoryview], None]
 
 
 class SessionHistory:
-    """The events of a session with the numbers `first` to `last`, each once and in order, whatever becomes of the
-    recorder meanwhile.
+    """A replay of a session's events `first` to `last`. Each is delivered once and in order, even across reconnects.
 
-    `on_events(first_event, rows, commands)` is given EVENT rows, the first of which has that number, and those of the
-    session's commands which they answer and which carry words of a gateway: docs/reference/protocol.md has their form.
-    Whoever reads many gives them `lines` to share.
+    `on_events(first_event, rows, commands)` receives EVENT rows numbered from `first_event`, and the commands that
+    caused them if those carry gateway fields; docs/reference/protocol.md has the format. Several replays can share the
+    connection pool `lines`.
     """
 
     def __init__(
@@ -31,30 +29,30 @@ class SessionHistory:
         last: int,
         on_events: OnEvents,
         *,
-        lines: RecorderLines | None = None,
+        lines: RecorderConnectionPool | None = None,
     ) -> None:
         self._config, self._session, self._on_events = config, session, on_events
-        self._next, self._last, self._shares_line = first, last, lines is not None
+        self._next, self._last, self._is_pooled = first, last, lines is not None
         self.epoch = 0
-        """The log epoch of the events that `on_events` is given; 0 if the recorder is too old to report it."""
+        """The log epoch of the events passed to `on_events`; 0 if the recorder is too old to report it."""
         what = f"the events of session {session}"
-        self._question = Question(config, what, self._request, config.reconnect_s, lines)
+        self._query = RecorderQuery(config, what, self._request, config.reconnect_s, lines)
 
     def poll(self) -> bool:
-        """Takes one step and never waits; True when all events were given.
+        """Advance without blocking. Returns True once all events are delivered.
 
-        Raises NoRecorder if none has answered for `config.reconnect_s`, FollowRefused, PositionGone with the first
-        event that there is, and what `on_events` raises, which is then given those events again.
+        Raises NoRecorder if no recorder has responded for `config.reconnect_s`, FollowRefused, or PositionGone with the
+        oldest available event. An error of `on_events` propagates, and those events are delivered again.
         """
-        if not self._is_over:
-            for answer, data in self._question.poll():
-                self._take(answer, data)
-        return self._is_over
+        if not self._is_complete:
+            for message, data in self._query.poll():
+                self._on_message(message, data)
+        return self._is_complete
 
     @property
-    def _is_over(self) -> bool:
-        """A line that is shared must have told its last word."""
-        return self._next > self._last and not (self._shares_line and self._question.is_asked)
+    def _is_complete(self) -> bool:
+        """True once all events are delivered, and a pooled connection has read the end of the response."""
+        return self._next > self._last and not (self._is_pooled and self._query.is_in_flight)
 
     def _request(self, correlation_id: int, proof: bytes) -> EventsRequest:
         return EventsRequest(
@@ -68,21 +66,23 @@ class SessionHistory:
             commands=Boolean.TRUE,
         )
 
-    def _take(self, answer: Any, data: memoryview) -> None:
-        match answer:
+    def _on_message(self, message: Any, data: memoryview) -> None:
+        match message:
             case SessionEvents(first_event=self._next, row_bytes=EVENT.itemsize):
-                rows_end = answer.rows * EVENT.itemsize
-                self.epoch = answer.epoch or 0
+                rows_end = message.rows * EVENT.itemsize
+                self.epoch = message.epoch or 0
                 self._on_events(self._next, data[:rows_end], data[rows_end:])
-                self._next += answer.rows
+                self._next += message.rows
             case SessionEvents():
-                self._question.lose("it speaks another version, or has left out events")
-            case _ if answer.reason is FollowEnd.GONE:
-                first = answer.seq
-                raise PositionGone(f"event {self._next} of session {self._session} is gone; {first} is there", first)
-            case _ if answer.reason in FINAL:
-                raise self._question.refused(answer.reason)
+                self._query.retry("the recorder uses another protocol version, or has skipped events")
+            case _ if message.reason is FollowEnd.GONE:
+                first = message.seq
+                raise PositionGone(
+                    f"event {self._next} of session {self._session} is gone; the oldest is {first}", first
+                )
+            case _ if message.reason in FINAL_REASONS:
+                raise self._query.refusal_error(message.reason)
 
     def close(self) -> None:
-        """Lets go of the recorder; harmless when repeated."""
-        self._question.close()
+        """Disconnect from the recorder. Idempotent."""
+        self._query.close()

@@ -93,7 +93,7 @@ impl<'a, 'b> Generator<'a, 'b> {
     #[inline]
     fn send(&mut self) -> usize {
         let capacity = self.load.window - (self.sent - self.acked);
-        let count = (capacity as usize).min(BATCH).min(self.link.room(self.slot));
+        let count = (capacity as usize).min(BATCH).min(self.link.send_capacity(self.slot));
         if count == 0 || !self.link.flush() {
             return 0;
         }

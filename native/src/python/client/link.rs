@@ -2,7 +2,7 @@
 
 use super::request::Request;
 use super::session::Session;
-use super::{Handle, away, nanoseconds, raise};
+use super::{Handle, disconnected_error, nanoseconds, raise};
 use client::config::{Claim, Config};
 use client::error::Error;
 use client::link::Slot;
@@ -17,7 +17,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// Sessions that one call of `ready` returns.
+/// Maximum number of sessions that one call of `ready` returns.
 const READY_MAX: usize = 4_096;
 
 #[pyclass(frozen, module = "seriatim._core.client")]
@@ -114,15 +114,15 @@ impl Link {
     }
 
     fn connected(&self) -> Request {
-        Request::of_link(&self.0, Goal::Connected, self.0.timeout_ns)
+        Request::for_link(&self.0, Goal::Connected, self.0.timeout_ns)
     }
 
     fn reconnected(&self, timeout_s: f64) -> Request {
-        Request::of_link(&self.0, Goal::Reconnected, nanoseconds(timeout_s))
+        Request::for_link(&self.0, Goal::Reconnected, nanoseconds(timeout_s))
     }
 
     fn ready(&self, py: Python, timeout_s: f64) -> PyResult<Vec<Slot>> {
-        let look = |link: &mut Guard, now_ns| {
+        let collect_ready = |link: &mut Guard, now_ns| {
             link.clear();
             let mut is_ready = link.poll_ready(now_ns)?;
             if !is_ready && link.arm() {
@@ -130,17 +130,17 @@ impl Link {
             }
             match is_ready {
                 true => link.note_activity(),
-                false if !self.0.waits() && !link.is_connected() => return Err(away()),
+                false if !self.0.waits() && !link.is_connected() => return Err(disconnected_error()),
                 false => {}
             }
             Ok(std::iter::from_fn(|| link.take_ready()).take(READY_MAX).collect::<Vec<_>>())
         };
-        let slots = self.0.with(look)?;
+        let slots = self.0.with(collect_ready)?;
         if !slots.is_empty() || timeout_s <= 0.0 {
             return Ok(slots);
         }
-        Request::of_link(&self.0, Goal::Ready, nanoseconds(timeout_s)).block(py)?;
-        self.0.with(look)
+        Request::for_link(&self.0, Goal::Ready, nanoseconds(timeout_s)).block(py)?;
+        self.0.with(collect_ready)
     }
 
     fn failed(&self) -> PyResult<Vec<Slot>> {

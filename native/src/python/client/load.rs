@@ -17,11 +17,11 @@ fn totals(result: LoadResult) -> Totals {
     (result.commands, result.fills, result.elapsed_ns)
 }
 
-fn load_of(rows: &[CommandRow], id_stride: u64, window: u32, seconds: f64) -> PyResult<Load<'_>> {
+fn checked_load(rows: &[CommandRow], id_stride: u64, window: u32, seconds: f64) -> PyResult<Load<'_>> {
     let duration = Duration::from_nanos(nanoseconds(seconds) as u64);
     let load =
         Some(Load { rows, id_stride, window: window.into(), duration }).filter(|_| !rows.is_empty() && window > 0);
-    load.ok_or_else(|| PyValueError::new_err("a load needs commands and a window"))
+    load.ok_or_else(|| PyValueError::new_err("a load needs at least one command and a window above 0"))
 }
 
 #[pyfunction]
@@ -34,7 +34,8 @@ pub(super) fn load_session(
     seconds: f64,
     mut latencies_ns: BufferMut<u32>,
 ) -> PyResult<Totals> {
-    let (load, latencies_ns, session) = (load_of(&rows, id_stride, window, seconds)?, &mut *latencies_ns, &session.0);
+    let (load, latencies_ns, session) =
+        (checked_load(&rows, id_stride, window, seconds)?, &mut *latencies_ns, &session.0);
     py.detach(|| load::session::run(&session.handle.link, session.slot, &load, latencies_ns)).map(totals).map_err(raise)
 }
 
@@ -50,8 +51,10 @@ pub(super) fn load_link(
 ) -> PyResult<Totals> {
     let handle = sessions.first().map(|first| &first.0.handle);
     let handle = handle.filter(|handle| sessions.iter().all(|session| Arc::ptr_eq(handle, &session.0.handle)));
-    let link = &handle.ok_or_else(|| PyValueError::new_err("a load needs sessions of one link"))?.link;
+    let link = &handle
+        .ok_or_else(|| PyValueError::new_err("a load needs at least one session, and all must share a link"))?
+        .link;
     let slots: Vec<_> = sessions.iter().map(|session| session.0.slot).collect();
-    let (load, latencies_ns) = (load_of(&rows, id_stride, window, seconds)?, &mut *latencies_ns);
+    let (load, latencies_ns) = (checked_load(&rows, id_stride, window, seconds)?, &mut *latencies_ns);
     py.detach(|| load::link::run(link, &slots, &load, latencies_ns)).map(totals).map_err(raise)
 }

@@ -34,7 +34,7 @@ pub mod client {
 struct Handle {
     link: SharedLink,
     timeout_ns: i64,
-    /// False if a call must fail instead of waiting for the node or for room.
+    /// False if a call must fail instead of waiting for the node or for send capacity.
     waits: AtomicBool,
 }
 
@@ -66,16 +66,19 @@ impl Handle {
     }
 }
 
-/// Converts seconds. The result is at least 0, and small enough for sums of a few.
+/// Converts seconds to nanoseconds, clamped so that the result is not negative and a sum of a few cannot overflow.
 pub(super) fn nanoseconds(seconds: f64) -> i64 {
     ((seconds * 1e9) as i64).clamp(0, i64::MAX / 8)
 }
 
-/// Returns the error of a link that may not wait for its node.
-pub(super) fn away() -> Error {
-    Error::Disconnected("the node is away, and this link does not wait; Link.come_back does".into())
+/// Returns the error of a non-waiting link whose node is unreachable.
+pub(super) fn disconnected_error() -> Error {
+    Error::Disconnected(
+        "the node is unreachable, and this link does not wait; call Link.come_back to wait for it".into(),
+    )
 }
 
+/// Converts a client error to its Python exception.
 #[cold]
 pub fn raise(error: Error) -> PyErr {
     let text = error.to_string();

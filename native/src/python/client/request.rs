@@ -1,13 +1,13 @@
 //! One call of the program, from its start until the program has its events.
 //!
-//! Events stay in the session's queue until [`Request::finish`], which remembers them. If an exception such as
-//! `KeyboardInterrupt` strikes before the caller has the result, [`Request::cancel`] puts them back.
+//! Events stay in the session's queue until [`Request::finish`], which keeps a reference to them. If an exception such
+//! as `KeyboardInterrupt` is raised before the caller has the result, [`Request::cancel`] puts them back.
 //!
 //! The simulator compiles this file and `session.rs` too, with its own `Handle` and `Guard`.
 
 use super::order::Body;
 use super::session::OwnedSlot;
-use super::{Guard, Handle, away, raise};
+use super::{Guard, Handle, disconnected_error, raise};
 use crate::python::buffer::bytes_of;
 use client::config::MS_NS;
 use client::error::{Commands, Error};
@@ -23,7 +23,7 @@ const ROW_BYTES: usize = size_of::<EventRow>();
 const SIGNAL_INTERVAL_NS: i64 = 10 * MS_NS;
 
 /// The step that follows a request's wait.
-pub(super) enum Then {
+pub(super) enum NextStep {
     Nothing,
     Send {
         body: Body,
@@ -38,43 +38,44 @@ pub(super) enum Then {
 pub struct Request {
     handle: Arc<Handle>,
     session: Option<Arc<OwnedSlot>>,
-    /// `None` once it is over for good. A wait for events stays, because another call may take them first.
+    /// `None` once the wait has ended. A wait for events is kept, because another call may take them first.
     wait: Option<Wait>,
     /// The result of the last step.
     is_over: bool,
-    then: Then,
-    /// The number of its command, once that is sent.
+    next_step: NextStep,
+    /// The command's number; 0 until it is sent.
     #[pyo3(get)]
     number: u64,
     taken: Option<(Py<PyByteArray>, Vec<Position>)>,
 }
 
 impl Request {
-    pub(super) fn of_link(handle: &Arc<Handle>, goal: Goal, timeout_ns: i64) -> Self {
+    pub(super) fn for_link(handle: &Arc<Handle>, goal: Goal, timeout_ns: i64) -> Self {
         let wait = Some(Wait::new(goal, timeout_ns, handle.link.now_ns()));
         Self {
             handle: Arc::clone(handle),
             session: None,
             wait,
             is_over: false,
-            then: Then::Nothing,
+            next_step: NextStep::Nothing,
             number: 0,
             taken: None,
         }
     }
 
     #[inline]
-    pub(super) fn of_session(session: &Arc<OwnedSlot>, goal: Goal, timeout_ns: i64, then: Then) -> Self {
-        let mut request = Self::of_link(&session.handle, goal, timeout_ns);
-        (request.session, request.then) = (Some(Arc::clone(session)), then);
+    pub(super) fn for_session(session: &Arc<OwnedSlot>, goal: Goal, timeout_ns: i64, next_step: NextStep) -> Self {
+        let mut request = Self::for_link(&session.handle, goal, timeout_ns);
+        (request.session, request.next_step) = (Some(Arc::clone(session)), next_step);
         request
     }
 
-    /// Checks the wait, and sends the command when there is room. Returns true once there is nothing to wait for.
+    /// Checks the wait, and sends the command when the window has capacity. Returns true once there is nothing to wait
+    /// for.
     #[inline]
     fn advance(
         wait: &mut Option<Wait>,
-        then: &mut Then,
+        next_step: &mut NextStep,
         number: &mut u64,
         handle: &Handle,
         link: &mut Guard,
@@ -82,47 +83,53 @@ impl Request {
     ) -> Result<bool, Error> {
         let Some(current) = wait else { return Ok(true) };
         let is_over = current.check(link, now_ns)?;
-        match (&*then, current.goal) {
-            (Then::Send { body, awaits_response }, Goal::Room(slot)) if is_over => {
-                *number = link.push_body(slot, body)?.expect("there is room");
+        match (&*next_step, current.goal) {
+            (NextStep::Send { body, awaits_response }, Goal::Capacity(slot)) if is_over => {
+                *number = link.push_body(slot, body)?.expect("the window has capacity");
                 link.flush();
                 let reservation = awaits_response.then(|| link.reserve(slot, *number));
                 *wait = reservation
                     .map(|reservation| Wait::new(Goal::Response(slot, reservation), handle.timeout_ns, now_ns));
-                *then = reservation.map_or(Then::Nothing, Then::Reserved);
+                *next_step = reservation.map_or(NextStep::Nothing, NextStep::Reserved);
             }
-            (_, Goal::Room(slot)) if !handle.waits() => {
+            (_, Goal::Capacity(slot)) if !handle.waits() => {
                 let session = link.session(slot);
-                return Err(if session.is_logged_on() { Error::WindowFull(session.logon()?.window) } else { away() });
+                return Err(if session.is_logged_on() {
+                    Error::WindowFull(session.logon()?.window)
+                } else {
+                    disconnected_error()
+                });
             }
             (_, Goal::Events(slot))
                 if !handle.waits() && !link.session(slot).is_logged_on() && link.session(slot).events().is_empty() =>
             {
-                return Err(away());
+                return Err(disconnected_error());
             }
             (_, Goal::Response(slot, _)) if !is_over && !handle.waits() && !link.session(slot).is_logged_on() => {
                 let commands = Commands { session: link.session(slot).logon()?.session, first: *number, last: *number };
-                return Err(Error::OutcomeUnknown { commands, cause: away().to_string() });
+                return Err(Error::OutcomeUnknown { commands, cause: disconnected_error().to_string() });
             }
             (_, Goal::Acknowledged(slot, _) | Goal::Outcome(slot, _) | Goal::NextEvents(slot))
                 if !is_over && !handle.waits() && !link.session(slot).is_logged_on() =>
             {
-                return Err(away());
+                return Err(disconnected_error());
             }
-            (_, Goal::LoggedOn(_)) if !handle.waits() && link.connection().is_none() => return Err(away()),
-            (_, goal) if goal.is_contested() => return Ok(is_over),
+            (_, Goal::LoggedOn(_)) if !handle.waits() && link.connection().is_none() => {
+                return Err(disconnected_error());
+            }
+            (_, goal) if goal.needs_recheck() => return Ok(is_over),
             _ if is_over => *wait = None,
             _ => {}
         }
         Ok(wait.is_none())
     }
 
-    /// Takes one step without waiting, and logs what the link has to report.
+    /// Takes one step without waiting, and logs the link's notices.
     #[inline]
     fn try_step(&mut self, py: Python) -> PyResult<bool> {
-        let Self { handle, wait, then, number, .. } = self;
+        let Self { handle, wait, next_step, number, .. } = self;
         let (is_over, has_notices) = handle.with(|link, now_ns| {
-            Ok((Self::advance(wait, then, number, handle, link, now_ns)?, !link.notices.is_empty()))
+            Ok((Self::advance(wait, next_step, number, handle, link, now_ns)?, !link.notices.is_empty()))
         })?;
         self.is_over = is_over;
         if has_notices {
@@ -135,10 +142,10 @@ impl Request {
     #[inline]
     pub(super) fn block(&mut self, py: Python) -> PyResult<()> {
         while !self.is_over && !self.try_step(py)? {
-            let Self { handle, wait: Some(wait), then, .. } = self else { break };
+            let Self { handle, wait: Some(wait), next_step, .. } = self else { break };
             match py.detach(|| handle.link.wait(wait, SIGNAL_INTERVAL_NS)).map_err(raise)? {
-                // Another thread may take the room or the events before the next step does.
-                true if matches!(then, Then::Send { .. }) || wait.goal.is_contested() => {}
+                // Another thread may use up the send capacity or take the events before the next step does.
+                true if matches!(next_step, NextStep::Send { .. }) || wait.goal.needs_recheck() => {}
                 true => self.wait = None,
                 false => py.check_signals()?,
             }
@@ -147,8 +154,8 @@ impl Request {
     }
 
     fn release(&mut self) {
-        if let (Then::Reserved(reservation), Some(session)) =
-            (std::mem::replace(&mut self.then, Then::Nothing), &self.session)
+        if let (NextStep::Reserved(reservation), Some(session)) =
+            (std::mem::replace(&mut self.next_step, NextStep::Nothing), &self.session)
             && let Ok(mut link) = self.handle.link.lock()
         {
             link.release(session.slot, reservation);
@@ -159,7 +166,7 @@ impl Request {
 #[pymethods]
 impl Request {
     fn step(&mut self, py: Python) -> PyResult<bool> {
-        let is_unsent = matches!(self.then, Then::Send { .. });
+        let is_unsent = matches!(self.next_step, NextStep::Send { .. });
         if !self.try_step(py)?
             && is_unsent
             && let Some(wait) = &mut self.wait
@@ -180,14 +187,14 @@ impl Request {
     fn finish<'py>(&mut self, py: Python<'py>) -> PyResult<Option<Bound<'py, PyByteArray>>> {
         self.block(py)?;
         let Some(OwnedSlot { handle, slot }) = self.session.as_deref() else { return Ok(None) };
-        let (mut positions, then) = (Vec::new(), &self.then);
+        let (mut positions, next_step) = (Vec::new(), &self.next_step);
         // Creating a bytearray runs no Python code.
         let rows = handle.with(|link, _| {
             let events = link.session(*slot).events();
-            let count = match then {
-                Then::Events(limit) => events.available(*limit),
-                Then::Reserved(reservation) => events.reserved(*reservation),
-                Then::Nothing | Then::Send { .. } => 0,
+            let count = match next_step {
+                NextStep::Events(limit) => events.available(*limit),
+                NextStep::Reserved(reservation) => events.reserved(*reservation),
+                NextStep::Nothing | NextStep::Send { .. } => 0,
             };
             positions.reserve_exact(count);
             let fill = |bytes: &mut [u8]| {
@@ -195,8 +202,8 @@ impl Request {
                     bytes[positions.len() * ROW_BYTES..][..ROW_BYTES].copy_from_slice(bytes_of(row));
                     positions.push(position);
                 };
-                match then {
-                    Then::Reserved(reservation) => link.take_reserved(*slot, *reservation, take),
+                match next_step {
+                    NextStep::Reserved(reservation) => link.take_reserved(*slot, *reservation, take),
                     _ => link.take(*slot, count, take),
                 }
                 Ok(())
@@ -204,7 +211,7 @@ impl Request {
             Ok((count > 0).then(|| PyByteArray::new_with(py, count * ROW_BYTES, fill)))
         })?;
         let Some(rows) = rows.transpose()? else { return Ok(None) };
-        (self.then, self.taken) = (Then::Nothing, Some((rows.clone().unbind(), positions)));
+        (self.next_step, self.taken) = (NextStep::Nothing, Some((rows.clone().unbind(), positions)));
         Ok(Some(rows))
     }
 

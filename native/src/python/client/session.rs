@@ -1,8 +1,8 @@
-//! A session: its numbers, and the requests that the program's calls become.
+//! A session: getters for its state, and methods that start a [`Request`] for each call of the program.
 
 use super::order::{Body, OriginArguments};
-use super::request::{Request, Then};
-use super::{Connection, Handle, away, nanoseconds};
+use super::request::{NextStep, Request};
+use super::{Connection, Handle, disconnected_error, nanoseconds};
 use crate::python::buffer::Buffer;
 use client::error::Error;
 use client::link::Slot;
@@ -52,12 +52,12 @@ impl Session {
         self.0.handle.with(|link, _| read(link.session(self.0.slot)))
     }
 
-    fn request(&self, goal: Goal, timeout_s: Option<f64>, then: Then) -> Request {
-        Request::of_session(&self.0, goal, timeout_s.map_or(self.0.handle.timeout_ns, nanoseconds), then)
+    fn request(&self, goal: Goal, timeout_s: Option<f64>, next_step: NextStep) -> Request {
+        Request::for_session(&self.0, goal, timeout_s.map_or(self.0.handle.timeout_ns, nanoseconds), next_step)
     }
 }
 
-fn pair(LastEvent { number, epoch }: LastEvent) -> (u64, u32) {
+fn to_tuple(LastEvent { number, epoch }: LastEvent) -> (u64, u32) {
     (number, epoch)
 }
 
@@ -65,7 +65,7 @@ fn pair(LastEvent { number, epoch }: LastEvent) -> (u64, u32) {
 impl Session {
     fn log_on(&self) -> PyResult<Request> {
         self.0.handle.with(|link, now_ns| link.log_on(self.0.slot, now_ns))?;
-        Ok(self.request(Goal::LoggedOn(self.0.slot), None, Then::Nothing))
+        Ok(self.request(Goal::LoggedOn(self.0.slot), None, NextStep::Nothing))
     }
 
     fn close(&self) -> PyResult<()> {
@@ -76,7 +76,7 @@ impl Session {
     }
 
     fn delivered(&self, timeout_s: f64) -> Request {
-        self.request(Goal::Delivered(self.0.slot), Some(timeout_s), Then::Nothing)
+        self.request(Goal::Delivered(self.0.slot), Some(timeout_s), NextStep::Nothing)
     }
 
     fn is_flushed(&self) -> PyResult<bool> {
@@ -87,7 +87,7 @@ impl Session {
     }
 
     fn logged_on(&self) -> Request {
-        self.request(Goal::LoggedOn(self.0.slot), None, Then::Nothing)
+        self.request(Goal::LoggedOn(self.0.slot), None, NextStep::Nothing)
     }
 
     fn send(&self, rows: Buffer<CommandRow>) -> PyResult<Option<usize>> {
@@ -95,7 +95,7 @@ impl Session {
         handle.with(|link, now_ns| match link.is_writable(*slot, now_ns)? {
             true => Ok(Some(link.send_rows(*slot, &rows))),
             false if handle.waits() => Ok(None),
-            false => Err(away()),
+            false => Err(disconnected_error()),
         })
     }
 
@@ -109,18 +109,18 @@ impl Session {
         awaits_response: bool,
     ) -> PyResult<Request> {
         let body = Body::of(message, OriginArguments { key, key_life_s, next_in })?;
-        Ok(self.request(Goal::Room(self.0.slot), None, Then::Send { body, awaits_response }))
+        Ok(self.request(Goal::Capacity(self.0.slot), None, NextStep::Send { body, awaits_response }))
     }
 
     fn events(&self, limit: usize, timeout_s: f64, spans_outage: bool) -> Request {
         let goal = if spans_outage { Goal::NextEvents } else { Goal::Events };
-        self.request(goal(self.0.slot), Some(timeout_s), Then::Events(limit))
+        self.request(goal(self.0.slot), Some(timeout_s), NextStep::Events(limit))
     }
 
     fn all_responses(&self) -> PyResult<Request> {
         let (last, acked_through) = self.read(|session| Ok((session.next_number()? - 1, session.acked_through()?)))?;
-        let then = if acked_through < last { Then::Events(usize::MAX) } else { Then::Nothing };
-        Ok(self.request(Goal::Acknowledged(self.0.slot, last), None, then))
+        let next_step = if acked_through < last { NextStep::Events(usize::MAX) } else { NextStep::Nothing };
+        Ok(self.request(Goal::Acknowledged(self.0.slot, last), None, next_step))
     }
 
     fn query(&self, number: u64) -> PyResult<bool> {
@@ -134,7 +134,7 @@ impl Session {
             .handle
             .with(|link, now_ns| Ok(link.query(slot, number, now_ns)?.then(|| link.reserve_outcome(slot, number))))?;
         Ok(reservation.map(|reservation| {
-            self.request(Goal::Outcome(slot, reservation), Some(timeout_s), Then::Reserved(reservation))
+            self.request(Goal::Outcome(slot, reservation), Some(timeout_s), NextStep::Reserved(reservation))
         }))
     }
 
@@ -161,12 +161,12 @@ impl Session {
 
     #[getter]
     fn last_event(&self) -> PyResult<(u64, u32)> {
-        self.read(|session| Ok(pair(session.events().last_taken())))
+        self.read(|session| Ok(to_tuple(session.events().last_taken())))
     }
 
     #[getter]
     fn last_known_event(&self) -> PyResult<(u64, u32)> {
-        self.read(|session| session.next_number().map(|_| pair(session.last_known_event())))
+        self.read(|session| session.next_number().map(|_| to_tuple(session.last_known_event())))
     }
 
     #[getter]

@@ -13,7 +13,7 @@ use super::venue::{SharedWorld, Venue, ended};
 use crate::python::call::{catching, lock};
 use crate::python::callback::call_in_module;
 use crate::python::client::link::ClaimFields;
-use crate::python::client::{self as real, away, order};
+use crate::python::client::{self as real, disconnected_error, order};
 use client::error::Error;
 use client::transport::Endpoint;
 use client::wait::Wait;
