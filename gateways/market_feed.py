@@ -3,13 +3,15 @@
 import threading
 import time
 from collections.abc import Callable
+from typing import Protocol
 
 import numpy as np
 
 from seriatim._common.log import Log
 from seriatim._core import marketdata as core
-from seriatim.errors import FeedChanged, SeriatimError
-from seriatim.marketdata import Books, Receiver
+from seriatim.errors import FeedChanged, SeriatimError, SnapshotRefused
+from seriatim.marketdata import Books
+from seriatim.marketdata.price_history import HistoryReceiver
 from seriatim.marketdata.rows import UPDATE
 
 log = Log("seriatim.gateway")
@@ -20,6 +22,14 @@ EAGER_PAUSE_S, PAUSE_S, IDLE_PAUSE_S = 1e-4, 1e-3, 1e-2
 """Pause after an empty poll: within `EAGER_S` of a packet, later, and while there are no subscribers."""
 RETRY_S = 1.0
 LOSS_CHECK_S = 1.0
+HISTORY_CHECK_S = 0.05
+
+
+class BarCache(Protocol):
+    """The part of a gateway that serves bars from the publisher's price history."""
+
+    def needs_history(self) -> bool: ...
+    def load_history(self, snapshot: bytearray, /) -> None: ...
 
 
 class SharedBooks(Books):
@@ -42,12 +52,20 @@ class SharedBooks(Books):
 
 
 class MarketFeed:
-    """Follows a publisher from `start` until `close`. `share` and `changed` are passed to `SharedBooks`."""
+    """Follows a publisher from `start` until `close`. `share` and `changed` are passed to `SharedBooks`, and `bars` is
+    given the price history whenever it needs that.
+    """
 
     def __init__(
-        self, channel: str, aeron_dir: str, share: Callable[[core.Books], None], changed: Callable[[], None]
+        self,
+        channel: str,
+        aeron_dir: str,
+        share: Callable[[core.Books], None],
+        changed: Callable[[], None],
+        bars: BarCache | None = None,
     ) -> None:
         self._channel, self._aeron_dir, self._share, self._changed = channel, aeron_dir, share, changed
+        self._bars, self._needs_history, self._history_check_at = bars, False, 0.0
         self.has_subscribers = False
         """True if a subscriber needs each change at once. Otherwise the feed is polled less often."""
         self._stopped = threading.Event()
@@ -69,11 +87,11 @@ class MarketFeed:
         books, last_error = SharedBooks(self._share, self._changed), ""
         while not self._stopped.is_set():
             try:
-                with Receiver(self._channel, aeron_dir=self._aeron_dir, books=books) as receiver:
+                with HistoryReceiver(self._channel, aeron_dir=self._aeron_dir, books=books) as receiver:
                     last_error = ""
                     self._follow(receiver, books)
             except FeedChanged as error:
-                log.warning("market data come from another venue", error=str(error))
+                log.warning("market data come from a restored venue or from another one", error=str(error))
                 books = SharedBooks(self._share, self._changed)
             except SeriatimError as error:
                 if str(error) != last_error:
@@ -81,7 +99,7 @@ class MarketFeed:
                 last_error = str(error)
                 self._stopped.wait(RETRY_S)
 
-    def _follow(self, receiver: Receiver, books: SharedBooks) -> None:
+    def _follow(self, receiver: HistoryReceiver, books: SharedBooks) -> None:
         next_check_at, skipped = 0.0, receiver.standing.counts["skipped"]
         while not self._stopped.is_set():
             if time.monotonic() >= next_check_at:
@@ -91,6 +109,21 @@ class MarketFeed:
                     log.warning("market data were lost: clients get whole books again, and miss some trades")
             received_at = books.received_at
             receiver.poll()
+            if self._bars is not None:
+                self._fetch_history(receiver, self._bars)
             if books.received_at == received_at:
                 pause_s = EAGER_PAUSE_S if time.monotonic() - received_at < EAGER_S else PAUSE_S
                 time.sleep(pause_s if self.has_subscribers else IDLE_PAUSE_S)
+
+    def _fetch_history(self, receiver: HistoryReceiver, bars: BarCache) -> None:
+        if not self._needs_history and time.monotonic() >= self._history_check_at:
+            self._history_check_at = time.monotonic() + HISTORY_CHECK_S
+            self._needs_history = bars.needs_history()
+        if self._needs_history and (history := receiver.poll_history()) is not None:
+            self._needs_history = False  # if this copy is too old, the next check finds that
+            receiver.end_history()
+            try:
+                bars.load_history(history)
+            except SnapshotRefused as error:
+                self._history_check_at = time.monotonic() + RETRY_S
+                log.warning("the publisher's price history is unusable, so there are no bars", error=str(error))

@@ -8,6 +8,7 @@ from seriatim._common.log import Log
 from seriatim.aeron import Aeron
 from seriatim.errors import ServiceTaken
 from seriatim.marketdata.outbox import Outbox
+from seriatim.marketdata.price_history import HistorySender
 from seriatim.marketdata.replica import MarketReplica, Packets
 from seriatim.marketdata.request_service import RequestService
 from seriatim.marketdata.requester import PacketHistory
@@ -42,12 +43,13 @@ class Feed:
         snapshots = [Outbox(aeron, channel, SNAPSHOT_STREAM) for channel in config.channels]
         self._all_outboxes = self._outboxes + snapshots
         self._snapshot_cycles = [SnapshotCycle(outbox, config.snapshot_interval_s) for outbox in snapshots]
+        self._history_senders = [HistorySender(aeron, channel) for channel in config.channels]
         self._requests = RequestService(aeron, config)
         self._heartbeat_interval_s = config.heartbeat_interval_s
         self._sent_at = 0.0
-        self.is_stalled = False
-        """True while the feed may be behind the venue. Heartbeats and snapshots then stop, so that receivers treat
-        their books as stale.
+        self.is_stalled = True
+        """True at first, and while the feed may be behind the venue. Heartbeats and snapshots then stop, so that
+        receivers treat their books as stale.
         """
         self._counters = aeron.add_counters(MARKET_COUNTER_TYPE_ID, COUNTERS, cluster_id)
 
@@ -64,6 +66,7 @@ class Feed:
             if time.monotonic() - self._sent_at > self._heartbeat_interval_s:
                 self.send(self._market.heartbeat())
             worked |= sum(cycle.poll(self._market) for cycle in self._snapshot_cycles) > 0
+            worked |= sum(sender.poll(self._market) for sender in self._history_senders) > 0
         return self._requests.poll(self._history, self._market) or worked
 
     def publish(self, seq: int) -> dict[str, int]:

@@ -5,13 +5,18 @@ from pathlib import Path
 import numpy as np
 
 from seriatim._common.closeable import Closeable
+from seriatim._common.log import Log
 from seriatim.auth.keys import bare_key
 from seriatim.errors import PositionGone
+from seriatim.journal import HistoryTruncated, JournalReader
 from seriatim.journal.maintenance.inventory import check_complete
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.marketdata.books import Books
-from seriatim.marketdata.replica import MarketReplica
+from seriatim.marketdata.replica import MarketReplica, Packets
 from seriatim.recorder.follow.sources import JournalSource
+from seriatim.sequencer.recovery.snapshot_store import replica_for_full_replay
+
+log = Log("seriatim.marketdata")
 
 FEED = 1
 """The feed id. These packets never leave the process, so any value will do."""
@@ -21,7 +26,10 @@ class JournalBooks(Closeable):
     """Public books built from a journal, which a node may be writing. Call `poll` until `has_caught_up` is true, and
     then as often as needed. `key` authenticates the operator's skip overrides. A context manager; not thread-safe.
 
-    Raises the journal's errors, PositionGone if it was truncated, and OverrideRefused.
+    On a truncated journal the books begin at its oldest snapshot, with a SNAPSHOT update per instrument, and the
+    statistics count the trades from there on.
+
+    Raises the journal's errors, PositionGone if it was truncated beyond its snapshots, and OverrideRefused.
     """
 
     def __init__(self, journal: Path | str, *, key: bytes = b"") -> None:
@@ -30,26 +38,26 @@ class JournalBooks(Closeable):
         self.has_caught_up = False
         """True if the last poll found nothing new."""
         check_complete(Path(journal))
-        if (first_seq := journal_start(Path(journal))) > 1:
-            raise PositionGone(
-                f"the journal in {journal} was truncated and begins with seq {first_seq}, but public books need "
-                "the whole history: receive them from a publisher instead",
-                first_seq,
-            )
-        self._source = JournalSource(Path(journal), 1)
+        self._market = _oldest_replica(Path(journal), bare_key(key))
         try:
-            self._market = MarketReplica(FEED, self._source.skips(bare_key(key)))
+            self._source = JournalSource(Path(journal), self._market.state.seq + 1)
         except BaseException:
-            self._source.close()
+            self._market.close()
             raise
+        if self._market.listed:
+            self._take(self._market.heartbeat())
+        for index in range(self._market.listed):
+            self._take(self._market.snapshot(index))
+
+    def _take(self, packets: Packets) -> None:
+        self.books.take(packets.data, packets.offsets, packets.lengths)
 
     def poll(self) -> np.ndarray:
         """Execute the next blocks, if there are any, and return their public messages as an UPDATE array."""
         run = self._source.run()  # reads a run of consecutive blocks
         self.has_caught_up = run is None
         if run is not None:
-            packets = self._market.tell(run.data)  # executes the blocks
-            self.books.take(packets.data, packets.offsets, packets.lengths)
+            self._take(self._market.tell(run.data))  # executes the blocks
         return self.books.updates()
 
     @property
@@ -61,3 +69,11 @@ class JournalBooks(Closeable):
         """Close the journal. The books remain readable."""
         self._source.close()
         self._market.close()
+
+
+def _oldest_replica(journal: Path, key: bytes) -> MarketReplica:
+    with JournalReader(journal) as reader:
+        try:
+            return MarketReplica.continuing(replica_for_full_replay(reader, key, log), FEED)
+        except HistoryTruncated as error:
+            raise PositionGone(str(error), journal_start(journal)) from error

@@ -1,4 +1,4 @@
-"""The public log: every packet ever published, by message number. Like the event log, it is derived from the journal.
+"""The public log: the published packets, by message number. Like the event log, it is derived from the journal.
 
 It uses the event log's writer: one record per block, whose rows are the 64-bit words of its packets, and an index from
 a record's first message number to its position.
@@ -10,6 +10,7 @@ import numpy as np
 
 from seriatim.marketdata.replica import Packets, find_packets
 from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.reader import SEQ_MAX
 from seriatim.schemas import MarketPacket
 
 HEADER_BYTES = 8 + MarketPacket.BLOCK_LENGTH
@@ -35,13 +36,23 @@ class PublicLog(EventLog):
     row = WORD
     who = "publisher"
 
+    @property
+    def next_number(self) -> int:
+        """The number after that of the last message; 0 if there is none."""
+        record = self.holding(INDEX_SESSION, SEQ_MAX)
+        return 0 if record is None else next_number_of(find_packets(record.events.rows.view(np.uint8), 0, SEQ_MAX))
+
     def packets(self, from_number: int, to_number: int) -> Packets:
         """Return one record's packets with messages from `from_number` up to but excluding `to_number`; none if the log
-        does not have them (yet). Continue from the result's `next_number`.
+        does not have them. Continue from the result's `next_number`.
         """
         record = self.holding(INDEX_SESSION, from_number)
         data = np.zeros(0, np.uint8) if record is None else record.events.rows.view(np.uint8)
         return _packets_in_range(data, from_number, to_number)
+
+    def close_removed_segments(self) -> None:
+        """Close the segments that retention has removed, so that their disk space is freed."""
+        self._scan_if_changed()
 
 
 class UncommittedPackets:

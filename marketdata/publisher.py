@@ -6,14 +6,22 @@
 
 It publishes only what is on the node's disk, whatever the durability, so no public message is ever retracted and
 numbers are the same after any restart. It is off the order path, and waits for no subscriber.
+
+A restore does retract messages, and the journal's snapshots hold no message numbers. In both cases it begins a new
+feed, with another id and higher numbers. That is durable in a snapshot of its own before the log changes.
 """
 
+import time
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
 from seriatim.config import check_settings
+from seriatim.errors import PositionGone
+from seriatim.journal import HistoryTruncated
+from seriatim.journal.errors import EventLogDamaged, EventLogMismatch
 from seriatim.journal.format.layout import scan
 from seriatim.journal.format.run import Run
 from seriatim.marketdata.feed import Feed, FeedOpener
@@ -21,9 +29,11 @@ from seriatim.marketdata.public_log import INDEX_SESSION, WORD, PublicLog, Uncom
 from seriatim.marketdata.replica import MarketReplica, Packets
 from seriatim.marketdata.settings import PublisherConfig, feed_of
 from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
-from seriatim.recorder.event_log import TERMS
+from seriatim.recorder.event_log import TERMS, SegmentEnd
+from seriatim.recorder.event_log.layout import segments, write_start
 from seriatim.sequencer.recovery.overrides import authenticated_skips
-from seriatim.sequencer.recovery.snapshot_store import load_newest_snapshot
+from seriatim.sequencer.recovery.snapshot_store import load_newest_snapshot, replica_for_full_replay, store_snapshot
+from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.service.driver_link import DriverLink
 from seriatim.sequencer.service.lag import Lag
 
@@ -48,6 +58,8 @@ class Publisher(LogBuilder):
         self.config = config
         self._uncommitted = UncommittedPackets()
         self._is_live = False
+        self._begins_late = False
+        """True if the log is empty, and its first segment will not begin with seq 1."""
 
     @property
     def next_number(self) -> int:
@@ -71,8 +83,65 @@ class Publisher(LogBuilder):
             self._reader.seek(1)
             meta = self._reader.meta
             market = MarketReplica(feed_of(meta.cluster_id), authenticated_skips(meta, key))
+        market.begin_feed_per_generation()
         self._market = market
         return market
+
+    def _restore_within_log(self) -> list[SegmentEnd]:
+        """On a truncated journal, fall back on the journal's own snapshot, and then on an empty log."""
+        with suppress(PositionGone):
+            return super()._restore_within_log()
+        try:
+            self._begin(None).close()
+        except HistoryTruncated:
+            self._adopt_journal_snapshot()
+        with suppress(PositionGone):
+            return super()._restore_within_log()
+        self._quarantine(0, "out of date", "it ends before the oldest snapshot")
+        return super()._restore_within_log()
+
+    def _restore_for_new_log(self) -> Replica:
+        """A replay from an earlier block would return to an earlier feed, so a later one keeps its newest snapshot."""
+        with suppress(HistoryTruncated):
+            market = self._begin(None)
+            if market.feed != feed_of(self._reader.meta.cluster_id):
+                return market
+            market.close()
+        return super()._restore_for_new_log()
+
+    def _adopt_journal_snapshot(self) -> None:
+        try:
+            replica = replica_for_full_replay(self._reader, self.config.key, self.log)
+        except HistoryTruncated as error:
+            raise PositionGone(f"{error}; a publisher needs it", 0) from error
+        with MarketReplica.continuing(replica, feed_of(self._reader.meta.cluster_id)) as market:
+            self._begin_feed(market, "it starts from the journal's snapshot, without earlier statistics and bars")
+
+    def _cut(self, segment: int, problem: str) -> None:
+        with self._begin(None) as market:
+            if not market.state.index and (run := self._reader.run(1)) is not None:
+                market.tell(run.data)  # a snapshot follows a block
+            if market.state.index:
+                self._begin_feed(market, "the journal has lost messages that were published", self._logged_number())
+        try:
+            super()._cut(segment, problem)
+        except EventLogMismatch:  # the histories part before the oldest snapshot
+            self._quarantine(0, "of another history", problem)
+
+    def _begin_feed(self, market: MarketReplica, reason: str, number_min: int = 0) -> None:
+        """Give a replica a new feed, and store it as the snapshot from which this publisher continues."""
+        market.begin_feed(max(time.time_ns(), number_min * 1_000))
+        cluster_id, state = self._reader.meta.cluster_id, market.state
+        store_snapshot(self._snapshot_folder, market.save(cluster_id), state, cluster_id, MarketReplica)
+        if self._claim is not None:
+            self._claim.advance(min(self._claim.index, state.index))
+        self.log.warning("a new feed begins, and subscribers must start again", reason=reason, after_seq=state.seq)
+
+    def _logged_number(self) -> int:
+        """The number after the log's last message; 0 if there is none, or if that part awaits its repair."""
+        with suppress(EventLogDamaged), PublicLog(self.config.log) as public_log:
+            return public_log.next_number
+        return 0
 
     def _needed_from(self) -> int:
         return min(scan(self._snapshot_folder).snapshots, default=0)
@@ -94,13 +163,16 @@ class Publisher(LogBuilder):
         if not commands:
             return
         words = words_of(packets)
-        has_messages = packets.next_number > packets.first_number
+        has_messages = len(packets) > 0
         self._append(run, words, NO_TERMS, [(INDEX_SESSION, packets.first_number)] if has_messages else [])
         if has_messages:
             self._uncommitted.add(packets, words)
         self.recorded += commands
 
     def _begin_serving(self, cluster_id: bytes) -> None:
+        if (logged_number := self._logged_number()) > self.next_number:
+            self._begin_feed(self._market, "the snapshots of the last feed are lost", logged_number)
+        self._begins_late = self._seq > 0 and not segments(self.config.log)
         self._history = self._stack.enter_context(PublicLog(self.config.log))
         opener = FeedOpener(self.config, cluster_id, lambda: (self._market, self))
         self._link: DriverLink[Feed] = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.who, opener))
@@ -118,6 +190,11 @@ class Publisher(LogBuilder):
         committed = super()._commit()
         if committed:
             self._uncommitted.clear()
+        if self._begins_late and (first_seqs := segments(self.config.log)):
+            write_start(self.config.log, first_seqs[0])  # so that a restart does not take its beginning for lost
+            self._begins_late = False
+        if self._retention is not None:
+            self._history.close_removed_segments()
         return committed
 
     def _publish(self, lag: Lag) -> dict[str, Any]:

@@ -37,8 +37,8 @@ class Receiver(BaseReceiver, Closeable):
         """Apply the received packets, request missing ones, and return the applied messages as an UPDATE array. Blocks
         only to reopen its streams at a new media driver.
 
-        Raises FeedChanged if another venue's feed has replaced the one that it followed, Disconnected after `close`,
-        UsedAfterFork in a forked child.
+        Raises FeedChanged if another feed has replaced the one that it followed, as after a restore; Disconnected after
+        `close`; UsedAfterFork in a forked child.
         """
         self._check_usable(is_closed=self._is_closed)
         has_received = self._link.do_work()

@@ -31,6 +31,9 @@ class GapProgress(NamedTuple):
     at: float
 
 
+NO_PROGRESS = GapProgress(0, 0.0)
+
+
 class GapRecovery:
     """Requests missing messages and snapshots. Without a request channel, gaps are given up at once."""
 
@@ -42,7 +45,7 @@ class GapRecovery:
         self._correlation_id = 0
         self._gaps: dict[int, GapProgress] = {}  # by the gap's end, which stays fixed while it is filled
         self._snapshot_requested_at = self._received_at = -SNAPSHOT_RETRY_S
-        self._first_gap_progress = GapProgress(0, 0.0)
+        self._first_gap_progress = NO_PROGRESS
         if channels.requests is None:
             return
         self._subscription, self._response_stream = subscribe_to_responses(aeron, channels.requests, channels.response)
@@ -60,7 +63,9 @@ class GapRecovery:
         state = self._books.standing
         if state.gap is not None:
             self._recover(state.gap)
-        elif not state.is_current and state.next_number:
+            return
+        self._first_gap_progress = NO_PROGRESS
+        if not state.is_current and state.next_number:
             self._request_snapshot()
 
     def _recover(self, first_gap: Gap) -> None:
@@ -70,6 +75,7 @@ class GapRecovery:
         if self._publication is None or self._is_unrecoverable(first_gap, now):
             self._books.skip_gap()
             self._gaps.clear()
+            self._correlation_id = 0  # its refusal does not concern the next gap
             return
         gaps = {gap.from_number + gap.count: gap for gap in self._books.gaps(GAPS_MAX)}
         self._gaps = {end: progress for end, progress in self._gaps.items() if end in gaps}

@@ -8,6 +8,7 @@ import numpy as np
 
 from seriatim._core import marketdata as core
 from seriatim.marketdata.settings import feed_of
+from seriatim.schemas import MarketPacket
 from seriatim.sequencer.replica import Replica, Skip
 
 
@@ -58,6 +59,11 @@ class MarketReplica(Replica):
         """The number of the next public message."""
         return self._market.next_number
 
+    @property
+    def feed(self) -> int:
+        """The feed id."""
+        return MarketPacket.wrap(self.heartbeat().data.tobytes()).feed
+
     @classmethod
     def load(cls, snapshot: bytes | memoryview, cluster_id: bytes, skips: Iterable[Skip] = ()) -> Self:
         """Restore the state that `save` returned. Message numbers continue from there. Raises SnapshotRefused."""
@@ -65,6 +71,27 @@ class MarketReplica(Replica):
         loaded = cls.adopt(replica, skips)
         loaded._market = market
         return loaded
+
+    @classmethod
+    def continuing(cls, replica: Replica, feed: int) -> Self:
+        """Take over a plain replica. The books and last prices are its engine's, while the other statistics and the
+        bars start empty, and message numbers at 1.
+        """
+        loaded = cls.adopt(replica.release())
+        loaded._market = core.Market.from_replica(loaded._native, feed)
+        return loaded
+
+    def begin_feed(self, time_ns: int) -> None:
+        """Change the feed id, and skip ahead to the message number `time_ns // 1000`."""
+        self._market.begin_feed(time_ns)
+
+    def begin_feed_per_generation(self) -> None:
+        """From now on, begin a new feed wherever the log was restored from a backup."""
+        self._market.has_feed_per_generation = True
+
+    def price_history(self) -> bytes:
+        """Serialize the bars and the bustable trades, for gateways."""
+        return self._market.history()
 
     def save(self, cluster_id: bytes) -> bytes:
         """Serialize the state after the last block."""

@@ -137,7 +137,7 @@ def respond(request: MarketRequest, history: PacketHistory, market: MarketReplic
             while number < to_number:
                 packets = history.packets(number, to_number)
                 if not len(packets):
-                    reason = MarketRequestEnd.NOT_YET
+                    reason = MarketRequestEnd.GONE
                     break
                 number = packets.next_number
                 yield packets

@@ -16,6 +16,8 @@ SNAPSHOT_STREAM = 104
 """Stream id of the snapshot cycle, on the same channels."""
 REQUEST_STREAM = 105
 """Stream id on which a publisher receives requests."""
+HISTORY_STREAM = 106
+"""Stream id of the price history for gateways, on the same channels as the messages."""
 PROTOCOL_VERSION = 1
 
 MESSAGES_PER_REQUEST_MAX = 262_144
@@ -25,7 +27,7 @@ snapshot.
 
 
 def feed_of(cluster_id: bytes) -> int:
-    """Return the id of a journal's public feed."""
+    """Return the id of a journal's first public feed."""
     return int.from_bytes(cluster_id[:8], "little")
 
 

@@ -32,6 +32,8 @@ class ReceiverStreams:
         self._received, self._foreign = books.heard  # messages of this feed, and of others
         self._received_at = time.monotonic()
         self._has_received = False
+        self._publishers: set[int] = set()
+        """The Aeron session of each publisher so far."""
 
     @property
     def requests_sent(self) -> int:
@@ -48,7 +50,7 @@ class ReceiverStreams:
         for _ in range(POLLS_MAX):
             if not self._messages.poll_batch(self._batch):
                 break
-            self._books.take(self._batch.data, self._batch.offsets, self._batch.lengths)
+            self._take_messages()
         needs_snapshot = not self._books.is_all_current
         for _ in range(POLLS_MAX):
             if not self._snapshots.poll_batch(self._batch):  # always read, to avoid eviction
@@ -58,6 +60,17 @@ class ReceiverStreams:
         self._recovery.poll()
         return self._check_feed()
 
+    def _take_messages(self) -> None:
+        """Apply a batch. A publisher that is new to this receiver must prove that it continues the same history."""
+        batch, start = self._batch, 0
+        sessions = batch.session_ids.tolist()
+        for index in sorted(map(sessions.index, set(sessions) - self._publishers)):
+            self._books.take(batch.data, batch.offsets[start:index], batch.lengths[start:index])
+            self._books.native().require_proof()
+            self._publishers.add(sessions[index])
+            start = index
+        self._books.take(batch.data, batch.offsets[start:], batch.lengths[start:])
+
     def _check_feed(self) -> bool:
         received, foreign = self._books.heard
         now = time.monotonic()
@@ -66,7 +79,7 @@ class ReceiverStreams:
             return True
         if foreign > self._foreign and now - self._received_at > SILENCE_S:
             raise FeedChanged(
-                f"the feed on {self._messages.channel} has gone silent, and the channel now carries another venue's "
-                "stream; create a new receiver to follow that one"
+                f"the feed on {self._messages.channel} has ended: the venue was restored, or the channel now carries "
+                "another feed. Its last messages may be void; create a new receiver, which starts from a snapshot"
             )
         return False

@@ -43,7 +43,7 @@ def command(
     """Print trades as they happen, until Ctrl-C.
 
     The trades are read from the directory JOURNAL, which a node may be writing. Without JOURNAL they come from the feed
-    of `seriatim marketdata`, which has no past trades.
+    of `seriatim marketdata`, which has no past trades. A truncated journal has those after its oldest snapshot.
 
     Prices are in the instrument's currency and quantities in lots. A trade that an operator voids is printed again,
     marked "void".

@@ -1,4 +1,4 @@
-//! Read-only view of a session's live orders.
+//! Read-only views of live orders.
 
 use crate::book::ladder::side_of;
 use crate::collections::NONE;
@@ -38,6 +38,14 @@ impl Engine {
     /// Returns a session's live orders, oldest first, including untriggered stops.
     pub fn live_orders_of(&self, session: u32) -> impl Iterator<Item = LiveOrder> + '_ {
         self.walk(self.books.oldest_of(session), |order| order.owner_next).map(|slot| self.live_order(slot))
+    }
+
+    /// Returns the untriggered stops and the icebergs of all sessions, each with its slice size if it has one.
+    pub fn hidden_orders(&self) -> impl Iterator<Item = (LiveOrder, Option<i64>)> + '_ {
+        self.books.orders.owned().filter(|(_, order)| order.is_special()).filter_map(|(slot, order)| {
+            let display = self.books.specials[order.special()].attributes().display_quantity.get();
+            (display.is_some() || order.level == NONE).then(|| (self.live_order(slot), display))
+        })
     }
 
     fn live_order(&self, slot: u32) -> LiveOrder {

@@ -29,7 +29,9 @@ from seriatim.gateways.sockets import nonblocking_listener, raise_open_file_limi
 log = Log("seriatim.http")
 
 FIRST_BOOKS_TIMEOUT_S, QUERY_TIMEOUT_S = 5.0, 0.5
-"""Time that a query waits for the first books, and for books that are temporarily not current."""
+"""Time that a query waits for the first books or for the price history, and for books that are temporarily not
+current.
+"""
 QUERY_RETRY_S = 0.02
 RESTART_PAUSE_S = 1.0
 LOG_INTERVAL_S = 1.0
@@ -65,6 +67,7 @@ class MarketDataServer:
             config.venue.aeron_dir,
             self._gateway.set_books,
             self._gateway.books_changed,
+            self._gateway,
         )
         self._query_threads = ThreadPoolExecutor(QUERY_THREADS, "seriatim-prices")
         self._loop_thread = threading.Thread(target=self._run, name="seriatim-web", daemon=True)
@@ -116,10 +119,11 @@ class MarketDataServer:
             self._slow_consumers, self._next_log_at = slow, time.monotonic() + LOG_INTERVAL_S
         return clients, slow
 
-    async def query(self, symbol: str, query: MarketQuery) -> bytes:
+    async def query(self, symbol: str, query: MarketQuery, *, needs_history: bool = False) -> bytes:
         """Return the JSON response. Raises HttpError."""
         self._feed.start()
-        deadline = time.monotonic() + (QUERY_TIMEOUT_S if self._has_had_books else FIRST_BOOKS_TIMEOUT_S)
+        is_prompt = self._has_had_books and not needs_history
+        deadline = time.monotonic() + (QUERY_TIMEOUT_S if is_prompt else FIRST_BOOKS_TIMEOUT_S)
         loop, name = asyncio.get_running_loop(), symbol.replace("\0", "�").encode(errors="replace")
         while True:
             try:

@@ -226,6 +226,7 @@ class Market(BaseModel):
 
 Phase = Literal["closed", "pre_open", "opening_auction", "continuous", "halt", "closing_auction"]
 Level = Annotated[list[str], Field(min_length=2, max_length=2, description="price and quantity")]
+Feed = Annotated[str, Field(description="the feed's id; if it changes, discard the market data that you have")]
 
 
 class Book(BaseModel):
@@ -233,6 +234,7 @@ class Book(BaseModel):
 
     instrument: str
     number: int = Field(description="number of the last public message reflected; never decreases")
+    feed: Feed
     phase: Phase
     bids: list[Level] = Field(description="the highest first")
     asks: list[Level] = Field(description="the lowest first")
@@ -257,6 +259,9 @@ class Interval(IntEnum):
     TEN_SECONDS = 10
     MINUTE = 60
     FIVE_MINUTES = 300
+    FIFTEEN_MINUTES = 900
+    HOUR = 3_600
+    DAY = 86_400
 
 
 class Bar(BaseModel):
@@ -275,7 +280,9 @@ class Bars(BaseModel):
 
     instrument: str
     number: int = Field(description="trades up to this number are included; pass it as `after` to continue")
+    feed: Feed
     bars: list[Bar] = Field(description="the oldest first")
+    removed: list[datetime] = Field(description="the times of bars that are gone, because all their trades were busted")
 
 
 class Statistics(BaseModel):
@@ -283,6 +290,7 @@ class Statistics(BaseModel):
 
     instrument: str
     number: int = Field(description="number of the last public message reflected; never decreases")
+    feed: Feed
     open: str | None = None
     high: str | None = None
     low: str | None = None

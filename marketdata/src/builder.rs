@@ -1,20 +1,26 @@
-//! Builds public messages from the engine's events. It never reads the engine's books, so the two can be checked
-//! against each other.
+//! Builds public messages from the engine's events. Once started, it never reads the engine's books, so the two can be
+//! checked against each other.
 //!
 //! Order changes are published one by one; level and statistics changes once per command. An incoming order is
 //! published only after it has finished trading, which `Builder::publish_remainder` infers from the events that follow.
 
 use crate::book::{Book, BookError, Level, RestingOrder};
+use crate::days::Days;
 use crate::hidden::{Hidden, Stop};
+use crate::history::PriceHistory;
 use crate::incoming::IncomingOrder;
 use crate::limits::{INDICATION_INTERVAL_MAX_NS, INDICATION_NS_PER_ORDER};
 use crate::message::{
     AUCTION, END_OF_EVENT, EventPosition, Indication, Message, OptionalSide, Side, Statistics, TradingPhase,
 };
+use engine::RecentTrade;
 use engine::command::OrdType;
 use engine::event::{Accepted, AcceptedExtended, Event, Fill, InstrumentDefined, Replaced, TradeBusted, Uncrossed};
 use messages::set_instrument_rules_codec;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+
+/// The first logic version under which a bust also corrects the day's prices. Earlier logs keep their messages.
+const BUSTS_CORRECT_PRICES: u32 = 7;
 
 /// An event that contradicts earlier ones, which means a bug in the engine or in the builder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,10 +52,10 @@ pub struct Builder {
     pub(crate) refreshing: Option<RestingOrder>,
     /// Instruments whose statistics the command has changed.
     changed_statistics: Vec<u32>,
-    /// Instruments whose trading day has ended.
-    pub(crate) closed_instruments: BTreeSet<u32>,
-    /// By instrument: the last trade id before its current day.
-    pub(crate) day_boundaries: BTreeMap<u32, u64>,
+    pub(crate) days: Days,
+    /// Its bars have no message numbers, which only the packetizer knows.
+    pub(crate) history: PriceHistory,
+    keeps_busted_prices: bool,
     pub(crate) last_trade_id: u64,
     /// Instruments in a phase other than `Continuous` or `Closed`.
     pub(crate) auctions: BTreeMap<u32, Auction>,
@@ -63,6 +69,17 @@ impl Builder {
     /// Returns the public books.
     pub fn book(&self) -> &Book {
         &self.book
+    }
+
+    /// Returns the bars and the bustable trades.
+    pub fn history(&self) -> &PriceHistory {
+        &self.history
+    }
+
+    /// Sets the logic version of the next frames, by default the latest.
+    #[inline]
+    pub fn set_logic_version(&mut self, version: u32) {
+        self.keeps_busted_prices = version < BUSTS_CORRECT_PRICES;
     }
 
     /// Returns the position of the last event processed.
@@ -201,6 +218,10 @@ impl Builder {
         }
         self.position.flags = 0;
         self.change_statistics(fill.instrument, |day| day.count(price, quantity));
+        let trade = RecentTrade { id: trade_id, price, quantity, instrument: fill.instrument, is_busted: false };
+        if let Some(settled) = self.history.add(0, self.now_ns, trade) {
+            self.days.settle(&settled);
+        }
         Ok(())
     }
 
@@ -246,10 +267,11 @@ impl Builder {
 
     fn on_phase_changed(&mut self, instrument: u32, phase: TradingPhase) -> Result<(), BookError> {
         self.publish_remainder()?;
-        match phase {
-            TradingPhase::Closed => self.closed_instruments.insert(instrument),
-            _ => self.begin_day(instrument),
-        };
+        if phase == TradingPhase::Closed {
+            self.days.closed.insert(instrument);
+        } else {
+            self.begin_day(instrument);
+        }
         if matches!(phase, TradingPhase::Continuous | TradingPhase::Closed) {
             self.auctions.remove(&instrument);
         } else {
@@ -258,14 +280,11 @@ impl Builder {
         self.publish(instrument, Message::MarketPhase { phase })
     }
 
-    /// Starts a new trading day if the instrument was closed, and returns true if so.
-    fn begin_day(&mut self, instrument: u32) -> bool {
-        let was_closed = self.closed_instruments.remove(&instrument);
-        if was_closed {
-            self.day_boundaries.insert(instrument, self.last_trade_id);
+    /// Starts a new trading day if the instrument was closed.
+    fn begin_day(&mut self, instrument: u32) {
+        if self.days.begin(instrument, self.last_trade_id) {
             self.change_statistics(instrument, Statistics::begin_day);
         }
-        was_closed
     }
 
     fn on_uncrossed(&mut self, result: &Uncrossed) -> Result<(), BookError> {
@@ -278,7 +297,17 @@ impl Builder {
     fn on_trade_busted(&mut self, trade: &TradeBusted) -> Result<(), BookError> {
         let TradeBusted { trade_id, instrument, price, quantity, .. } = *trade;
         self.publish(instrument, Message::TradeBroken { trade_id, price, quantity })?;
-        if self.day_boundaries.get(&instrument).is_none_or(|&last_id| trade_id > last_id) {
+        let is_in_history = self.history.bust(0, trade_id);
+        if is_in_history && !self.keeps_busted_prices {
+            let corrected = self.days.statistics(instrument, self.history.trades(instrument));
+            if self.book.listing(instrument).is_some_and(|listing| listing.statistics != corrected) {
+                self.change_statistics(instrument, |day| *day = corrected);
+            }
+        } else if self.days.is_today(instrument, trade_id) {
+            if !is_in_history {
+                // It precedes a snapshot of format 1, all of whose trades count as settled.
+                self.days.settled.entry(instrument).or_default().break_trade(quantity);
+            }
             self.change_statistics(instrument, |day| day.break_trade(quantity));
         }
         Ok(())

@@ -5,15 +5,19 @@
 //! only by public messages, so a receiver ends up with exactly the builder's state.
 #![forbid(unsafe_code)]
 
+pub mod bars;
 pub mod book;
 mod buffers;
 pub mod builder;
 pub mod calendar;
+mod days;
 mod decode;
 mod diff;
 mod encode;
+mod from_engine;
 mod health;
 mod hidden;
+mod history;
 mod incoming;
 pub mod limits;
 mod listing;
@@ -33,6 +37,7 @@ pub use decode::decode;
 pub use diff::diff_levels;
 pub use encode::encode;
 pub use health::FeedHealth;
+pub use history::{HistorySnapshot, PriceHistory};
 pub use listing::{Listing, Terms};
 pub use message::{EventPosition, Indication, Message, Statistics};
 pub use packet::Packetizer;

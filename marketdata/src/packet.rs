@@ -94,8 +94,8 @@ pub struct Packetizer {
     feed: u64,
     next_number: u64,
     instruments: u32,
-    /// By packet: its first message number, and the number of instruments listed before it.
-    packet_starts: Vec<(u64, u32)>,
+    /// By packet: its feed, its first message number, and the number of instruments listed before it.
+    packet_starts: Vec<(u64, u64, u32)>,
     packets: PacketBuffer,
 }
 
@@ -114,6 +114,15 @@ impl Packetizer {
     /// Creates a packetizer that continues at `next_number`, with `instruments` listed so far.
     pub fn resumed(feed: u64, next_number: u64, instruments: u32) -> Self {
         Self { next_number, instruments, ..Self::new(feed) }
+    }
+
+    /// Begins a new feed at this time, because the numbers so far may have been given to other messages. The feed id
+    /// changes, and the numbers skip ahead to the microseconds since 1970. That is beyond any earlier feed that has
+    /// averaged under a million messages a second, and below 2^53, which JSON readers keep exact.
+    pub fn begin_feed(&mut self, time_ns: i64) {
+        self.feed = engine::hash::chain(self.feed, time_ns.cast_unsigned());
+        self.next_number = self.next_number.max(u64::try_from(time_ns / 1_000).unwrap_or(0));
+        self.end_packet();
     }
 
     /// Returns the feed id.
@@ -135,7 +144,7 @@ impl Packetizer {
     #[inline]
     pub fn push(&mut self, position: &EventPosition, message: &Message) {
         if self.packets.push(position, message) {
-            self.packet_starts.push((self.next_number, self.instruments));
+            self.packet_starts.push((self.feed, self.next_number, self.instruments));
         }
         self.next_number += 1;
         if matches!(message, Message::InstrumentListed { .. }) {
@@ -150,8 +159,8 @@ impl Packetizer {
 
     /// Writes the headers and returns all packets.
     pub fn close(&mut self) -> &PacketBuffer {
-        for ((packet, count), &first) in self.packets.headers().zip(&self.packet_starts) {
-            write_header(packet, self.feed, first, count);
+        for ((packet, count), &start) in self.packets.headers().zip(&self.packet_starts) {
+            write_header(packet, start, count);
         }
         &self.packets
     }
@@ -164,11 +173,11 @@ impl Packetizer {
 
     /// Writes an empty packet, which announces the next message number.
     pub fn heartbeat(&self, buffer: &mut [u8; HEADER_BYTES]) {
-        write_header(buffer, self.feed, (self.next_number, self.instruments), 0);
+        write_header(buffer, (self.feed, self.next_number, self.instruments), 0);
     }
 }
 
-fn write_header(bytes: &mut [u8], feed: u64, (first_number, instruments): (u64, u32), count: u16) {
+fn write_header(bytes: &mut [u8], (feed, first_number, instruments): (u64, u64, u32), count: u16) {
     let body_length = (bytes.len() - HEADER_BYTES) as u16;
     engine::message!(market_packet_codec::MarketPacketEncoder, bytes, |encoder| encoder
         .feed(feed)

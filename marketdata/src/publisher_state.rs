@@ -8,20 +8,24 @@ use crate::builder::{Auction, Builder};
 use crate::decode::decode;
 use crate::encode::encode;
 use crate::hidden::{Hidden, Stop};
+use crate::history::PriceHistory;
 use crate::limits::MESSAGE_BYTES_MAX;
-use crate::message::{EventPosition, Side};
+use crate::message::{EventPosition, Side, Statistics};
 use crate::packet::Packetizer;
 use crate::snapshot::messages;
 use engine::snapshot::{Reader, Sections, SnapshotError, Writer};
 
 /// Magic bytes of a publisher's snapshot.
 pub const MAGIC: [u8; 8] = *b"SRTMPUBL";
-const FORMAT_VERSION: u32 = 1;
+const FORMAT_VERSION: u32 = 2;
 
 const NUMBERS: [u8; 4] = *b"NUMB";
 const BOOKS: [u8; 4] = *b"BOOK";
 const HIDDEN: [u8; 4] = *b"HIDE";
 const DAYS: [u8; 4] = *b"DAYS";
+const FEED: [u8; 4] = *b"FEED";
+const SETTLED: [u8; 4] = *b"STAT";
+const HISTORY: [u8; 4] = *b"HIST";
 const REPLICA: [u8; 4] = *b"REPL";
 
 /// Serialises the state between two blocks. `replica` is the snapshot of the engine and sessions at that point.
@@ -36,12 +40,16 @@ pub fn save(builder: &Builder, packets: &Packetizer, replica: &[u8]) -> Vec<u8> 
     writer.section(BOOKS, |out| save_books(builder, out));
     writer.section(HIDDEN, |out| save_hidden(builder, out));
     writer.section(DAYS, |out| save_days(builder, out));
+    writer.section(FEED, |out| out.u64(packets.feed()));
+    writer.section(SETTLED, |out| save_settled(builder, out));
+    writer.section(HISTORY, |out| builder.history.save(out));
     writer.section(REPLICA, |out| out.bytes(replica));
     writer.finish()
 }
 
-/// Restores the builder and a packetizer for `feed`, and returns them with the replica's snapshot.
-pub fn load(bytes: &[u8], feed: u64) -> Result<(Builder, Packetizer, &[u8]), SnapshotError> {
+/// Restores the builder and the packetizer, and returns them with the replica's snapshot. `feed` is the feed id for
+/// format 1, which has none.
+pub fn load(bytes: &[u8], mut feed: u64) -> Result<(Builder, Packetizer, &[u8]), SnapshotError> {
     let mut sections = Sections::open(bytes, MAGIC)?;
     let mut builder = Builder::default();
     let next_number = sections.read(NUMBERS, |reader| {
@@ -54,6 +62,14 @@ pub fn load(bytes: &[u8], feed: u64) -> Result<(Builder, Packetizer, &[u8]), Sna
     builder.book = sections.read(BOOKS, load_books)?;
     sections.read(HIDDEN, |reader| load_hidden(&mut builder, reader))?;
     sections.read(DAYS, |reader| load_days(&mut builder, reader))?;
+    if sections.format() == 1 {
+        let listings = builder.book.listings().iter();
+        builder.days.settled = listings.map(|listing| (listing.instrument, listing.statistics)).collect();
+    } else {
+        feed = sections.read(FEED, Reader::u64)?;
+        sections.read(SETTLED, |reader| load_settled(&mut builder, reader))?;
+        builder.history = sections.read(HISTORY, |reader| PriceHistory::load(reader, 0))?;
+    }
     let replica = sections.read(REPLICA, Reader::rest)?;
     sections.finish()?;
     let packets = Packetizer::resumed(feed, next_number, builder.book.listings().len() as u32);
@@ -145,10 +161,10 @@ fn load_hidden(builder: &mut Builder, reader: &mut Reader) -> Result<(), Snapsho
 }
 
 fn save_days(builder: &Builder, out: &mut Writer) {
-    out.count(builder.closed_instruments.len());
-    builder.closed_instruments.iter().for_each(|instrument| out.u32(*instrument));
-    out.count(builder.day_boundaries.len());
-    for (instrument, last_trade_id) in &builder.day_boundaries {
+    out.count(builder.days.closed.len());
+    builder.days.closed.iter().for_each(|instrument| out.u32(*instrument));
+    out.count(builder.days.boundaries.len());
+    for (instrument, last_trade_id) in &builder.days.boundaries {
         out.u32(*instrument);
         out.u64(*last_trade_id);
     }
@@ -162,17 +178,37 @@ fn save_days(builder: &Builder, out: &mut Writer) {
 
 fn load_days(builder: &mut Builder, reader: &mut Reader) -> Result<(), SnapshotError> {
     for _ in 0..reader.u32()? {
-        builder.closed_instruments.insert(reader.u32()?);
+        builder.days.closed.insert(reader.u32()?);
     }
     for _ in 0..reader.u32()? {
         let (instrument, last_trade_id) = (reader.u32()?, reader.u64()?);
-        builder.day_boundaries.insert(instrument, last_trade_id);
+        builder.days.boundaries.insert(instrument, last_trade_id);
     }
     for _ in 0..reader.u32()? {
         let instrument = reader.u32()?;
         reader.check(builder.book.listing(instrument).is_some(), "auction of an unlisted instrument")?;
         let (changed, due_ns) = (reader.flag()?, reader.i64()?);
         builder.auctions.insert(instrument, Auction { changed, due_ns });
+    }
+    Ok(())
+}
+
+fn save_settled(builder: &Builder, out: &mut Writer) {
+    out.count(builder.days.settled.len());
+    for (instrument, day) in &builder.days.settled {
+        out.u32(*instrument);
+        [day.open, day.high, day.low, day.last].into_iter().for_each(|price| save_optional(price, out));
+        out.i64(day.volume);
+        out.u64(day.trades);
+    }
+}
+
+fn load_settled(builder: &mut Builder, reader: &mut Reader) -> Result<(), SnapshotError> {
+    for _ in 0..reader.u32()? {
+        let (instrument, open, high) = (reader.u32()?, load_optional(reader)?, load_optional(reader)?);
+        let (low, last, volume, trades) =
+            (load_optional(reader)?, load_optional(reader)?, reader.i64()?, reader.u64()?);
+        builder.days.settled.insert(instrument, Statistics { open, high, low, last, volume, trades });
     }
     Ok(())
 }

@@ -4,6 +4,7 @@
 //! retransmission or skips the gap ([`Receiver::skip_gap`]). Skipping invalidates all books until each instrument
 //! receives a snapshot. Packets are kept meanwhile, so that a snapshot older than the stream can be caught up.
 
+mod continuity;
 mod snapshots;
 
 use crate::book::Book;
@@ -14,6 +15,7 @@ use crate::message::{END_OF_EVENT, EventPosition, Message};
 use crate::packet::Packet;
 use crate::snapshot::SnapshotPiece;
 use crate::update::Update;
+use continuity::Continuity;
 use std::collections::BTreeMap;
 
 /// A range of missing messages.
@@ -39,7 +41,7 @@ pub struct Counts {
     pub snapshots: u64,
     /// Malformed packets.
     pub malformed: u64,
-    /// Packets of another feed.
+    /// Packets of another feed, or of another history of this one.
     pub foreign: u64,
     /// Messages that were inconsistent with the book, and invalidated it.
     pub wrong: u64,
@@ -65,6 +67,7 @@ pub struct Receiver {
     reorder_buffer: ReorderBuffer,
     history: PacketHistory,
     loads: SnapshotLoads,
+    continuity: Continuity,
     position: EventPosition,
     updates: Vec<Update>,
     counts: Counts,
@@ -78,6 +81,11 @@ impl Receiver {
     /// Returns the books. Those that are not current show their last state.
     pub fn book(&self) -> &Book {
         &self.book
+    }
+
+    /// Returns the id of the feed being followed; `None` before the first packet.
+    pub fn feed(&self) -> Option<u64> {
+        self.feed
     }
 
     /// Returns the number of the next message to apply; 0 before the first packet.
@@ -102,12 +110,13 @@ impl Receiver {
 
     /// Returns true if an instrument's book matches the venue's just before message [`Receiver::next_number`].
     pub fn is_current(&self, instrument: u32) -> bool {
-        self.valid.get(&instrument).is_some_and(|&from| from <= self.next_number)
+        !self.continuity.is_broken && self.valid.get(&instrument).is_some_and(|&from| from <= self.next_number)
     }
 
     /// Returns true if every book matches the venue's just before message [`Receiver::next_number`]. A gap may follow.
     pub fn is_exact(&self) -> bool {
-        self.next_number > 0 && self.valid.len() == self.listed as usize && self.valid_from <= self.next_number
+        let has_every_book = self.valid.len() == self.listed as usize && self.valid_from <= self.next_number;
+        self.next_number > 0 && has_every_book && !self.continuity.is_broken
     }
 
     /// Returns true if every book is current and there is no gap.
@@ -122,16 +131,28 @@ impl Receiver {
 
     /// Returns all known gaps.
     pub fn gaps(&self) -> impl Iterator<Item = Gap> + '_ {
-        let starts = std::iter::once(self.next_number).chain(self.reorder_buffer.next_numbers());
+        let starts = std::iter::once(self.first_missing()).chain(self.reorder_buffer.next_numbers());
         let ends = self.reorder_buffer.first_numbers().chain(std::iter::once(self.end_number));
         let ranges = starts.zip(ends).filter(|(from, until)| *from > 0 && until > from);
         ranges.map(|(from, until)| Gap { from_number: from, count: until - from })
+    }
+
+    /// Call it before the first packet of another publisher, whose journal may have been replaced. The last message
+    /// applied then counts as missing, so nothing more is applied until it is repeated or the gap is skipped.
+    pub fn require_proof(&mut self) {
+        self.continuity.require_proof(self.next_number);
+    }
+
+    #[inline]
+    fn first_missing(&self) -> u64 {
+        self.next_number - u64::from(self.continuity.needs_proof)
     }
 
     /// Skips past the last gap. Every instrument then needs a snapshot.
     pub fn skip_gap(&mut self) {
         if self.gap().is_some() {
             self.counts.skipped += 1;
+            self.continuity.needs_proof = false;
             self.next_number = self.reorder_buffer.keep_last_run(self.end_number);
             if self.next_number == self.end_number {
                 self.listed = self.listed.max(self.listed_by_end); // otherwise the next packet has the count
@@ -151,6 +172,9 @@ impl Receiver {
 
     /// Applies the next buffered packet. Returns false if there is none, or if a gap precedes it.
     pub fn step(&mut self) -> bool {
+        if self.continuity.needs_proof || self.continuity.is_broken {
+            return false;
+        }
         let buffered = self.reorder_buffer.take(self.next_number);
         if let Some(buffered) = &buffered {
             let messages: Vec<_> = messages_of(buffered.packet().body).collect();
@@ -190,7 +214,7 @@ impl Receiver {
         if self.feed != Some(feed) && self.counts.applied == 0 && self.counts.snapshots == 0 {
             *self = Self { feed: Some(feed), counts: self.counts, is_stepping: self.is_stepping, ..Self::default() };
         }
-        let is_own_feed = self.feed == Some(feed);
+        let is_own_feed = self.feed == Some(feed) && !self.continuity.is_broken;
         self.counts.foreign += u64::from(!is_own_feed);
         is_own_feed
     }
@@ -211,8 +235,13 @@ impl Receiver {
             self.history.begin(self.next_number);
         }
         let had_gap = self.gap().is_some();
+        self.continuity.check(packet, messages, self.next_number);
+        if self.continuity.is_broken {
+            self.counts.foreign += 1;
+            return;
+        }
         self.update_end(packet, messages);
-        if packet.first_number > self.next_number {
+        if packet.first_number > self.first_missing() {
             self.buffer_packet(packet, messages);
         } else {
             self.apply_packet(packet, messages);
@@ -259,6 +288,9 @@ impl Receiver {
                 self.listed += u32::from(is_listing(message));
                 self.apply(number, position, message);
             }
+        }
+        if let Some((position, _)) = messages.last() {
+            self.continuity.advance(self.next_number, position.time_ns);
         }
         if was_valid && self.is_all_valid() {
             self.history.begin(self.next_number);

@@ -13,8 +13,7 @@ impl Statistics {
         self.trades += 1;
     }
 
-    /// Removes a busted trade from the volume and the trade count. Prices stay, because recomputing them would need
-    /// every trade of the day. Nasdaq's TotalView-ITCH 5.0 also leaves that to its clients (section "Broken Trade").
+    /// Removes a busted trade from the volume and the trade count. The prices stay.
     pub fn break_trade(&mut self, quantity: i64) {
         self.volume = self.volume.saturating_sub(quantity);
         self.trades = self.trades.saturating_sub(1);

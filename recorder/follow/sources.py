@@ -26,9 +26,7 @@ from seriatim.recorder.event_log.position import LogHistory, LogPosition, check_
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.follow.journal_history import JournalHistory
 from seriatim.recorder.replica import RecordingReplica
-from seriatim.sequencer.recovery.overrides import authenticated_skips
 from seriatim.sequencer.recovery.snapshot_store import replica_for_full_replay, restore_replica
-from seriatim.sequencer.replica import Skip
 
 log = Log("seriatim.follow")
 
@@ -112,10 +110,6 @@ class JournalSource:
     @property
     def origin(self) -> tuple[str, int]:
         return self._journal_id, 0
-
-    def skips(self, key: bytes) -> list[Skip]:
-        """The commands that the operator has overridden. Raises OverrideRefused."""
-        return authenticated_skips(self._reader.meta, key)
 
     def replica_before(self, seq: int, key: bytes) -> RecordingReplica:
         """A replica that has not executed `seq` yet; this source continues at its position. Raises OverrideRefused."""

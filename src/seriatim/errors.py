@@ -209,7 +209,7 @@ class FollowRefused(SeriatimError):
 
 
 class FeedChanged(SeriatimError):
-    """A receiver's channel now carries the market data of a different venue."""
+    """A receiver's channel now carries another feed: that of a restored venue, or of a different one."""
 
 
 BY_CODE: dict[int, type[SeriatimError]] = {

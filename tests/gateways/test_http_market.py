@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import closing, suppress
 from datetime import UTC, datetime
 from decimal import Decimal
+from functools import partial
 from http.client import HTTPConnection, HTTPSConnection
 from pathlib import Path
 from typing import Any
@@ -20,6 +21,8 @@ from websockets.exceptions import ConnectionClosed, InvalidStatus
 from websockets.frames import Frame, Opcode
 from websockets.sync.client import connect
 
+from seriatim.client import administer
+from seriatim.engine import BustTrade
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.schema import Interval
@@ -28,7 +31,7 @@ from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
 from tests.bus.bus_help import free_port, popen, wait_for
 from tests.gateways.deployment import self_signed
-from tests.gateways.http_venue import KEYS, http_venue
+from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import InstrumentState, MarketVenue, Subscriber, market
 
 DROP_TIMEOUT_S = 20.0
@@ -130,6 +133,44 @@ def test_bars_aggregate_the_trades_of_each_interval(venue: MarketVenue, interval
     assert result["bars"] == bars_of(trades, interval)
     changed = venue.web.request("GET", f"{bars_path}&after={trades[-1]['number'] - 1}").body["bars"]
     assert changed[0]["time"] == result["bars"][-1]["time"]
+
+
+def test_bars_and_statistics_drop_busted_trades_and_survive_restarts(tmp_path: Path):
+    with market(tmp_path) as venue:
+
+        def get(path: str) -> Any:
+            response = venue.web.request("GET", f"/instruments/OAK/{path}")
+            return response.body if response.status == 200 else {}
+
+        def bust(*trades: dict[str, Any]) -> None:
+            """Bust trades, and check the gateway's bars and statistics against the remaining ones."""
+            with venue.deployment.node.client() as operator:
+                for busted in trades:
+                    administer(operator, BustTrade(busted["trade_id"]))
+                    valid.remove(busted)
+            wait_for(lambda: get("statistics").get("trades") == len(valid), 60)
+            for interval in Interval:
+                assert wait_for(partial(get, f"bars?interval={interval}"), 60)["bars"] == bars_of(valid, interval)
+            prices, day = [execution["price"] for execution in valid] or [None], get("statistics")
+            expected = [prices[0], max(prices), min(prices), prices[-1]]
+            assert [day.get(name) for name in ("open", "high", "low", "last")] == expected
+
+        wait_for(lambda: get("book"), 60)
+        for price in ("50.00", "50.90", "50.10", "49.10", "50.20", "50.30"):
+            for side, who in (("buy", "alice"), ("sell", "bob")):
+                order = {"instrument": "OAK", "side": side, "quantity": 2, "price": price}
+                assert venue.web.request("POST", "/orders", order, who=who).status == 201
+        valid = wait_for(lambda: len(trades := get("trades")) == 6 and trades, 60)
+        bust(valid[1], valid[-1])
+        venue.publisher.kill()
+        venue.deployment.crash_gateway()
+        venue.web = HttpClient(venue.deployment.gateway.port)
+        venue.publisher.start()
+        bust()
+        bust(valid[0], valid[2])
+        before = get("bars")
+        bust(*valid)
+        assert get(f"bars?after={before['number']}")["removed"][-1] == before["bars"][-1]["time"]
 
 
 def test_a_resubscribing_client_gets_the_trades_that_it_missed(venue: MarketVenue):

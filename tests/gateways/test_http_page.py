@@ -9,6 +9,8 @@ from urllib.request import urlopen
 
 import pytest
 
+from seriatim.client import administer
+from seriatim.engine import BustTrade
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.page import PAGE_DIR
 from seriatim.gateways.http.schema import Interval
@@ -138,6 +140,11 @@ def test_the_chart_shows_earlier_and_live_trades(browser: Browser, venue: Market
         await_last_bar()
         trade(venue, 3)
         await_last_bar()
+    trade(venue, 1, "50.30")
+    browser.until("document.querySelector('#bar').innerText.includes('C 50.30')")
+    with venue.deployment.node.client() as operator:
+        administer(operator, BustTrade(venue.web.request("GET", "/instruments/OAK/trades").body[-1]["trade_id"]))
+    browser.until("document.querySelector('#bar').innerText.includes('C 50.25')")
 
 
 def test_at_any_width_trades_are_not_clipped_and_panels_fill_the_page(browser: Browser, venue: MarketVenue):

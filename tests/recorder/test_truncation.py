@@ -15,7 +15,6 @@ from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.claims import Claim, readers
-from seriatim.marketdata.journal_books import JournalBooks
 from seriatim.metrics._activity import Activity
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow
@@ -57,11 +56,7 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
     middle = initial_state["seq"] - 100
     with follow(middle, "events", journal=journal) as follower:
         assert np.array_equal(take_until(follower, initial_state["seq"]), events[events["seq"] >= middle])
-    for open_reader in (
-        lambda: follow(1, "events", journal=journal),
-        lambda: follow(1, journal=journal),
-        lambda: JournalBooks(journal),
-    ):
+    for open_reader in (lambda: follow(1, "events", journal=journal), lambda: follow(1, journal=journal)):
         with pytest.raises(PositionGone, match=str(journal_start(journal))):
             open_reader()
 

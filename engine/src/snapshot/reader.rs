@@ -35,6 +35,11 @@ impl<'a> Sections<'a> {
         Ok(Self { bytes, cursor: HEADER_BYTES, format })
     }
 
+    /// Returns the format version.
+    pub fn format(&self) -> u32 {
+        self.format
+    }
+
     /// Checks that the format version matches `logic_version`.
     pub fn check_format(&self, logic_version: u32) -> Result<(), SnapshotError> {
         let fault = SnapshotFault::Value("format version does not match the logic version");

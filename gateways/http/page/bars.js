@@ -69,7 +69,8 @@ export class Bars {
       close: Number(close),
       volume: Number(volume),
     }));
-    const firstReplaced = bars.length ? this.all.findIndex(({ time }) => time >= bars[0].time) : -1;
+    const firstTime = Math.min(bars[0]?.time ?? Infinity, ...response.removed.map((time) => Date.parse(time) / 1000));
+    const firstReplaced = this.all.findIndex(({ time }) => time >= firstTime);
     this.all.splice(firstReplaced < 0 ? this.all.length : firstReplaced, Infinity, ...bars);
     this.number = response.number;
     for (const trade of duringLoad) if (trade.number > response.number) this.#add(trade);

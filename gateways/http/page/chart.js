@@ -3,11 +3,13 @@
 import { Bars } from "./bars.js";
 import { Canvas, GUTTER, TIME_AXIS_HEIGHT, axisTicks } from "./canvas.js";
 import { requestRedraw, find, write } from "./dom.js";
-import { abbreviated, decimalPlaces, grouped, timeOf } from "./format.js";
+import { abbreviated, dateOf, decimalPlaces, grouped, timeOf } from "./format.js";
 
 const BAR_WIDTH = 7;
 const VOLUME_HEIGHT_FRACTION = 0.16;
-const BARS_PER_TIME_LABEL = { 1: 15, 10: 18, 60: 15, 300: 24 };
+const HOUR_S = 3600;
+const DAY_S = 86400;
+const BARS_PER_TIME_LABEL = { 1: 15, 10: 18, 60: 15, 300: 24, 900: 16, 3600: 24, 86400: 14 };
 
 /** Returns the last `count` bars, with flat bars for the intervals without trades. */
 function withoutGaps(bars, interval, count) {
@@ -32,7 +34,7 @@ export class Chart {
     this.canvas = new Canvas(find("#chart canvas"), redraw);
     this.interval = find("#interval");
     this.interval.onchange = () => {
-      this.#startSeries();
+      this.restart();
       if (this.market.phase) this.bars.load();
     };
     this.canvas.element.onpointermove = ({ offsetX }) => this.#setPointer(offsetX);
@@ -48,20 +50,20 @@ export class Chart {
   clear() {
     this.canvas.begin();
     write(find("#bar"), "");
-    this.#startSeries();
+    this.restart();
   }
 
   /** Starts a new series. The old drawing stays until its history has loaded. */
-  #startSeries() {
+  restart() {
     const { gateway, instrument } = this.market;
     this.bars = new Bars(gateway, instrument.symbol, Number(this.interval.value), () => requestRedraw(this));
   }
 
-  /** Called with new trades, oldest first. The stream omitted `skipped` others; in a snapshot their number is unknown.
-   * */
-  trade(trades, skipped, isSnapshot) {
+  /** Called with new trades, oldest first. The stream omitted `skipped` others.
+   * `mustLoad` is true after a snapshot, which omits an unknown number, and after a bust. */
+  trade(trades, skipped, mustLoad) {
     this.bars.addTrades(trades, 1 + skipped / trades.length);
-    if (skipped || isSnapshot) this.bars.load();
+    if (skipped || mustLoad) this.bars.load();
   }
 
   draw() {
@@ -94,11 +96,12 @@ export class Chart {
 
   #drawTimeAxis(bars, xOf) {
     const every = BARS_PER_TIME_LABEL[this.bars.interval] * this.bars.interval;
+    const label = this.bars.interval < HOUR_S ? timeOf : dateOf;
     const isRound = ({ time }) => time % every === 0;
     const hasRound = bars.some(isRound);
     bars.forEach((bar, index) => {
       if ((hasRound ? isRound(bar) : index === 0) && xOf(index) > 30)
-        this.canvas.timeLabel(xOf(index) + BAR_WIDTH / 2, timeOf(bar.time * 1000));
+        this.canvas.timeLabel(xOf(index) + BAR_WIDTH / 2, label(bar.time * 1000));
     });
   }
 
@@ -145,7 +148,8 @@ export class Chart {
     const [open, high, low, close] = [bar.open, bar.high, bar.low, bar.close].map((price) =>
       grouped(price.toFixed(digits)),
     );
-    const text = `${timeOf(bar.time * 1000)}  O ${open}  H ${high}  L ${low}  C ${close}  V ${abbreviated(bar.volume)}`;
+    const time = (this.bars.interval < DAY_S ? timeOf : dateOf)(bar.time * 1000);
+    const text = `${time}  O ${open}  H ${high}  L ${low}  C ${close}  V ${abbreviated(bar.volume)}`;
     write(find("#bar"), text);
   }
 }

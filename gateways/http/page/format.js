@@ -26,6 +26,11 @@ const clock = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-dig
 /** Formats a time as local hours, minutes and seconds. */
 export const timeOf = (time) => clock.format(new Date(time));
 
+const calendar = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", timeZone: "UTC" });
+
+/** Formats a time as its day and month in UTC, in which daily bars begin. */
+export const dateOf = (time) => calendar.format(new Date(time));
+
 /** Abbreviates a large number, such as 12.3k. */
 export function abbreviated(value) {
   for (const [size, unit] of [

@@ -36,6 +36,7 @@ export class Market {
     this.views = [];
     this.stream = null;
     this.isPublished = false;
+    this.feed = null;
     this.#clear("");
   }
 
@@ -82,6 +83,7 @@ export class Market {
 
   #onMessage(message) {
     if (message.instrument !== this.instrument.symbol) return;
+    if (message.feed) this.#setFeed(message.feed);
     // `whole` marks a snapshot of the book.
     if (message.whole) {
       this.bids = new Side(-1);
@@ -95,13 +97,22 @@ export class Market {
     this.#redraw();
   }
 
+  /** A new feed follows a restore, which may have undone trades. */
+  #setFeed(feed) {
+    if (this.feed && this.feed !== feed) {
+      this.#clear(this.instrument);
+      for (const view of this.views) view.restart?.();
+    }
+    this.feed = feed;
+  }
+
   /** Adds a message's trades, except those that are repeated after a reconnect. */
   #addTrades({ trades = [], trades_skipped: skipped = 0, whole = false }) {
     const last = this.trades[0]?.number ?? 0;
     const fresh = trades.filter(({ number }) => number > last);
     this.trades = [...fresh.toReversed(), ...this.trades].slice(0, TRADES_MAX);
     const valid = fresh.filter(({ busted }) => !busted);
-    for (const view of this.views) view.trade?.(valid, skipped, whole);
+    for (const view of this.views) view.trade?.(valid, skipped, whole || valid.length < fresh.length);
   }
 
   #redraw() {

@@ -62,15 +62,19 @@ class MarketRoutes:
     async def bars(
         self, request: Request, symbol: str, interval: Interval = schema.Interval.MINUTE, after: After = 0
     ) -> Response:
-        """Get up to 512 OHLC bars, built from the trades that this gateway has received. With `after`, only those that
-        changed after that number.
+        """Get up to 512 OHLC bars, without busted trades. With `after`, they begin with the oldest that has changed
+        after that number.
         """
-        return await self._respond(request, symbol, lambda gateway, name: gateway.bars(name, interval, after))
+        return await self._respond(
+            request, symbol, lambda gateway, name: gateway.bars(name, interval, after), needs_history=True
+        )
 
     async def statistics(self, request: Request, symbol: str) -> Response:
         """Get an instrument's statistics for the current day."""
         return await self._respond(request, symbol, lambda gateway, name: gateway.statistics(name))
 
-    async def _respond(self, request: Request, symbol: str, query: MarketQuery) -> Response:
+    async def _respond(
+        self, request: Request, symbol: str, query: MarketQuery, *, needs_history: bool = False
+    ) -> Response:
         self._auth.authorize(request, Scope.READ)
-        return Response(await self._market_data.query(symbol, query), media_type=JSON)
+        return Response(await self._market_data.query(symbol, query, needs_history=needs_history), media_type=JSON)

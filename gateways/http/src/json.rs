@@ -3,11 +3,11 @@
 //! The writer is our own because serde_json is slower here: with the same decimal writer it takes 2.0 times as long for
 //! a book message of 3 levels per side, and 2.2 times for one of 20 (2.4 µs instead of 1.1 µs).
 
-use crate::market::bars::Bar;
 use crate::market::summary::InstrumentSummary;
 use crate::market::trades::Trade;
 use engine::command::Decimal;
 use gateways::decimal::{append_amount, append_integer};
+use marketdata::bars::Bar;
 use marketdata::calendar::from_epoch_day;
 use marketdata::message::TradingPhase;
 use marketdata::{Indication, Statistics, Terms};
@@ -68,6 +68,11 @@ impl<'a> Object<'a> {
     /// Writes a string, with escaping.
     pub fn text(&mut self, name: &str, text: &str) {
         serde_json::to_writer(self.name(name), text).expect("writing to a Vec cannot fail");
+    }
+
+    /// Writes a feed id in hexadecimal.
+    pub fn feed(&mut self, feed: u64) {
+        self.literal("feed", &format!("{feed:016x}"));
     }
 
     /// Writes a boolean.
@@ -170,13 +175,18 @@ pub fn write_trades<'a>(text: &mut Vec<u8>, trades: impl Iterator<Item = &'a Tra
 pub fn write_bars<'a>(text: &mut Vec<u8>, bars: impl Iterator<Item = &'a Bar>, terms: &Terms) {
     list(text, bars, |bar, text| {
         let mut fields = Object::new(text);
-        write_time(bar.time_s * SECOND_NS, fields.name("time"));
+        write_time(bar.time_s.saturating_mul(SECOND_NS), fields.name("time"));
         for (name, price) in [("open", bar.open), ("high", bar.high), ("low", bar.low), ("close", bar.close)] {
             fields.amount(name, price, terms.tick_size);
         }
         fields.amount("volume", bar.volume, terms.lot_size);
         fields.end();
     });
+}
+
+/// Writes the times of bars whose trades were all busted.
+pub fn write_empty_bars<'a>(text: &mut Vec<u8>, bars: impl Iterator<Item = &'a Bar>) {
+    list(text, bars, |bar, text| write_time(bar.time_s.saturating_mul(SECOND_NS), text));
 }
 
 /// Writes an array, calling `write` for each item.

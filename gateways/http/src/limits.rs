@@ -25,12 +25,8 @@ pub const TRADES_KEPT: usize = 1_000;
 /// Retained trades of all instruments together. They take 60 MB.
 pub const ALL_TRADES_KEPT: usize = 1_000_000;
 
-/// Bars per instrument and interval: as many as the widest screen shows.
-pub const BARS_KEPT: usize = 512;
-
-/// Bars of all instruments together per interval, so that 10,000 instruments have 100 each. The four intervals then
-/// take 220 MB.
-pub const ALL_BARS_KEPT: usize = 1_000_000;
+/// Trades that are buffered while the price history is in transit: a second's at the highest rates. They take 56 MB.
+pub const PENDING_TRADES_MAX: usize = 1_000_000;
 
 /// Recent trades in the first snapshot of a subscriber that names no last trade.
 pub const INITIAL_TRADES: usize = 50;

@@ -1,52 +1,69 @@
-//! Property test of bar aggregation.
+//! A gateway that joins the feed at any point continues the publisher's bars.
 
+use engine::RecentTrade;
+use marketdata::bars::{Bar, INTERVALS_S};
+use marketdata::{HistorySnapshot, Packetizer, PriceHistory};
 use proptest::prelude::*;
-use web::market::bars::{Bar, Bars, INTERVALS_S};
+use web::market::bars::BarCache;
 use web::market::trades::Trade;
 
 const SECOND_NS: i64 = 1_000_000_000;
 
-/// The oracle: scans all trades for each bar.
-fn naive_bars(trades: &[Trade], interval_s: i64) -> Vec<Bar> {
-    let time_of = |trade: &Trade| trade.time_ns / SECOND_NS - trade.time_ns / SECOND_NS % interval_s;
-    let mut times: Vec<_> = trades.iter().map(time_of).collect();
-    times.dedup();
-    let bar = |time_s| {
-        let traded: Vec<_> = trades.iter().filter(|trade| time_of(trade) == time_s).collect();
-        let (first, last) = (traded[0], traded[traded.len() - 1]);
-        Bar {
-            time_s,
-            number: last.number,
-            open: first.price,
-            high: traded.iter().map(|trade| trade.price).max().expect("a bar has a trade"),
-            low: traded.iter().map(|trade| trade.price).min().expect("a bar has a trade"),
-            close: last.price,
-            volume: traded.iter().map(|trade| trade.quantity).sum(),
-        }
-    };
-    times.into_iter().map(bar).collect()
+/// Generates trades and busts with the message numbers from 1.
+fn trades() -> impl Strategy<Value = Vec<Trade>> {
+    let pause_ns = prop::sample::select(vec![0, SECOND_NS / 3, 90 * SECOND_NS, 20_000 * SECOND_NS]);
+    let sample = (pause_ns, 1i64..20, 1i64..9, prop::option::weighted(0.2, 1u64..8));
+    prop::collection::vec(sample, 60).prop_map(|samples| {
+        let mut time_ns = 0;
+        let trade = |(number, (pause_ns, price, quantity, busted_ago)): (u64, (i64, i64, i64, Option<u64>))| {
+            time_ns += pause_ns;
+            let id = number.saturating_sub(busted_ago.unwrap_or(0));
+            Trade { number, id, price, quantity, time_ns, side: 1, is_busted: busted_ago.is_some() }
+        };
+        (1..).zip(samples).map(trade).collect()
+    })
 }
 
-fn trade() -> impl Strategy<Value = (i64, i64, i64, bool)> {
-    let pause_ns = prop::sample::select(vec![0, 1, SECOND_NS / 3, 7 * SECOND_NS, 90 * SECOND_NS]);
-    (pause_ns, -20i64..20, 1i64..9, prop::bool::weighted(0.1))
+/// Returns the publisher's history after these trades.
+fn published(trades: &[Trade]) -> HistorySnapshot {
+    let mut history = PriceHistory::default();
+    for &Trade { id, price, quantity, time_ns, is_busted, .. } in trades {
+        if is_busted {
+            history.bust(0, id);
+        } else {
+            history.add(0, time_ns, RecentTrade { id, price, quantity, instrument: 1, is_busted });
+        }
+    }
+    let saved = HistorySnapshot::save(&history, &Packetizer::resumed(7, trades.len() as u64 + 1, 1));
+    HistorySnapshot::load(&saved).expect("a saved history loads")
+}
+
+fn bars(history: &PriceHistory, interval_s: i64, after: u64) -> Vec<Bar> {
+    history.bars(1, interval_s, after).map(|bar| Bar { number: 0, ..*bar }).collect()
 }
 
 proptest! {
     #[test]
-    fn bars_match_a_naive_aggregation(samples in prop::collection::vec(trade(), 1..200), capacity in 1usize..40, after in 0u64..200) {
-        let (mut bars, mut trades, mut time_ns) = (Bars::default(), Vec::new(), 1_800_000_000 * SECOND_NS);
-        for (number, (pause_ns, price, quantity, is_busted)) in (1..).zip(samples) {
-            time_ns += pause_ns;
-            let trade = Trade { number, id: number, price, quantity, time_ns, side: 1, is_busted };
-            bars.add(&trade, capacity);
-            trades.extend((!is_busted).then_some(trade));
-        }
+    fn a_history_is_continued_unless_it_is_older_than_the_books(
+        trades in trades(), joined in 0usize..30, taken in 1usize..60, delay in 0usize..30, after in 1usize..60
+    ) {
+        let mut cache = BarCache::default();
+        cache.load(published(&[]));
+        cache.invalidate(joined as u64 + 1);
+        trades[joined..joined + delay].iter().for_each(|trade| cache.add(1, *trade));
+        cache.load(published(&trades[..taken]));
+        prop_assert_eq!(cache.needs_history(), taken < joined);
+        prop_assert_eq!(cache.history((joined + delay) as u64 + 1).is_some(), (joined..=joined + delay).contains(&taken));
+        trades[joined + delay..].iter().for_each(|trade| cache.add(1, *trade));
+        let Some(history) = cache.history(61) else { return Ok(()) };
         for interval_s in INTERVALS_S {
-            let expected = naive_bars(&trades, interval_s);
-            let retained = &expected[expected.len().saturating_sub(capacity)..];
-            let changed: Vec<_> = retained.iter().filter(|bar| bar.number > after).collect();
-            prop_assert_eq!(bars.changed_after(after, interval_s).collect::<Vec<_>>(), changed);
+            let expected = bars(&published(&trades).history, interval_s, 0);
+            prop_assert_eq!(&bars(history, interval_s, 0), &expected);
+            // A client replaces its bars from the first one that it is sent.
+            let mut polled = bars(&published(&trades[..after]).history, interval_s, 0);
+            let changed = bars(history, interval_s, after as u64);
+            polled.retain(|bar| changed.first().is_none_or(|first| bar.time_s < first.time_s));
+            prop_assert_eq!([polled, changed].concat(), expected);
         }
     }
 }

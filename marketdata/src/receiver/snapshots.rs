@@ -57,6 +57,7 @@ impl Receiver {
             return; // the history has overflowed meanwhile
         }
         self.counts.snapshots += 1;
+        self.continuity.advance(next_number, position.time_ns);
         self.mark_valid(instrument, next_number);
         if next_number == self.next_number && position.seq > self.position.seq {
             // The snapshot is newer than any message applied, and snapshots are taken between commands.

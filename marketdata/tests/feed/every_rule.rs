@@ -85,6 +85,7 @@ proptest! {
                 check_listings(venue, &receiver);
             });
         }
+        venue.check_prices();
         prop_assert_eq!(receiver.counts().wrong, 0);
     }
 

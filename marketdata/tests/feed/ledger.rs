@@ -1,14 +1,17 @@
-//! A naive oracle for statistics and phases. It keeps every trade and recomputes the day on each query.
+//! A naive oracle for statistics, bars and phases. It keeps every trade and recomputes them on each query.
 
 use engine::command::TradingPhase;
 use engine::event::Event;
-use marketdata::Statistics;
+use marketdata::bars::{Bar, INTERVALS_S};
+use marketdata::limits::BARS_KEPT;
+use marketdata::{PriceHistory, Statistics};
 use std::collections::{BTreeMap, BTreeSet};
 
 struct Trade {
     id: u64,
     instrument: u32,
     day: u32,
+    time_s: i64,
     price: i64,
     quantity: i64,
 }
@@ -25,13 +28,14 @@ pub struct Ledger {
 
 impl Ledger {
     /// Applies the events of a frame.
-    pub fn apply(&mut self, events: &[Event]) {
+    pub fn apply(&mut self, time_ns: i64, events: &[Event]) {
         for event in events {
             match *event {
                 Event::Filled(fill) => self.trades.push(Trade {
                     id: fill.trade_id,
                     instrument: fill.instrument,
                     day: self.day(fill.instrument),
+                    time_s: time_ns / 1_000_000_000,
                     price: fill.price,
                     quantity: fill.quantity,
                 }),
@@ -56,17 +60,45 @@ impl Ledger {
 
     /// Returns the statistics of the instrument's current day.
     pub fn statistics(&self, instrument: u32) -> Statistics {
-        let own = || self.trades.iter().filter(|trade| trade.instrument == instrument);
+        let own = || self.trades.iter().filter(|trade| trade.instrument == instrument && self.is_valid(trade));
         let today = || own().filter(|trade| trade.day == self.day(instrument));
-        let valid = || today().filter(|trade| !self.busted.contains(&trade.id));
         Statistics {
             open: today().next().map(|trade| trade.price),
             high: today().map(|trade| trade.price).max(),
             low: today().map(|trade| trade.price).min(),
             last: own().next_back().map(|trade| trade.price),
-            volume: valid().map(|trade| trade.quantity).sum(),
-            trades: valid().count() as u64,
+            volume: today().map(|trade| trade.quantity).sum(),
+            trades: today().count() as u64,
         }
+    }
+
+    /// Asserts that a history has the instrument's last bars of every length.
+    pub fn check_bars(&self, instrument: u32, history: &PriceHistory) {
+        let own: Vec<_> = self.trades.iter().filter(|trade| trade.instrument == instrument).collect();
+        for interval_s in INTERVALS_S {
+            let intervals = own.chunk_by(|left, right| left.time_s / interval_s == right.time_s / interval_s);
+            let expected: Vec<_> = intervals.map(|trades| self.bar(interval_s, trades)).collect();
+            let actual: Vec<_> = history.bars(instrument, interval_s, 0).map(|bar| Bar { number: 0, ..*bar }).collect();
+            assert_eq!(actual, expected[expected.len().saturating_sub(BARS_KEPT)..], "bars of {interval_s} s");
+        }
+    }
+
+    fn bar(&self, interval_s: i64, trades: &[&Trade]) -> Bar {
+        let valid = || trades.iter().filter(|trade| self.is_valid(trade));
+        let prices = || valid().map(|trade| trade.price);
+        Bar {
+            time_s: trades[0].time_s / interval_s * interval_s,
+            number: 0,
+            open: prices().next().unwrap_or(0),
+            high: prices().max().unwrap_or(0),
+            low: prices().min().unwrap_or(0),
+            close: prices().next_back().unwrap_or(0),
+            volume: valid().map(|trade| trade.quantity).sum(),
+        }
+    }
+
+    fn is_valid(&self, trade: &Trade) -> bool {
+        !self.busted.contains(&trade.id)
     }
 
     fn day(&self, instrument: u32) -> u32 {

@@ -1,12 +1,15 @@
 //! Tests the builder and receivers over a lossy channel, with the engine as the oracle.
 
 mod anonymity;
+mod busts;
 mod channel;
 mod every_rule;
+mod from_engine;
 mod hidden;
 mod hostile;
 mod ledger;
 mod lost_pieces;
 mod rebuild;
+mod restores;
 mod sessions;
 mod venue;

@@ -9,7 +9,7 @@ use engine::command::{
 use engine::event::Event;
 use marketdata::packet::PacketBuffer;
 use marketdata::snapshot::SNAPSHOT_HEADER_BYTES;
-use marketdata::{Book, Builder, Indication, Packetizer, Receiver, snapshot};
+use marketdata::{Book, Builder, HistorySnapshot, Indication, Packetizer, Receiver, snapshot};
 use proptest::prelude::*;
 use std::io::Write;
 
@@ -34,6 +34,13 @@ impl PublishingEngine {
         Self { engine, builder, packets, seq: 0, now_ns: 0, ledger, events: Vec::new() }
     }
 
+    /// Creates a venue with all instruments defined.
+    pub fn listed() -> Self {
+        let mut venue = Self::new();
+        (0..INSTRUMENTS).for_each(|id| venue.execute(1, &Command::DefineInstrument(definition(id))));
+        venue
+    }
+
     /// Executes one command; its messages go into the open packets.
     pub fn execute(&mut self, session: u32, command: &Command) {
         self.frame(10, |engine, events| engine.apply(session, command, events));
@@ -46,7 +53,7 @@ impl PublishingEngine {
         self.events.clear();
         self.engine.set_time(self.now_ns);
         execute(&mut self.engine, &mut self.events);
-        self.ledger.apply(&self.events);
+        self.ledger.apply(self.now_ns, &self.events);
         let messages = self.builder.on_frame(self.seq, self.now_ns, &self.events).expect("the events are consistent");
         for (position, message) in messages {
             self.packets.push(position, message);
@@ -83,6 +90,27 @@ impl PublishingEngine {
         let mut pieces = PacketBuffer::new(SNAPSHOT_HEADER_BYTES);
         snapshot(self.builder.book(), &self.packets, &self.builder.position(), instrument, &mut pieces);
         split(&pieces)
+    }
+
+    /// Asserts that the statistics, and the bars that a gateway would get, match the ledger's.
+    pub fn check_prices(&self) {
+        let saved = HistorySnapshot::save(self.builder.history(), &self.packets);
+        let history = HistorySnapshot::load(&saved).expect("a saved history loads").history;
+        for listing in self.builder.book().listings() {
+            assert_eq!(listing.statistics, self.ledger.statistics(listing.instrument), "after seq {}", self.seq);
+            self.ledger.check_bars(listing.instrument, &history);
+        }
+    }
+
+    /// Executes two orders that trade with each other, and returns the trade's id.
+    pub fn trade(&mut self, after_ns: i64, instrument: u32, price: i64, quantity: i64) -> u64 {
+        let (price, ord_type, time_in_force) = (Some(price), OrdType::Limit, TimeInForce::GoodTillCancel);
+        for (session, side, after_ns) in [(1, Side::Buy, after_ns), (2, Side::Sell, 0)] {
+            let order =
+                NewOrder { cl_ord_id: 1, price, quantity, instrument, account: 0, side, ord_type, time_in_force };
+            self.frame(after_ns, |engine, events| engine.apply(session, &Command::New(order), events));
+        }
+        self.engine.last_trade_id()
     }
 
     /// Returns the events of the last frame.

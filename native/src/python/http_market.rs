@@ -1,6 +1,7 @@
 //! `seriatim._core.http_market`: market data over HTTP. One thread runs the WebSocket loop, one maintains the books,
 //! and others query them.
 
+use super::buffer::Buffer;
 use super::call::{Exclusive, Shared, catching, detached};
 use super::error::exception;
 use super::marketdata::Books;
@@ -9,6 +10,7 @@ use gateways_io::tls::server_config;
 use http_io::ClientPolicy;
 use http_io::agent::{AgentShared, WebSocketAgent};
 use load::websocket::{WebSocketLoad, WebSocketTotals};
+use marketdata::HistorySnapshot;
 use pyo3::exceptions::PyKeyError;
 use pyo3::prelude::*;
 use std::net::TcpListener;
@@ -36,7 +38,7 @@ pub struct MarketGateway {
 impl MarketGateway {
     fn query(&self, py: Python<'_>, symbol: &[u8], query: MarketQuery) -> Response {
         let found = detached(py, || {
-            Ok(self.shared.source.read(|view, _| view.cache.is_current().then(|| run_query(query, symbol, view))))
+            Ok(self.shared.source.read(|view, _| query.is_ready(view.cache).then(|| run_query(query, symbol, view))))
         })?;
         found.map(|text| text.ok_or_else(|| PyKeyError::new_err(symbol.to_vec()))).transpose()
     }
@@ -84,6 +86,18 @@ impl MarketGateway {
     fn books_changed(&self, py: Python<'_>) -> PyResult<()> {
         detached(py, || {
             self.shared.source.read(|_, _| ());
+            Ok(())
+        })
+    }
+
+    fn needs_history(&self, py: Python<'_>) -> PyResult<bool> {
+        detached(py, || Ok(self.shared.source.read(|view, _| view.cache.needs_history())))
+    }
+
+    fn load_history(&self, py: Python<'_>, snapshot: Buffer<'_, u8>) -> PyResult<()> {
+        let snapshot = &*snapshot;
+        detached(py, || {
+            self.shared.source.load_history(HistorySnapshot::load(snapshot)?);
             Ok(())
         })
     }

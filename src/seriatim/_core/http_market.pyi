@@ -1,6 +1,8 @@
 from collections.abc import Sequence
 from typing import Self, final
 
+from typing_extensions import Buffer
+
 from seriatim._core.marketdata import Books
 
 __all__ = ["MarketGateway", "Subscribers"]
@@ -33,6 +35,12 @@ class MarketGateway:
         """Replace the books that are served. Only the gateway may take their updates."""
 
     def books_changed(self) -> None: ...
+    def needs_history(self) -> bool:
+        """True if the books are current, but the bars are missing."""
+
+    def load_history(self, snapshot: Buffer) -> None:
+        """Take the publisher's price history, unless it is too old to be continued. Raises SnapshotRefused."""
+
     def subscriber_counts(self) -> tuple[int, int]:
         """The number of subscribers, and the number disconnected as slow consumers."""
 

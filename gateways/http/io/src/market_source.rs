@@ -1,6 +1,7 @@
 //! The books that a gateway serves. One thread maintains them, and others read them.
 
 use gateways_io::books::{FeedReceiver, ReceiverHandle};
+use marketdata::HistorySnapshot;
 use sequencer_io::clock::steady_ns;
 use std::sync::{Arc, Mutex, PoisonError};
 use web::market::cache::{MarketCache, MarketView};
@@ -23,6 +24,16 @@ impl MarketSource {
         let mut source = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let generation = source.generation + u64::from(source.cache.has_books());
         *source = Source { books, cache: MarketCache::default(), generation };
+    }
+
+    /// Offers the publisher's price history to the cache.
+    pub fn load_history(&self, snapshot: HistorySnapshot) {
+        let mut source = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let Source { books, cache, .. } = &mut *source;
+        let mut books = books.lock().unwrap_or_else(PoisonError::into_inner);
+        let FeedReceiver { receiver, received, .. } = &mut *books;
+        cache.follow(receiver, *received, steady_ns());
+        cache.load_history(snapshot, receiver);
     }
 
     /// Calls `read` with the current view and the books' generation. This blocks their writer.

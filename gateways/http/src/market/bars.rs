@@ -1,71 +1,64 @@
-//! OHLC bars: the trades of each second, minute and so on, aggregated.
+//! The gateway's copy of the publisher's price history, which the trades of the feed keep up to date.
 
+use crate::limits::PENDING_TRADES_MAX;
 use crate::market::trades::Trade;
-use std::collections::VecDeque;
+use engine::RecentTrade;
+use marketdata::{HistorySnapshot, PriceHistory};
 
-/// The bar lengths, in seconds. Every instrument has bars of each length.
-pub const INTERVALS_S: [i64; 4] = [1, 10, 60, 300];
-
-const SECOND_NS: i64 = 1_000_000_000;
-
-/// The aggregate of the trades in one interval.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Bar {
-    /// Start of the interval, in log time.
-    pub time_s: i64,
-    /// Public message number of the last trade.
-    pub number: u64,
-    /// First price, in ticks.
-    pub open: i64,
-    /// Highest price, in ticks.
-    pub high: i64,
-    /// Lowest price, in ticks.
-    pub low: i64,
-    /// Last price, in ticks.
-    pub close: i64,
-    /// Traded quantity, in lots.
-    pub volume: i64,
+/// The price history, or the trades that arrive while it is being fetched.
+#[derive(Debug, Default)]
+pub struct BarCache {
+    history: Option<PriceHistory>,
+    /// Trades before this message number are in `history`, or else must be in the next one.
+    from_number: u64,
+    /// Trades and busts with their instruments, while there is no history.
+    pending: Vec<(u32, Trade)>,
 }
 
-/// The retained bars of an instrument, by interval and time. An interval without trades has no bar.
-#[derive(Clone, Debug, Default)]
-pub struct Bars([VecDeque<Bar>; INTERVALS_S.len()]);
+impl BarCache {
+    /// Returns true if the history must be fetched.
+    pub fn needs_history(&self) -> bool {
+        self.history.is_none()
+    }
 
-impl Bars {
-    /// Adds a trade, keeping at most `capacity` bars of each length. A bust is ignored: it does not change the bar.
-    pub fn add(&mut self, trade: &Trade, capacity: usize) {
-        let Trade { number, price, quantity, time_ns, is_busted, .. } = *trade;
-        if is_busted {
+    /// Returns the history, unless it is missing or reflects messages from `next_number` on.
+    pub fn history(&self, next_number: u64) -> Option<&PriceHistory> {
+        self.history.as_ref().filter(|_| self.from_number <= next_number)
+    }
+
+    /// Adds a trade or a bust.
+    pub fn add(&mut self, instrument: u32, trade: Trade) {
+        let Trade { number, id, price, quantity, time_ns, is_busted, .. } = trade;
+        if number < self.from_number {
             return;
         }
-        for (bars, interval_s) in self.0.iter_mut().zip(INTERVALS_S) {
-            let time_s = time_ns.div_euclid(SECOND_NS * interval_s) * interval_s;
-            if let Some(bar) = bars.back_mut().filter(|bar| bar.time_s == time_s) {
-                bar.number = number;
-                bar.high = bar.high.max(price);
-                bar.low = bar.low.min(price);
-                bar.close = price;
-                bar.volume = bar.volume.saturating_add(quantity);
-                continue;
+        match &mut self.history {
+            Some(history) => {
+                if is_busted {
+                    history.bust(number, id);
+                } else {
+                    history.add(number, time_ns, RecentTrade { id, price, quantity, instrument, is_busted });
+                }
+                self.from_number = number + 1;
             }
-            while bars.len() >= capacity {
-                bars.pop_front();
-            }
-            bars.push_back(Bar {
-                time_s,
-                number,
-                open: price,
-                high: price,
-                low: price,
-                close: price,
-                volume: quantity,
-            });
+            None if self.pending.len() < PENDING_TRADES_MAX => self.pending.push((instrument, trade)),
+            None => self.from_number = self.pending.drain(..).map(|(_, trade)| trade.number).fold(number, u64::max) + 1,
         }
     }
 
-    /// Returns the bars of one length that changed after public message `number`, oldest first.
-    pub fn changed_after(&self, number: u64, interval_s: i64) -> impl Iterator<Item = &Bar> {
-        let bars = INTERVALS_S.iter().position(|length_s| *length_s == interval_s).map(|index| &self.0[index]);
-        bars.into_iter().flat_map(move |bars| bars.range(bars.partition_point(|bar| bar.number <= number)..))
+    /// Drops the history, because trades before message `number` may have been missed.
+    pub fn invalidate(&mut self, number: u64) {
+        self.history = None;
+        self.from_number = self.from_number.max(number);
+    }
+
+    /// Takes the publisher's history, unless trades between it and the pending ones are missing.
+    pub fn load(&mut self, snapshot: HistorySnapshot) {
+        if self.needs_history() && snapshot.next_number >= self.from_number {
+            (self.history, self.from_number) = (Some(snapshot.history), snapshot.next_number);
+            let mut pending = std::mem::take(&mut self.pending);
+            pending.sort_by_key(|(_, trade)| trade.number); // books catch up with the stream one by one
+            pending.into_iter().for_each(|(instrument, trade)| self.add(instrument, trade));
+        }
     }
 }

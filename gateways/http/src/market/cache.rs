@@ -1,10 +1,13 @@
 //! State derived from the public feed: symbols, the order of changes, recent trades and bars.
 
-use crate::limits::{ALL_BARS_KEPT, ALL_TRADES_KEPT, BARS_KEPT, TRADES_KEPT};
-use crate::market::bars::Bars;
+use crate::limits::{ALL_TRADES_KEPT, TRADES_KEPT};
+use crate::market::bars::BarCache;
 use crate::market::trades::{Trade, Trades};
-use marketdata::{Book, FeedHealth, Receiver, Update};
+use marketdata::{Book, FeedHealth, HistorySnapshot, PriceHistory, Receiver, Update};
+use messages::snapshot_packet_codec;
 use std::collections::BTreeMap;
+
+const SNAPSHOT: u8 = snapshot_packet_codec::SBE_TEMPLATE_ID as u8;
 
 /// The market data that the gateway keeps in addition to the books.
 #[derive(Debug, Default)]
@@ -19,8 +22,9 @@ pub struct MarketCache {
     instrument_by_change: BTreeMap<u64, u32>,
     change_counter: u64,
     trades: BTreeMap<u32, Trades>,
-    bars: BTreeMap<u32, Bars>,
+    bars: BarCache,
     no_trades: Trades,
+    feed: u64,
     /// Number of the last public message.
     number: u64,
     has_books: bool,
@@ -38,6 +42,7 @@ impl MarketCache {
             *lowest = listing.instrument.min(*lowest);
         }
         self.listing_count = listings.len();
+        self.feed = receiver.feed().unwrap_or(0);
         self.number = receiver.next_number().saturating_sub(1);
         self.health.update(receiver, received, now_ns);
         self.has_books |= self.health.is_current();
@@ -51,11 +56,30 @@ impl MarketCache {
         self.instrument_by_change.remove(&previous);
         self.instrument_by_change.insert(self.change_counter, update.instrument);
         if let Some(trade) = Trade::of(update) {
-            let quota = |total: usize, max| (total / self.listing_count.max(1)).clamp(1, max);
-            let (trade_capacity, bar_capacity) = (quota(ALL_TRADES_KEPT, TRADES_KEPT), quota(ALL_BARS_KEPT, BARS_KEPT));
-            self.bars.entry(update.instrument).or_default().add(&trade, bar_capacity);
-            self.trades.entry(update.instrument).or_default().add(trade, trade_capacity);
+            let capacity = (ALL_TRADES_KEPT / self.listing_count.max(1)).clamp(1, TRADES_KEPT);
+            self.bars.add(update.instrument, trade);
+            self.trades.entry(update.instrument).or_default().add(trade, capacity);
+        } else if update.kind == SNAPSHOT {
+            self.bars.invalidate(update.number);
         }
+    }
+
+    /// Returns true if the publisher's price history is missing, and could be continued now.
+    pub fn needs_history(&self) -> bool {
+        self.bars.needs_history() && self.is_current()
+    }
+
+    /// Takes the publisher's price history, if it can be continued with the updates that `receiver` has applied. Call
+    /// [`MarketCache::follow`] first.
+    pub fn load_history(&mut self, snapshot: HistorySnapshot, receiver: &Receiver) {
+        if receiver.is_exact() && snapshot.feed == self.feed {
+            self.bars.load(snapshot);
+        }
+    }
+
+    /// Returns the id of the feed, which changes after a restore.
+    pub fn feed(&self) -> u64 {
+        self.feed
     }
 
     /// Returns true if the books have ever been current. Until then the set of instruments is unknown.
@@ -100,9 +124,9 @@ impl MarketCache {
         self.trades.get(&instrument).unwrap_or(&self.no_trades)
     }
 
-    /// Returns the bars of an instrument, or `None` before its first trade.
-    pub fn bars(&self, instrument: u32) -> Option<&Bars> {
-        self.bars.get(&instrument)
+    /// Returns the bars of all instruments, once the publisher has sent them.
+    pub fn history(&self) -> Option<&PriceHistory> {
+        self.bars.history(self.number + 1)
     }
 }
 

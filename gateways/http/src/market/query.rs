@@ -1,7 +1,7 @@
 //! HTTP queries for an instrument's market data.
 
-use crate::json::{Object, phase_name, write_bars, write_trades};
-use crate::market::cache::MarketView;
+use crate::json::{Object, phase_name, write_bars, write_empty_bars, write_trades};
+use crate::market::cache::{MarketCache, MarketView};
 use crate::market::summary::InstrumentSummary;
 use marketdata::message::Side;
 use marketdata::{Book, Listing};
@@ -19,9 +19,16 @@ pub enum MarketQuery {
     Bars {
         /// Length of each bar.
         interval_s: i64,
-        /// Only bars that changed after this public message number.
+        /// Start with the oldest bar that has changed after this public message number.
         after: u64,
     },
+}
+
+impl MarketQuery {
+    /// Returns true if the cache has what the query needs.
+    pub fn is_ready(&self, cache: &MarketCache) -> bool {
+        cache.is_current() && (!matches!(self, Self::Bars { .. }) || cache.history().is_some())
+    }
 }
 
 /// Returns the JSON response to a query, or `None` if the symbol is unknown.
@@ -37,33 +44,35 @@ pub fn run_query(query: MarketQuery, symbol: &[u8], view: MarketView) -> Option<
             write_trades(&mut text, trades.last_until(trades.count_between(after, u64::MAX), u64::MAX), &listing.terms);
         }
         MarketQuery::Book(depth) => {
-            let mut message = begin_response(&mut text, listing, cache.number());
+            let mut message = begin_response(&mut text, listing, cache);
             message.literal("phase", phase_name(listing.phase));
             levels(&mut message, "bids", Side::Buy, depth, listing, book);
             levels(&mut message, "asks", Side::Sell, depth, listing, book);
             message.end();
         }
         MarketQuery::Statistics => {
-            let mut message = begin_response(&mut text, listing, cache.number());
+            let mut message = begin_response(&mut text, listing, cache);
             if let Some((day, indication)) = InstrumentSummary::of(listing).day {
                 message.statistics(&day, indication, &listing.terms);
             }
             message.end();
         }
         MarketQuery::Bars { interval_s, after } => {
-            let mut message = begin_response(&mut text, listing, cache.number());
-            let bars = cache.bars(instrument).into_iter().flat_map(|bars| bars.changed_after(after, interval_s));
-            write_bars(message.name("bars"), bars, &listing.terms);
+            let mut message = begin_response(&mut text, listing, cache);
+            let bars = cache.history().into_iter().flat_map(|history| history.bars(instrument, interval_s, after));
+            write_bars(message.name("bars"), bars.clone().filter(|bar| !bar.is_empty()), &listing.terms);
+            write_empty_bars(message.name("removed"), bars.filter(|bar| bar.is_empty()));
             message.end();
         }
     }
     Some(text)
 }
 
-fn begin_response<'a>(text: &'a mut Vec<u8>, listing: &Listing, number: u64) -> Object<'a> {
+fn begin_response<'a>(text: &'a mut Vec<u8>, listing: &Listing, cache: &MarketCache) -> Object<'a> {
     let mut message = Object::new(text);
     message.instrument(&listing.terms);
-    message.number("number", number);
+    message.number("number", cache.number());
+    message.feed(cache.feed());
     message
 }
 

@@ -41,6 +41,7 @@ pub struct Topic {
     terms: Terms,
     sides: [Vec<Level>; 2],
     summary: InstrumentSummary,
+    feed: u64,
     /// Number of the last public message that this state covers.
     pub number: u64,
     /// The conflation group's rounds in which the last two updates were published, latest first; 0 for none.
@@ -58,6 +59,7 @@ impl Topic {
             terms: listing.terms,
             sides: Default::default(),
             summary: InstrumentSummary::default(),
+            feed: 0,
             number: 0,
             rounds: [0; 2],
             latest: Rc::new([]),
@@ -76,6 +78,7 @@ impl Topic {
         writer: &mut MessageWriter,
     ) -> bool {
         let (cache, is_first) = (view.cache, self.rounds[0] == 0);
+        self.feed = cache.feed();
         let previous_number = std::mem::replace(&mut self.number, cache.number());
         let trades = cache.trades(listing.instrument);
         let window = if is_first {
@@ -134,6 +137,7 @@ impl Topic {
         let mut message = Object::new(&mut writer.text);
         message.instrument(&self.terms);
         message.number("number", self.number);
+        message.feed(self.feed);
         message.flag("whole");
         message.summary(&self.summary, None, &self.terms);
         for ((_, name), levels) in SIDES.into_iter().zip(&self.sides) {

@@ -105,6 +105,10 @@ impl Books {
         self.detached(py, |feed| feed.receiver.skip_gap());
     }
 
+    fn require_proof(&self, py: Python<'_>) {
+        self.with(py, |feed| feed.receiver.require_proof());
+    }
+
     fn enable_stepping(&self, py: Python<'_>) {
         self.with(py, |feed| feed.receiver.enable_stepping());
     }

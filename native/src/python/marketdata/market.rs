@@ -6,12 +6,12 @@ use crate::python::replica::ReplicaHandle;
 use crate::sequencer::replica::{apply_block, loaded_replica};
 use marketdata::packet::{HEADER_BYTES, Packet, PacketBounds, PacketBuffer};
 use marketdata::snapshot::SNAPSHOT_HEADER_BYTES;
-use marketdata::{Builder, InconsistentEvent, Indication, Packetizer, snapshot};
+use marketdata::{Builder, HistorySnapshot, InconsistentEvent, Indication, Packetizer, snapshot};
 use pyo3::prelude::*;
-use pyo3::types::PyByteArray;
+use pyo3::types::{PyByteArray, PyBytes};
 use sequencer::log::block::split;
-use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
+use sequencer::replica::{Position, Replica};
 use sequencer_io::error::{Code, Error};
 
 /// The memory of two `int64` arrays: the offsets and the lengths of packets.
@@ -25,18 +25,26 @@ pub struct Market {
     builder: Builder,
     packets: Packetizer,
     pieces: PacketBuffer,
+    /// If true, each generation of the log begins a new feed.
+    #[pyo3(set, get)]
+    has_feed_per_generation: bool,
 }
 
 impl Market {
     fn of(builder: Builder, packets: Packetizer) -> Self {
-        Self { builder, packets, pieces: PacketBuffer::new(SNAPSHOT_HEADER_BYTES) }
+        Self { builder, packets, pieces: PacketBuffer::new(SNAPSHOT_HEADER_BYTES), has_feed_per_generation: false }
     }
 
     fn apply_block(&mut self, replica: &mut Replica, block: &[u8]) -> Result<(), Error> {
         let (builder, packets) = (&mut self.builder, &mut self.packets);
         let mut inconsistent: Option<InconsistentEvent> = None;
+        let mut generation = replica.generation();
         apply_block(replica, block, |frame, replica| {
+            if std::mem::replace(&mut generation, replica.generation()) != generation && self.has_feed_per_generation {
+                packets.begin_feed(frame.time_ns);
+            }
             if inconsistent.is_none() {
+                builder.set_logic_version(replica.logic_version());
                 match builder.on_frame(frame.seq, frame.time_ns, replica.events()) {
                     Ok(messages) => messages.iter().for_each(|(position, message)| packets.push(position, message)),
                     Err(event) => inconsistent = Some(event),
@@ -75,6 +83,28 @@ impl Market {
             let replica = ReplicaHandle::of(loaded_replica(replica, &cluster_id)?);
             Ok((Self::of(builder, packets), replica))
         })
+    }
+
+    #[staticmethod]
+    fn from_replica(py: Python<'_>, replica: &ReplicaHandle, feed: u64) -> PyResult<Self> {
+        replica.call(py, |replica| {
+            let Position { seq, time_ns, .. } = replica.position();
+            let mut builder = Builder::from_engine(replica.engine(), seq, time_ns).map_err(|error| {
+                let message = format!("the books after seq {seq} cannot be published ({error:?}): report it");
+                Error { seq, ..Error::new(Code::BadBlock, message) }
+            })?;
+            builder.on_block_end(|instrument| indication(replica, instrument));
+            let packets = Packetizer::resumed(feed, 1, builder.book().listings().len() as u32);
+            Ok(Self::of(builder, packets))
+        })
+    }
+
+    fn begin_feed(&mut self, time_ns: i64) {
+        self.packets.begin_feed(time_ns);
+    }
+
+    fn history<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {
+        PyBytes::new(py, &py.detach(|| HistorySnapshot::save(self.builder.history(), &self.packets)))
     }
 
     fn save(&self, py: Python<'_>, replica: &ReplicaHandle, cluster_id: ClusterId) -> PyResult<Vec<u8>> {

@@ -1,0 +1,43 @@
+//! Read-only views of the latest trades.
+
+use crate::engine::Engine;
+use crate::limits::TRADES_KEPT;
+use crate::venue::busts::Trade;
+
+/// One of the last [`TRADES_KEPT`] trades, without its parties.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RecentTrade {
+    /// Trade id.
+    pub id: u64,
+    /// Price in ticks.
+    pub price: i64,
+    /// Quantity in lots.
+    pub quantity: i64,
+    /// Instrument id.
+    pub instrument: u32,
+    /// True if it has been busted.
+    pub is_busted: bool,
+}
+
+impl Engine {
+    /// Returns the trades that are recent enough to be busted, oldest first.
+    pub fn recent_trades(&self) -> Vec<RecentTrade> {
+        let (mut trades, mut id) = (Vec::new(), self.trades.last_id);
+        while id > 0 && trades.len() < TRADES_KEPT {
+            if let Some(skipped) = self.trades.skipped.iter().find(|ids| ids.contains(&id)) {
+                id = *skipped.start();
+            } else {
+                let Trade { price, quantity, instrument, busted: is_busted, .. } = *self.busts.trade(id);
+                trades.push(RecentTrade { id, price, quantity, instrument, is_busted });
+            }
+            id -= 1;
+        }
+        trades.reverse();
+        trades
+    }
+
+    /// Returns the price of an instrument's last trade, even if that was busted.
+    pub fn last_price(&self, instrument: u32) -> Option<i64> {
+        self.trades.last_price(self.books.find(instrument)?)
+    }
+}

@@ -1,0 +1,79 @@
+//! Starts a builder in the middle of a log, from the engine's state instead of its events.
+
+use crate::book::BookError;
+use crate::builder::{Auction, Builder};
+use crate::hidden::Stop;
+use crate::history::PriceHistory;
+use crate::message::{EventPosition, Message, Side, Statistics, TradingPhase};
+use engine::Engine;
+use engine::command::Instrument;
+use std::collections::BTreeMap;
+
+impl Builder {
+    /// Creates a builder that continues after frame `seq`, with the books and phases of `engine`. The engine knows
+    /// neither the times of its trades nor their days, so bars and statistics start empty, except for the last price.
+    pub fn from_engine(engine: &Engine, seq: u64, time_ns: i64) -> Result<Self, BookError> {
+        let mut builder = Self::default();
+        builder.position = EventPosition { seq, time_ns, ..EventPosition::default() };
+        (builder.now_ns, builder.last_trade_id) = (time_ns, engine.last_trade_id());
+        let trades = engine.recent_trades();
+        let mut last_prices = BTreeMap::new();
+        for trade in &trades {
+            let last = last_prices.entry(trade.instrument).or_insert(None);
+            *last = if trade.is_busted { *last } else { Some(trade.price) };
+        }
+        builder.history = PriceHistory::without_bars(trades);
+        for terms in engine.instruments() {
+            let last = last_prices.get(&terms.id).copied().unwrap_or_else(|| engine.last_price(terms.id));
+            let statistics = Statistics { last, ..Statistics::default() };
+            if !last_prices.contains_key(&terms.id) {
+                builder.days.settled.insert(terms.id, statistics);
+            }
+            builder.copy_instrument(engine, terms, statistics)?;
+        }
+        builder.book.flush_levels(|_, _, _| {});
+        builder.copy_hidden(engine);
+        Ok(builder)
+    }
+
+    fn copy_instrument(
+        &mut self,
+        engine: &Engine,
+        terms: &Instrument,
+        statistics: Statistics,
+    ) -> Result<(), BookError> {
+        let Instrument { id: instrument, symbol, tick_size, lot_size } = *terms;
+        let phase = engine.phase(instrument).ok_or(BookError::Instrument)?;
+        self.days.boundaries.insert(instrument, self.last_trade_id);
+        if phase == TradingPhase::Closed {
+            self.days.closed.insert(instrument);
+        } else if phase != TradingPhase::Continuous {
+            self.auctions.insert(instrument, Auction { changed: true, due_ns: self.now_ns });
+        }
+        let position = EventPosition { instrument, ..self.position };
+        self.book.apply(&position, &Message::InstrumentListed { symbol, tick_size, lot_size })?;
+        self.book.apply(&position, &Message::MarketPhase { phase })?;
+        self.book.apply(&position, &Message::Statistics(statistics))?;
+        for side in [Side::Buy, Side::Sell] {
+            for (price, ..) in engine.levels(instrument, side, usize::MAX) {
+                for order in engine.queue(instrument, side, price) {
+                    let added = Message::OrderAdded { order_id: order.order_id, price, shown: order.leaves, side };
+                    self.book.apply(&position, &added)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn copy_hidden(&mut self, engine: &Engine) {
+        for (order, display) in engine.hidden_orders() {
+            let (instrument, side, price) = (order.instrument, order.side, order.price);
+            if order.stop_price.is_some() {
+                let leaves = order.quantity - order.filled;
+                self.hidden.stops.insert(order.order_id, Stop { instrument, side, price, leaves, display });
+            } else {
+                self.hidden.icebergs.extend(display.map(|display| (order.order_id, display)));
+            }
+        }
+    }
+}

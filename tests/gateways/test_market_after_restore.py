@@ -1,0 +1,69 @@
+"""After a restore, the gateways tell their market data subscribers, and serve only the new history."""
+
+from pathlib import Path
+
+import pytest
+from websockets.exceptions import ConnectionClosed
+
+from seriatim.client import administer
+from seriatim.engine import BustTrade, NewOrder, Side
+from seriatim.errors import Disconnected
+from seriatim.gateways.fix.client import FixClient
+from seriatim.journal.maintenance.backup import backup
+from seriatim.tools.supervisor.services import PublisherProcess
+from seriatim.tools.testing import NodeProcess
+from tests.bus.bus_help import free_port, wait_for
+from tests.gateways.market_venue import market
+
+TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269, 2), (146, 1), (55, "OAK")]
+
+
+def trade(node: NodeProcess, price: int) -> None:
+    with node.client() as client:
+        for name, side in enumerate((Side.BUY, Side.SELL), 1):
+            client.call(NewOrder(name, 1, side, 1, price))
+
+
+def test_subscribers_are_told_and_get_the_restored_history(tmp_path: Path):
+    port = free_port()
+    with market(tmp_path) as venue, venue.deployment.another_gateway("--market-data", f"127.0.0.1:{port}"):
+
+        def day() -> dict[str, str]:
+            response = venue.web.request("GET", "/instruments/OAK/bars?interval=86400")
+            bars = response.body["bars"] if response.status == 200 else []
+            return {"high": max(bar["high"] for bar in bars), "close": bars[-1]["close"]} if bars else {}
+
+        def fix_subscriber(sender: str) -> FixClient:
+            return FixClient("127.0.0.1", port, sender=sender, target="SERIATIM", timeout_s=60)
+
+        trade(venue.deployment.node, 5_000)
+        backup(venue.deployment.node.journal, tmp_path / "restored" / "journal")
+        trade(venue.deployment.node, 9_000)
+        wait_for(lambda: day().get("high") == "90.00", 60)
+        with NodeProcess(tmp_path / "restored") as restored:
+            aeron_dir = venue.deployment.aeron_dir
+            publisher = PublisherProcess(restored.journal, venue.publisher.log_folder, aeron_dir)
+            with venue.subscriber() as web, fix_subscriber("BEFORE") as fix:
+                before = web.receive()
+                fix.send("V", TRADES_REQUEST)
+                assert fix.receive(60).kind == "W"
+                venue.publisher.stop()
+                with publisher:
+                    with pytest.raises(ConnectionClosed, match="1013"):
+                        wait_for(lambda: not web.receive(60), 60)
+                    with pytest.raises(Disconnected, match="restored"):
+                        wait_for(lambda: not fix.receive(60), 60)
+                    with venue.subscriber() as again, fix_subscriber("AFTER") as fix_again:
+                        after = again.receive(60)
+                        assert after["feed"] != before["feed"]
+                        assert (after["number"] > before["number"], after["statistics"]["high"]) == (True, "50.00")
+                        fix_again.send("V", TRADES_REQUEST)
+                        assert fix_again.receive(60).kind == "W"
+                        trade(restored, 5_100)
+                        trade_id = wait_for(lambda: again.receive(60).get("trades"), 60)[0]["trade_id"]
+                        assert trade_id > 2**40
+                        assert wait_for(lambda: fix_again.receive(60).get(278), 60) == str(trade_id)
+                    wait_for(lambda: day() == {"high": "51.00", "close": "51.00"}, 60)
+                    with restored.client() as operator:
+                        administer(operator, BustTrade(trade_id))
+                    wait_for(lambda: day() == {"high": "50.00", "close": "50.00"}, 60)
