@@ -92,7 +92,7 @@ class InstrumentLookup:
                 if head.reason is not FollowEnd.STOPPING:
                     raise query.refusal_error(head.reason)
             elif head.row_bytes != TERMS.itemsize:
-                query.retry("the recorder uses another protocol version")
+                raise query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
             else:
                 self._chunks.append(np.frombuffer(data, TERMS))
                 self._rows = None if head.rows_left else np.concatenate(self._chunks)

@@ -94,8 +94,8 @@ MUTANTS = (
     _mutant(
         "restart under the old epoch of the log",
         "sequencer.rs",
-        "epoch: position.epoch + 1,",
-        "epoch: if PLANTED { position.epoch.max(1) } else { position.epoch + 1 },",
+        "generation.unwrap_or(position.epoch + 1),",
+        "generation.unwrap_or(if PLANTED { position.epoch.max(1) } else { position.epoch + 1 }),",
     ),
     _mutant(
         "execute one command beyond what is released",

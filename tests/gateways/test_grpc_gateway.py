@@ -76,6 +76,12 @@ def test_a_client_trades_by_grpc_and_queries_the_recorder(venue: SupervisedNode,
         assert next(successor.events()).columns()["kind"].tolist() == ["ACCEPTED"]
 
 
+def test_the_fallback_replaces_a_list_of_recorders(venue: SupervisedNode, gateway: GatewayProcess):
+    unreachable = (f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}",)
+    with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}", recorders=unreachable)) as client:
+        assert len(client.orders().orders) == 0
+
+
 def test_a_wrong_key_is_refused_through_the_gateway(venue: SupervisedNode, gateway: GatewayProcess):
     with pytest.raises(LogonRefused) as refused:
         Client(replace(grpc_only_config(venue, f"127.0.0.1:{gateway.port}"), key=b"wrong")).connect()

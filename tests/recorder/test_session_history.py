@@ -138,14 +138,29 @@ def test_queries_reuse_one_connection_while_the_recorder_lives(tmp_path: Path, a
             used = set()
             for event in range(1, 6):
                 wait_for(SessionHistory(config, client.session, event, event, received, lines=pool).poll)
-                used.add(connection := pool.acquire())
+                used.add(connection := pool.acquire(IPC))
                 assert connection is not None
                 pool.release(connection)
             assert (len(used), len(received.rows)) == (1, 5)
             recorder.stop()
             recorder.start()
             wait_for(SessionHistory(config, client.session, 1, 1, received, lines=pool).poll)
+            assert pool.acquire("aeron:ipc?alias=other") is None, (
+                "a query that fails over must reach the other recorder"
+            )
     pool.close()
+
+
+def test_rows_of_another_size_end_a_query(tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr("seriatim.client.history.EVENT", np.dtype("V8"))
+    monkeypatch.setattr("seriatim.client._session_orders.LIVE_ORDER", np.dtype("V8"))
+    with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
+        config = venue.client_config(recorder=IPC)
+        with Client(config) as client, RecorderProcess(venue.journal, tmp_path / "log", aeron_dir):
+            client.call(order(1))
+            for query in (lambda: read(config, client.session, 1, 1), client.orders):
+                with pytest.raises(FollowRefused, match="unsupported_version"):
+                    query()
 
 
 def test_a_damaged_command_is_never_returned_and_is_rebuilt(tmp_path: Path):

@@ -137,12 +137,13 @@ class RecorderConnectionPool:
     def __init__(self) -> None:
         self._idle: list[tuple[float, RecorderConnection]] = []
 
-    def acquire(self) -> RecorderConnection | None:
-        """Return an idle connection, or None if there is none."""
+    def acquire(self, channel: str) -> RecorderConnection | None:
+        """Return an idle connection to the recorder on `channel`, or None. Closes the unusable ones that it finds."""
         while self._idle:
             since, connection = self._idle.pop()
+            is_fresh = time.monotonic() - since < IDLE_TIMEOUT_S
             with suppress(AeronError):
-                if time.monotonic() - since < IDLE_TIMEOUT_S and connection.is_connected:
+                if is_fresh and connection.channel == channel and connection.is_connected:
                     return connection
             connection.close()
         return None

@@ -61,12 +61,6 @@ class RecorderQuery:
         is_configured = self._config.recorder or self._config.recorders
         self._deadline = self._started_at + (self._timeout_s if is_configured else DISCOVERY_TIMEOUT_S)
 
-    def reconfigure(self, config: ClientConfig) -> None:
-        """Reconnect with `config`, unless it is the current one."""
-        if config is not self._config:
-            self._config, self._choice = config, RecorderChoice(config)
-            self.retry("the configuration has changed")
-
     @property
     def is_in_flight(self) -> bool:
         """True if the request is sent and its response has not ended."""
@@ -109,7 +103,7 @@ class RecorderQuery:
                 )
                 self._failure = f"this client has none ({setting})"
                 raise self.timeout_error()
-            self._connection = self._pool.acquire() if self._pool is not None else None
+            self._connection = self._pool.acquire(channel) if self._pool is not None else None
             if self._connection is not None:
                 self._connection.on_message = self._on_message
             else:
@@ -202,7 +196,7 @@ def query_rows(config: ClientConfig, what: str, request: MakeRequest, row: np.dt
                     if header.reason is not FollowEnd.STOPPING:
                         raise query.refusal_error(header.reason)
                 elif header.row_bytes != row.itemsize:
-                    query.retry("the recorder uses another protocol version")
+                    raise query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
                 else:
                     chunks.append(np.frombuffer(data, row))
                     if not header.rows_left:

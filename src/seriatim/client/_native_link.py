@@ -99,7 +99,8 @@ class NativeLink:
         if member is not None:
             prefer_recorder_of(config, config.ingress_channels[member])
         elif relay is not None:
-            return replace(config, ingress=relay, egress=None, recorder=relay if config.recorder else config.recorder)
+            recorder = relay if config.recorder or config.recorders else config.recorder
+            return replace(config, ingress=relay, egress=None, recorder=recorder, recorders=())
         return config
 
 

@@ -73,8 +73,10 @@ class SessionHistory:
                 self.epoch = message.epoch or 0
                 self._on_events(self._next, data[:rows_end], data[rows_end:])
                 self._next += message.rows
+            case SessionEvents(row_bytes=EVENT.itemsize):
+                self._query.retry("the recorder has skipped events")
             case SessionEvents():
-                self._query.retry("the recorder uses another protocol version, or has skipped events")
+                raise self._query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
             case _ if message.reason is FollowEnd.GONE:
                 first = message.seq
                 raise PositionGone(
