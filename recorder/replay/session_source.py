@@ -91,7 +91,10 @@ class SessionSource(SessionResponse):
         """
         last_seen, first = self._next_event - 1, min(self._next_event - 1, self._to_event) + 1
         while first > 1:
-            batch = self._read_batch(first - 1)
+            try:
+                batch = self._read_batch(first - 1)
+            except PositionGone:
+                break  # a quiet session's last event may be truncated, while those that it missed are not
             if batch is None:
                 return False
             if batch.epoch <= self._epoch:

@@ -20,8 +20,9 @@ from seriatim.client import Client, Link
 from seriatim.client.history import SessionHistory
 from seriatim.config import IPC, ClientConfig, RecorderConfig
 from seriatim.engine import EVENT, BustTrade, DropCopy, EventKind
-from seriatim.errors import FollowRefused, LogRewound
-from seriatim.journal import JournalReader
+from seriatim.errors import FollowRefused, LogRewound, PositionGone
+from seriatim.journal import HistoryTruncated, JournalReader
+from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.environment import Environment, open_environment
 from seriatim.recorder.event_log import EventLog, reader
 from seriatim.recorder.event_log.layout import segments
@@ -372,6 +373,24 @@ def test_a_client_with_rolled_back_events_learns_the_first_one(tmp_path: Path):
         with pytest.raises(LogRewound) as rewound:
             query(5, 3, 1).messages(100)
         assert rewound.value.seq == 4, "the session has fewer events than the client has seen"
+
+
+def test_a_client_of_a_relaxed_node_continues_although_its_last_event_was_truncated(copied: Path):
+    segment_path(copied / "log", 1).unlink()
+    with EventLog(copied / "log") as events, Replica() as replica:
+        with pytest.raises(HistoryTruncated) as truncated:
+            events.told(1, 1)
+        first = truncated.value.first_index
+
+        def query(from_event: int) -> SessionSource:
+            fields = {"session": 1, "from_event": from_event, "to_event": first, "epoch": 1}
+            request = EventsRequest(correlation_id=1, proof=bytes(32), user="", commands=Boolean.FALSE, **fields)
+            return SessionSource(events, replica, request, lambda: True)
+
+        assert [decode(message).first_event for message in query(first).messages(100)] == [first]
+        with pytest.raises(PositionGone) as gone:
+            query(first - 1).messages(100)
+        assert gone.value.seq == first
 
 
 @pytest.mark.parametrize("is_recorded", [True, False])
