@@ -22,6 +22,7 @@ from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.event_log.ownership import check_ownership, take_ownership
 from seriatim.recorder.event_log.quarantine import set_aside
 from seriatim.recorder.event_log.segment_file import record_header
+from seriatim.recorder.ledger import LedgerReplica
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica, store_snapshot
 
@@ -39,7 +40,10 @@ def add_segment_snapshots(archive: Path, end_index: int, key: bytes, log: Warnin
                 if first >= end_index or first in existing:
                     continue
                 # An archive of a journal that was already truncated may begin before its oldest snapshot.
-                with suppress(HistoryTruncated), restore_replica(reader, key, log, last_index=first - 1) as replica:
+                with (
+                    suppress(HistoryTruncated),
+                    restore_replica(reader, key, log, LedgerReplica, last_index=first - 1) as replica,
+                ):
                     replay(remaining_blocks(reader, first - 1), replica)
                     store_snapshot(archive, replica.save(cluster_id), replica.state, cluster_id, keeps_older=True)
     except (SeriatimError, OSError) as error:

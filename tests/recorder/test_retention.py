@@ -28,13 +28,14 @@ from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.event_log.segment_file import record_header
 from seriatim.recorder.event_log.writer import SEGMENT_BYTES_MIN
 from seriatim.recorder.follow import follow
+from seriatim.recorder.ledger import LedgerReplica
 from seriatim.recorder.truncation import log_retention
 from seriatim.recorder.truncation.archive import archive_segment
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.truncate import truncate
 from seriatim.recorder.truncation.worker import JsonLogger, truncate_once
 from seriatim.sequencer.node.retention import RetentionSettings
-from seriatim.sequencer.recovery.snapshot_store import loadable_snapshots
+from seriatim.sequencer.recovery.snapshot_store import loadable_snapshots, restore_replica
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.metrics import CounterCollector
 from seriatim.tools.output.tables import console
@@ -212,6 +213,10 @@ def test_a_journal_is_truncated_by_age_and_its_archive_has_a_snapshot_per_segmen
     backup(journal, archive)
     assert [segment_snapshots(archive)[first] + 1 for first in first_indices[1:3]] == first_indices[1:3]
     assert list(loadable_snapshots(archive, log)) == scan(archive).snapshots
+    with JournalReader(archive) as reader:
+        for index in scan(archive).snapshots:
+            with restore_replica(reader, b"", log, LedgerReplica, last_index=index) as replica:
+                assert replica.ledger is not None, "without one, `journal snapshot --at` replays from block 1"
 
 
 def test_a_journal_whose_archive_fails_is_reported_as_held_back(venue_folder: Path, capsys: pytest.CaptureFixture[str]):
