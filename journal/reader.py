@@ -16,6 +16,7 @@ from seriatim.journal.format.position import START, Position
 from seriatim.journal.format.run import Run
 from seriatim.journal.maintenance.damage import find_damage
 from seriatim.journal.maintenance.inventory import Gap, raise_first_gap, take_inventory
+from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.recent import NO_LIMIT, first_block, read_recent, recent_block, recent_path
 from seriatim.journal.storage.segment import Segment
@@ -124,8 +125,9 @@ class JournalReader(Closeable):
             if (gap := self._gap_at(first - 1)) is not None:
                 return self._scan_to_seq(seq, gap.first_index)
             if self._first_indices and seq >= 1 and first > 1:
+                start = f"block {first}, at seq {journal_start(self.folder)}"
                 raise HistoryTruncated(
-                    f"seq {seq} was truncated; the journal in {self.folder} begins with block {first}", first
+                    f"seq {seq} was truncated; the journal in {self.folder} begins with {start}", first
                 )
             return self._scan_to_seq(seq, first)
         first = self._first_indices[slot]

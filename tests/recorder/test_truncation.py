@@ -3,6 +3,7 @@
 import json
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pytest
@@ -20,9 +21,11 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow
 from seriatim.recorder.truncation import truncate as truncation
 from seriatim.recorder.truncation.truncate import truncate
+from seriatim.tools.journal import command as journal_commands
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
+from tests.command_line import error_of
 from tests.files import flip
 from tests.recorder.recorder_help import (
     logged,
@@ -83,6 +86,32 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
         journal_state(journal)
     backup(journal, venue_folder / "archive")
     assert journal_state(venue_folder / "archive")["state_hash"] == state["state_hash"]
+
+
+def test_every_journal_command_works_on_a_truncated_journal(venue_folder: Path):
+    journal, snapshot, copy = venue_folder / "journal", venue_folder / "snapshot", venue_folder / "copy"
+    expected, names = journal_state(journal), set()
+
+    def run(name: str, *arguments: object) -> dict[str, Any]:
+        names.add(name)
+        return json.loads(run_journal(name, *arguments, "--json").splitlines()[0])
+
+    first_seq = run("truncate", journal)["first_seq"]
+    assert run("info", journal)["first_seq"] == first_seq > 1
+    assert run("verify", journal)["whole"]
+    for options in ((), ("--raw",), ("--salvage",), ("--events",)):
+        assert run("dump", journal, "--count", 1, *options)["seq"] == first_seq
+    assert run("snapshot", journal, snapshot, "--at", first_seq)["seq"] >= first_seq
+    assert run("snapshot", journal)["state_hash"] == expected["state_hash"]
+    run("backup", journal, copy)
+    run("backup", journal, venue_folder / "salvaged", "--salvage")
+    assert run("restore", copy, venue_folder / "restored")["seq"] == expected["seq"]
+    for arguments in ((journal, "--from", snapshot), (venue_folder / "salvaged",), (venue_folder / "restored",)):
+        assert run("state", *arguments)["state_hash"] == expected["state_hash"]
+    assert "nothing to skip" in error_of("journal", "skip", first_seq, journal)
+    assert {*names, "skip"} == set(journal_commands.commands)
+    for arguments in (("snapshot", journal, snapshot, "--at", 1), ("dump", journal, "--from-seq", 1)):
+        assert str(first_seq) in error_of("journal", *arguments)
 
 
 def test_needed_segments_stay_and_the_reason_is_reported(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
