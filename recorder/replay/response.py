@@ -14,8 +14,6 @@ class Response(ABC):
 
     next_seq = 0
     """Always 0: a response has no position in the log."""
-    has_more = False
-    """True if reading used up its time slice and continues in the next duty cycle."""
 
     @property
     @abstractmethod

@@ -175,7 +175,7 @@ class ReplayService(Closeable):
         is_gateway = credentials is not None and Roles.GATEWAY in credentials[1]
         is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=is_gateway)
         if isinstance(request, OrdersRequest):
-            return OrdersSource(self._event_log, self._replica, request, is_allowed)
+            return OrdersSource(self._replica, request, is_allowed)
         if isinstance(request, CheckpointRequest):
             return CheckpointSource(self._event_log, self._replica, request, is_allowed)
         return SessionSource(self._event_log, self._replica, request, is_allowed)

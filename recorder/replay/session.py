@@ -118,7 +118,7 @@ class ReplaySession:
         if self._source is not None:
             self._source.pause()  # releases what could block a writer, until the next read
         self._check_liveness(now, sent)
-        return sent > 0 or (isinstance(self._source, Response) and self._source.has_more)
+        return sent > 0
 
     def _send_position(self, now: float, end_seq: int) -> None:
         if self._source is None or self._queue or now - self._position_sent_at < POSITION_INTERVAL_S:

@@ -217,6 +217,11 @@ impl<G: GatewayState> Ledger<G> {
         self.sessions.iter().flat_map(|session| session.orders.sorted().map(|order| (session.id, order)))
     }
 
+    /// Returns a session's live orders, by ascending id.
+    pub fn orders_of(&self, session: u32) -> impl Iterator<Item = &LiveOrder> {
+        self.slot(session).into_iter().flat_map(|slot| self.sessions[slot].orders.sorted())
+    }
+
     /// Returns every position with its session.
     pub fn positions(&self) -> impl Iterator<Item = (u32, Position)> {
         self.sessions.iter().flat_map(|session| session.positions().map(|position| (session.id, position)))

@@ -1,5 +1,6 @@
 """Checkpoints equal a replay from the first event, wherever the ledger was resumed, and recorders serve them."""
 
+import math
 import random
 import shutil
 from collections.abc import Iterator
@@ -13,6 +14,8 @@ import pytest
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.auth.users import User
 from seriatim.client import Client
+from seriatim.client._session import LastEvent
+from seriatim.client._session_orders import live_orders
 from seriatim.client.checkpoint import Checkpoint as Response
 from seriatim.client.checkpoint import CheckpointQuery
 from seriatim.config import IPC, ClientConfig, RecorderConfig
@@ -20,6 +23,7 @@ from seriatim.engine import BustTrade, EventKind, ReduceOrder, ReplaceOrder
 from seriatim.errors import FollowRefused, PositionGone
 from seriatim.journal import JournalReader
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path
+from seriatim.journal.maintenance.backup import backup
 from seriatim.recorder import Recorder
 from seriatim.recorder.checkpointer import Checkpointer
 from seriatim.recorder.event_log import EventLog, examine
@@ -31,6 +35,7 @@ from seriatim.recorder.replay import session as replay_session
 from seriatim.recorder.venue_state import venue_state
 from seriatim.schemas import CancelOrder, Challenge, Roles, Side, decode
 from seriatim.sequencer.replica import Replica
+from seriatim.tools.journal.restore import restore
 from seriatim.tools.journal.snapshot import write_snapshot
 from tests.bus.bus_help import MID_TICKS, flow, instrument, order, send_all, wait_for
 from tests.files import flip_last
@@ -43,6 +48,16 @@ NAMES = {ANNA: "anna", BERT: "bert", FIRM: "firm", UNNAMED: "", BUSY: "busy"}
 STARTS = 4
 BUSY_COMMANDS = 4_000
 CHECKPOINT_EVENTS = 16_384
+
+
+def log_on(stack: ExitStack, aeron_dir: str, *, is_new: bool = False) -> dict[int, Client]:
+    """A client for each of `NAMES`."""
+    clients = {}
+    for session, name in NAMES.items():
+        resumed = {"name": name} if name or is_new else {"session": session}
+        clients[session] = stack.enter_context(Client(config_of(aeron_dir, recorder=""), **resumed))
+        assert clients[session].session == session
+    return clients
 
 
 def trade_at_random(clients: dict[int, Client], rng: random.Random, trade_ids: list[int]) -> None:
@@ -75,16 +90,12 @@ def record(folder: Path, log: str = "log", snapshot_every: int = 0) -> None:
 @pytest.fixture(scope="module")
 def history(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) -> Path:
     """A directory with `journal`, which has a segment and a snapshot per start, and its event log `log`. Each start's
-    recorder resumes from the previous snapshot.
+    recorder resumes from the previous snapshot. `backup` lacks the last start.
     """
     folder, rng, trade_ids = tmp_path_factory.mktemp("history"), random.Random(7), []
     for start in range(STARTS):
         with running(folder, aeron_dir, is_recorded=False), ExitStack() as stack:
-            clients = {}
-            for session, name in NAMES.items():
-                resumed = {"name": name} if name or not start else {"session": session}
-                clients[session] = stack.enter_context(Client(config_of(aeron_dir, recorder=""), **resumed))
-                assert clients[session].session == session
+            clients = log_on(stack, aeron_dir, is_new=not start)
             clients[ANNA].call(instrument(1 + start))
             clients[ANNA].call(instrument(2 + start))
             for part in range(10):
@@ -94,6 +105,8 @@ def history(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) -> Path:
                     trade_at_random(clients, rng, trade_ids)
         record(folder)
         write_snapshot(folder / "journal")
+        if start == STARTS - 2:
+            backup(folder / "journal", folder / "backup")
     return folder
 
 
@@ -233,6 +246,60 @@ def test_a_new_log_on_a_truncated_journal_begins_with_exact_checkpoints(history:
     assert_exact(history, folder / "new")
     with EventLog(folder / "new") as log:
         assert venue_state(log).seq == log.first_seq - 1 > 0
+
+
+def test_checkpoints_stay_exact_across_a_restore_beside_the_old_log_and_on_an_empty_disk(folder: Path, aeron_dir: str):
+    remove_segments(folder / "backup", 2)
+    shutil.rmtree(folder / "journal")
+    restore(folder / "backup", folder / "journal")
+    rng, trade_ids = random.Random(8), []
+    with running(folder, aeron_dir, is_recorded=False), ExitStack() as stack:
+        clients = log_on(stack, aeron_dir)
+        clients[BERT] = stack.enter_context(Client(config_of(aeron_dir, recorder=""), name="newcomer"))
+        newcomer = clients[BERT].session
+        for _ in range(120):
+            trade_at_random(clients, rng, trade_ids)
+    assert newcomer > 1 << 20
+    record(folder)
+    assert list((folder / "log").glob("set-aside-*"))
+    assert_exact(folder, folder / "log")
+    record(folder, "new")
+    assert_exact(folder, folder / "new")
+    with (
+        EventLog(folder / "new") as new,
+        EventLog(folder / "log") as whole,
+        recording(RecorderConfig(journal=folder / "journal", log=new.folder, aeron_dir=aeron_dir)),
+    ):
+        assert new.first_seq > whole.first_seq == 1
+        state, expected = venue_state(new, SEQ_MAX), venue_state(whole, SEQ_MAX)
+        assert (state.orders.tolist(), state.positions) == (expected.orders.tolist(), expected.positions)
+        for session in (ANNA, BERT, FIRM, newcomer):
+            *_, last = replayed(whole, session)
+            decoded = Checkpoint.decode(ask(config_of(aeron_dir), session, SEQ_MAX).data)
+            assert decoded == replace(last, gateway=decoded.gateway)
+
+
+@pytest.mark.parametrize("has_ledgers", [True, False])
+def test_average_prices_need_no_events_and_are_never_guessed(
+    history: Path, folder: Path, aeron_dir: str, has_ledgers: bool
+):
+    if not has_ledgers:
+        remove_ledgers(folder / "journal")
+    for index in scan(folder / "journal").snapshots[:-1]:
+        snapshot_path(folder / "journal", index).unlink()
+    remove_segments(folder / "journal", 1)
+    prices, expected = {}, {}
+    config = RecorderConfig(journal=folder / "journal", log=folder / "new", aeron_dir=aeron_dir)
+    with recording(config), EventLog(history / "log") as log:
+        for session in NAMES:
+            *_, last = replayed(log, session)
+            for order_id, live in last.orders.items():
+                is_known = has_ledgers or not live.traded + live.busted
+                expected[order_id] = live.value / max(live.traded, 1) if is_known else math.nan
+            orders = live_orders(config_of(aeron_dir), session, LastEvent(last.last_event)).orders
+            prices |= dict(orders[["order_id", "average_price"]].tolist())
+    assert prices == pytest.approx(expected, nan_ok=True)
+    assert any(expected.values()), "some live orders have trades"
 
 
 @pytest.mark.parametrize("is_truncated", [False, True])

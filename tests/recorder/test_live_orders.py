@@ -10,18 +10,11 @@ from seriatim.auth.users import User
 from seriatim.client import Client
 from seriatim.client._session_orders import live_orders
 from seriatim.config import IPC, ClientConfig
-from seriatim.engine import LIVE_ORDER, NO_PRICE, BustTrade, NewOrder, ReduceOrder, ReplaceOrder
+from seriatim.engine import NO_PRICE, BustTrade, NewOrder, ReduceOrder, ReplaceOrder
 from seriatim.errors import FollowRefused, NoAnswer, NoRecorder
-from seriatim.journal import JournalReader
-from seriatim.journal.format.layout import segment_path
-from seriatim.recorder.event_log import EventLog
-from seriatim.recorder.replay.orders_source import OrdersSource
-from seriatim.schemas import FollowEnd, OrdersRequest, OrdType, Roles, Side, decode
-from seriatim.sequencer.recovery.replay import replay
-from seriatim.sequencer.replica import Replica
-from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all
-from tests.recorder.recorder_help import record_once, running
+from seriatim.schemas import FollowEnd, OrdType, Roles, Side
+from tests.bus.bus_help import instrument, order
+from tests.recorder.recorder_help import running
 
 COMPARED_COLUMNS = ["cl_ord_id", "side", "price", "stop_price", "quantity", "filled", "average_price"]
 
@@ -95,31 +88,3 @@ def test_a_user_cannot_query_another_users_orders(tmp_path: Path, aeron_dir: str
         with pytest.raises(FollowRefused) as refused:
             live_orders(rival, desk.session, desk.last_event)
         assert refused.value.reason is FollowEnd.NOT_ALLOWED
-
-
-def test_the_average_price_is_nan_if_the_event_log_has_lost_the_fills(tmp_path: Path):
-    journal, log = tmp_path / "journal", tmp_path / "log"
-    with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as maker:
-        maker.call(instrument())
-        maker.call(instrument(2))
-        maker.call(order(1, Side.SELL, 100, 10, instrument=2))
-        with Client(venue.client_config()) as taker:
-            taker.call(order(99_999, Side.BUY, 100, 4, instrument=2))
-            send_all(taker, flow(1, 20_000))
-        session = maker.session
-        venue.stop()
-    record_once(journal, log)
-    request = OrdersRequest(correlation_id=1, last_event=0, session=session, epoch=0, proof=bytes(32), user="")
-
-    def average_price() -> float:
-        with EventLog(log) as events:
-            source = OrdersSource(events, replica, request, lambda: True)
-            (response,) = source.messages(100)
-        assert decode(response).rows == 1
-        return np.frombuffer(response[decode(response).encoded_length :], LIVE_ORDER)["average_price"][0]
-
-    with Replica() as replica, JournalReader(journal) as reader:
-        replay((block.data for block in reader), replica)
-        assert average_price() == 100.0
-        segment_path(log, 1).unlink()
-        assert np.isnan(average_price())

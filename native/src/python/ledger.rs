@@ -162,6 +162,11 @@ impl LedgerHandle {
         Ok(row_bytes(py, &self.call(py, |ledger| Vec::from_iter(ledger.orders().map(VenueOrderRow::of)))?))
     }
 
+    fn orders_of<'py>(&self, py: Python<'py>, session: u32) -> Rows<'py> {
+        let row = |order: &LiveOrder| VenueOrderRow::of((session, order));
+        Ok(row_bytes(py, &self.call(py, |ledger| Vec::from_iter(ledger.orders_of(session).map(row)))?))
+    }
+
     fn positions(&self, py: Python<'_>) -> PyResult<Vec<(PositionKey, i128)>> {
         self.call(py, |ledger| {
             ledger.positions().map(|(session, held)| ((session, held.account, held.instrument), held.lots)).collect()

@@ -63,5 +63,8 @@ class Ledger:
     def orders(self) -> bytearray:
         """All live orders as `VENUE_ORDER` rows."""
 
+    def orders_of(self, session: int) -> bytearray:
+        """A session's live orders as `VENUE_ORDER` rows, by ascending id."""
+
     def positions(self) -> list[tuple[tuple[int, int, int], int]]:
         """The net lots of each session, account and instrument."""
