@@ -11,6 +11,7 @@ from seriatim.journal.storage.claims import WarningLogger
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.record import Record
 from seriatim.recorder.replica import Recorded, RecordingReplica
+from seriatim.recorder.truncation.resend_holds import UnconfirmedSession
 from seriatim.sequencer.recovery.overrides import authenticated_skips
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
@@ -61,9 +62,9 @@ class LedgerReplica(RecordingReplica):
         self.ledger = ledger
         return ledger
 
-    def unconfirmed(self) -> list[tuple[int, str, int]]:
-        """Id, name and first such event of each FIX session with reports that its client has not confirmed."""
-        return [] if self.ledger is None else self.ledger.unconfirmed(self._native)
+    def unconfirmed(self) -> list[UnconfirmedSession]:
+        """The FIX sessions with reports that their clients have not confirmed."""
+        return [] if self.ledger is None else list(map(UnconfirmedSession._make, self.ledger.unconfirmed(self._native)))
 
     def encode_ledger(self) -> bytes:
         """All sessions' orders and positions, as the event log stores them."""

@@ -19,6 +19,7 @@ from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.hash_check import HashChecker
 from seriatim.recorder.ledger import LedgerReplica, newest_snapshot_has_ledger, restore_with_ledger
 from seriatim.recorder.truncation.holds import Hold
+from seriatim.recorder.truncation.resend_holds import ResendHolds
 from seriatim.sequencer.service.driver_link import DriverLink
 from seriatim.sequencer.service.lag import Lag
 
@@ -85,6 +86,7 @@ class Recorder(LogBuilder):
     def _begin_serving(self, cluster_id: bytes) -> None:
         self._checkpointer = Checkpointer(self._recording, self.config.log, self.snapshots, self._report)
         self._writer.segment_checkpoints = self._checkpointer.take_all
+        self._resend_holds = ResendHolds(self.config.log, self.config.fix_hold_ns)
         self.watch = HashChecker(self.live)  # `live` has the running node's counters
         opener = EndpointOpener(self.config, cluster_id, self._recording, lambda: self._is_stale)
         self._link = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.who, opener))
@@ -98,7 +100,8 @@ class Recorder(LogBuilder):
         return self._link.do_work()
 
     def _holds(self) -> list[Hold]:
-        return self._checkpointer.holds()
+        resend_holds = self._resend_holds.holds(self._recording.unconfirmed(), self._recording.state.time_ns)
+        return [*self._checkpointer.holds(), *resend_holds]
 
     def _housekeeping(self, now: float) -> None:
         self._checkpointer.do_work()

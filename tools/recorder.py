@@ -14,7 +14,7 @@ from seriatim.config import RecorderConfig
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
-from seriatim.tools.options.retention import retention_options
+from seriatim.tools.options.retention import fix_hold_option, retention_options
 from seriatim.tools.options.shared import beyond_loopback_option, channels_option, driver_option, option, user_options
 from seriatim.tools.output import progress
 from seriatim.tools.runtime.service import service
@@ -39,6 +39,7 @@ from seriatim.tools.runtime.systemd import notify_ready
     help="Commands between snapshots, which go into JOURNAL and speed up node restarts. 0 disables them.",
 )
 @retention_options("event log")
+@fix_hold_option
 @option("--once", is_flag=True, help="Exit after catching up with the journal.")
 @service("recorder state")
 def command(

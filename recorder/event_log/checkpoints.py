@@ -19,7 +19,7 @@ from seriatim.recorder.event_log.layout import (
     seq_of,
     venue_checkpoint_key,
 )
-from seriatim.recorder.event_log.reader import SEQ_MAX, EventLog
+from seriatim.recorder.event_log.reader import SEQ_MAX, EventLog, IndexEntry
 from seriatim.recorder.event_log.session_commands import seal, unseal
 
 Entry = tuple[bytes, bytes]
@@ -74,20 +74,26 @@ def session_checkpoint(log: EventLog, session: int, event: int) -> StoredCheckpo
     """The newest checkpoint at or before `event` whose later events are in the log, or else the oldest. None if there
     is neither. Raises `EventLogDamaged`.
     """
-    found = log.last_entry(checkpoint_key(session, 0), checkpoint_key(session, event))
-    if found is None and log.first_entry(event_key(session, 1), event_key(session, 1)):
-        return BEFORE_FIRST_EVENT
-    found = found or log.first_entry(checkpoint_key(session, 0), checkpoint_key(session, SEQ_MAX))
-    if found is None or (entry := entry_of(found.key, CHECKPOINTS)) is None:
+    if (found := _replay_start(log, session, event)) is None:
         return None
-    return StoredCheckpoint(entry[1], payload_of(found.value))
+    entry = entry_of(found.key, CHECKPOINTS)
+    return BEFORE_FIRST_EVENT if entry is None else StoredCheckpoint(entry[1], payload_of(found.value))
 
 
 def checkpoint_seq(log: EventLog, session: int, event: int) -> int:
     """The first seq of the segment from which the log is needed to regenerate a session's events after `event`."""
-    found = log.last_entry(checkpoint_key(session, 0), checkpoint_key(session, event))
-    found = found or log.first_entry(event_key(session, 0), event_key(session, SEQ_MAX))
-    return log.first_seq if found is None else found.segment
+    if (found := _replay_start(log, session, event)) is None:
+        return log.first_seq
+    return (log.last_entry(found.key, found.key) or found).segment  # later segments repeat an idle session's checkpoint
+
+
+def _replay_start(log: EventLog, session: int, event: int) -> IndexEntry | None:
+    """The entry of the newest checkpoint at or before `event`, or of the first event, or of the oldest checkpoint."""
+    return (
+        log.last_entry(checkpoint_key(session, 0), checkpoint_key(session, event))
+        or log.first_entry(event_key(session, 1), event_key(session, 1))
+        or log.first_entry(checkpoint_key(session, 0), checkpoint_key(session, SEQ_MAX))
+    )
 
 
 def venue_checkpoint(log: EventLog, seq: int | None) -> VenueCheckpoint | None:

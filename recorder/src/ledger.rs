@@ -182,6 +182,11 @@ impl<G: GatewayState> Ledger<G> {
         self.slot(session).and_then(|slot| self.sessions[slot].named.as_ref()).map_or(0, |named| named.last_event)
     }
 
+    /// Returns the time of [`Ledger::last_event`]; 0 for none.
+    pub fn last_event_ns(&self, session: u32) -> i64 {
+        self.slot(session).and_then(|slot| self.sessions[slot].named.as_ref()).map_or(0, |named| named.stamp.time_ns)
+    }
+
     /// Returns a named session's encoded checkpoint as of [`Ledger::last_event`]; empty for any other session.
     pub fn checkpoint(&self, session: u32) -> Vec<u8> {
         let mut bytes = Vec::new();

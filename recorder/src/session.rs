@@ -30,7 +30,7 @@ pub struct SessionLedger<G> {
 /// The fields of a [`SessionCheckpoint`] that only named sessions have.
 pub struct NamedState<G> {
     pub last_event: u64,
-    stamp: Stamp,
+    pub stamp: Stamp,
     is_partial: bool,
     last_cl_ord_id: u64,
     executions: VecDeque<Execution>,

@@ -281,6 +281,10 @@ class ClientConfig:
         return self.members or (self.ingress,)
 
 
+FIX_HOLD_NS = 7 * 24 * 3_600 * 1_000_000_000
+"""Long enough for a firm that is away over a holiday."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecorderConfig:
     """Settings of a recorder.
@@ -302,6 +306,7 @@ class RecorderConfig:
         keep_bytes: Remove the oldest segments that no reader needs, as long as this much remains. None for no limit.
         keep_ns: Also remove those that are older than this. None for no limit.
         archive: Directory of an event log that receives segments before they are removed.
+        fix_hold_ns: Time for which reports that a FIX client has not confirmed are exempt from removal.
     """
 
     journal: Path
@@ -319,6 +324,7 @@ class RecorderConfig:
     keep_bytes: Annotated[int, Range(0, hint="None for no size limit")] | None = None
     keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
     archive: Path | None = None
+    fix_hold_ns: Annotated[int, Range(0, hint="0 for no exemption")] = FIX_HOLD_NS
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", one_key(self.key, key_file))

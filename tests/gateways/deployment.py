@@ -3,7 +3,7 @@
 import json
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -11,6 +11,7 @@ from typing import Any
 from seriatim.client import administer
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
+from seriatim.gateways.fix.message import Message
 from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
 from seriatim.tools.testing import NodeProcess
@@ -18,6 +19,7 @@ from seriatim.tools.testing.node_process import OPTIONS
 from tests.bus.bus_help import run_command
 
 CENT, ONE = Decimal(mantissa=1, exponent=-2), Decimal(mantissa=1, exponent=0)
+BUY, SELL = 1, 2
 TIME = "20261224-10:00:00"
 """TransactTime (60) of every order."""
 
@@ -61,10 +63,22 @@ class Deployment:
         with self.node.client() as operator:
             administer(operator, DefineInstrument(instrument=number, symbol=symbol, tick_size=CENT, lot_size=ONE))
 
+    def buy(self, price: str) -> None:
+        """Buy one lot for another firm, which confirms its reports."""
+        with self.client("BUYER", timeout_s=60) as buyer:
+            buyer.send("D", order("buys", BUY, 1, price))
+            while buyer.receive(60).get(39) != "2":
+                pass
+            buyer.log_out(60)
+
 
 @contextmanager
 def deployed(
-    folder: Path, *options: str, logic_version: int | None = None, protocol: str = "fix"
+    folder: Path,
+    *options: str,
+    logic_version: int | None = None,
+    protocol: str = "fix",
+    recorder_options: Sequence[str] = (),
 ) -> Iterator[Deployment]:
     """Start a venue with the instrument OAK. `options` are passed to the gateway, by default a FIX gateway."""
     pinned = () if logic_version is None else ("--logic-version", str(logic_version))
@@ -72,7 +86,7 @@ def deployed(
         assert node.venue is not None
         aeron_dir = node.venue.aeron_dir
         with (
-            RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir) as recorder,
+            RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir, options=recorder_options) as recorder,
             GatewayProcess(aeron_dir, *options, protocol=protocol) as gateway,
         ):
             deployment = Deployment(node, gateway, recorder)
@@ -82,6 +96,11 @@ def deployed(
 
 def order(cl_ord_id: str, side: int, quantity: int, price: str, symbol: str = "OAK") -> dict[int, object]:
     return {11: cl_ord_id, 55: symbol, 54: side, 38: quantity, 40: 2, 44: price, 60: TIME}
+
+
+def request(client: FixClient, kind: str, fields: dict[int, Any]) -> Message:
+    client.send(kind, fields)
+    return client.receive(60)
 
 
 def self_signed(folder: Path, name: str, address: str = "127.0.0.1") -> None:

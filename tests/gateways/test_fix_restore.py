@@ -15,10 +15,9 @@ from seriatim.gateways.fix.message import Message
 from seriatim.journal.maintenance.backup import backup
 from seriatim.tools.journal.restore import restore
 from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import TIME, Deployment, deployed, log_on, order
+from tests.gateways.deployment import SELL, TIME, Deployment, deployed, log_on, order, request
 
 RESTORED = "The venue was restored from a backup"
-BUY, SELL = 1, 2
 
 
 @dataclass
@@ -35,19 +34,6 @@ class Restored:
     folder: Path
 
 
-def request(client: FixClient, kind: str, fields: dict[int, Any]) -> Message:
-    client.send(kind, fields)
-    return client.receive(60)
-
-
-def trade(deployment: Deployment, price: str) -> None:
-    """Buy one lot for another firm."""
-    with deployment.client("BUYER", timeout_s=60) as buyer:
-        buyer.send("D", order("buys", BUY, 1, price))
-        while buyer.receive(60).get(39) != "2":
-            pass
-
-
 def quickfix(deployment: Deployment, folder: Path, **settings: object) -> Any:
     firms = pytest.importorskip("tests.gateways.firms")
     return firms.QuickFix(folder, deployment.gateway.port, "ENGINE", LogonTimeout=60, **settings)
@@ -61,11 +47,11 @@ def restored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Restored]:
         stack.callback(desk.log_out)
         with desk:
             reports = [request(desk, "D", order("rests", SELL, 10, "50"))]
-            trade(deployment, "50")
+            deployment.buy("50")
             reports.append(desk.receive(60))
         log_on(desk)
         reports.append(request(desk, "D", order("unconfirmed", SELL, 1, "49")))
-        trade(deployment, "49")
+        deployment.buy("49")
         reports.append(desk.receive(60))
         backup(deployment.node.journal, folder / "copy")
         deployment.define(2, "LOST")
@@ -89,7 +75,7 @@ def restored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Restored]:
 
 def test_a_firm_learns_which_reports_hold_and_continues_after_a_reset(restored: Restored):
     deployment, earlier = restored.deployment, restored.reports
-    trade(deployment, "50")
+    deployment.buy("50")
     for _ in range(2):
         with pytest.raises(FixLogonRefused, match=RESTORED):
             restored.desk.log_on()

@@ -5,7 +5,7 @@ from typing import Any
 
 import click
 
-from seriatim.config import RetentionPolicy
+from seriatim.config import FIX_HOLD_NS, RetentionPolicy
 from seriatim.tools.options.param_types import NonEmptyPath, Number
 from seriatim.tools.options.shared import option, stacked
 
@@ -41,6 +41,19 @@ def retention_options(what: str, default: str = "everything") -> Callable[[Any],
             help="Copy segments to this directory before removing them.",
         ),
     )
+
+
+def fix_hold_option(command: Any) -> Any:
+    """`--fix-hold-days`, as `RecorderConfig.fix_hold_ns`."""
+    return option(
+        "--fix-hold-days",
+        "fix_hold_ns",
+        type=Number(0, KEEP_DAYS_MAX),
+        default=FIX_HOLD_NS // DAY_NS,
+        callback=_times(DAY_NS),
+        metavar="DAYS",
+        help="Keep reports that a FIX client has not confirmed for this many days, even beyond --keep and --keep-days.",
+    )(command)
 
 
 def retention_arguments(policy: RetentionPolicy, name: str) -> tuple[str, ...]:

@@ -148,11 +148,12 @@ impl LedgerHandle {
         self.call(py, |ledger| ledger.take_checkpoints(of_all))
     }
 
-    fn unconfirmed(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<Vec<(u32, String, u64)>> {
+    fn unconfirmed(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<Vec<(u32, String, u64, i64)>> {
         self.call_with(py, replica, |ledger, replica| {
             let first_unconfirmed = |(session, state): (u32, &SessionState)| {
                 let name = String::from_utf8_lossy(&replica.sessions().get(session)?.name.as_ref()?[..]);
-                Some((session, name.trim_end_matches('\0').to_owned(), state.first_unconfirmed()?))
+                let name = name.trim_end_matches('\0').to_owned();
+                Some((session, name, state.first_unconfirmed()?, ledger.last_event_ns(session)))
             };
             ledger.gateway_states().filter_map(first_unconfirmed).collect()
         })

@@ -57,8 +57,8 @@ class Ledger:
     def take_checkpoints(self, *, of_all: bool) -> list[tuple[int, int, bytes]]:
         """Session, event number and checkpoint of the named sessions whose checkpoint is due, or of all."""
 
-    def unconfirmed(self, replica: Replica) -> list[tuple[int, str, int]]:
-        """Id, name and first such event of each FIX session with reports that its client has not confirmed."""
+    def unconfirmed(self, replica: Replica) -> list[tuple[int, str, int, int]]:
+        """The fields of `UnconfirmedSession`, for each FIX session with reports that its client has not confirmed."""
 
     def orders(self) -> bytearray:
         """All live orders as `VENUE_ORDER` rows."""
