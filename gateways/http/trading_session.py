@@ -52,8 +52,12 @@ class PendingCommand:
 class TradingSession:
     """A logged-on session, with its order state."""
 
-    def __init__(self, session: LinkSession, enqueue: Callable[[PendingCommand], None], codec: OrderCodec) -> None:
+    def __init__(
+        self, session: LinkSession, connection: int, enqueue: Callable[[PendingCommand], None], codec: OrderCodec
+    ) -> None:
         self.session, self._enqueue = session, enqueue
+        self.connection = connection
+        """The link's connection on which the session first logged on."""
         self.orders = OrderTracker(codec)
         self.generation = session.generation
         self._outcome_base = 0 if self.generation == FIRST_GENERATION else self.generation * IDS_PER_GENERATION

@@ -236,7 +236,7 @@ class VenueLink:
         """Load the session's state. Events that arrive meanwhile are buffered."""
         if session.last_event.epoch:
             raise ConfigError("the node's durability is `relaxed`, so a crash could lose acknowledged orders")
-        self._by_session[session] = trader = TradingSession(session, self._enqueue, self.codec)
+        self._by_session[session] = trader = TradingSession(session, self._link.connections, self._enqueue, self.codec)
         await asyncio.to_thread(load_session, self._config, trader, session.session, session.last_event.number)
         return trader
 
@@ -255,17 +255,22 @@ class VenueLink:
         """Send the queued commands and receive events."""
         if self._link_lock.locked() or self.is_unreachable:
             return
-        queued, self._queue = self._queue, []
-        for pending in queued:
-            self._send(pending)
         try:
+            self._check_connection()
+            queued, self._queue = self._queue, []
+            for pending in queued:
+                self._send(pending)
             while ready_sessions := self._link.ready():
-                if self._link.connections != self._checked_connection:
-                    raise Disconnected("the link has reconnected during a blocking call")
+                self._check_connection()
                 for session in ready_sessions:
                     self._receive(session)
         except Disconnected:
             self._on_disconnect()
+
+    def _check_connection(self) -> None:
+        """Raise Disconnected if the link has reconnected by itself, as it does during a blocking call."""
+        if self._link.connections != self._checked_connection:
+            raise Disconnected("the link has reconnected")
 
     def _send(self, pending: PendingCommand) -> None:
         try:
@@ -329,10 +334,12 @@ class VenueLink:
 
     def _drop_lost_history(self, failed: list[LinkSession]) -> None:
         """Drop what a restore may have outdated. Only a session that resumes in its generation rules one out."""
+        connection = self._link.connections
         for session, trader in list(self._by_session.items()):
             if session.generation != trader.generation:
                 self._drop_session(trader, "the venue was restored from a backup")
-        if self._by_session.keys() <= set(failed):  # the id of a lost instrument may now be another's
+        earlier = {session for session, trader in self._by_session.items() if trader.connection < connection}
+        if earlier <= set(failed):  # the id of a lost instrument may now be another's
             self.instruments.clear()
             self.codec.clear()
 

@@ -2,6 +2,7 @@
 
 import shutil
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -43,18 +44,25 @@ def account(web: HttpClient, who: str = "alice") -> list[Any]:
 
 
 @contextmanager
-def lost_in_a_restore(venue: Venue, copy: Path) -> Iterator[None]:
-    """Back up, run the block, and restore to an empty disk while the gateway stays up."""
-    deployment, web = venue
-    node, log = deployment.node, deployment.node.folder / "log"
-    run_command("journal", "backup", node.journal, copy)
-    yield
+def empty_disk(deployment: Deployment, web: HttpClient) -> Iterator[None]:
+    """Run the block without a journal and an event log, while only the gateway stays up."""
+    node = deployment.node
     deployment.recorder.stop(), node.stop()
     wait_for(lambda: web.request("GET", "/ready").status == 503, 60)
-    shutil.rmtree(node.journal), shutil.rmtree(log)
-    run_command("journal", "restore", copy, node.journal)
+    shutil.rmtree(node.journal), shutil.rmtree(node.folder / "log")
+    yield
     node.start(), deployment.recorder.start()
     get(web, "/ready")
+
+
+@contextmanager
+def lost_in_a_restore(venue: Venue, copy: Path) -> Iterator[None]:
+    """Back up, run the block, and restore to an empty disk."""
+    journal = venue[0].node.journal
+    run_command("journal", "backup", journal, copy)
+    yield
+    with empty_disk(*venue):
+        run_command("journal", "restore", copy, journal)
 
 
 def test_a_client_that_is_ahead_of_a_restore_is_refused_and_can_continue(venue: Venue, tmp_path: Path):
@@ -92,6 +100,47 @@ def test_a_client_that_is_ahead_of_a_restore_is_refused_and_can_continue(venue: 
                 receive(client)
             with stream(web, f"?{name}={kept[field]}") as client:
                 assert receive(client)["executions"] == [again]
+
+
+def test_a_logon_that_waits_through_a_restore_keeps_no_lost_instrument(venue: Venue, tmp_path: Path):
+    deployment, web = venue
+    node = deployment.node
+    run_command("journal", "backup", node.journal, tmp_path / "copy")
+    deployment.define(3, "FIR")
+    assert web.order("buy", 1, "1.00", instrument="FIR").status == 201
+    deployment.recorder.stop(), node.kill()
+    with ThreadPoolExecutor() as threads:
+        first_request = threads.submit(get, web, "/orders", "viewer")  # before the gateway notices
+        shutil.rmtree(node.journal), shutil.rmtree(node.folder / "log")
+        (tmp_path / "copy").rename(node.journal)
+        node.start(), deployment.recorder.start()
+        assert first_request.result().status == 200
+    deployment.define(3, "YEW")
+    get(web, "/orders")
+    assert web.order("buy", 1, "1.00", instrument="FIR").body.get("error") == "unknown_instrument"
+
+
+@pytest.mark.parametrize("is_copy", [True, False], ids=["copied_by_hand", "new_journal"])
+def test_a_cursor_is_refused_on_a_journal_that_opened_no_generation(tmp_path: Path, is_copy: bool):
+    with http_venue(tmp_path) as (deployment, web):
+        node, copy = deployment.node, tmp_path / "copy"
+        trade(web)
+        before = account(web) if is_copy else [[], [], []]
+        shutil.copytree(node.journal, copy)
+        deployment.define(2, "ELM")
+        assert web.order("buy", 1, "1.00", instrument="ELM").status == 201
+        lost = trade(web)
+        with empty_disk(deployment, web):
+            if is_copy:
+                copy.rename(node.journal)
+        deployment.define(2, "ASH")
+        if not is_copy:
+            deployment.define(1, "OAK")
+        assert account(web) == before
+        assert web.order("buy", 1, "1.00", instrument="ELM").body["error"] == "unknown_instrument"
+        while trade(web)["number"] < lost["number"]:
+            pass
+        assert get(web, f"/executions?cursor={lost['cursor']}").body["error"] == "history_changed"
 
 
 @pytest.mark.parametrize(("query", "status"), [("cursor=1", 422), ("cursor=0-0&after=1", 422), ("cursor=1-1", 409)])
