@@ -1,6 +1,9 @@
 """Compares the live node's state hash with the recorder's."""
 
+from pathlib import Path
+
 from seriatim.errors import ReplicaDiffers
+from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.builder.live_node import HashSample, LiveNode
 from seriatim.recorder.replica import RecordingReplica
 
@@ -18,6 +21,12 @@ class HashChecker:
         """Number of comparisons that matched."""
         self.agreed_seq = 0
         """Seq of the last match."""
+
+    def skip_lost_sample(self, journal: Path) -> None:
+        """Ignore a sample from beyond the journal's end: a killed node's counters may outlast a restore."""
+        self._live.poll()
+        if (sample := self._live.checked) is not None and sample.seq > journal_end(journal):
+            self._last_seq = sample.seq
 
     def compare(self, replica: RecordingReplica, recorded_seq: int) -> None:
         """Compare, if the replica has reached the pending sample's seq. Raises ReplicaDiffers."""

@@ -88,6 +88,7 @@ class Recorder(LogBuilder):
         self._writer.segment_checkpoints = self._checkpointer.take_all
         self._resend_holds = ResendHolds(self.config.log, self.config.fix_hold_ns)
         self.watch = HashChecker(self.live)  # `live` has the running node's counters
+        self.watch.skip_lost_sample(self.config.journal)
         opener = EndpointOpener(self.config, cluster_id, self._recording, lambda: self._is_stale)
         self._link = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.who, opener))
 

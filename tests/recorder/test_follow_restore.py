@@ -18,11 +18,12 @@ from seriatim.errors import ConfigError, FollowRefused, LogRewound, PositionGone
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
+from seriatim.recorder.builder.live_node import HashSample, LiveNode
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.position import check_position
 from seriatim.recorder.follow import Follower, LogPosition
 from seriatim.schemas import FollowEnd
-from tests.bus.bus_help import external_driver, instrument, order
+from tests.bus.bus_help import counters, external_driver, instrument, order, wait_for
 from tests.recorder.recorder_help import recording, remove_segments, running, take_until
 
 LOCAL: dict[str, dict[str, str]] = {
@@ -92,6 +93,7 @@ def test_a_follower_ahead_of_a_restore_learns_where_the_histories_part(
 ):
     folder, first_lost_seq = histories
     journal = Path(shutil.copytree(folder / "lost" / "journal", tmp_path / "journal"))
+    wait_for(lambda: not counters(driver))  # the last node was on another history
 
     def follow(source: str, **position: Any) -> Follower:
         return stack.enter_context(seriatim.follow(**arguments(tmp_path, driver, source), **position))
@@ -136,6 +138,18 @@ def test_a_follower_within_the_backup_continues_and_an_unproven_one_waits(
     record(folder / "restored", driver)
     with EventLog(folder / "restored" / "log") as log:
         assert not check_position(log, future)
+
+
+def test_a_recorder_ignores_the_lingering_hash_of_a_node_that_was_killed_before_a_restore(
+    histories: tuple[Path, int], tmp_path: Path, driver: str, monkeypatch: pytest.MonkeyPatch
+):
+    journal = Path(shutil.copytree(histories[0] / "restored" / "journal", tmp_path / "journal"))
+    lost = HashSample(journal_end(journal) + 1, 0)
+    monkeypatch.setattr(LiveNode, "checked", lost)
+    with Recorder(recorder_config(tmp_path, driver)) as recorder:
+        trade(tmp_path, driver, 200, 1)
+        recorder.catch_up()
+        assert recorder.state.seq > lost.seq
 
 
 def test_a_saved_position_continues_with_the_next_object_and_only_on_its_journal(copied: Path, driver: str):
