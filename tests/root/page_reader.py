@@ -148,6 +148,10 @@ class Reader:
             server.send_signal(signal.SIGINT)
             assert server.wait(STOP_TIMEOUT_S) in (0, 130), f"{server.args} ended with {server.returncode}"
 
+    def lock_ports(self) -> None:
+        """Wait until no other reader runs servers."""
+        fcntl.flock(self.ports_lock, fcntl.LOCK_EX)
+
     def _run_shell_line(self, line: str) -> None:
         words = shlex.split(line, comments=True)
         while words and "=" in words[0]:
@@ -183,7 +187,7 @@ class Reader:
 
     def _start_server(self, words: list[str]) -> None:
         """Start a server, and wait until it logs that it has started."""
-        fcntl.flock(self.ports_lock, fcntl.LOCK_EX)
+        self.lock_ports()
         with (self.folder / "server-output").open("w") as output:
             server = subprocess.Popen(
                 words, cwd=self.folder, env=self.environment, stdout=output, stderr=subprocess.PIPE, text=True

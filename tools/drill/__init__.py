@@ -2,7 +2,7 @@
 
 import click
 
-from seriatim.tools.drill import failover, fix, kill, marketdata, power_command
+from seriatim.tools.drill import failover, fix, kill, marketdata, power_command, years
 
 
 @click.group("drill")
@@ -18,8 +18,9 @@ def command() -> None:
       seriatim drill power --images 500 --json
       seriatim drill marketdata --loss 0.1
       seriatim drill fix --times 50
+      seriatim drill years --days 250
     """
 
 
-for module in (failover, fix, kill, marketdata, power_command):
+for module in (failover, fix, kill, marketdata, power_command, years):
     command.add_command(module.command)

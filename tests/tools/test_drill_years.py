@@ -1,0 +1,75 @@
+"""A short run of `seriatim drill years`, and tests of its plan, its growth limit and its id check.
+
+tests/root/test_procedures.py has a venue at hand, and shows on it that the checks of clients and stores can fail.
+"""
+
+import json
+import shutil
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from seriatim import Client, ClientConfig, Node
+from seriatim.engine import NewOrder, Side
+from seriatim.tools.drill.years.checker import YearsChecker
+from seriatim.tools.drill.years.incidents import DECK, RESTORES, Incident, draw_incidents
+from seriatim.tools.drill.years.measurements import JUDGED_DAYS_MIN, Day, growing
+from seriatim.tools.drill.years.oracle import History, JournalOracle
+from seriatim.tools.output.labels import LABELS
+from tests.bus.bus_help import instrument, small_config
+from tests.command_line import run_process
+from tests.sinks.postgres_server import PostgresServer
+from tests.sinks.redis_server import RedisServer
+
+SEED, INCIDENTS = 1125, ["node_restart", "backup", "restore", "backup", "lost_disk"]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_clients_and_stores_equal_the_journal_after_a_restore_and_a_lost_disk(tmp_path: Path):
+    with PostgresServer() as postgres, RedisServer() as redis:
+        stores = "--postgres", postgres.address, "--redis", redis.address
+        options = "--days", len(INCIDENTS), "--orders", 600, "--seed", SEED, "--plot", "years.svg", "--json"
+        completed = run_process("drill", "years", *options, *stores, cwd=tmp_path, timeout=800)
+    assert completed.returncode == 0, completed.stdout + completed.stderr
+    result = json.loads(completed.stdout)
+    assert [day["incident"] for day in result.pop("daily")] == INCIDENTS
+    assert result["compared"]["stores"] == 4 * len(INCIDENTS)
+    assert all(result["notices"][f"{protocol}_restore"] >= 2 for protocol in ("fix", "http", "python"))
+    assert set(result) <= set(LABELS)
+    lines = ElementTree.parse(tmp_path / "years.svg").findall(".//{*}polyline")
+    assert [len(line.attrib["points"].split()) for line in lines] == [len(INCIDENTS)] * (3 + 8 + 3)
+    assert [path.name for path in tmp_path.iterdir()] == ["years.svg"]
+
+
+def test_every_plan_has_each_incident_and_a_backup_before_any_restore():
+    for seed in range(200):
+        incidents = draw_incidents(len(DECK), seed)
+        assert set(incidents) == set(Incident)
+        assert incidents.index(Incident.BACKUP) < min(map(incidents.index, RESTORES))
+
+
+def test_steady_growth_is_detected_and_a_single_peak_is_not():
+    days = range(JUDGED_DAYS_MIN)
+    sizes = [{"log": 10.0 + day} for day in days], [{"log": 100.0 if day == days[-1] else 10.0} for day in days]
+    assert growing([Day("none", steady, peak, steady) for steady, peak in zip(*sizes, strict=True)]) == ["disk_mib"]
+    assert growing([Day("none", peak, steady, peak) for steady, peak in zip(*sizes, strict=True)]) == [
+        "venue_memory_mib"
+    ]
+
+
+def test_the_ids_that_a_journal_copied_back_by_hand_issues_again_are_detected(tmp_path: Path, aeron_dir: str):
+    journal, copy, checker = tmp_path / "journal", tmp_path / "copy", YearsChecker()
+    config = ClientConfig(aeron_dir=aeron_dir, timeout_s=60)
+    with Node(small_config(journal, aeron_dir)), Client(config) as client:
+        client.call(instrument())
+    shutil.copytree(journal, copy)
+    for account, folder in enumerate((journal, copy), 1):
+        with JournalOracle(folder, History(), checker) as oracle:
+            with Node(small_config(folder, aeron_dir)), Client(config) as client:
+                for side in (Side.BUY, Side.SELL):
+                    client.call(NewOrder(side, 1, side, 1, 100, account=account))
+            oracle.catch_up()
+        assert checker.as_dict()["passed"] == (folder == journal)
+    assert {example.split()[2] for example in checker.examples} == {"session", "order", "trade"}

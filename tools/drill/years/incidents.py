@@ -1,0 +1,36 @@
+"""The incidents that can interrupt a trading day, and their random order."""
+
+import random
+from enum import StrEnum
+
+
+class Incident(StrEnum):
+    """An event in the middle of a day, while clients are logged on."""
+
+    NONE = "none"
+    BACKUP = "backup"
+    NODE_RESTART = "node_restart"
+    CRASH = "crash"
+    """All processes are killed."""
+    LOST_LOGS = "lost_logs"
+    """A crash that destroys the event log and the public log, which are rebuilt from the truncated journal."""
+    RESTORE = "restore"
+    """A crash after which one of the last backups is restored, beside logs that are ahead of it."""
+    LOST_DISK = "lost_disk"
+    """A restore onto an empty disk."""
+
+
+RESTORES = Incident.RESTORE, Incident.LOST_DISK
+DECK = (*Incident, Incident.BACKUP, *[Incident.NONE] * 4)
+"""The incidents of twelve days."""
+
+
+def draw_incidents(days: int, seed: int) -> list[Incident]:
+    """An incident per day, from shuffled decks. A restore before the first backup changes places with it."""
+    rng, incidents = random.Random(seed), []
+    while len(incidents) < days:
+        incidents += rng.sample(DECK, len(DECK))
+    backup, restore = incidents.index(Incident.BACKUP), min(map(incidents.index, RESTORES))
+    if restore < backup:
+        incidents[backup], incidents[restore] = incidents[restore], incidents[backup]
+    return incidents[:days]

@@ -1,0 +1,247 @@
+"""Runs the trading days, and checks every client and store after each."""
+
+import random
+import shutil
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import ExitStack, closing, contextmanager, suppress
+from functools import partial
+from itertools import islice
+from pathlib import Path
+from typing import Any
+
+from seriatim.engine import BustTrade, SetPhase, Side, TimeInForce, TradingPhase
+from seriatim.errors import NoAnswer, SeriatimError
+from seriatim.journal.storage.bounds import journal_start
+from seriatim.metrics.counters import counts
+from seriatim.tools.drill.years.checker import Holdings, YearsChecker, difference
+from seriatim.tools.drill.years.incidents import RESTORES, Incident
+from seriatim.tools.drill.years.measurements import Day, disk_mib, growing, growth, memory_mib
+from seriatim.tools.drill.years.oracle import History, JournalOracle
+from seriatim.tools.drill.years.stores import DrillStore
+from seriatim.tools.drill.years.traders.base import BARRIER, INSTRUMENT, SYMBOL, TIMEOUT_S, Order, Trader
+from seriatim.tools.drill.years.traders.fix import FixTrader
+from seriatim.tools.drill.years.traders.http import HttpTrader
+from seriatim.tools.drill.years.traders.python import PythonTrader, new_order
+from seriatim.tools.drill.years.venue import DrillVenue, run_command
+from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.synthetic import MID_TICKS, definition
+
+HTTP_ACCOUNTS = 3, 4
+VISITOR_ACCOUNTS = 1_000
+"""Each day a new session sends an order, with this account number plus the day."""
+ABSENCES = 0.4
+"""Probability that the second client of a protocol stays away for a day. The first one comes every day."""
+BATCH_ORDERS = 200
+LASTING_ORDERS = 4
+"""Good-till-cancel orders per client and half day. The others last for the day."""
+ORDERS_KEPT = 8
+"""Each morning a client cancels its orders, except the oldest and this many of the newest."""
+BUSTABLE_MAX = 10_000
+BACKUPS_KEPT = 2
+SNAPSHOTS_PER_DAY = 4
+POLL_S = 0.1
+
+
+class YearsDrill:
+    """A venue with two clients per protocol, which together send `orders` orders on a day when all are present."""
+
+    def __init__(self, venue: DrillVenue, stores: Mapping[str, DrillStore], orders: int, seed: int) -> None:
+        self.venue, self.checker = venue, YearsChecker()
+        self.days: list[Day] = []
+        self.oracle = JournalOracle(venue.journal, History(), self.checker)
+        config = partial(venue.node.client_config, timeout_s=TIMEOUT_S, reconnect_s=10 * TIMEOUT_S)
+        http = [HttpTrader(account, self.checker, venue.http.port) for account in HTTP_ACCOUNTS]
+        self.traders: list[Trader] = [
+            *(FixTrader(account, self.checker, venue.fix.port, resets_daily=account == 1) for account in (1, 2)),
+            *http,
+            *(PythonTrader(account, self.checker, config) for account in (5, 6)),
+        ]
+        self.readers: dict[str, Callable[[], Holdings]] = {kind: store.read for kind, store in stores.items()}
+        self.readers["market data"] = http[0].book
+        self._orders, self._random = orders, random.Random(seed)
+        self._backups: list[tuple[Path, History]] = []
+        self._logon_ms: dict[str, float] = {}
+
+    def trade_day(self, incident: Incident) -> None:
+        """Trade for a day with an incident at noon, close, and check."""
+        with self.day(incident):
+            self._cause(incident)
+
+    @contextmanager
+    def day(self, incident: str, *, is_complete: bool = False) -> Iterator[None]:
+        """Like `trade_day`, with the `with` block as the incident. With `is_complete` no client is absent."""
+        self.checker.day += 1
+        self._logon_ms = {}
+        present = [each for each in self.traders if each.account % 2 or self._random.random() > ABSENCES or is_complete]
+        self.venue.node.administer(new_order(1, BARRIER, VISITOR_ACCOUNTS + self.checker.day))
+        self._log_on(present)
+        for trader in present:
+            for order_id in sorted(trader.live_orders())[1:-ORDERS_KEPT]:
+                trader.cancel(order_id)
+        self._trade_half_day(present)
+        self.oracle.catch_up()
+        yield
+        if incident not in (Incident.NONE, Incident.BACKUP):
+            self._log_on(present)
+        self._trade_half_day(present)
+        self._bust_a_trade()
+        self._close_day(present)
+        self.check_stores()
+        self._measure(incident)
+
+    def result(self) -> dict[str, Any]:
+        """The counts and the verdict, as a dict for `emit`."""
+        notices = Counter(f"{each.protocol}_{kind}" for each in self.traders for kind in each.notices.elements())
+        verdict, grown = self.checker.as_dict(), growing(self.days)
+        return {
+            "days": len(self.days),
+            "incidents": dict(Counter(day.incident for day in self.days if day.incident != Incident.NONE)),
+            "truncated_seqs": journal_start(self.venue.journal) - 1,
+            "notices": dict(sorted(notices.items())),
+            **growth(self.days),
+            "growing": grown,
+            **verdict,
+            "passed": verdict["passed"] and not grown,
+        }
+
+    def close(self) -> None:
+        """End the clients' connections and stop reading the journal."""
+        for trader in self.traders:
+            with suppress(SeriatimError):
+                trader.log_off()
+        self.oracle.close()
+
+    def _log_on(self, traders: list[Trader]) -> None:
+        for trader in traders:
+            start = time.monotonic()
+            trader.log_on()
+            elapsed_ms = round((time.monotonic() - start) * 1e3, 1)
+            self._logon_ms[trader.protocol] = max(self._logon_ms.get(trader.protocol, 0), elapsed_ms)
+
+    def _trade_half_day(self, traders: list[Trader]) -> None:
+        count = max(self._orders // (2 * len(self.traders)), 1)
+        for first in range(0, count, BATCH_ORDERS):
+            for trader in traders:
+                numbers = range(first, min(first + BATCH_ORDERS, count))
+                trader.trade([self._random_order(is_lasting=number < LASTING_ORDERS) for number in numbers])
+
+    def _random_order(self, *, is_lasting: bool) -> Order:
+        side, distance = self._random.choice((Side.BUY, Side.SELL)), self._random.randint(-3, 5)
+        price = MID_TICKS + (distance if side == Side.SELL else -distance)
+        time_in_force = TimeInForce.GOOD_TILL_CANCEL if is_lasting else TimeInForce.DAY
+        return Order(side, self._random.randint(1, 100), price, time_in_force)
+
+    def _bust_a_trade(self) -> None:
+        """Bust one of the latest trades, which may be from before the incident or from an earlier day."""
+        trades = reversed(self.oracle.catch_up().trades.items())
+        if latest := [trade for trade, lots in islice(trades, min(self._orders, BUSTABLE_MAX)) if lots]:
+            self.venue.node.administer(BustTrade(self._random.choice(latest)))
+
+    def _cause(self, incident: Incident) -> None:
+        venue = self.venue
+        if incident == Incident.BACKUP:
+            self._back_up()
+        elif incident == Incident.NODE_RESTART:
+            venue.node.stop()
+        elif incident != Incident.NONE:
+            venue.kill()
+        if incident in (Incident.LOST_LOGS, Incident.LOST_DISK):
+            shutil.rmtree(venue.log)
+            shutil.rmtree(venue.public_log)
+        if incident in RESTORES:
+            self._restore(is_disk_lost=incident == Incident.LOST_DISK)
+        venue.start(take_back=incident in RESTORES)
+
+    def _back_up(self) -> None:
+        """Each backup has a new directory, so that it begins where the truncated journal does."""
+        copy = self.venue.journal.with_name(f"backup-{self.checker.day}")
+        run_command("journal", "backup", self.venue.journal, copy)
+        self._backups.append((copy, self.oracle.catch_up().copy()))
+        if len(self._backups) > BACKUPS_KEPT:
+            shutil.rmtree(self._backups.pop(0)[0])
+
+    def _restore(self, *, is_disk_lost: bool) -> None:
+        """Restore a random backup. Later ones belong to the lost history, and are deleted."""
+        for _ in range(self._random.randrange(len(self._backups))):
+            shutil.rmtree(self._backups.pop()[0])
+        copy, history = self._backups[-1]
+        with self.replacing_journal(history):
+            if is_disk_lost:
+                shutil.rmtree(self.venue.journal)
+            run_command("journal", "restore", copy, self.venue.journal)
+
+    @contextmanager
+    def replacing_journal(self, history: History) -> Iterator[None]:
+        """Stop reading the journal while the `with` block replaces it by one that ends with `history`."""
+        self.oracle.close()
+        yield
+        self.oracle = JournalOracle(self.venue.journal, history.copy(), self.checker)
+
+    def _close_day(self, traders: list[Trader]) -> None:
+        """Close the market until the day's orders are cancelled, and check the clients."""
+        self.venue.node.administer(SetPhase(TradingPhase.CLOSED))
+        if not self._await(lambda: not any(order.is_day for order in self.oracle.catch_up().orders.values())):
+            raise NoAnswer(f"the day's orders were not cancelled within {TIMEOUT_S:g} s of the close")
+        self.venue.node.administer(SetPhase(TradingPhase.CONTINUOUS))
+        for trader in traders:
+            trader.trade([BARRIER])
+            trader.check(self.oracle.catch_up().of_client(trader.account))
+            trader.log_off()
+
+    def check_stores(self, timeout_s: float = TIMEOUT_S) -> None:
+        """Compare each store with the journal. One that differs has `timeout_s` to catch up."""
+        history = self.oracle.catch_up()
+        self._await(lambda: self._sinks_have(history.seq), timeout_s)
+        for name, read in self.readers.items():
+            self._check_store(name, read, history.of_venue(), timeout_s)
+
+    def _sinks_have(self, seq: int) -> bool:
+        seqs = [count.value for count in counts(self.venue.aeron_dir) if (count.who, count.name) == ("sink", "seq")]
+        return sum(sink_seq >= seq for sink_seq in seqs) >= len(self.venue.sinks)
+
+    def _check_store(self, name: str, read: Callable[[], Holdings], expected: Holdings, timeout_s: float) -> None:
+        deadline = time.monotonic() + timeout_s
+        while difference(found := read(), expected) and time.monotonic() < deadline:
+            self.venue.check_running()
+            time.sleep(POLL_S)
+        self.checker.check_holdings("stores", name, found, expected)
+
+    def _await(self, condition: Callable[[], bool], timeout_s: float = TIMEOUT_S) -> bool:
+        """Return False on timeout. Raises NodeFailed if a process exits."""
+        deadline = time.monotonic() + timeout_s
+        while not (is_met := condition()) and time.monotonic() < deadline:
+            self.venue.check_running()
+            time.sleep(POLL_S)
+        return is_met
+
+    def _measure(self, incident: str) -> None:
+        """Record the day's measurements. Then delete what a restore has set aside, as an operator would."""
+        venue = self.venue
+        venue.check_running()
+        logs = {"journal": venue.journal, "event log": venue.log, "public log": venue.public_log}
+        memory = {name: memory_mib(each.process.pid) for name, each in venue.processes.items() if each.process}
+        self.days.append(Day(incident, {name: disk_mib(path) for name, path in logs.items()}, memory, self._logon_ms))
+        for pattern in ("*.replaced-*", "*/set-aside-*"):
+            for path in venue.journal.parent.glob(pattern):
+                shutil.rmtree(path)
+
+
+@contextmanager
+def years_drill(
+    journal: Path, log: Path, stores: Mapping[str, DrillStore], *, orders: int, seed: int
+) -> Iterator[YearsDrill]:
+    """Start a new venue. The drill's other files go beside `journal`."""
+    with ExitStack() as stack:
+        venue = DrillVenue(
+            journal,
+            log,
+            stack.enter_context(supervised_driver()),
+            http_keys=[f"{HttpTrader.protocol}-{account}" for account in HTTP_ACCOUNTS],
+            sinks={kind: store.options for kind, store in stores.items()},
+            snapshot_every=max(orders // SNAPSHOTS_PER_DAY, 1),
+        )
+        stack.enter_context(venue).start()
+        venue.node.administer(definition(INSTRUMENT, SYMBOL, tick_exponent=-2))
+        yield stack.enter_context(closing(YearsDrill(venue, stores, orders, seed)))

@@ -1,0 +1,94 @@
+"""A complete venue in child processes, whose logs keep as little as their readers allow."""
+
+import subprocess
+import sys
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+from seriatim._common.closeable import Closeable
+from seriatim.errors import NodeFailed
+from seriatim.gateways.http.keys import hash_of
+from seriatim.tools.supervisor.helpers import free_port
+from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.tools.supervisor.process import SERIATIM, STOP_TIMEOUT_S, SupervisedProcess, start_together
+from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess
+
+KEEP = "--keep", "0"
+TAKE_BACK = "--take-back"
+
+
+class DrillVenue(Closeable):
+    """Node, recorder, publisher, both gateways and the sinks, on the media driver in `aeron_dir`.
+
+    `http_keys` are the API keys, and `sinks` the options of each kind of sink.
+    """
+
+    def __init__(
+        self,
+        journal: Path,
+        log: Path,
+        aeron_dir: str,
+        *,
+        http_keys: Iterable[str],
+        sinks: Mapping[str, tuple[str, ...]],
+        snapshot_every: int,
+    ) -> None:
+        self.journal, self.log, self.aeron_dir = journal, log, aeron_dir
+        self.public_log = journal.with_name(f"{journal.name}-public")
+        http_file = journal.with_name("http.toml")
+        http_file.write_text("".join(f'[key.{key}]\nhash = "{hash_of(key)}"\n' for key in http_keys))
+        market_data = "--market-data", f"127.0.0.1:{free_port()}"
+        small_log = "--segment-mib", "1", *KEEP
+        recorder = "recorder", str(journal), str(log), "--snapshot-every", str(snapshot_every), *small_log
+        self.node = SupervisedNode(journal, aeron_dir=aeron_dir, options=("--segment-mib", "2", *KEEP))
+        self.fix = GatewayProcess(aeron_dir)
+        self.http = GatewayProcess(aeron_dir, "--config", str(http_file), *market_data, protocol="http")
+        self.sinks = {
+            kind: SupervisedProcess(("sink", kind, str(log), *options, "--aeron-dir", aeron_dir), "sink started")
+            for kind, options in sinks.items()
+        }
+        self.processes: dict[str, SupervisedProcess] = {
+            "node": self.node,
+            "recorder": SupervisedProcess((*recorder, "--aeron-dir", aeron_dir), "recorder found the media driver"),
+            "marketdata": PublisherProcess(journal, self.public_log, aeron_dir, *small_log),
+            "fix": self.fix,
+            "http": self.http,
+            **self.sinks,
+        }
+
+    def start(self, *, take_back: bool = False) -> None:
+        """Start the processes that are not running. With `take_back`, sinks remove what a restore has lost."""
+        for sink in self.sinks.values():
+            sink.command = [word for word in sink.command if word != TAKE_BACK] + [TAKE_BACK] * take_back
+        services = [process for name, process in self.processes.items() if name not in self.sinks]
+        for stage in ([self.node], services, self.sinks.values()):  # a sink needs the recorder's log
+            start_together(process for process in stage if not process.is_running)
+
+    def stop(self) -> None:
+        """Stop all processes in order, the node last. Raises NodeFailed if one does not exit."""
+        for name, process in reversed(self.processes.items()):
+            if process.is_running and not process.terminate(STOP_TIMEOUT_S):
+                raise NodeFailed(f"{name} did not exit on SIGTERM")
+
+    def kill(self) -> None:
+        """Crash all processes."""
+        for process in self.processes.values():
+            process.kill()
+
+    def check_running(self) -> None:
+        """Raise NodeFailed if a process has exited."""
+        for name, process in self.processes.items():
+            if not process.is_running:
+                raise NodeFailed(f"{name} has exited: {process.exit_reason()}")
+
+    def close(self) -> None:
+        for process in self.processes.values():
+            process.close()
+
+
+def run_command(*arguments: object) -> None:
+    """Run a `seriatim` command, as an operator would. Raises NodeFailed."""
+    words = list(map(str, arguments))
+    result = subprocess.run([sys.executable, *SERIATIM, *words], capture_output=True, text=True, check=False)
+    if result.returncode:
+        raise NodeFailed(f"`seriatim {' '.join(words)}` failed: {result.stderr.strip()}")
