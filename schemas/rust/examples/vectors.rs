@@ -212,7 +212,7 @@ fn sessions() -> Vec<Vector> {
         vector!(disconnect_codec::Disconnect, DisconnectEncoder, DisconnectDecoder, { session: 9, session_epoch: 2 }),
         vector!(claim_codec::Claim, ClaimEncoder, ClaimDecoder, {
             name: &NAME, on_behalf_of: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", yields: Boolean::True, tenant: &NAME,
-            client_tag: &CLUSTER, last_event: 12_u64,
+            client_tag: &CLUSTER, last_event (last_event_opt): Some(12_u64),
         }),
         vector!(open_session_codec::OpenSession, OpenSessionEncoder, OpenSessionDecoder, {
             session: 9, session_epoch: 2, instance: 77_u64, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", roles: seriatim::roles::Roles(5),
