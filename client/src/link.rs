@@ -16,6 +16,7 @@ use crate::event_queue::SpareMemory;
 use crate::handshake::Peer;
 use crate::session::{Session, State};
 use crate::transport::{Connection, Endpoint, Status, Transport};
+use prefetch::{LINE_BYTES, prefetch_address_to_write};
 use sequencer::client::missed::LastEvent;
 use sequencer::collections::by_session::BySession;
 use sequencer::node::responses::FlushState;
@@ -28,6 +29,8 @@ const BUSY_INTERVAL_NS: i64 = MS_NS;
 /// Time without a [`Link::do_work`] after which the program's calls do the periodic work themselves.
 const OVERDUE_NS: i64 = 5 * IDLE_INTERVAL_NS;
 const NOTICES_MAX: usize = 64;
+/// How far ahead sessions are prefetched, in a message or in the ready queue.
+const PREFETCH_SESSIONS: usize = 8;
 
 /// The index of a session in its link.
 pub type Slot = usize;
@@ -103,6 +106,15 @@ impl<C: Connection> Sessions<C> {
         (self.routes.get(session) as usize).checked_sub(1)
     }
 
+    /// Begins to load a session into the cache. With thousands of sessions, each access would otherwise be a miss.
+    #[inline]
+    fn prefetch(&self, slot: Slot) {
+        let start = std::ptr::from_ref(&self.all[slot]).cast::<u8>();
+        for offset in (0..size_of::<Session<C>>()).step_by(LINE_BYTES) {
+            prefetch_address_to_write(start.wrapping_add(offset));
+        }
+    }
+
     #[inline]
     fn mark_ready(&mut self, slot: Slot) {
         if !std::mem::replace(&mut self.get(slot).is_ready, true) {
@@ -135,7 +147,7 @@ impl<C: Connection> Sessions<C> {
         if state == State::Closed {
             self.get(slot).close();
         }
-        self.get(slot).error = Some(error);
+        self.get(slot).error = Some(Box::new(error));
         self.mark_ready(slot);
     }
 }

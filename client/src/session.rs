@@ -41,8 +41,10 @@ pub(crate) enum State {
 }
 
 /// A session of a [`Link`](crate::link::Link).
+///
+/// Its large and rarely used fields are boxed, so that thousands of sessions fit the cache.
 pub struct Session<C> {
-    pub(crate) claim: Claim,
+    pub(crate) claim: Box<Claim>,
     pub(crate) state: State,
     /// `None` while it is closed, and until its first logon.
     pub(crate) protocol: Option<ClientSession>,
@@ -51,16 +53,15 @@ pub struct Session<C> {
     has_history: bool,
     pub(crate) inbox: Inbox,
     pub(crate) queue: EventQueue,
-    /// Boxed, so that thousands of sessions fit the cache.
     pub(crate) catch_up: Option<Box<CatchUp<C>>>,
     /// False if its owner recovers missed events itself.
     pub(crate) catches_up: bool,
     /// True from a logon until that owner has taken it.
     has_new_logon: bool,
     /// Reported once, by the program's next call.
-    pub(crate) error: Option<Error>,
+    pub(crate) error: Option<Box<Error>>,
     /// The last error that was reported while it was not logged on, and the time. It ends the other waits too.
-    pub(crate) last_failure: Option<(i64, Error)>,
+    pub(crate) last_failure: Option<(i64, Box<Error>)>,
     /// As of the program's last read, so that it never runs ahead of the events.
     pub(crate) acked_through: u64,
     /// The program has been given an error about the commands up to this number.
@@ -85,7 +86,7 @@ impl<C: Connection> Session<C> {
         // A missed-events row counts in an `i64`.
         queue.set_last_received(LastEvent { number: last.number.min(i64::MAX as u64), ..last });
         Self {
-            claim,
+            claim: Box::new(claim),
             state: State::Closed,
             protocol: None,
             logon: None,
@@ -146,7 +147,7 @@ impl<C: Connection> Session<C> {
     /// Returns true if it is logged on, as far as is known.
     #[inline]
     pub fn is_logged_on(&self) -> bool {
-        self.state == State::LoggedOn
+        matches!(self.state, State::LoggedOn)
     }
 
     /// Returns true if the program has not connected it, or has closed it.
@@ -258,6 +259,9 @@ impl<C: Connection> Session<C> {
         let logon = opened.logon;
         self.decode_before_logon(now_ns);
         self.inbox.clear(); // behind a catch-up, which now covers these frames too
+        if opened.takes_copies {
+            self.queue.shed(logon.session); // no catch-up holds copies back, so each logon would add to them
+        }
         self.commands_by_path = self.commands_by_path().unwrap_or_default();
         if self.protocol.is_none() {
             (self.acked_through, self.reported_through) = (logon.next_number - 1, 0);
@@ -301,7 +305,7 @@ impl<C: Connection> Session<C> {
     #[inline]
     pub(crate) fn take_error(&mut self) -> Option<Error> {
         match (self.error.take(), self.state, &self.protocol) {
-            (Some(error), ..) => Some(error),
+            (Some(error), ..) => Some(*error),
             (_, State::Closed, _) => Some(Error::NotConnected),
             (_, State::TakenOver, _) => Some(Error::TakenOver(self.claim.session)),
             (.., Some(protocol)) if protocol.is_ended() => {

@@ -110,7 +110,7 @@ impl Wait {
             Goal::Acknowledged(_, number) => session.acked_through >= number,
             _ => false,
         };
-        (*failed_ns > self.since_ns && !is_over).then(|| error.clone())
+        (*failed_ns > self.since_ns && !is_over).then(|| Error::clone(error))
     }
 
     /// Returns true if the wait has timed out. Each logon restarts the timeout, and between logons `reconnect_ns`

@@ -7,6 +7,7 @@ use client::transport::{Connection, Endpoint, Status, Traffic, Transport};
 use client::wait::{Goal, Wait};
 use engine::message;
 use engine::rows::EventRow;
+use messages::boolean::Boolean;
 use messages::durability::Durability;
 use messages::event_flags::EventFlags;
 use messages::missed_reason::MissedReason;
@@ -158,6 +159,10 @@ fn cancelled(session: u32, number: u64) -> Vec<u8> {
 
 /// Responds to the last logon. `block_length` shortens the response to that of an earlier release.
 fn open(wire: &Shared, session: u32, next_event: u64, block_length: Option<u16>) {
+    open_with_copies(wire, session, next_event, block_length, Boolean::False);
+}
+
+fn open_with_copies(wire: &Shared, session: u32, next_event: u64, block_length: Option<u16>, takes_copies: Boolean) {
     let correlation_id = *requests(wire, logon_codec::SBE_TEMPLATE_ID).last().expect("a logon");
     let mut body = encoded(128, |buffer| {
         message!(session_opened_codec::SessionOpenedEncoder, buffer, |opened| {
@@ -167,6 +172,7 @@ fn open(wire: &Shared, session: u32, next_event: u64, block_length: Option<u16>)
                 .next_number(1)
                 .window(8)
                 .next_event(next_event)
+                .takes_copies(takes_copies)
                 .correlation_id(correlation_id)
         })
     });
@@ -334,6 +340,28 @@ fn a_program_that_calls_but_never_polls_is_told_how_many_events_were_dropped() {
     assert_eq!(rows[0].reason, MissedReason::NotPolled as u8);
     assert_eq!(rows[0].quantity as usize + rows.len() - 1, EVENTS_KEPT_MAX + 15);
     assert!(rows.len() <= EVENTS_KEPT_MAX);
+}
+
+#[test]
+fn drop_copies_that_are_never_polled_do_not_pile_up_over_reconnects() {
+    let mut script = Script::new(Config::default());
+    let mut wire = script.accept(NODE, None);
+    let slot = script.log_on(&wire, 1, 0, None);
+    let copy_to = encoded(64, |buffer| message!(copy_to_codec::CopyToEncoder, buffer, |fields| fields.session(1)));
+    let copy = [copy_to, cancelled(7, 0)].concat();
+    for _ in 0..3 {
+        wire.borrow_mut().responses.push_back(copy.repeat(EVENTS_KEPT_MAX / 2));
+        while !wire.borrow().is_closed {
+            script.run(10); // until the node counts as silent
+        }
+        script.run(200);
+        wire = script.accept(NODE, None);
+        open_with_copies(&wire, 1, 1, None, Boolean::True);
+        script.run(1);
+    }
+    let rows = script.poll(slot).unwrap();
+    assert!(rows.len() <= EVENTS_KEPT_MAX + 1, "{} rows", rows.len());
+    assert_eq!(rows[0].reason, MissedReason::NotPolled as u8);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! The program's calls that read. Events leave a session's queue only through `take` and `take_reserved`.
 
-use super::{Link, Slot};
+use super::{Link, PREFETCH_SESSIONS, Slot};
 use crate::error::{Error, Seconds};
 use crate::event_queue::{Position, Reservation};
 use crate::session::{State, session_error};
@@ -65,7 +65,9 @@ impl<T: Transport> Link<T> {
                 self.close_session(slot);
                 self.sessions.fail(slot, State::Closed, error);
             }
-            SessionError::Refused { .. } | SessionError::Unknown { .. } => self.sessions.get(slot).error = Some(error),
+            SessionError::Refused { .. } | SessionError::Unknown { .. } => {
+                self.sessions.get(slot).error = Some(Box::new(error))
+            }
         }
     }
 
@@ -144,6 +146,11 @@ impl<T: Transport> Link<T> {
     pub fn take_ready(&mut self) -> Option<Slot> {
         let slot = self.first_ready()?;
         self.sessions.get(slot).is_ready = false;
+        if let Some(&later) = self.sessions.ready.get(PREFETCH_SESSIONS) {
+            self.sessions.prefetch(later);
+            // The address of this one's frames is cached by now.
+            self.session(self.sessions.ready[PREFETCH_SESSIONS / 2]).inbox.prefetch();
+        }
         self.sessions.ready.pop_front()
     }
 

@@ -1,7 +1,7 @@
 //! Reads the connection, and routes each frame to its session.
 
 use super::logons::LogonResponse;
-use super::{Link, Sessions, Slot};
+use super::{Link, PREFETCH_SESSIONS, Sessions, Slot};
 use crate::session::State;
 use crate::transport::{Connection, Status, Transport};
 use sequencer::client::EGRESS_FRAME_BYTES_MIN;
@@ -57,7 +57,11 @@ impl<T: Transport> Link<T> {
                 }
             }
             let mut subscriber = None;
+            let mut ahead = frames(if sole.is_none() { message } else { &[] }).skip(PREFETCH_SESSIONS);
             for (frame, bytes) in frames(message) {
+                if let Some((EgressFrame::Session(session), _)) = ahead.next() {
+                    sessions.route(session).inspect(|slot| sessions.prefetch(*slot));
+                }
                 match frame {
                     EgressFrame::CopyTo(session) => subscriber = Some(session),
                     EgressFrame::Session(session) => {

@@ -101,7 +101,7 @@ impl<T: Transport> Link<T> {
         if session.has_logged_off() {
             return self.sessions.set_state(slot, State::Refused);
         }
-        let claim = Claim { resumes: session.claim.resumes || session.protocol.is_some(), ..session.claim };
+        let claim = Claim { resumes: session.claim.resumes || session.protocol.is_some(), ..*session.claim };
         let correlation_id = correlation_id(&mut self.transport);
         let request = requests::logon(correlation_id, &claim, session.position(), &self.config, &nonce);
         peer.connection.push_message(&request);
@@ -190,7 +190,7 @@ impl<T: Transport> Link<T> {
         let Some(error) = error else { return Ok(()) };
         let session = self.sessions.get(slot);
         if !session.is_logged_on() && error != Error::NotConnected {
-            session.last_failure = Some((now_ns, error.clone()));
+            session.last_failure = Some((now_ns, Box::new(error.clone())));
         }
         Err(self.report(slot, error))
     }

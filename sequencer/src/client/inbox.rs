@@ -3,6 +3,7 @@
 use super::EGRESS_FRAME_BYTES_MIN;
 use super::egress_frames::frames;
 use crate::log::frame::aligned;
+use prefetch::{LINE_BYTES, prefetch};
 
 /// Capacity that an emptied inbox keeps for the next frames.
 const RETAINED_CAPACITY_BYTES: usize = 1_024;
@@ -28,6 +29,12 @@ impl Inbox {
     #[inline]
     pub fn len_bytes(&self) -> usize {
         self.bytes.len() - self.read
+    }
+
+    /// Begins to load the first unread frames into the cache.
+    #[inline]
+    pub fn prefetch(&self) {
+        self.bytes[self.read..].iter().step_by(LINE_BYTES).take(4).for_each(prefetch);
     }
 
     /// Appends a frame.

@@ -78,8 +78,8 @@ pub fn run(shared: &SharedLink, slots: &[Slot], load: &Load, latencies_ns: &mut 
         }
         shared.wait(&mut Wait::new(Goal::Ready, MS_NS, shared.now_ns()), i64::MAX)?;
         let (mut link, now_ns) = (shared.lock()?, shared.now_ns());
-        let ready: Vec<_> = std::iter::from_fn(|| link.take_ready()).take(READY_MAX).collect();
-        for slot in ready {
+        for _ in 0..READY_MAX {
+            let Some(slot) = link.take_ready() else { break };
             let Some(Some(state)) = by_slot.get_mut(slot) else { continue };
             let count = link.poll(slot, EVENTS_MAX, now_ns)?;
             link.take(slot, count, |event, _| result.fills += u64::from(is_fill(event)));
