@@ -157,6 +157,8 @@ def _prepare_target(reader: JournalReader, target: Path, first_index: int) -> No
     else, and `JournalDamaged` if it is a copy that has lost blocks, which a new `meta` would hide.
     """
     make_folder(target)
+    if target.samefile(reader.folder):
+        raise NotAJournal(f"{target} is the journal itself; specify another directory for the copy")
     contents = scan(target)
     if not contents.has_meta:
         if contents.foreign or contents.segments:

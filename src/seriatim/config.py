@@ -184,6 +184,8 @@ class NodeConfig:
         check_owned(self.users, self.logic_version)  # assigned accounts and groups need a recent logic version
         check_listening(self.ingress, self.key, self.listen_beyond_loopback)
         self.retention.check()
+        if self.archive is not None and self.archive.resolve() == self.journal.resolve():
+            raise ConfigError(f"the archive {self.archive} is the journal itself; give it a directory of its own")
 
     @property
     def retention(self) -> RetentionPolicy:

@@ -50,6 +50,16 @@ def test_a_backup_refuses_a_target_that_is_not_a_copy_of_the_same_journal(folder
         backup(folder, other)
 
 
+def test_a_journal_is_not_backed_up_onto_itself(folder: Path, tmp_path: Path):
+    """That would report success without a copy, and make the next start a restore."""
+    write_blocks(folder, 3)
+    (tmp_path / "link").symlink_to(folder)
+    meta = (folder / "meta.lmdb").read_bytes()
+    with pytest.raises(NotAJournal, match="is the journal itself"):
+        backup(folder, tmp_path / "link")
+    assert (folder / "meta.lmdb").read_bytes() == meta
+
+
 def test_truncated_blocks_stay_in_the_backup_and_a_gap_is_refused(folder: Path, tmp_path: Path):
     written = [block for _ in range(3) for block in write_blocks(folder, 10)]
     early = tmp_path / "early"

@@ -229,6 +229,8 @@ def test_a_journal_whose_archive_fails_is_reported_as_held_back(venue_folder: Pa
 
 def test_an_archive_needs_a_limit_and_a_directory_of_its_own(tmp_path: Path):
     NodeConfig(journal=tmp_path, keep_ns=1, archive=tmp_path / "archive")
+    with pytest.raises(ConfigError, match="a directory of its own"):
+        NodeConfig(journal=tmp_path, keep_ns=1, archive=tmp_path)
     for kind in (RecorderConfig, PublisherConfig):
         with pytest.raises(ConfigError, match="needs keep_bytes"):
             kind(**settings(tmp_path, archive=tmp_path / "archive"))
