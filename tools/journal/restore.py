@@ -53,7 +53,7 @@ def restore_command(source: Path, folder: Path, key_file: Path | None, as_json: 
 
     Stop the venue first. Everything after the backup's end is lost, so restore only if no node can start on JOURNAL.
     An existing JOURNAL is kept beside it as JOURNAL.replaced-1, and COPY is not changed. The next node on JOURNAL opens
-    a new generation: it issues no id again, and clients that have seen more than the backup holds are told so.
+    a new generation: it issues no id again, and clients that are ahead of the backup are notified.
 
     \b
     Examples:

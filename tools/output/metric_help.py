@@ -9,7 +9,7 @@ HELP = {
         "persisted seq": "Last sequence number on disk.",
         "executed seq": "Last sequence number executed.",
         "time ns": "Timestamp of the last executed command, as Unix time.",
-        "epoch": "Number of node starts in the journal.",
+        "epoch": "Log epoch. It rises with each node start, and skips ahead after a restore.",
         "commands": "Commands accepted into the log.",
         "repeats": "Duplicate commands received.",
         "refused": "Commands refused before they were logged.",
