@@ -2,18 +2,15 @@
 
 import numpy as np
 
+from seriatim._common.limits import RESTORED_GENERATION_MIN
 from seriatim.engine import EventKind
 from seriatim.errors import LogRewound, PositionGone
 from seriatim.journal import HistoryTruncated
 from seriatim.recorder.event_log import EventLog, Events, Record
-from seriatim.recorder.event_log.position import LogPosition, check_position
-from seriatim.recorder.follow.sources import at_or_after, truncated_error
+from seriatim.recorder.event_log.position import LogPosition, at_or_after, check_position, truncated_error
 from seriatim.sinks.baseline import first_event, oldest_mark
 from seriatim.sinks.proof import Mark, Proof
 from seriatim.sinks.store import START, Checkpoint
-
-RESTORED_EPOCH_MIN = 1 << 20
-"""`RESTORED_GENERATION_MIN` of the sequencer: only a restore leads to such an epoch."""
 
 
 class Cursor:
@@ -27,6 +24,7 @@ class Cursor:
         self._log, self._journal = log, journal
         self._checkpoint, self._proof = checkpoint, Proof.decode(checkpoint.epochs)
         self._verified_start = 0
+        """The first seq of a truncated log, once its oldest state was checked against the proof."""
         self._seek()
 
     def _seek(self) -> None:
@@ -48,7 +46,7 @@ class Cursor:
     def verify(self) -> bool:
         """Check that the position is on the log's history. Return False if the log has not reached it."""
         if self._last_read is None:
-            return self._checkpoint == START or self._adopt()
+            return self._checkpoint == START or self._adopt_unproven()
         try:
             return check_position(self._log, LogPosition(self._journal, *self._last_read))
         except LogRewound:
@@ -62,13 +60,13 @@ class Cursor:
             self._continue_at_start(gone.seq)
             return True
 
-    def _adopt(self) -> bool:
+    def _adopt_unproven(self) -> bool:
         """Trust a store of an older release, which has no proof, unless the journal was restored before its end."""
         seq, first_seq, end_seq = self._checkpoint.seq, self._log.first_seq, self._log.next_seq
         if seq < first_seq:
             raise truncated_error(seq, first_seq)
         record = self._record_at(min(seq, end_seq - 1)) if end_seq > first_seq else None
-        if record is not None and record.epoch >= RESTORED_EPOCH_MIN:
+        if record is not None and record.epoch >= RESTORED_GENERATION_MIN:
             raise LogRewound(first_seq)
         if record is None or seq >= end_seq:
             return False
@@ -128,5 +126,5 @@ class Cursor:
 
 
 def _with_own_terms(rows: np.ndarray, terms: np.ndarray) -> Events:
-    """Omit the instruments that are defined after the rows: a restore may give their ids to others."""
+    """Return the rows with only the instruments that they define. A restore may reassign the ids of later ones."""
     return Events(rows, terms[np.isin(terms["id"], rows["instrument"][rows["kind"] == EventKind.INSTRUMENT_DEFINED])])

@@ -5,19 +5,19 @@ from collections.abc import Callable
 from contextlib import closing
 from typing import TypeVar
 
+from seriatim._common.limits import FIRST_GENERATION, RESTORED_GENERATION_MIN
 from seriatim.client.checkpoint import CheckpointQuery
 from seriatim.client.history import SessionHistory
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, Disconnected
-from seriatim.gateways.http.trading_session import FIRST_GENERATION, TradingSession
+from seriatim.gateways.http.trading_session import TradingSession
 
 T = TypeVar("T")
 
 RESUMABLE_EVENTS = 100_000
 """Events replayed at a logon, if the event log has them. Mirrors `src/limits.rs`, which gives the reason."""
-RESTORED_GENERATION_MIN = 1 << 20
-"""The lowest epoch after a restore, as in `sequencer/src/replica/generation.rs`."""
 NO_EPOCH = 2**32 - 1
+"""Greater than every epoch."""
 POLL_PAUSE_S = 0.0005
 
 

@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 
+from seriatim._common.limits import FIRST_GENERATION, IDS_PER_GENERATION
 from seriatim.client import LinkSession
 from seriatim.engine import EventKind
 from seriatim.errors import NoAnswer
@@ -18,8 +19,6 @@ COMMAND_TIMEOUT_S = 10.0
 TIMED_OUT_MAX = 10_000
 KEY_LIFE_S = 86_400.0
 """The documented lifetime of an Idempotency-Key: one day."""
-FIRST_GENERATION, IDS_PER_GENERATION = 1, 1 << 21
-"""As in `sequencer/src/replica/generation.rs`."""
 
 ResultCallback = Callable[[CommandResult | HttpError], None]
 

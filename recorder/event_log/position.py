@@ -1,12 +1,14 @@
-"""A reader's position, which proves that it is on a log's history.
+"""A reader's position, and the check that it is on a log's history.
 
 After a restore, or a crash of a `relaxed` node, the same seqs are assigned to other commands. These have a later epoch
-or a later time, so the three together identify a command.
+or a later time, so seq, epoch and time together identify a command.
 """
 
 import bisect
 from collections.abc import Callable
 from typing import NamedTuple, Protocol
+
+import numpy as np
 
 from seriatim.errors import FollowRefused, LogRewound, PositionGone
 from seriatim.journal.errors import HistoryTruncated
@@ -36,7 +38,7 @@ class Span(NamedTuple):
     time_ns: int
     """The timestamp of the last command."""
     has_time: Callable[[int, int], bool]
-    """Takes a seq and a time, and returns False if that command has another time."""
+    """`has_time(seq, time_ns)` is False if the command `seq` is known to have another time."""
 
 
 class History(Protocol):
@@ -93,14 +95,14 @@ class LogHistory:
 def check_position(log: EventLog, position: LogPosition) -> bool:
     """True if `position` is on the log's history. False if the log has not reached it, and nothing contradicts it yet.
 
-    Raises LogRewound with the seq at which the histories part, FollowRefused for another journal's position, and
-    PositionGone if the log begins too late to tell.
+    Raises LogRewound with the seq at which the histories diverge, FollowRefused for another journal's position, and
+    PositionGone if the part of the log that would decide it was truncated.
     """
     return check_history(LogHistory(log), position)
 
 
 def check_history(history: History, position: LogPosition) -> bool:
-    """`check_position` for any history."""
+    """Like `check_position`, for a journal or an event log."""
     journal_id = history.journal_id()
     if not journal_id:
         return False
@@ -125,6 +127,10 @@ def check_history(history: History, position: LogPosition) -> bool:
 
 
 def _check_time(history: History, seqs: range, position: LogPosition, time_ns: int) -> bool:
+    """Check a position that has a time. A history that replaces another is written later, so the two diverge at the
+    first span that is later than the position.
+    """
+
     def is_later(span: Span | None) -> bool:
         return span is None or span.epoch > position.epoch or span.time_ns > time_ns
 
@@ -134,16 +140,24 @@ def _check_time(history: History, seqs: range, position: LogPosition, time_ns: i
     if position.seq < seqs.start:
         if position.seq + 1 == seqs.start and nearest.epoch == position.epoch and nearest.time_ns >= time_ns:
             return True
-        raise PositionGone(
-            f"seq {position.seq} was truncated; the log begins with seq {seqs.start}: follow from there", seqs.start
-        )
+        raise truncated_error(position.seq, seqs.start)
     if position.seq in seqs and nearest.epoch == position.epoch and nearest.has_time(position.seq, time_ns):
         return True
     seq = bisect.bisect_left(range(nearest.first_seq), True, seqs.start, key=lambda seq: is_later(history.span(seq)))
     if seq == seqs.start > 1:
         raise PositionGone(
-            f"seq {position.seq} is not on this log's history, and the seq at which they part was truncated. Discard "
-            f"what was read, and follow from seq {seq}",
+            f"seq {position.seq} is not on this log's history, and the seq at which it diverged was truncated. "
+            f"Discard what was read, and follow from seq {seq}",
             seq,
         )
     raise LogRewound(seq)
+
+
+def truncated_error(seq: int, first_seq: int) -> PositionGone:
+    """The error for a seq that was truncated."""
+    return PositionGone(f"seq {seq} was truncated; the log begins with seq {first_seq}: follow from there", first_seq)
+
+
+def at_or_after(rows: np.ndarray, seq: int, index: int) -> np.ndarray:
+    """Mask of the EVENT rows at or after this position."""
+    return (rows["seq"] > seq) | ((rows["seq"] == seq) & (rows["index"] >= index))

@@ -15,9 +15,9 @@ from seriatim.auth._follow_proof import NO_CLUSTER
 from seriatim.errors import Disconnected, FollowRefused, LogRewound, NoAnswer, PositionGone, SeriatimError
 from seriatim.journal import Block, JournalError
 from seriatim.recorder.event_log import Record
-from seriatim.recorder.event_log.position import LogPosition
+from seriatim.recorder.event_log.position import LogPosition, at_or_after, truncated_error
 from seriatim.recorder.follow.commands import Commands
-from seriatim.recorder.follow.sources import ANY_POSITION, Batch, at_or_after, truncated_error
+from seriatim.recorder.follow.sources import ANY_POSITION, Batch
 from seriatim.schemas import (
     BlockHeader,
     CodecError,

@@ -1,16 +1,14 @@
 """A follower's local sources: the journal, the event log, or a private replica.
 
 Each source is positioned at `next_seq` (and, within one command's events, `next_index`) and never blocks. It
-returns nothing until the position `after` which it starts is proven, and proves its own again if its files are
-replaced.
+returns nothing until its start position, `after`, is known to be on the log's history. If its files are replaced, it
+checks its current position in the same way.
 """
 
 import time
 from contextlib import suppress
 from pathlib import Path
 from typing import Protocol
-
-import numpy as np
 
 from seriatim._common.log import Log
 from seriatim.engine import EventArray
@@ -22,7 +20,7 @@ from seriatim.journal.storage.bounds import journal_end, journal_start
 from seriatim.journal.storage.environment import file_key, is_in_place
 from seriatim.journal.storage.lock import is_locked
 from seriatim.recorder.event_log import NO_EVENTS, EventLog, Events, Record
-from seriatim.recorder.event_log.position import LogHistory, LogPosition, check_history
+from seriatim.recorder.event_log.position import LogHistory, LogPosition, at_or_after, check_history, truncated_error
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.follow.journal_history import JournalHistory
 from seriatim.recorder.replica import RecordingReplica
@@ -32,7 +30,7 @@ log = Log("seriatim.follow")
 
 Batch = Commands | Events
 ANY_POSITION = LogPosition("", 0, 0, None)
-"""It is on every history."""
+"""A position that is on every history."""
 
 
 class Source(Protocol):
@@ -234,7 +232,7 @@ class LogSource:
         self._position = after or ANY_POSITION
         """The position after the last record."""
         self._last_event: LogPosition | None = None
-        """It can be proven exactly, unlike a command without events in a log that was rebuilt."""
+        """The position of the last event. Even a rebuilt log can prove it, unlike that of a command without events."""
         self._proven_at: int | None = None
         """`EventLog.changes` at the last proof."""
         try:
@@ -351,19 +349,9 @@ class ReplicaSource:
         self._replica.close()
 
 
-def truncated_error(seq: int, first_seq: int) -> PositionGone:
-    """The error for a seq that was truncated."""
-    return PositionGone(f"seq {seq} was truncated; the log begins with seq {first_seq}: follow from there", first_seq)
-
-
 def position_after(batch: Batch, journal_id: str, epoch: int) -> LogPosition:
     """The position of the last row of a batch. `epoch` is that of events, whose rows have none."""
     last = batch.rows[-1]
     if isinstance(batch, Commands):
         return LogPosition(journal_id, int(last["seq"]), int(last["epoch"]), int(last["time_ns"]))
     return LogPosition(journal_id, int(last["seq"]), epoch, int(last["time_ns"]), int(last["index"]))
-
-
-def at_or_after(rows: np.ndarray, seq: int, index: int) -> np.ndarray:
-    """Mask of the EVENT rows at or after this position."""
-    return (rows["seq"] > seq) | ((rows["seq"] == seq) & (rows["index"] >= index))

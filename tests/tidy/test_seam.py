@@ -4,6 +4,7 @@ import re
 
 from repository import text, written
 
+from seriatim._common import limits
 from seriatim.gateways.http import idempotency, schema, session_loader, settings
 
 HEADERS = [path for path in written(".h") if path.startswith("native/include/seriatim/")]
@@ -43,6 +44,14 @@ def test_every_native_function_is_declared_once():
     }
     assert "seriatim_inbox_new" in exported
     assert sorted(declared) == sorted([*exported, *defined_in_c])
+
+
+def test_generations_have_the_same_constants_in_python_and_rust():
+    source = text("sequencer/src/replica/generation.rs")
+    constants = re.findall(r"^pub const (\w+): \w+ = (\d+)(?: << (\d+))?;", source, re.MULTILINE)
+    rust = {name: int(value) << int(shift or 0) for name, value, shift in constants}
+    for name in ("FIRST_GENERATION", "RESTORED_GENERATION_MIN", "IDS_PER_GENERATION"):
+        assert getattr(limits, name) == rust[name], name
 
 
 def test_the_http_gateway_has_the_same_limits_in_python_and_rust():

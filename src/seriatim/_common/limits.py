@@ -8,6 +8,15 @@ from typing import Any
 ORDERS_MAX = 1 << 22
 """Maximum number of live orders in all books; mirrors the engine's limit."""
 
+FIRST_GENERATION = 1
+"""The generation of a log that was never restored. These three mirror `sequencer/src/replica/generation.rs`."""
+
+RESTORED_GENERATION_MIN = 1 << 20
+"""The lowest generation, and so the lowest epoch, after a restore."""
+
+IDS_PER_GENERATION = 1 << 21
+"""A generation's order and trade ids start at its number times this."""
+
 IPC_TERM_BYTES = 8 << 20
 """Default term length of an IPC stream. A sender can be half a term ahead of its receiver; beyond that it is
 back-pressured. Smaller terms stay in the cache.
