@@ -25,7 +25,7 @@ LOSS_CHECK_S = 1.0
 HISTORY_CHECK_S = 0.05
 
 
-class BarCache(Protocol):
+class HistoryConsumer(Protocol):
     """The part of a gateway that serves bars from the publisher's price history."""
 
     def needs_history(self) -> bool: ...
@@ -62,7 +62,7 @@ class MarketFeed:
         aeron_dir: str,
         share: Callable[[core.Books], None],
         changed: Callable[[], None],
-        bars: BarCache | None = None,
+        bars: HistoryConsumer | None = None,
     ) -> None:
         self._channel, self._aeron_dir, self._share, self._changed = channel, aeron_dir, share, changed
         self._bars, self._needs_history, self._history_check_at = bars, False, 0.0
@@ -115,7 +115,7 @@ class MarketFeed:
                 pause_s = EAGER_PAUSE_S if time.monotonic() - received_at < EAGER_S else PAUSE_S
                 time.sleep(pause_s if self.has_subscribers else IDLE_PAUSE_S)
 
-    def _fetch_history(self, receiver: HistoryReceiver, bars: BarCache) -> None:
+    def _fetch_history(self, receiver: HistoryReceiver, bars: HistoryConsumer) -> None:
         if not self._needs_history and time.monotonic() >= self._history_check_at:
             self._history_check_at = time.monotonic() + HISTORY_CHECK_S
             self._needs_history = bars.needs_history()

@@ -8,7 +8,7 @@ It publishes only what is on the node's disk, whatever the durability, so no pub
 numbers are the same after any restart. It is off the order path, and waits for no subscriber.
 
 A restore does retract messages, and the journal's snapshots hold no message numbers. In both cases it begins a new
-feed, with another id and higher numbers. That is durable in a snapshot of its own before the log changes.
+feed, with another id and higher numbers. A snapshot records the new feed durably before the log changes.
 """
 
 import time
@@ -101,7 +101,7 @@ class Publisher(LogBuilder):
         return super()._restore_within_log()
 
     def _restore_for_new_log(self) -> Replica:
-        """A replay from an earlier block would return to an earlier feed, so a later one keeps its newest snapshot."""
+        """After a change of feed, start at the newest snapshot: an earlier start would return to the former feed."""
         with suppress(HistoryTruncated):
             market = self._begin(None)
             if market.feed != feed_of(self._reader.meta.cluster_id):
@@ -117,15 +117,15 @@ class Publisher(LogBuilder):
         with MarketReplica.continuing(replica, feed_of(self._reader.meta.cluster_id)) as market:
             self._begin_feed(market, "it starts from the journal's snapshot, without earlier statistics and bars")
 
-    def _cut(self, segment: int, problem: str) -> None:
+    def _set_aside_diverged(self, segment: int, problem: str) -> None:
         with self._begin(None) as market:
             if not market.state.index and (run := self._reader.run(1)) is not None:
-                market.tell(run.data)  # a snapshot follows a block
+                market.tell(run.data)  # a snapshot needs at least one block
             if market.state.index:
                 self._begin_feed(market, "the journal has lost messages that were published", self._logged_number())
         try:
-            super()._cut(segment, problem)
-        except EventLogMismatch:  # the histories part before the oldest snapshot
+            super()._set_aside_diverged(segment, problem)
+        except EventLogMismatch:  # the histories diverge before the oldest snapshot
             self._quarantine(0, "of another history", problem)
 
     def _begin_feed(self, market: MarketReplica, reason: str, number_min: int = 0) -> None:
@@ -191,7 +191,7 @@ class Publisher(LogBuilder):
         if committed:
             self._uncommitted.clear()
         if self._begins_late and (first_seqs := segments(self.config.log)):
-            write_start(self.config.log, first_seqs[0])  # so that a restart does not take its beginning for lost
+            write_start(self.config.log, first_seqs[0])  # so that a restart does not consider its beginning lost
             self._begins_late = False
         if self._retention is not None:
             self._history.close_removed_segments()

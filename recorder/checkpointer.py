@@ -1,4 +1,4 @@
-"""Takes the checkpoints that a recorder stores in its event log, and sees that a snapshot holds its ledger."""
+"""Takes the checkpoints that a recorder stores in its event log, and ensures that a snapshot holds its ledger."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -36,14 +36,14 @@ class Checkpointer:
         self, replica: LedgerReplica, folder: Path, snapshots: SnapshotSchedule, on_progress: Callable[[int], None]
     ) -> None:
         self._replica, self._snapshots = replica, snapshots
-        self._needs_snapshot = replica.is_ledger_rebuilt
+        self._needs_snapshot = replica.was_loaded_without_ledger
         self._awaited_seq = 0
         """The ledger is safe once a snapshot at or after this seq is stored."""
         with EventLog(folder) as event_log:
             self._ledger = replica.ledger or replica.rebuild_ledger(event_log, on_progress)
-            is_lacking = replica.state.seq > 0 and not last_segment_has_checkpoints(event_log)
-        self._initial = self.take_all() if is_lacking else []
-        if replica.is_ledger_rebuilt and self._ledger.is_partial():
+            needs_checkpoints = replica.state.seq > 0 and not last_segment_has_checkpoints(event_log)
+        self._initial = self.take_all() if needs_checkpoints else []
+        if replica.was_loaded_without_ledger and self._ledger.is_partial():
             log.warning(
                 "the beginning of the history is gone: older orders lack their gateway fields, and positions the older "
                 "trades"
@@ -61,7 +61,7 @@ class Checkpointer:
         return initial + session_entries(seq, self._ledger.take_checkpoints(of_all=False))
 
     def do_work(self) -> None:
-        """Hasten the first snapshot that can hold the ledger, if the earlier ones do not."""
+        """Request a snapshot as soon as one can hold the ledger, unless an earlier one does."""
         state = self._replica.state
         if 0 < state.logic_version < SNAPSHOT_LOGIC_VERSION_MIN:
             self._needs_snapshot = True
@@ -70,6 +70,6 @@ class Checkpointer:
             self._snapshots.hasten()
 
     def holds(self) -> list[Hold]:
-        """Keeps the whole event log while a restart would rebuild the ledger from it."""
+        """A hold on the whole event log while a restart would rebuild the ledger from it."""
         is_awaiting = self._needs_snapshot or max(self._snapshots.taken, default=0) < self._awaited_seq
         return [AWAITING_SNAPSHOT] if is_awaiting and self._snapshots.is_enabled else []

@@ -1,4 +1,4 @@
-"""A replica with a ledger: what gateways and sinks need to continue without the log's earlier events."""
+"""A replica with a ledger of orders and positions, from which gateways and sinks continue without earlier events."""
 
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack
@@ -27,14 +27,13 @@ class LedgerReplica(RecordingReplica):
         super().__init__(skips)
         self.ledger: Ledger | None = Ledger()
         """None after loading a snapshot without one, until `rebuild_ledger`."""
-        self.is_ledger_rebuilt = False
-        """True if the snapshot to start from had no ledger."""
+        self.was_loaded_without_ledger = False
 
     @classmethod
     def load(cls, snapshot: bytes | memoryview, cluster_id: bytes, skips: Iterable[Skip] = ()) -> Self:
         native, ledger = Ledger.load(snapshot, cluster_id)
         replica = cls.adopt(native, skips)
-        replica.ledger, replica.is_ledger_rebuilt = ledger, ledger is None
+        replica.ledger, replica.was_loaded_without_ledger = ledger, ledger is None
         return replica
 
     def save(self, cluster_id: bytes) -> bytes:

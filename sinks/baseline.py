@@ -37,7 +37,7 @@ def common_baseline(log: EventLog, checkpoint: Checkpoint) -> Baseline | None:
 
 
 def _first_divergent_seq(log: EventLog, proof: Proof) -> int:
-    """Return the seq after the log's last event that the proof covers or is too young to know."""
+    """Return the seq after the last event that log and store share. Events older than the proof count as shared."""
 
     def is_divergent(seq: int) -> bool:
         mark = first_event(log, seq)

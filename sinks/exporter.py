@@ -103,7 +103,7 @@ class Exporter:
         self.stopped.wait(RETRY_S)
 
     def _export(self, store: Store) -> None:
-        """Write batches. Whenever the log does not continue the store, bring the store to a state that it does."""
+        """Write batches. If the store has diverged from the log or ends before it, first resolve that."""
         while not self.stopped.is_set():
             try:
                 return self._write_batches(store)

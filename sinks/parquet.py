@@ -147,9 +147,8 @@ class ParquetStore(Closeable):
             "symbol": pa.repeat(instrument.symbol, len(columns["seq"])),
         }
         omitted = {"time_ns", "instrument"}
-        if not self._directory.manifest.get(
-            "has_stop_price"
-        ):  # an older directory: all its files must have the same columns
+        # An older directory lacks the column, and all its files must have the same columns.
+        if not self._directory.manifest.get("has_stop_price"):
             omitted.add("stop_price")
         for name, column in columns.items():
             if name in omitted:
@@ -188,13 +187,14 @@ class ParquetStore(Closeable):
         """
         seq, instruments = baseline.checkpoint.seq, {instrument.id: instrument for instrument in baseline.instruments}
         with _translated_errors(self._folder):
-            void = [path for name in history.TABLES for path in files.files_from(self._folder / name, seq)]
+            with_lost_rows = [path for name in history.TABLES for path in files.files_from(self._folder / name, seq)]
             is_changed = instruments != self._instruments
             stale = list(self._folder.glob(f"{INSTRUMENTS}/*.parquet")) if is_changed else []
             new = chain(
-                self._rows_before(seq, void), self._instruments_file(baseline.instruments if is_changed else ())
+                self._rows_before(seq, with_lost_rows),
+                self._instruments_file(baseline.instruments if is_changed else ()),
             )
-            removals = [str(path.relative_to(self._folder)) for path in (*void, *stale)]
+            removals = [str(path.relative_to(self._folder)) for path in (*with_lost_rows, *stale)]
             self._directory.commit(baseline.checkpoint._asdict(), new, removals)
         self._instruments = instruments
 

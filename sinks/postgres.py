@@ -87,7 +87,7 @@ class PostgresStore(Closeable):
     def write(self, events: Events, checkpoint: Checkpoint) -> None:
         """Write a batch and the checkpoint after it, atomically.
 
-        Raises BatchRefused after any failure that may pass, because a proxy or the kernel ends the connection of a
+        Raises BatchRefused after any transient failure, because a proxy or the kernel ends the connection of a
         batch that is too large. Raises ConfigError if another sink has moved the checkpoint.
         """
         try:
@@ -119,7 +119,7 @@ class PostgresStore(Closeable):
         self.checkpoint = checkpoint
 
     def _widen_positions(self) -> None:
-        """Make room for a position beyond 2^63. Until then the column is a `bigint`, which readers expect."""
+        """Widen the column for a position beyond 2^63. Until then it is a `bigint`, which readers expect."""
         try:
             self._connection.execute(WIDEN_POSITIONS)
         except errors.FeatureNotSupported as error:

@@ -102,7 +102,7 @@ def interrupt(connection: Connection) -> None:
 
 @contextmanager
 def translated_errors() -> Iterator[None]:
-    """Convert psycopg's errors to StoreBusy, StoreUnavailable, or ConfigError if they will not pass."""
+    """Convert psycopg's errors to StoreBusy, StoreUnavailable, or ConfigError if they are permanent."""
     try:
         yield
     except psycopg.Error as error:

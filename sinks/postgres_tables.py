@@ -41,7 +41,7 @@ ADD_TO_POSITIONS = """
     FROM sides LEFT JOIN seriatim.orders USING (order_id) GROUP BY 1, 2, 3
     ON CONFLICT (session, account, instrument) DO UPDATE SET lots = positions.lots + excluded.lots
 """
-"""Follows a definition of `sides`. Only a bust can name an order that is older than the database."""
+"""Needs a preceding `WITH sides`. Only a bust can name an order that is older than the database."""
 GIVEN_SIDES = """
     WITH sides (order_id, session, instrument, side, quantity) AS (
         SELECT * FROM unnest(%s::bigint[], %s::bigint[], %s::bigint[], %s::smallint[], %s::bigint[])

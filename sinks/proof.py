@@ -8,7 +8,7 @@ EPOCHS_MAX = 64
 
 
 class Mark(NamedTuple):
-    """A command of one history. Along a history, no field ever decreases."""
+    """Identifies a command. Within one history, none of its fields ever decreases."""
 
     seq: int
     epoch: int
@@ -23,7 +23,7 @@ class Mark(NamedTuple):
 class Proof:
     """The first and the last command that a store has of each of its latest epochs, oldest first.
 
-    The last command alone would show that the log has another history, but not where the two part once backups of
+    The last command alone would show that the log has another history, but not where the two diverge once backups of
     different ages have been restored in turn.
     """
 

@@ -56,13 +56,13 @@ def connect(address: str, key: str, known_nodes: list[Node]) -> Any:
         try:
             return _connect_to(address, node, key)
         except MovedError as error:
-            # A node that does not know the primary's host means its own.
+            # An empty host in the redirection stands for that of the responding node.
             host = error.host or (node[0] if node else _split(address).hostname) or "localhost"
             candidates.insert(0, (host, error.port))
             errors[node] = error
         except RedisError as error:
             errors[node] = error
-    raise min(errors.values(), key=lambda error: isinstance(error, MovedError))
+    raise min(errors.values(), key=lambda error: isinstance(error, MovedError))  # a redirection explains least
 
 
 def cluster_nodes(client: Any) -> list[Node]:

@@ -21,13 +21,13 @@ class BatchRefused(StoreBusy):
 
 
 class Checkpoint(NamedTuple):
-    """The position in the event log of the next event to write."""
+    """A store's position: the next event to write. It is unrelated to the recorder's checkpoints, which hold state."""
 
     seq: int
     event: int
     """Index among the events of the command `seq`."""
     epochs: str = ""
-    """The encoded `Proof` of the history that the store holds. Empty in a new store, and in one of an older release."""
+    """The encoded `Proof` of the store's history, a span per epoch. Empty in a new store or an older release's."""
 
     @classmethod
     def after(cls, events: Events) -> "Checkpoint":

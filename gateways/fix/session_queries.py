@@ -15,12 +15,10 @@ RUNNING_MAX = 8
 
 
 class SessionQueries:
-    """Runs each client's requests in order, and delivers the results to `gateway`. `lines` is a pool of recorder
-    connections.
-    """
+    """Runs each client's requests in order, and delivers the results to `gateway`."""
 
-    def __init__(self, config: ClientConfig, lines: RecorderConnectionPool, gateway: Gateway) -> None:
-        self._config, self._lines, self._gateway = config, lines, gateway
+    def __init__(self, config: ClientConfig, pool: RecorderConnectionPool, gateway: Gateway) -> None:
+        self._config, self._pool, self._gateway = config, pool, gateway
         self._requests: dict[int, deque[Request.Events | Request.Checkpoint]] = {}
         self._histories: dict[int, SessionHistory] = {}
         self._checkpoints: dict[int, CheckpointQuery] = {}
@@ -71,7 +69,7 @@ class SessionQueries:
 
         if client not in self._histories:
             span = request.session, request.first, request.last
-            self._histories[client] = SessionHistory(self._config, *span, deliver, lines=self._lines)
+            self._histories[client] = SessionHistory(self._config, *span, deliver, lines=self._pool)
         try:
             if not self._histories[client].poll():
                 return False
@@ -83,7 +81,7 @@ class SessionQueries:
     def _poll_checkpoint(self, request: Request.Checkpoint) -> bool:
         client = request.client
         if client not in self._checkpoints:
-            self._checkpoints[client] = CheckpointQuery(self._config, request.session, request.event, lines=self._lines)
+            self._checkpoints[client] = CheckpointQuery(self._config, request.session, request.event, lines=self._pool)
         if (checkpoint := self._checkpoints[client].poll()) is None:
             return False
         self._checkpoints.pop(client).close()

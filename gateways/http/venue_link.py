@@ -140,7 +140,7 @@ class VenueLink:
         return self._reconnecting is not None
 
     async def catch_up(self) -> None:
-        """Apply all that the node has sent, such as the takeover of a session. Raises HttpError if it is away."""
+        """Apply all that the node has sent, such as a session's takeover. Raises HttpError if it is unreachable."""
         async with self._link_lock:
             pass
         self._poll()
@@ -333,7 +333,9 @@ class VenueLink:
         self._poll()
 
     def _drop_lost_history(self, failed: list[LinkSession]) -> None:
-        """Drop what a restore may have outdated. Only a session that resumes in its generation rules one out."""
+        """Drop the sessions of an earlier generation. Also drop the instruments, unless a session has resumed in its
+        own generation, which proves that there was no restore.
+        """
         connection = self._link.connections
         for session, trader in list(self._by_session.items()):
             if session.generation != trader.generation:

@@ -53,8 +53,9 @@ pub struct Builder {
     /// Instruments whose statistics the command has changed.
     changed_statistics: Vec<u32>,
     pub(crate) days: Days,
-    /// Its bars have no message numbers, which only the packetizer knows.
+    /// Bars and bustable trades. The bars' message numbers are 0, because only the packetizer knows them.
     pub(crate) history: PriceHistory,
+    /// True below the logic version [`BUSTS_CORRECT_PRICES`].
     keeps_busted_prices: bool,
     pub(crate) last_trade_id: u64,
     /// Instruments in a phase other than `Continuous` or `Closed`.

@@ -234,10 +234,10 @@ class LogBuilder(ABC):
             if self._reader.next_index <= end.index:
                 if self._await_node_recovery():
                     return False
-                self._cut(end.first_seq, "it extends beyond the journal")
+                self._set_aside_diverged(end.first_seq, "it extends beyond the journal")
                 return False
             if (end.next_seq, end.state_hash) != (self._seq + 1, self._replica.state.state_hash):
-                self._cut(end.first_seq, f"its state after block {end.index} differs from the journal's")
+                self._set_aside_diverged(end.first_seq, f"its state after block {end.index} differs from the journal's")
                 return False
         return True
 
@@ -287,7 +287,7 @@ class LogBuilder(ABC):
         folder, is_untruncated = self._settings.log, self._reader.first_index == 1
         first_seqs = segments(folder)
         if first_seqs and first_seqs[0] > read_start(folder) and is_untruncated:
-            self._set_aside(0, "its beginning is missing")
+            self._set_aside_damaged(0, "its beginning is missing")
             first_seqs = []
         last_index = None
         while True:
@@ -299,7 +299,7 @@ class LogBuilder(ABC):
             ends = examine(folder, from_seq=state.seq, row_bytes=self.row.itemsize)
             if ends and ends[-1].problem:
                 damaged = ends.pop()
-                self._set_aside(damaged.first_seq, damaged.problem or "")
+                self._set_aside_damaged(damaged.first_seq, damaged.problem or "")
             log_end_seq = max((end.next_seq or end.first_seq for end in ends), default=0) - 1
             if not (state.index and first_seqs) or log_end_seq >= state.seq:
                 return ends
@@ -326,9 +326,9 @@ class LogBuilder(ABC):
             )
             raise PositionGone(f"{error}; {reason}", 0) from error
 
-    def _cut(self, segment: int, problem: str) -> None:
-        """Set aside the end of the log that is not on the journal's history, which `segment` has left. Raises
-        `EventLogMismatch` if a replay of the journal cannot begin where the rest ends.
+    def _set_aside_diverged(self, segment: int, problem: str) -> None:
+        """Set the log aside from where it diverges from the journal, which is in or before `segment`. Raises
+        `EventLogMismatch` if the journal cannot be replayed from there.
         """
         folder, journal_seq = self._settings.log, journal_start(self._settings.journal)
         lost = first_lost_record(folder, self._reader, segment)
@@ -342,7 +342,7 @@ class LogBuilder(ABC):
         self._quarantine(first_seq, "of another history", problem)
 
     def _can_replay_from(self, seq: int) -> bool:
-        """True if there is a snapshot from before `seq`, or the log would be empty without the records from there."""
+        """True if the journal has `seq`, and a snapshot before it unless the whole log is to be rebuilt."""
         try:
             self._reader.seek_seq(seq)
             if seq > segments(self._settings.log)[0]:
@@ -352,7 +352,7 @@ class LogBuilder(ABC):
             return False
         return True
 
-    def _set_aside(self, first_seq: int, problem: str) -> None:
+    def _set_aside_damaged(self, first_seq: int, problem: str) -> None:
         """Set the log aside from a damaged segment on. Raises `EventLogDamaged` if the journal begins too late for a
         rebuild.
         """
@@ -495,7 +495,7 @@ class LogBuilder(ABC):
         if (damaged := self._examination.poll()) is not None:
             if self._retention is not None:
                 self._retention.close()
-            self._set_aside(damaged.first_seq, damaged.problem or "")
+            self._set_aside_damaged(damaged.first_seq, damaged.problem or "")
             raise EventLogDamaged(
                 f"the {self.what} in {self._settings.log} was damaged: restart the {self.who}, which rebuilds it "
                 f"from seq {damaged.first_seq} on"

@@ -51,9 +51,8 @@ class VenueCheckpoint(NamedTuple):
     def entry(self) -> Entry:
         """The entry that stores it."""
         header = _VENUE_HEADER.pack(self.time_ns, self.epoch, len(self.terms))
-        return venue_checkpoint_key(self.seq), _value(
-            self.seq, header + without_gaps(self.terms).tobytes() + self.ledger
-        )
+        payload = header + without_gaps(self.terms).tobytes() + self.ledger
+        return venue_checkpoint_key(self.seq), _value(self.seq, payload)
 
 
 def session_entries(seq: int, checkpoints: list[tuple[int, int, bytes]]) -> list[Entry]:
@@ -71,8 +70,8 @@ def payload_of(value: Any) -> bytes:
 
 
 def session_checkpoint(log: EventLog, session: int, event: int) -> StoredCheckpoint | None:
-    """The newest checkpoint at or before `event` whose later events are in the log, or else the oldest. None if there
-    is neither. Raises `EventLogDamaged`.
+    """The newest checkpoint at or before `event`. Without one: the empty checkpoint if the log has the session's first
+    event, or else the oldest checkpoint, or None. Raises `EventLogDamaged`.
     """
     if (found := _replay_start(log, session, event)) is None:
         return None

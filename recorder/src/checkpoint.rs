@@ -104,7 +104,7 @@ impl SessionCheckpoint {
         bytes
     }
 
-    /// Decodes a checkpoint; no bytes stand for the default. Returns `None` if it is malformed or of another version.
+    /// Decodes a checkpoint; empty input gives the default. Returns `None` if it is malformed or of another version.
     pub fn decode(bytes: &[u8]) -> Option<Self> {
         if bytes.is_empty() {
             return Some(Self::default());
@@ -113,7 +113,7 @@ impl SessionCheckpoint {
         Self::read(&mut input).filter(|_| input.0.is_empty())
     }
 
-    /// Writes the checkpoint with `orders` for its own, which spares the ledger a copy of them.
+    /// Writes the checkpoint with `orders` in place of `self.orders`, so that the ledger need not copy them.
     pub(crate) fn write_with<'a>(&self, orders: impl ExactSizeIterator<Item = &'a LiveOrder>, out: &mut Encoder) {
         out.unsigned(VERSION);
         out.unsigned(self.last_event);

@@ -25,7 +25,7 @@ const VERSION: u8 = 1;
 pub struct Record<'a> {
     /// The events; a trade names both parties.
     pub rows: &'a [EventRow],
-    /// Seq, session and number of the commands that no row refers to, by seq.
+    /// Seq, session and number of the commands whose events are all about other sessions, by seq.
     pub eventless: &'a [(u64, u32, u64)],
     /// The commands with gateway fields; see [`sequencer::event_log::session_commands`].
     pub commands: &'a [u8],
@@ -197,7 +197,7 @@ impl<G: GatewayState> Ledger<G> {
     }
 
     /// Returns session, event number and encoding of each checkpoint that is due, or with `all` of every named session.
-    /// They count as stored.
+    /// Schedules their next ones, so the caller must store them.
     pub fn take_checkpoints(&mut self, all: bool) -> Vec<(u32, u64, Vec<u8>)> {
         let mut ids = std::mem::take(&mut self.due);
         if all {

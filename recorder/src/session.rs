@@ -14,8 +14,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// Minimum number of a session's events between its stored checkpoints. A gateway replays that many in milliseconds.
 const CHECKPOINT_EVENTS_MIN: u64 = 16_384;
-/// Checkpoint bytes that an event pays for: large checkpoints are stored less often, and add at most a quarter to the
-/// event log's 128 bytes per event.
+/// Maximum average of checkpoint bytes per event. Large checkpoints are stored less often, so that they add at most a
+/// quarter to the event log's 128 bytes per event.
 const CHECKPOINT_BYTES_PER_EVENT: u64 = 32;
 
 pub struct SessionLedger<G> {
@@ -54,7 +54,7 @@ impl<G: GatewayState> SessionLedger<G> {
             gateway: Some(&checkpoint.gateway)
                 .filter(|bytes| !bytes.is_empty())
                 .and_then(|bytes| G::read(bytes, secret)),
-            // Counting from the last event instead, a recorder that often restarts would never store one.
+            // A fixed multiple: if it counted from `last_event`, a recorder that often restarts would never store one.
             due_event: last_event.saturating_add(CHECKPOINT_EVENTS_MIN - last_event % CHECKPOINT_EVENTS_MIN),
         });
         let mut orders = OrderTable::default();

@@ -1,6 +1,4 @@
-"""Archives of truncated segments. That of a journal is a backup, and that of a derived log is a log of the same
-kind.
-"""
+"""Archives of truncated segments. A journal's archive is a backup; a derived log's is a log of the same kind."""
 
 import os
 from contextlib import closing, suppress
@@ -30,7 +28,7 @@ COPY_BYTES = 1 << 20
 
 
 def add_segment_snapshots(archive: Path, end_index: int, key: bytes, log: WarningLogger) -> None:
-    """Give each segment before block `end_index` a snapshot, so that no moment needs a long replay. Logs a failure,
+    """Give each segment before block `end_index` a snapshot, so that no seq needs a long replay. Logs a failure,
     which loses nothing.
     """
     try:

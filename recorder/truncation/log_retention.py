@@ -1,6 +1,6 @@
 """Applies the retention policy to an event log or a public log, in a background thread of its writer.
 
-The new start is durable before a segment is removed, so that a restart can tell truncation from loss.
+The new start is durable before a segment is removed, so that a restart can distinguish truncation from loss.
 """
 
 import time
@@ -48,8 +48,8 @@ class _Usage(NamedTuple):
 
 
 class LogRetention(Closeable):
-    """Truncates the log that is called `what`, and publishes its size. `holds()` returns the writer's own holds, and
-    is called on the caller's thread. A context manager; failures are logged, and the next attempt repeats the work.
+    """Truncates a log, which messages call `what`, and publishes its size. `holds()` returns the writer's own holds,
+    and is called on the caller's thread. A context manager; failures are logged, and the next attempt repeats the work.
     """
 
     def __init__(

@@ -58,13 +58,16 @@ class ResendHolds:
     def _needed_seqs(self, sessions: list[UnconfirmedSession], since_ns: int) -> list[int]:
         keys = [(session.session, session.first_event) for session in sessions]
         with EventLog(self._folder) as event_log:
-            self._seqs = {key: self._seqs.get(key) or checkpoint_seq(event_log, key[0], key[1] - 1) for key in keys}
+            self._seqs = {
+                (session, event): self._seqs.get((session, event)) or checkpoint_seq(event_log, session, event - 1)
+                for session, event in keys
+            }
         oldest_seq = self._last_segment_before(since_ns)
         return [max(self._seqs[key], oldest_seq) for key in keys]
 
     def _last_segment_before(self, time_ns: int) -> int:
-        """The first seq of the last segment that ends before `time_ns`, or 1. It has the checkpoints that the first
-        records of the next one need.
+        """The first seq of the last segment that ends before `time_ns`, or 1. That segment stays too, because the
+        next one's first events are replayed from its checkpoints.
         """
 
         def end_ns(segment: int) -> int:

@@ -35,6 +35,7 @@ SNAPSHOTS_MIN = 2
 EVENT_LOG_WRITER = "recorder"
 """A claim with this reader name belongs to an event log."""
 KEEP_NEEDED = RetentionPolicy(keep_bytes=0)
+"""Keeps only the segments that something holds."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,15 +91,21 @@ def truncate(
 
 
 def held_by_error(folder: Path, policy: RetentionPolicy) -> TruncationResult:
-    """The state of a journal whose truncation has failed. Raises `JournalError`, OSError."""
+    """The result of a failed truncation: the holder `error` keeps all segments. Raises `JournalError`, OSError."""
     return _result(folder, Excess(folder, policy, partial(_end_time_ns, folder)), [Hold("error", 0, "it failed")], 0)
 
 
 def _result(folder: Path, excess: Excess, holds: list[Hold], removed_bytes: int) -> TruncationResult:
     removed = len(excess.removable(*holds))
-    start = min(excess.segments[removed:], default=1), journal_start(folder)
-    held = excess.held_by(*holds), excess.kept_bytes(removed), excess.held_bytes(*holds)
-    return TruncationResult(removed, removed_bytes, *start, *held)
+    return TruncationResult(
+        removed=removed,
+        removed_bytes=removed_bytes,
+        first_index=min(excess.segments[removed:], default=1),
+        first_seq=journal_start(folder),
+        held_by=excess.held_by(*holds),
+        kept_bytes=excess.kept_bytes(removed),
+        held_bytes=excess.held_bytes(*holds),
+    )
 
 
 def _excess(folder: Path, log: WarningLogger, policy: RetentionPolicy) -> tuple[Excess, list[Hold]]:

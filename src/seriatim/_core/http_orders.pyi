@@ -66,7 +66,7 @@ class OrderTracker:
         """Record that a restore precedes all events that are applied from now on."""
 
     def is_on_history(self, point: _Point) -> bool | None:
-        """Whether the session has an event at this point; None if it is too old to tell."""
+        """Whether the session has an event at this point; None if it is too old to check."""
 
     def executions(self, after: _Point) -> bytes | None: ...
     def positions(self) -> bytes | None: ...

@@ -30,7 +30,7 @@ class Ledger:
         """The replica's snapshot, with this ledger."""
 
     def encode_without_names(self, replica: Replica) -> bytes:
-        """Encode the orders and positions."""
+        """Encode only orders and positions, as if no session had a name."""
 
     def apply(
         self,
@@ -43,7 +43,7 @@ class Ledger:
         """Apply the next record. `replica` has executed at least that far; without one, new sessions have no name."""
 
     def fill_gap(self, replica: Replica) -> None:
-        """Take the live orders from the engine that were accepted before the first record."""
+        """Add the engine's live orders that were accepted before the ledger's first record."""
 
     def is_partial(self) -> bool:
         """True if it has missed orders or trades at the beginning of the log."""
@@ -55,7 +55,7 @@ class Ledger:
         """A session's checkpoint as of `last_event`."""
 
     def take_checkpoints(self, *, of_all: bool) -> list[tuple[int, int, bytes]]:
-        """Session, event number and checkpoint of the named sessions whose checkpoint is due, or of all."""
+        """Session, event number and data of each checkpoint that is due; with `of_all`, for every named session."""
 
     def unconfirmed(self, replica: Replica) -> list[tuple[int, str, int, int]]:
         """The fields of `UnconfirmedSession`, for each FIX session with reports that its client has not confirmed."""

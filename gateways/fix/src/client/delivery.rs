@@ -41,7 +41,7 @@ pub struct Delivery {
 }
 
 impl Delivery {
-    /// Returns the state after events that are unknown, and any of which may be a report.
+    /// Returns the state after the events up to `last`, which are unavailable. Any of them may be a report.
     pub fn after_unknown_events(last: u64) -> Self {
         Self { last_report: last, ..Self::default() }
     }
@@ -73,7 +73,7 @@ impl Delivery {
         })
     }
 
-    /// Returns the event after the last settled one, if a report may follow it.
+    /// Returns the first event after [`Delivery::settled`]; `None` if no report is unconfirmed.
     pub fn first_unconfirmed(&self) -> Option<u64> {
         (self.last_report > self.settled()).then(|| self.settled() + 1)
     }

@@ -72,8 +72,8 @@ impl HistoryRead {
         self.checkpoint == CheckpointQuery::Pending && event == self.last_skippable
     }
 
-    /// Turns to a checkpoint, because events of the query that began with `first` are gone. Returns false if that was
-    /// already tried.
+    /// Falls back to a checkpoint, because events of the query that began with `first` are gone. Returns false if that
+    /// was already tried.
     pub fn recover(&mut self, first: u64) -> bool {
         if first != self.first_requested || self.checkpoint != CheckpointQuery::None {
             return true; // the late result of an earlier read

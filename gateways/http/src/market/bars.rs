@@ -9,7 +9,7 @@ use marketdata::{HistorySnapshot, PriceHistory};
 #[derive(Debug, Default)]
 pub struct BarCache {
     history: Option<PriceHistory>,
-    /// Trades before this message number are in `history`, or else must be in the next one.
+    /// `history` has all trades before this message number. If it is `None`, the next one to be loaded must have them.
     from_number: u64,
     /// Trades and busts with their instruments, while there is no history.
     pending: Vec<(u32, Trade)>,
@@ -42,6 +42,7 @@ impl BarCache {
                 self.from_number = number + 1;
             }
             None if self.pending.len() < PENDING_TRADES_MAX => self.pending.push((instrument, trade)),
+            // Too many are pending: drop them, and require a history that includes them.
             None => self.from_number = self.pending.drain(..).map(|(_, trade)| trade.number).fold(number, u64::max) + 1,
         }
     }

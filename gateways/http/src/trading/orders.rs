@@ -163,7 +163,7 @@ impl OrderTracker {
         self.known.get(&order_id)
     }
 
-    /// Returns whether a client's resume point is on this history, or `None` if it is too old to tell.
+    /// Returns whether a client's resume point is on this history, or `None` if it is too old to check.
     pub fn is_on_history(&self, point: ResumePoint) -> Option<bool> {
         let first = self.timeline.first();
         if point.number >= first.number {
@@ -173,6 +173,7 @@ impl OrderTracker {
         let known = self.executions.get(index).map(|item| item.cursor).into_iter();
         match known.chain([self.evicted, Cursor::default()]).find(|cursor| cursor.number == point.number) {
             Some(cursor) => Some(point.matches(cursor)),
+            // Before any restore, a bare number cannot be from another history.
             None => (point.time_ns.is_none() && first.is_plain()).then_some(true),
         }
     }

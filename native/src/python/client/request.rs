@@ -40,7 +40,7 @@ pub struct Request {
     session: Option<Arc<OwnedSlot>>,
     /// `None` once the wait has ended. A wait for events is kept, because another call may take them first.
     wait: Option<Wait>,
-    /// The result of the last step.
+    /// True if the last step left nothing to wait for.
     is_over: bool,
     next_step: NextStep,
     /// The command's number; 0 until it is sent.

@@ -6,7 +6,7 @@ use crate::trading::timeline::{Cursor, Timeline};
 use recorder::checkpoint::SessionCheckpoint;
 
 impl OrderTracker {
-    /// Returns the state after the checkpoint's last event. A restore precedes the events from `restored_epoch` on.
+    /// Returns the state after the checkpoint's last event. Epochs from `restored_epoch` on follow a restore.
     pub fn from_checkpoint(checkpoint: &SessionCheckpoint, restored_epoch: u32) -> Self {
         let cursor = |event, time_ns, epoch| Cursor::new(event, time_ns, epoch >= restored_epoch);
         let last = match checkpoint.last_event {
