@@ -74,16 +74,19 @@ class Exporter:
         self.store: Store | None = None
         """The store, while it is open."""
         self.location = ""
-        """The store's location, once it has been open."""
+        """The store's location, once it has responded."""
+        self.has_failed = False
+        """True from a failure until the store has accepted a batch or passed a check. Opening it proves too little."""
         self.seq = self.events = 0
 
     def run(self) -> None:
         """Copy until stopped; with `once`, only up to the log's current end. Raises ConfigError and PositionGone."""
+        claim = None
         with EventLog(self._folder) as self._log, ExitStack() as stack:
             while not self.stopped.is_set():
                 try:
                     with self._open_store(self._journal) as store:
-                        if not self.location:
+                        if claim is None:
                             claim = LogClaim(self._folder, f"sink-{self._kind}", store.location)
                             self._claim = stack.enter_context(claim)
                         self.store, self.seq, self.location = store, store.checkpoint.seq - 1, store.location
@@ -91,13 +94,15 @@ class Exporter:
                         self._export(store)
                     return
                 except StoreUnavailable as error:
-                    self.store = None
+                    self.store, self.has_failed = None, True
                     self._on_unavailable(error)
 
     def _on_unavailable(self, error: StoreUnavailable) -> None:
         if self.stopped.is_set():
             return
-        if not self.location and not isinstance(error, StoreBusy):
+        if isinstance(error, StoreBusy):
+            self.location = self.location or error.location
+        elif not self.location:
             raise ConfigError(str(error)) from error
         log.warning("nothing can be written; what is missed comes later", error=redact(str(error), self._address))
         self.stopped.wait(RETRY_S)
@@ -141,7 +146,7 @@ class Exporter:
             raise
         self._limit.on_written(len(events))
         self._claim.advance(cursor.needed_seq)
-        self._checked_at = time.monotonic()
+        self._checked_at, self.has_failed = time.monotonic(), False
         self.events += len(events)
         return True
 
@@ -152,7 +157,7 @@ class Exporter:
             if time.monotonic() - self._checked_at >= CHECK_INTERVAL_S:
                 store.check()
                 cursor.verify()
-                self._checked_at = time.monotonic()
+                self._checked_at, self.has_failed = time.monotonic(), False
                 if self._log.next_seq - cursor.next_seq >= store.events_max:
                     return
 

@@ -11,15 +11,27 @@ from psycopg import errors
 from seriatim._common.closeable import Closeable
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
-from seriatim.sinks.postgres_connection import connect, interrupt, location_of, transaction, translated_errors
+from seriatim.sinks.postgres_connection import (
+    connect,
+    interrupt,
+    is_read_only,
+    location_of,
+    time_limit,
+    transaction,
+    translated_errors,
+)
 from seriatim.sinks.postgres_schema import MIGRATIONS
 from seriatim.sinks.postgres_tables import load_baseline, take_back, write_events
-from seriatim.sinks.store import START, Baseline, BatchRefused, Checkpoint, StoreBusy, StoreUnavailable
+from seriatim.sinks.store import START, Baseline, BatchRefused, Checkpoint, StoreBusy, StoreUnavailable, opening
 
 ADVISORY_LOCK = 5303
 """Key of the advisory lock that serializes the start-up of sinks on one database."""
-NO_STATEMENT_TIMEOUT = "SET LOCAL statement_timeout = 0"
-"""For the rare transactions that cannot be made smaller."""
+NO_TIMEOUTS = """
+    SELECT set_config(name, '0', true) FROM unnest(ARRAY['statement_timeout', 'transaction_timeout']) AS name
+    WHERE current_setting(name, true) IS NOT NULL
+"""
+"""For the rare transactions that cannot be made smaller. PostgreSQL has `transaction_timeout` from version 17 on."""
+WRITE_TIMEOUT_S, CHECK_TIMEOUT_S = 30.0, 15.0
 READ_CHECKPOINT = "SELECT journal::bytea, seq, index, epochs::bytea FROM seriatim.place"
 """Reads text as bytes, whatever the client encoding."""
 WIDEN_POSITIONS = "ALTER TABLE seriatim.positions ALTER lots TYPE numeric"
@@ -39,15 +51,15 @@ class PostgresStore(Closeable):
         self._journal = journal
         with translated_errors():
             self._connection = connect(address)
-            try:
-                self.location = location_of(address, self._connection)
-                with transaction(self._connection):
-                    self._connection.execute(NO_STATEMENT_TIMEOUT)
-                    self._migrate()
-                    self.checkpoint = self._load_checkpoint()
-            except BaseException:
-                self.close()
-                raise
+        try:
+            self.location = location_of(address, self._connection)
+            with opening(self.location), translated_errors(), transaction(self._connection):
+                self._connection.execute(NO_TIMEOUTS)
+                self._migrate()
+                self.checkpoint = self._load_checkpoint()
+        except BaseException:
+            self.close()
+            raise
 
     def _migrate(self) -> None:
         self._connection.execute("SELECT pg_advisory_xact_lock(%s)", (ADVISORY_LOCK,))
@@ -91,7 +103,8 @@ class PostgresStore(Closeable):
         batch that is too large. Raises ConfigError if another sink has moved the checkpoint.
         """
         try:
-            self._commit(partial(write_events, self._connection, events), checkpoint)
+            with time_limit(self._connection, WRITE_TIMEOUT_S):
+                self._commit(partial(write_events, self._connection, events), checkpoint)
         except StoreUnavailable as error:
             raise BatchRefused(str(error)) from error
 
@@ -99,7 +112,7 @@ class PostgresStore(Closeable):
         """Take back all events from the baseline's checkpoint on, and continue from its state, atomically."""
 
         def change() -> None:
-            self._connection.execute(NO_STATEMENT_TIMEOUT)
+            self._connection.execute(NO_TIMEOUTS)
             (load_baseline if self.checkpoint == START else take_back)(self._connection, baseline)
 
         self._commit(change, baseline.checkpoint)
@@ -136,10 +149,10 @@ class PostgresStore(Closeable):
         self._connection.execute("UPDATE seriatim.place SET seq = %s, index = %s, epochs = %s", checkpoint)
 
     def check(self) -> None:
-        """Raise StoreUnavailable if the database is gone or read-only, or has lost commits."""
-        with translated_errors():
+        """Raise StoreUnavailable if the database is gone, unresponsive or read-only, or has lost commits."""
+        with time_limit(self._connection, CHECK_TIMEOUT_S), translated_errors():
             self._expect(self._read_checkpoint(for_update=False))
-            if self._connection.execute("SELECT WHERE current_setting('transaction_read_only')::boolean").rowcount:
+            if is_read_only(self._connection):
                 raise StoreBusy("the database accepts no writes: it is read-only")
 
     def _expect(self, stored: Checkpoint | None) -> None:

@@ -4,7 +4,9 @@ import os
 import re
 import socket
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
+from functools import partial
+from threading import Event, Timer
 from typing import Any
 
 import psycopg
@@ -51,10 +53,25 @@ INVALID_ADDRESS = (
 
 
 def connect(address: str) -> Connection:
-    """Connect. Parameters in the address override the defaults."""
+    """Connect, to a writable server if there is one. Parameters in the address override the defaults."""
     settings = _parse(address)
-    if "," in _setting(address, "host") and "PGTARGETSESSIONATTRS" not in os.environ:
-        settings.setdefault("target_session_attrs", "read-write")  # or the sink would wait on a standby
+    with ExitStack() as stack:
+        first = stack.enter_context(closing(_connect(settings)))
+        is_chosen = "target_session_attrs" in settings or "PGTARGETSESSIONATTRS" in os.environ
+        if not is_chosen and is_read_only(first):
+            # The address, a service file or DNS may list further servers.
+            with suppress(psycopg.OperationalError):
+                return _connect({**settings, "target_session_attrs": "read-write"})
+        stack.pop_all()
+    return first
+
+
+def is_read_only(connection: Connection) -> bool:
+    """True on a standby, and if transactions are read-only by default."""
+    return bool(connection.execute("SELECT WHERE current_setting('transaction_read_only')::boolean").rowcount)
+
+
+def _connect(settings: dict[str, Any]) -> Connection:
     connection = psycopg.connect(autocommit=True, prepare_threshold=None, **{**DEFAULTS, **settings})
     connection.isolation_level = psycopg.IsolationLevel.READ_COMMITTED
     return connection
@@ -64,8 +81,11 @@ def location_of(address: str, connection: Connection) -> str:
     """Return `HOST:PORT/DATABASE`. It names the sink's claim, so it lists all hosts and survives a failover."""
     pgconn = connection.pgconn
     host, port, database = (name.decode(errors="replace") for name in (pgconn.host, pgconn.port, pgconn.db))
-    if "," in (hosts := _setting(address, "host")):
-        host, port = hosts, _setting(address, "port").strip(",") or DEFAULT_PORT
+    # psycopg passes the hosts to libpq one by one, unless they are in a service file, which only libpq reads.
+    of_libpq = {option.keyword.decode(): (option.val or b"").decode(errors="replace") for option in pgconn.info}
+    for setting in (partial(_setting, address), of_libpq.__getitem__):
+        if "," in setting("host"):
+            return f"{setting('host')}:{setting('port').strip(',') or DEFAULT_PORT}/{database}"
     return f"{host}:{port}/{database}"
 
 
@@ -98,6 +118,30 @@ def interrupt(connection: Connection) -> None:
         with suppress(psycopg.Error):  # a server that waits on a lock does not notice a closed connection
             connection.cancel_safe(timeout=CANCEL_TIMEOUT_S)
         duplicate.shutdown(socket.SHUT_RDWR)
+
+
+@contextmanager
+def time_limit(connection: Connection, seconds: float) -> Iterator[None]:
+    """Interrupt the block after `seconds`. Keepalives notice neither a server that hangs, nor a pooler that has lost
+    its server.
+    """
+    expired = Event()
+
+    def expire() -> None:
+        expired.set()
+        interrupt(connection)
+
+    timer = Timer(seconds, expire)
+    timer.start()
+    try:
+        yield
+    except StoreUnavailable as error:
+        if expired.is_set():
+            raise StoreUnavailable(f"the database has not responded within {seconds:g} s") from error
+        raise
+    finally:
+        timer.cancel()
+        timer.join()
 
 
 @contextmanager

@@ -54,10 +54,11 @@ MIGRATIONS = (
             left_to_trade * lot_size AS "left", stop_price * tick_size AS stop_price
         FROM seriatim.orders JOIN seriatim.instruments ON id = instrument WHERE left_to_trade > 0;
     """,
-    # Logical replication needs a primary key on every table that is updated.
+    # Logical replication needs a primary key on every table that is updated. An operator may have added them already.
     """
-    ALTER TABLE seriatim.version ADD PRIMARY KEY (version);
-    ALTER TABLE seriatim.place ADD PRIMARY KEY (journal), ADD COLUMN epochs text NOT NULL DEFAULT '';
+    ALTER TABLE seriatim.version DROP CONSTRAINT IF EXISTS version_pkey, ADD PRIMARY KEY (version);
+    ALTER TABLE seriatim.place DROP CONSTRAINT IF EXISTS place_pkey, ADD PRIMARY KEY (journal),
+        ADD COLUMN epochs text NOT NULL DEFAULT '';
     CREATE TABLE seriatim.busts (
         trade_id bigint, order_id bigint, seq bigint NOT NULL, session bigint NOT NULL, instrument bigint NOT NULL,
         side smallint NOT NULL, price bigint NOT NULL, quantity bigint NOT NULL, PRIMARY KEY (trade_id, order_id)

@@ -25,7 +25,7 @@ from seriatim.sinks import history
 from seriatim.sinks import redis_values as values
 from seriatim.sinks.redis_connection import Node, cluster_nodes, connect, location_of, translated_errors
 from seriatim.sinks.redis_values import Entry, Order
-from seriatim.sinks.store import START, Baseline, BatchRefused, Checkpoint, StoreUnavailable
+from seriatim.sinks.store import START, Baseline, BatchRefused, Checkpoint, StoreUnavailable, opening
 
 log = Log("seriatim.sink")
 
@@ -62,7 +62,7 @@ class RedisStore(Closeable):
         self.location, self._journal, self._keep = location_of(address), journal, keep
         self._nodes, self._nodes_due_at = [] if nodes is None else nodes, 0.0
         self._is_interrupted = False
-        with self._translated_errors():
+        with opening(self.location), self._translated_errors():
             self._redis = connect(address, CHECKPOINT, self._nodes)
             try:
                 self._open()

@@ -46,7 +46,7 @@ def run_sink(
             if counts is None and exporter.location:
                 counts = stack.enter_context(Counts("sink", f"{kind} {exporter.location}", aeron_dir))
             if counts is not None:
-                counts["connected"] = int(exporter.store is not None)
+                counts["connected"] = int(exporter.store is not None and not exporter.has_failed)
                 counts["seq"], counts["events"] = exporter.seq, exporter.events
                 counts.write()
     try:

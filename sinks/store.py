@@ -1,5 +1,7 @@
 """The interface between a sink's main loop and its store."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import NamedTuple, Protocol, Self
 
 from seriatim.engine import Instrument
@@ -15,9 +17,22 @@ class StoreUnavailable(SeriatimError):
 class StoreBusy(StoreUnavailable):
     """The store responds, so its address is valid, but it accepts no writes for now. Even a starting sink waits."""
 
+    location = ""
+    """The store's location, if it was being opened."""
+
 
 class BatchRefused(StoreBusy):
     """The store did not accept a batch, and may accept a smaller one."""
+
+
+@contextmanager
+def opening(location: str) -> Iterator[None]:
+    """Add the location to a StoreBusy, so that a sink has metrics while it waits at its start."""
+    try:
+        yield
+    except StoreBusy as error:
+        error.location = location
+        raise
 
 
 class Checkpoint(NamedTuple):

@@ -53,6 +53,8 @@ def test_the_migration_corrects_rows_of_the_first_schema(postgres: PostgresServe
         connection.execute(MIGRATIONS[0].encode())
         connection.execute("INSERT INTO seriatim.place VALUES ('a journal', 7, 0)")
         connection.execute(OLD_ORDERS)
+        for table, key in (("place", "journal"), ("version", "version")):  # as for logical replication
+            connection.execute(f"ALTER TABLE seriatim.{table} ADD PRIMARY KEY ({key})".encode())
     for _ in range(2):
         with PostgresStore(address, "a journal") as store:
             assert store.checkpoint == Checkpoint(7, 0)

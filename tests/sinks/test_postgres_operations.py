@@ -1,5 +1,7 @@
 """The PostgreSQL sink on databases as people run them: pooled, replicated, restricted, slow, and losing commits."""
 
+import os
+import signal
 from functools import partial
 from pathlib import Path
 
@@ -8,17 +10,20 @@ import pytest
 from psycopg.conninfo import make_conninfo
 
 from seriatim.errors import ConfigError
+from seriatim.metrics.counters import Counts
 from seriatim.recorder.event_log import EventLog
 from seriatim.sinks.exporter import journal_id_of
 from seriatim.sinks.postgres import PostgresStore
+from seriatim.sinks.postgres_schema import MIGRATIONS
+from seriatim.sinks.store import StoreBusy, StoreUnavailable
 from tests.bus.bus_help import free_port, popen, wait_for
 from tests.sinks.crashes import SinkProcess
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.sink_thread import SinkThread, sink_thread
-from tests.sinks.store_readers import Contents, PostgresReader, expected_contents, write
+from tests.sinks.store_readers import Contents, PostgresReader, events_of, expected_contents, write, write_batch
 
 BOUND_S = 60.0
-LOCK_WAITS = "SELECT FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
+LOCK_WAITS = "SELECT pid FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
 SLOW_LARGE_BATCHES = """
     CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS $$
         BEGIN PERFORM pg_sleep(600) FROM added HAVING count(*) > 1000; RETURN NULL; END $$;
@@ -78,12 +83,78 @@ def test_the_location_that_names_the_claim_does_not_depend_on_the_host_that_resp
         assert store.location == f"127.0.0.1,127.0.0.1:{ports}/two_hosts"
 
 
+def test_the_sink_finds_the_writable_server_of_a_service(
+    postgres: PostgresServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setenv("PGSERVICEFILE", str(tmp_path / "services"))
+    with PostgresServer() as standby:
+        ports = f"{standby.port},{postgres.port}"
+        (tmp_path / "services").write_text(f"[venue]\nhost=127.0.0.1,127.0.0.1\nport={ports}\nuser=postgres\n")
+        for server in (standby, postgres):
+            server.database("service")
+        standby.execute("ALTER DATABASE service SET default_transaction_read_only = on")
+        with PostgresStore("service=venue dbname=service", "a journal") as store:
+            assert store.location == f"127.0.0.1,127.0.0.1:{ports}/service"
+        postgres.execute("ALTER DATABASE service SET default_transaction_read_only = on")
+        with pytest.raises(StoreBusy, match="read-only"):
+            PostgresStore(make_conninfo(postgres.address_of("service"), host="127.0.0.1,127.0.0.1", port=ports), "")
+
+
+def test_a_server_that_hangs_fails_a_check_and_a_batch(
+    log: Path, postgres: PostgresServer, monkeypatch: pytest.MonkeyPatch
+):
+    """Its kernel still answers keepalives, as does that of a pooler whose server is gone."""
+    address = postgres.database("hanging")
+    for name in ("CHECK_TIMEOUT_S", "WRITE_TIMEOUT_S"):
+        monkeypatch.setattr(f"seriatim.sinks.postgres.{name}", 0.05)
+    for call in (PostgresStore.check, partial(write_batch, events=events_of(log))):
+        with PostgresStore(address, "a journal") as store:
+            backend = store._connection.info.backend_pid
+            os.kill(backend, signal.SIGSTOP)
+            try:
+                with pytest.raises(StoreUnavailable, match="has not responded"):
+                    call(store)
+            finally:
+                os.kill(backend, signal.SIGCONT)
+
+
+def test_a_database_that_refuses_every_batch_does_not_count_as_connected(
+    log: Path, postgres: PostgresServer, monkeypatch: pytest.MonkeyPatch
+):
+    store, reported = PostgresReader(postgres, "refusing"), list[int]()
+    monkeypatch.setattr(Counts, "write", lambda counts: reported.append(counts["connected"]))
+    create_tables(log, store)
+    with psycopg.connect(store.address) as holder:
+        holder.execute("LOCK seriatim.orders")
+        with sink_thread(log, partial(PostgresStore, store.address)) as sink:
+            ((backend,),) = wait_for(lambda: postgres.fetch_all(LOCK_WAITS, store.name), BOUND_S)
+            wait_for(lambda: reported[-1:] == [1], BOUND_S)
+            postgres.execute(f"SELECT pg_cancel_backend({backend})")
+            wait_for(lambda: sink.logged("sink started") == 2, BOUND_S)
+            reported.clear()
+            wait_for(lambda: len(reported) > 1, BOUND_S)
+            assert reported[-1] == 0
+            holder.rollback()
+            wait_for(lambda: reported[-1] == 1, BOUND_S)
+
+
+def test_a_migration_may_exceed_the_transaction_timeout(postgres: PostgresServer, monkeypatch: pytest.MonkeyPatch):
+    if not postgres.fetch_all("SELECT true FROM pg_settings WHERE name = 'transaction_timeout'", "postgres"):
+        pytest.skip("PostgreSQL has a transaction_timeout from version 17 on")
+    monkeypatch.setattr("seriatim.sinks.postgres.MIGRATIONS", (*MIGRATIONS, "SELECT pg_sleep(2.1)"))
+    PostgresStore(make_conninfo(postgres.database("slow"), options="-c transaction_timeout=2s"), "a journal").close()
+
+
 def test_the_sink_waits_for_a_read_only_database(log: Path, postgres: PostgresServer, expected: Contents):
+    """It has metrics meanwhile, and waits through an outage too, because the address has proved valid."""
     store = PostgresReader(postgres, "read_only")
     postgres.execute("ALTER DATABASE read_only SET default_transaction_read_only = on")
     with sink_thread(log, partial(PostgresStore, store.address)) as sink:
-        wait_for(lambda: sink.logged("read-only transaction"), BOUND_S)
+        wait_for(lambda: sink.logged("read-only transaction") and sink.metric("connected") == 0, BOUND_S)
+        postgres.execute("ALTER DATABASE read_only ALLOW_CONNECTIONS false")
+        wait_for(lambda: sink.logged("not currently accepting connections"), BOUND_S)
         postgres.execute("ALTER DATABASE read_only RESET default_transaction_read_only")
+        postgres.execute("ALTER DATABASE read_only ALLOW_CONNECTIONS true")
         await_end(log, sink)
     assert store.contents() == expected
 
