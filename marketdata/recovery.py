@@ -75,7 +75,7 @@ class GapRecovery:
         if self._publication is None or self._is_unrecoverable(first_gap, now):
             self._books.skip_gap()
             self._gaps.clear()
-            self._correlation_id = 0  # its refusal does not concern the next gap
+            self._correlation_id = 0  # a late refusal of this request must not affect the next gap
             return
         gaps = {gap.from_number + gap.count: gap for gap in self._books.gaps(GAPS_MAX)}
         self._gaps = {end: progress for end, progress in self._gaps.items() if end in gaps}

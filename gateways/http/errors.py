@@ -37,11 +37,11 @@ def venue_busy() -> HttpError:
 
 
 def history_changed(advice: str) -> HttpError:
-    """Return the error for a number or cursor that is not of the venue's present history."""
+    """Return the error for a number or cursor that is not on the venue's current history."""
     return HttpError(
         409,
         "history_changed",
-        f"this was lost when the venue was restored from a backup, or is of another venue or key. {advice}",
+        f"this position was lost in a restore from a backup, or belongs to another venue or key. {advice}",
     )
 
 

@@ -85,7 +85,7 @@ class Claim:
 
 
 def claim_name(who: str, location: str) -> str:
-    """The name of a claim, for a kind of reader of which each writes to another location."""
+    """The name of a claim. `location` distinguishes readers of the same kind."""
     return f"{who}-{hashlib.sha256(location.encode()).hexdigest()[:8]}"
 
 

@@ -1,4 +1,4 @@
-"""Finds where a derived log leaves the journal's history, as it does after a restore."""
+"""Finds where a derived log diverges from the journal, as it does after a restore."""
 
 import bisect
 from pathlib import Path

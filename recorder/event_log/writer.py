@@ -92,7 +92,7 @@ class EventLogWriter(Closeable):
         self.segment_checkpoints: Callable[[], list[tuple[bytes, bytes]]] = list
         """Returns the entries that every segment gets with its first commit, as of the last record appended."""
         self._checkpoints: list[tuple[bytes, bytes]] = []
-        """The result of that for the next commit."""
+        """The entries of `segment_checkpoints` that await the next commit."""
         try:
             self._open(cluster_id, row, can_remake)
         except OSError as error:

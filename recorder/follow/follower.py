@@ -25,7 +25,7 @@ class Follower(Closeable):
         self._source = source
         self._batch_position = after
         self._item: SequencedCommand | SequencedEvent | None = None
-        """The last object that was yielded of the last batch."""
+        """The last object yielded from the current batch."""
         self._behind_max = behind_max
         self._lag_checked_at = 0.0
         self._stopped = self._closed = False

@@ -125,7 +125,7 @@ class RelayedConnection:
         self._is_over = threading.Event()
         self._has_client_closed = False
         self._call = gateway.stream_stream(METHOD)(self._requests())
-        self._thread = threading.Thread(target=self._run, name="seriatim-relay-answers", daemon=True)
+        self._thread = threading.Thread(target=self._run, name="seriatim-relay-responses", daemon=True)
         self._thread.start()
 
     @property
