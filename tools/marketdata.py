@@ -37,6 +37,13 @@ from seriatim.tools.runtime.systemd import notify_ready
     metavar="SECONDS",
     help="Time between the starts of two snapshot cycles.",
 )
+@option(
+    "--snapshot-every",
+    type=Integer(1),
+    default=250_000,
+    metavar="COMMANDS",
+    help="Commands between snapshots of the publisher's state. Truncation keeps the journal from the oldest of three.",
+)
 @key_file_option("Operator's key, to authenticate `journal skip` overrides. Receivers need none.")
 @option(
     "--listen-beyond-loopback",
