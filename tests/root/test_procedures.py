@@ -1,162 +1,175 @@
 """The operations manual's procedures for a single node run as printed, in the middle of a trading day.
 
 They share the venue of `seriatim drill years`. After each, the FIX, HTTP and Python clients trade again, and their
-positions, the three stores and the public book must equal the journal's.
+positions, the three stores and the public book must equal the journal's. Stopping and starting the venue's processes
+stands in for `systemctl`.
 """
 
-import re
-import shlex
-import sys
+import os
+import resource
 from collections import Counter
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, chdir, contextmanager
+from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import patch
 
 import pytest
-from page_reader import Block, Reader, blocks, pages
+from manual_operator import POISON, Operator
+from operations_manual import CHANGES_THE_MACHINE, SECTIONS, TESTED_ELSEWHERE, instructions, unfollowed
+from page_reader import ROOT
 
+from seriatim import Client, ClientConfig
 from seriatim.auth.keys import read_key
+from seriatim.engine import NewOrder, Side
 from seriatim.journal.format.layout import scan, segment_path
+from seriatim.journal.storage.bounds import journal_start
 from seriatim.tools.drill.years.incidents import Incident
 from seriatim.tools.drill.years.oracle import OpenOrder
-from seriatim.tools.drill.years.run import YearsDrill, years_drill
-from seriatim.tools.drill.years.stores import drill_stores
+from seriatim.tools.drill.years.venue import DrillVenue
+from seriatim.tools.supervisor.driver import supervised_driver
+from tests.bus.bus_help import popen
 from tests.command_line import error_of, output_of
-from tests.sinks.postgres_server import PostgresServer
-from tests.sinks.redis_server import RedisServer
 
-PAGES = {
-    name.removeprefix("operations/"): path.read_text()
-    for name, path in pages().items()
-    if name.startswith("operations/") and name != "operations/cluster"
-}
-SECTIONS = {
-    (page, section.partition("\n")[0].removeprefix("# ")): section
-    for page, text in PAGES.items()
-    for section in re.split(r"^#{2,3} ", text, flags=re.MULTILINE)
-}
-"""The text of each section, by page and heading."""
+OLD_LOGIC = ["--logic-version", "6"]
 
 
-class Operator(Reader):
-    """Types commands at the drill's venue. The command of a server restarts that server with the printed options."""
-
-    def __init__(self, drill: YearsDrill) -> None:
-        super().__init__(drill.venue.journal.parent)
-        self.drill, self.venue = drill, drill.venue
-        self.environment["AERON_DIR"] = self.venue.aeron_dir
-        self.section = ""
-
-    @contextmanager
-    def at_noon(self) -> Iterator[None]:
-        """Interrupt a day on which all clients trade, and check them and the stores after it."""
-        with self.drill.day("procedure", is_complete=True):
-            yield
-        assert self.drill.checker.examples == []
-
-    def run_blocks(self, start: int = 0, end: int | None = None) -> None:
-        """Run the section's blocks."""
-        for block in list(blocks(self.section))[start:end]:
-            self.run(block)
-
-    def run_quoted(self, line: str, options: str = "") -> None:
-        """Run a command that the section quotes in its text."""
-        assert f"`{line}`" in " ".join(self.section.split())
-        self.run(Block("sh", f"{line} {options}", None))
-
-    def _run_shell_line(self, line: str) -> None:
-        program, *words = shlex.split(line, comments=True) or [""]
-        if program != "seriatim" or words[0] == "up":  # `up` is another venue, and is only parsed
-            super()._run_shell_line(line)
-        elif words[0] in self.venue.processes and "--once" not in words:
-            self._restart(words)
-        else:
-            output_of(*words)
-
-    def _restart(self, words: list[str]) -> None:
-        """As under systemd, the node uses the standalone driver."""
-        if any("endpoint=" in word for word in words):
-            self.lock_ports()
-        process = self.venue.processes[words[0]]
-        if process.is_running:
-            process.stop()
-        options = ["--outside-driver"] * (words[0] == "node") + ["--with-parent", "--json"]
-        process.command = [sys.executable, "-m", "seriatim", *words, *options]
-        process.start()
-
-    def restores_noticed(self) -> list[int]:
-        return [trader.notices["restore"] for trader in self.drill.traders]
-
-
-def as_printed(operator: Operator) -> None:
+def upgrade(operator: Operator) -> None:
+    """The venue has run with the previous release's logic version. It has no list of users and no account limits."""
     with operator.at_noon():
-        operator.run_blocks()
+        operator.read("upgrading", "From logic version 6 to 7")
+        operator.follow("5 steps")
+        operator.read("upgrading", "Upgrading")
+        operator.follow("3 steps")
+        output_of("journal", "backup", "my-journal", "before-upgrade")
+        operator.follow("systemctl restart seriatim.target")
+        operator.venue.stop()
+        del operator.venue.node.command[-len(OLD_LOGIC) :]
+        operator.venue.start()
+        assert any("logic version raised" in line for line in operator.venue.node.log)
+
+
+def inspect(operator: Operator) -> None:
+    with operator.at_noon():
+        operator.run_section("journal", "Inspect")
+        operator.run_section("snapshots", "Startup time")
+        operator.run_section("snapshots", "Snapshot files")
+        operator.run_section("administration", "Metrics")
+        operator.run_section("retention", "Holds")
+
+
+def set_retention(operator: Operator) -> None:
+    with operator.at_noon():
+        operator.run_section("retention", "Retention")
+        operator.run_section("journal", "Truncate")
 
 
 def administer(operator: Operator) -> None:
-    """The commands hit the Python clients, whose accounts are 5 and 6. Each is then undone as its row says."""
-    rows = re.findall(r"^\| `(seriatim admin .*?)` \|", operator.section, re.MULTILINE)
+    """The commands hit the clients, whose accounts are 1 to 6. Each is then undone as the page says."""
+    history = operator.drill.oracle.history
     with operator.at_noon():
-        operator.run_blocks()
-        trade_id = next(trade for trade, lots in operator.drill.oracle.history.trades.items() if lots)
-        for row in rows:
-            output_of(*row.replace("4711", str(trade_id)).split()[1:])
+        operator.run_section("administration", "From Python")
+        trade_id = next(trade for trade, lots in history.trades.items() if lots)
+        for line in operator.read("administration", "Commands"):
+            operator.type(line, replacing=("4711", trade_id))
+        operator.read("administration", "Users")
+        tenant_session = history.session_by_account[1]
+        operator.type("seriatim admin user kill --of-session 7", replacing=("7", tenant_session))
+        operator.read("administration", "Current settings")
+        operator.type("seriatim admin show my-journal")
         for undo in (
             *("instrument rules 1 --none", "instrument schedule 1 --clear", "halt 1 --resume"),
             *("instrument phase 1 continuous", "limits set session 7 --none", "session release 7"),
             *("account release 6", "account release 7", "user enable alice"),
+            f"user release --of-session {tenant_session}",
         ):
             output_of("admin", *undo.split())
+        for line in operator.read("running", "With systemd"):
+            if line.startswith("runuser"):
+                operator.type(line, replacing=("runuser -u seriatim -- ", ""))
 
 
 def back_up_and_restore(operator: Operator) -> None:
+    *back_up, restore = operator.read("journal", "Back up and restore")
     with operator.at_noon():
-        operator.run_blocks(end=1)
+        for line in back_up:
+            operator.type(line)
         backed_up = operator.drill.oracle.catch_up().copy()
     noticed = operator.restores_noticed()
     with operator.at_noon():
+        operator.read("running", "With systemd")
+        operator.follow("systemctl stop seriatim.target seriatim-driver")
         operator.venue.stop()
+        operator.read("journal", "Back up and restore")
         with operator.drill.replacing_journal(backed_up):
-            operator.run_blocks(start=1)
+            operator.type(restore)
+        operator.drill.expect_notice("restore")
+        operator.read("running", "With systemd")
+        operator.follow("systemctl start seriatim.target")
         operator.venue.start(take_back=True)
     assert operator.restores_noticed() == [count + 1 for count in noticed]
 
 
+def tune(operator: Operator) -> None:
+    node = operator.venue.node
+    with operator.at_noon():
+        operator.read("running", "Tuning")
+        operator.type("seriatim bench journal commit DIR", "--rounds 2", replacing=("DIR", "."))
+        operator.type("seriatim node --core N", "my-journal", replacing=("N", max(os.sched_getaffinity(0))))
+        operator.read("journal", "Disk usage")
+        operator.type("seriatim node --segment-mib 16", "my-journal")
+        resource.prlimit(popen(node).pid, resource.RLIMIT_FSIZE, (64 << 20, resource.RLIM_INFINITY))
+        operator.read("journal", "Failures")
+        operator.type("prlimit --fsize=unlimited --pid PID", replacing=("PID", popen(node).pid))
+        assert resource.prlimit(popen(node).pid, resource.RLIMIT_FSIZE)[0] == resource.RLIM_INFINITY
+        operator.read("journal", "Permissions")
+        operator.type("install -d -m 2750 -g backup my-journal", replacing=("backup", os.getgid()))
+        operator.type("chmod -R g+rX my-journal")
+        operator.read("running", "With systemd")
+        operator.follow("systemctl restart seriatim-node")
+        node.stop()
+        node.start()
+
+
 def salvage(operator: Operator) -> None:
+    """The oldest segment is lost, after a restore has left a snapshot and several segments."""
     journal = operator.venue.journal
     with operator.at_noon():
-        operator.venue.node.stop()
-        operator.venue.start()  # begins a segment
         operator.venue.stop()
         output_of("journal", "snapshot", journal)
         with operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
             segment_path(journal, scan(journal).segments[0]).unlink()
             assert "missing" in error_of("journal", "state", journal)
-            operator.run_blocks()
-            operator.run_quoted("seriatim journal restore my-rest my-journal")
+            operator.run_section("journal", "Incomplete journals")
+            operator.type("seriatim journal restore my-rest my-journal")
+        operator.drill.expect_notice("restore")
         operator.venue.start()
-
-
-def let_a_group_read(operator: Operator) -> None:
-    with operator.at_noon():
-        operator.run_quoted("chmod -R g+rX my-journal")
-        operator.venue.node.stop()
-        operator.venue.start()
+    assert journal_start(journal) > 1
 
 
 def require_keys(operator: Operator) -> None:
-    """This comes last: from here on, the clients, the gateways and the recorder need a key."""
+    """From here on, the clients, the gateways and the recorder need a key."""
     venue = operator.venue
     with operator.at_noon():
         for trader in operator.drill.traders:
             trader.log_off()
         venue.fix.stop(), venue.http.stop()
-        operator.run_blocks()
-        operator.section = SECTIONS["security", "Users"]
-        operator.run_quoted("seriatim recorder my-journal my-log --key-file venue.key --users users.toml")
+        operator.run_section("security", "Allow access over UDP")
+        operator.follow("3 steps")
+        node_options = "--key-file venue.key --users users.toml --ingress aeron:ipc"
+        ingress = "aeron:udp?endpoint=127.0.0.1:9301"
+        operator.read("security", "Users")
+        operator.type(
+            "seriatim node --listed-users-only",
+            f"my-journal {node_options} --ingress {ingress} --listen-beyond-loopback",
+        )
+        operator.type("seriatim recorder my-journal my-log --key-file venue.key --users users.toml")
+        with supervised_driver() as other_machine:
+            config = ClientConfig(
+                aeron_dir=other_machine, ingress=ingress, user="desk", key_file="desk.key", timeout_s=60
+            )
+            with Client(config) as client:
+                client.call(NewOrder(1, 1, Side.SELL, 1, 20_000, account=7))
         for action in ("disable", "kill"):
-            operator.run_quoted(f"seriatim admin user {action} desk", "--key-file venue.key")
+            operator.type(f"seriatim admin user {action} desk", "--key-file venue.key")
         venue.node.key = read_key(Path("venue.key"))
         for name in ("fix.toml", "http.toml"):
             with open(name, "a") as file:
@@ -165,47 +178,64 @@ def require_keys(operator: Operator) -> None:
         venue.start()
 
 
-PROCEDURES: dict[tuple[str, str], Callable[[Operator], None]] = {
-    ("retention", "Holds"): as_printed,
-    ("retention", "Retention"): as_printed,
-    ("administration", "Commands"): administer,
-    ("administration", "Metrics"): as_printed,
-    ("administration", "From Python"): as_printed,
-    ("snapshots", "Startup time"): as_printed,
-    ("snapshots", "Snapshot files"): as_printed,
-    ("journal", "Inspect"): as_printed,
-    ("journal", "Back up and restore"): back_up_and_restore,
-    ("journal", "Truncate"): as_printed,
-    ("journal", "Permissions"): let_a_group_read,
-    ("journal", "Incomplete journals"): salvage,
-    ("security", "Allow access over UDP"): require_keys,
-}
+def skip_a_poison_command(operator: Operator) -> None:
+    venue = operator.venue
+    with operator.at_noon(), operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
+        seq = operator.send_poison(venue.node)
+        operator.read("journal", "Poison commands")
+        operator.type("seriatim journal skip 4711 my-journal --key-file venue.key", replacing=("4711", seq))
+        for name in ("recorder", "marketdata"):
+            venue.processes[name].exit_reason()  # they crash on it too
+        venue.processes["marketdata"].command += ["--key-file", "venue.key"]
+        venue.start()
+
+
+PROCEDURES = (
+    *(upgrade, inspect, set_retention, administer, back_up_and_restore),
+    *(tune, salvage, require_keys, skip_a_poison_command),
+)
+"""In order: each continues on the venue that the previous one has left."""
 
 
 @pytest.fixture(scope="module")
 def operator(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Operator]:
     folder = tmp_path_factory.mktemp("procedures")
-    with ExitStack() as stack:
-        postgres, redis = stack.enter_context(PostgresServer()), stack.enter_context(RedisServer())
-        stack.enter_context(chdir(folder))
-        stores = drill_stores(folder / "my-tables", postgres.address, redis.address)
-        drill = stack.enter_context(years_drill(folder / "my-journal", folder / "my-log", stores, orders=120, seed=1))
-        stack.enter_context(pytest.MonkeyPatch.context()).setenv("AERON_DIR", drill.venue.aeron_dir)
-        yield stack.enter_context(Operator(drill))
+    with supervised_driver() as aeron_dir, Operator(folder) as operator:
+        with patch.dict(os.environ, POISON):
+            stores = operator.new_stores()
+            venue = DrillVenue(folder / "my-journal", folder / "my-log", aeron_dir, stores, snapshot_every=30)
+        venue.node.command += OLD_LOGIC
+        operator.stack.enter_context(venue).start()
+        operator.stack.enter_context(patch.dict(os.environ, AERON_DIR=aeron_dir))
+        operator.open(venue)
+        yield operator
 
 
-def test_every_section_with_commands_is_a_procedure():
-    """Blocks marked `bash` need root or Docker; tests/deploy/clean_root.py runs them."""
-    assert {key for key, section in SECTIONS.items() if any(blocks(section))} <= set(PROCEDURES) <= set(SECTIONS)
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_every_client_and_sink_continues_after_a_procedure(operator: Operator):
+    for procedure in PROCEDURES:
+        procedure(operator)
+    assert unfollowed(operator.followed, of_cluster=False) == []
 
 
-@pytest.mark.timeout(600)
-@pytest.mark.parametrize(("page", "heading"), PROCEDURES)
-def test_every_client_and_sink_continues_after_a_procedure(operator: Operator, page: str, heading: str):
-    operator.section = SECTIONS[page, heading]
-    PROCEDURES[page, heading](operator)
+def test_a_new_instruction_is_found_in_any_form():
+    section = (
+        "Run `seriatim journal\nverify copy`, not `seriatim top`.\n\n1. Stop.\n2. Start.\n\n```bash\nsync  # all\n```\n"
+    )
+    with patch.dict(SECTIONS, {("new", "Repair"): section}, clear=True):
+        found = unfollowed({(("journal", "Inspect"), "sync")}, of_cluster=False)
+    assert [instruction for _, instruction in found] == ["sync", "seriatim journal verify copy", "2 steps"]
 
 
+def test_the_exempted_instructions_and_their_tests_exist():
+    printed = {instruction for section in SECTIONS.values() for instruction in instructions(section)}
+    assert {*TESTED_ELSEWHERE, *CHANGES_THE_MACHINE} <= printed
+    for file, name in (test.split("::") for test in TESTED_ELSEWHERE.values()):
+        assert f"def {name}(" in (ROOT / "tests" / file).read_text()
+
+
+@pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(("part", "clients", "stores"), [("positions", 8, 3), ("trades", 0, 3), ("orders", 6, 3)])
 def test_the_drill_detects_a_client_or_store_that_differs_from_the_journal(

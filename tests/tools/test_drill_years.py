@@ -5,6 +5,7 @@ tests/root/test_procedures.py has a venue at hand, and shows on it that the chec
 
 import json
 import shutil
+from collections.abc import Callable
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -14,7 +15,7 @@ from seriatim import Client, ClientConfig, Node
 from seriatim.engine import NewOrder, Side
 from seriatim.tools.drill.years.checker import YearsChecker
 from seriatim.tools.drill.years.incidents import DECK, RESTORES, Incident, draw_incidents
-from seriatim.tools.drill.years.measurements import JUDGED_DAYS_MIN, Day, growing
+from seriatim.tools.drill.years.measurements import JUDGED_DAYS_MIN, MEASURES, Day, growing
 from seriatim.tools.drill.years.oracle import History, JournalOracle
 from seriatim.tools.output.labels import LABELS
 from tests.bus.bus_help import instrument, small_config
@@ -37,9 +38,10 @@ def test_clients_and_stores_equal_the_journal_after_a_restore_and_a_lost_disk(tm
     assert [day["incident"] for day in result.pop("daily")] == INCIDENTS
     assert result["compared"]["stores"] == 4 * len(INCIDENTS)
     assert all(result["notices"][f"{protocol}_restore"] >= 2 for protocol in ("fix", "http", "python"))
+    assert result["truncated_seqs"] > 0
     assert set(result) <= set(LABELS)
     lines = ElementTree.parse(tmp_path / "years.svg").findall(".//{*}polyline")
-    assert [len(line.attrib["points"].split()) for line in lines] == [len(INCIDENTS)] * (3 + 8 + 3)
+    assert [len(line.attrib["points"].split()) for line in lines] == [len(INCIDENTS)] * (3 + 8 + 3) + [2] * 3
     assert [path.name for path in tmp_path.iterdir()] == ["years.svg"]
 
 
@@ -47,16 +49,20 @@ def test_every_plan_has_each_incident_and_a_backup_before_any_restore():
     for seed in range(200):
         incidents = draw_incidents(len(DECK), seed)
         assert set(incidents) == set(Incident)
+        assert set(draw_incidents(len(DECK), seed, has_failures=False)) == {Incident.NONE, Incident.BACKUP}
         assert incidents.index(Incident.BACKUP) < min(map(incidents.index, RESTORES))
 
 
-def test_steady_growth_is_detected_and_a_single_peak_is_not():
-    days = range(JUDGED_DAYS_MIN)
-    sizes = [{"log": 10.0 + day} for day in days], [{"log": 100.0 if day == days[-1] else 10.0} for day in days]
-    assert growing([Day("none", steady, peak, steady) for steady, peak in zip(*sizes, strict=True)]) == ["disk_mib"]
-    assert growing([Day("none", peak, steady, peak) for steady, peak in zip(*sizes, strict=True)]) == [
-        "venue_memory_mib"
-    ]
+@pytest.mark.parametrize("measure", MEASURES)
+def test_the_growth_of_one_small_part_is_detected_and_a_peak_is_not(measure: str):
+    def run(size_on: Callable[[int], float]) -> list[Day]:
+        flat = {name: {"large": 10_000.0} for name in MEASURES}
+        sizes = ({"large": 10_000.0, "small": size_on(day)} for day in range(JUDGED_DAYS_MIN))
+        return [Day("none", **flat | {measure: size}) for size in sizes]
+
+    (found,) = growing(run(lambda day: 100.0 + 10 * day))
+    assert found.startswith(f"{measure} of small")
+    assert growing(run(lambda day: 1_000.0 if day == JUDGED_DAYS_MIN - 1 else 100.0)) == []
 
 
 def test_the_ids_that_a_journal_copied_back_by_hand_issues_again_are_detected(tmp_path: Path, aeron_dir: str):

@@ -63,7 +63,8 @@ def children(pid: int) -> dict[str, int]:
 
 def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_path: Path):
     folder, aeron_dir, ports = tmp_path / "venue", Path(f"/dev/shm/seriatim-up-{os.getpid()}"), free_ports(4)
-    with up(folder, aeron_dir, ports) as (process, printed_info):
+    retention = "--keep", "20", "--keep-days", "30", "--archive", str(tmp_path / "my-archive")
+    with up(folder, aeron_dir, ports, flags=retention) as (process, printed_info):
         KEYS["first"] = printed_info["key"]
         web = HttpClient(ports[0])
         assert web.order("buy", 3, "50.25", who="first").status == 201
@@ -77,6 +78,9 @@ def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_pat
         assert not (tmp_path / "second").exists()
         started = children(process.pid)
         assert set(started) == {"driver", "node", "recorder", "marketdata", "gateway"}
+        for writer in ("node", "recorder", "marketdata"):
+            command_line = Path(f"/proc/{started[writer]}/cmdline").read_text()
+            assert all(f"{option}=" in command_line for option in retention[::2])
         os.kill(started["node"], signal.SIGKILL)
         deadline = time.monotonic() + 60
         idempotent = {"Idempotency-Key": "one"}  # an order whose response was lost may have been executed

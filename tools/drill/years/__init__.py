@@ -1,5 +1,6 @@
 """`seriatim drill years`: a complete venue trades for many days, with truncation, backups, lost disks and restores."""
 
+from contextlib import ExitStack, closing
 from dataclasses import asdict
 from importlib.util import find_spec
 from pathlib import Path
@@ -11,22 +12,34 @@ from seriatim.errors import ConfigError, NodeFailed, SeriatimError
 from seriatim.tools.drill.options import drill, drill_folder
 from seriatim.tools.drill.years.incidents import draw_incidents
 from seriatim.tools.drill.years.plot import plot
-from seriatim.tools.drill.years.run import years_drill
+from seriatim.tools.drill.years.run import YearsDrill
 from seriatim.tools.drill.years.stores import drill_stores
+from seriatim.tools.drill.years.venue import DrillVenue
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
+from seriatim.tools.supervisor.driver import supervised_driver
+
+SNAPSHOTS_PER_DAY = 4
 
 
 @click.command("years", short_help="Trade for many days through backups, lost disks and restores.")
 @option("--days", type=Integer(1), default=60, help="Number of trading days.")
 @option("--orders", type=Integer(12, 1_000_000), default=6_000, help="Orders on a day when all clients trade.")
+@option("--no-failures", is_flag=True, help="Only trade and back up, so that no restart hides a leak.")
 @option("--postgres", metavar="ADDRESS", help="Also run a sink into this new PostgreSQL database.")
 @option("--redis", metavar="ADDRESS", help="Also run a sink into this new database of a single Redis server.")
 @option("--plot", "plot_file", type=NonEmptyPath(dir_okay=False), help="Plot each day's measurements in this SVG file.")
 @drill
 def command(
-    *, days: int, orders: int, postgres: str | None, redis: str | None, plot_file: Path | None, seed: int
+    *,
+    days: int,
+    orders: int,
+    no_failures: bool,
+    postgres: str | None,
+    redis: str | None,
+    plot_file: Path | None,
+    seed: int,
 ) -> dict[str, Any]:
     """Run a complete venue for many trading days, with FIX, HTTP and Python clients and a Parquet sink.
 
@@ -35,8 +48,9 @@ def command(
     a lost disk, and some clients stay away. Clients and sinks continue as the manual describes.
 
     No id may be issued twice. After each day every store, the public book, and each client's position and live orders
-    must equal the journal's, unless the client was notified of a gap. From 30 days on, disk and memory in the last
-    third of the run may be at most 1.5 times those in the first. --json includes each day's measurements.
+    must equal the journal's, unless the client was notified of a gap that had a cause. From 30 days on, each log's
+    size, each process's memory and each kind of logon may grow by at most half from the first third of the run to the
+    last, plus 2 MiB of disk or 100 ms. --json includes each day's measurements.
 
     \b
     Examples:
@@ -48,18 +62,23 @@ def command(
         raise ConfigError("this command needs pyarrow: pip install pyarrow")
     if plot_file:
         plot_file.write_text("")  # fail before the run, not after it
-    with drill_folder() as folder, progress("trading", days) as advance:
-        stores = drill_stores(folder / "tables", postgres, redis)
-        with years_drill(folder / "journal", folder / "log", stores, orders=orders, seed=seed) as run:
-            for day, incident in enumerate(draw_incidents(days, seed), 1):
-                try:
-                    run.trade_day(incident)
-                except SeriatimError as error:
-                    raise NodeFailed(f"seed {seed}, day {day}, incident {incident}: {error}") from error
-                advance(day)
-                if run.checker.examples:
-                    break  # it would recur every day
-            result = run.result()
+    with ExitStack() as stack:
+        folder, aeron_dir = stack.enter_context(drill_folder()), stack.enter_context(supervised_driver())
+        stores, snapshot_every = drill_stores(folder / "tables", postgres, redis), orders // SNAPSHOTS_PER_DAY
+        venue = DrillVenue(folder / "journal", folder / "log", aeron_dir, stores, snapshot_every=snapshot_every)
+        stack.enter_context(venue).start()
+        run = stack.enter_context(closing(YearsDrill(venue, orders=orders, seed=seed)))
+        advance = stack.enter_context(progress("trading", days))
+        for day, incident in enumerate(draw_incidents(days, seed, has_failures=not no_failures), 1):
+            try:
+                run.trade_day(incident)
+            except SeriatimError as error:
+                failure = f"seed {seed}, day {day}, incident {incident}: {error}"
+                raise NodeFailed(f"{failure}\n{venue.log_tails()}") from error
+            advance(day)
+            if run.checker.examples:
+                break  # it would recur every day
+        result = run.result()
     if plot_file:
         plot_file.write_text(plot(run.days))
     daily = {"daily": list(map(asdict, run.days))} if click.get_current_context().params["as_json"] else {}

@@ -51,20 +51,21 @@ class YearsChecker:
         known = self._ids[kind]
         self.compared["ids"] += issued not in known
         if known.setdefault(issued, meaning) != meaning:
-            self._add_violation("ids", f"{kind} {issued} was {known[issued]}, and is now {meaning}")
+            self.add_violation("ids", f"{kind} {issued} was {known[issued]}, and is now {meaning}")
 
     def check_holdings(self, group: str, name: str, found: Holdings, expected: Holdings) -> None:
         """Compare one of the `clients` or `stores` with the journal."""
         self.compared[group] += 1
         if text := difference(found, expected):
-            self._add_violation(group, f"{name}: {text}")
+            self.add_violation(group, f"{name}: {text}")
 
     def as_dict(self) -> dict[str, Any]:
         """The result as a dict for `emit`."""
         counts = {"compared": dict(self.compared), "violations": dict(self.violations)}
         return {**counts, "examples": list(self.examples), "passed": not self.examples}
 
-    def _add_violation(self, group: str, example: str) -> None:
+    def add_violation(self, group: str, example: str) -> None:
+        """Count a violation of the `ids`, `clients` or `stores`."""
         self.violations[group] += 1
         if len(self.examples) < EXAMPLES_MAX:
             self.examples.append(f"day {self.day}: {example}")

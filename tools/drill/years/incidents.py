@@ -25,7 +25,7 @@ DECK = (*Incident, Incident.BACKUP, *[Incident.NONE] * 4)
 """The incidents of twelve days."""
 
 
-def draw_incidents(days: int, seed: int) -> list[Incident]:
+def draw_incidents(days: int, seed: int, *, has_failures: bool = True) -> list[Incident]:
     """An incident per day, from shuffled decks. A restore before the first backup changes places with it."""
     rng, incidents = random.Random(seed), []
     while len(incidents) < days:
@@ -33,4 +33,4 @@ def draw_incidents(days: int, seed: int) -> list[Incident]:
     backup, restore = incidents.index(Incident.BACKUP), min(map(incidents.index, RESTORES))
     if restore < backup:
         incidents[backup], incidents[restore] = incidents[restore], incidents[backup]
-    return incidents[:days]
+    return [each if has_failures or each == Incident.BACKUP else Incident.NONE for each in incidents[:days]]

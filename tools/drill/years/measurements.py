@@ -9,10 +9,10 @@ from statistics import median
 
 MIB = 1 << 20
 MEASURES = "disk_mib", "venue_memory_mib", "logon_ms"
-JUDGED = "disk_mib", "venue_memory_mib"
-"""Logon times depend on the machine's load, so they are only reported."""
 JUDGED_DAYS_MIN = 30
 GROWTH_MAX = 1.5
+TOLERANCES = {"disk_mib": 2.0, "venue_memory_mib": 0.0, "logon_ms": 100.0}
+"""Allowed in addition: a segment, and the delays of scheduling."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,7 +23,7 @@ class Day:
     disk_mib: Mapping[str, float]
     venue_memory_mib: Mapping[str, float]
     logon_ms: Mapping[str, float]
-    """The slowest logon, until the response to its first order."""
+    """The slowest logon, until the response to its first order. `cold` ones follow a restart of the gateway."""
 
 
 def disk_mib(folder: Path) -> float:
@@ -54,8 +54,26 @@ def growth(days: Sequence[Day]) -> dict[str, dict[str, float]]:
 
 
 def growing(days: Sequence[Day]) -> list[str]:
-    """The measures that do not stay flat. A run that is too short to tell has none."""
+    """Describe each log, process and kind of logon that does not stay flat. A run that is too short to tell has none.
+
+    Sizes are compared by their median. Logons are compared by their minimum, because other load only adds time.
+    """
     if len(days) < JUDGED_DAYS_MIN:
         return []
-    medians = growth(days)
-    return [name for name in JUDGED if medians[name]["last_third"] > GROWTH_MAX * medians[name]["first_third"]]
+    count, found = len(days) // 3, []
+    for measure in MEASURES:
+        typical = min if measure == "logon_ms" else median
+        early, late = _series(days[:count], measure), _series(days[-count:], measure)
+        for name in sorted(early.keys() & late.keys()):
+            first, last = typical(early[name]), typical(late[name])
+            if last > GROWTH_MAX * first + TOLERANCES[measure]:
+                found.append(f"{measure} of {name}: from {first:.1f} to {last:.1f}")
+    return found
+
+
+def _series(days: Sequence[Day], measure: str) -> dict[str, list[float]]:
+    series: dict[str, list[float]] = {}
+    for day in days:
+        for name, value in getattr(day, measure).items():
+            series.setdefault(name, []).append(value)
+    return series

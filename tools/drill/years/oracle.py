@@ -93,12 +93,12 @@ class History:
 class JournalOracle(Closeable):
     """Follows a journal from its present end, at which the venue had `history`. Its claim holds back truncation."""
 
-    def __init__(self, journal: Path, history: History, checker: YearsChecker) -> None:
+    def __init__(self, journal: Path, history: History, checker: YearsChecker, key: bytes = b"") -> None:
         self.history, self._checker = history, checker
         with ExitStack() as stack:
             self._claim = stack.enter_context(Claim(journal, "drill"))
             self._reader = stack.enter_context(JournalReader(journal))
-            self._replica = stack.enter_context(restore_replica(self._reader, b"", log, RecordingReplica))
+            self._replica = stack.enter_context(restore_replica(self._reader, key, log, RecordingReplica))
             replay(remaining_blocks(self._reader), self._replica)
             self._stack = stack.pop_all()
 

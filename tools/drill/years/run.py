@@ -4,9 +4,8 @@ import random
 import shutil
 import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import ExitStack, closing, contextmanager, suppress
-from functools import partial
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from itertools import islice
 from pathlib import Path
 from typing import Any
@@ -19,16 +18,13 @@ from seriatim.tools.drill.years.checker import Holdings, YearsChecker, differenc
 from seriatim.tools.drill.years.incidents import RESTORES, Incident
 from seriatim.tools.drill.years.measurements import Day, disk_mib, growing, growth, memory_mib
 from seriatim.tools.drill.years.oracle import History, JournalOracle
-from seriatim.tools.drill.years.stores import DrillStore
 from seriatim.tools.drill.years.traders.base import BARRIER, INSTRUMENT, SYMBOL, TIMEOUT_S, Order, Trader
 from seriatim.tools.drill.years.traders.fix import FixTrader
 from seriatim.tools.drill.years.traders.http import HttpTrader
 from seriatim.tools.drill.years.traders.python import PythonTrader, new_order
-from seriatim.tools.drill.years.venue import DrillVenue, run_command
-from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.drill.years.venue import HTTP_ACCOUNTS, DrillVenue, run_command
 from seriatim.tools.synthetic import MID_TICKS, definition
 
-HTTP_ACCOUNTS = 3, 4
 VISITOR_ACCOUNTS = 1_000
 """Each day a new session sends an order, with this account number plus the day."""
 ABSENCES = 0.4
@@ -40,26 +36,24 @@ ORDERS_KEPT = 8
 """Each morning a client cancels its orders, except the oldest and this many of the newest."""
 BUSTABLE_MAX = 10_000
 BACKUPS_KEPT = 2
-SNAPSHOTS_PER_DAY = 4
 POLL_S = 0.1
 
 
 class YearsDrill:
-    """A venue with two clients per protocol, which together send `orders` orders on a day when all are present."""
+    """A started, empty venue with two clients per protocol, which together send up to `orders` orders a day."""
 
-    def __init__(self, venue: DrillVenue, stores: Mapping[str, DrillStore], orders: int, seed: int) -> None:
+    def __init__(self, venue: DrillVenue, *, orders: int, seed: int) -> None:
+        venue.administer(definition(INSTRUMENT, SYMBOL, tick_exponent=-2))
         self.venue, self.checker = venue, YearsChecker()
         self.days: list[Day] = []
-        self.oracle = JournalOracle(venue.journal, History(), self.checker)
-        config = partial(venue.node.client_config, timeout_s=TIMEOUT_S, reconnect_s=10 * TIMEOUT_S)
+        self.oracle = JournalOracle(venue.journal, History(), self.checker, venue.node.key)
         http = [HttpTrader(account, self.checker, venue.http.port) for account in HTTP_ACCOUNTS]
         self.traders: list[Trader] = [
             *(FixTrader(account, self.checker, venue.fix.port, resets_daily=account == 1) for account in (1, 2)),
             *http,
-            *(PythonTrader(account, self.checker, config) for account in (5, 6)),
+            *(PythonTrader(account, self.checker, venue.client_config) for account in (5, 6)),
         ]
-        self.readers: dict[str, Callable[[], Holdings]] = {kind: store.read for kind, store in stores.items()}
-        self.readers["market data"] = http[0].book
+        self._read_book = http[0].book
         self._orders, self._random = orders, random.Random(seed)
         self._backups: list[tuple[Path, History]] = []
         self._logon_ms: dict[str, float] = {}
@@ -75,7 +69,10 @@ class YearsDrill:
         self.checker.day += 1
         self._logon_ms = {}
         present = [each for each in self.traders if each.account % 2 or self._random.random() > ABSENCES or is_complete]
-        self.venue.node.administer(new_order(1, BARRIER, VISITOR_ACCOUNTS + self.checker.day))
+        for trader in self.traders:
+            if trader not in present and trader.protocol != FixTrader.protocol:  # only FIX reports are held
+                trader.expected_notices.add("gap")
+        self.venue.administer(new_order(1, BARRIER, VISITOR_ACCOUNTS + self.checker.day))
         self._log_on(present)
         for trader in present:
             for order_id in sorted(trader.live_orders())[1:-ORDERS_KEPT]:
@@ -84,7 +81,7 @@ class YearsDrill:
         self.oracle.catch_up()
         yield
         if incident not in (Incident.NONE, Incident.BACKUP):
-            self._log_on(present)
+            self._log_on(present, "" if incident == Incident.NODE_RESTART else ", cold")
         self._trade_half_day(present)
         self._bust_a_trade()
         self._close_day(present)
@@ -113,12 +110,18 @@ class YearsDrill:
                 trader.log_off()
         self.oracle.close()
 
-    def _log_on(self, traders: list[Trader]) -> None:
+    def _log_on(self, traders: list[Trader], suffix: str = "") -> None:
         for trader in traders:
             start = time.monotonic()
             trader.log_on()
             elapsed_ms = round((time.monotonic() - start) * 1e3, 1)
-            self._logon_ms[trader.protocol] = max(self._logon_ms.get(trader.protocol, 0), elapsed_ms)
+            name = trader.protocol + suffix
+            self._logon_ms[name] = max(self._logon_ms.get(name, 0), elapsed_ms)
+
+    def expect_notice(self, kind: str) -> None:
+        """Allow each client to be notified of a `gap` or a `restore` until its next check."""
+        for trader in self.traders:
+            trader.expected_notices.add(kind)
 
     def _trade_half_day(self, traders: list[Trader]) -> None:
         count = max(self._orders // (2 * len(self.traders)), 1)
@@ -137,7 +140,7 @@ class YearsDrill:
         """Bust one of the latest trades, which may be from before the incident or from an earlier day."""
         trades = reversed(self.oracle.catch_up().trades.items())
         if latest := [trade for trade, lots in islice(trades, min(self._orders, BUSTABLE_MAX)) if lots]:
-            self.venue.node.administer(BustTrade(self._random.choice(latest)))
+            self.venue.administer(BustTrade(self._random.choice(latest)))
 
     def _cause(self, incident: Incident) -> None:
         venue = self.venue
@@ -150,6 +153,7 @@ class YearsDrill:
         if incident in (Incident.LOST_LOGS, Incident.LOST_DISK):
             shutil.rmtree(venue.log)
             shutil.rmtree(venue.public_log)
+            self.expect_notice("gap")
         if incident in RESTORES:
             self._restore(is_disk_lost=incident == Incident.LOST_DISK)
         venue.start(take_back=incident in RESTORES)
@@ -167,6 +171,8 @@ class YearsDrill:
         for _ in range(self._random.randrange(len(self._backups))):
             shutil.rmtree(self._backups.pop()[0])
         copy, history = self._backups[-1]
+        self.expect_notice("restore")
+        self.expect_notice("gap")  # reports that the backup has as unconfirmed may be deleted by now
         with self.replacing_journal(history):
             if is_disk_lost:
                 shutil.rmtree(self.venue.journal)
@@ -177,14 +183,14 @@ class YearsDrill:
         """Stop reading the journal while the `with` block replaces it by one that ends with `history`."""
         self.oracle.close()
         yield
-        self.oracle = JournalOracle(self.venue.journal, history.copy(), self.checker)
+        self.oracle = JournalOracle(self.venue.journal, history.copy(), self.checker, self.venue.node.key)
 
     def _close_day(self, traders: list[Trader]) -> None:
         """Close the market until the day's orders are cancelled, and check the clients."""
-        self.venue.node.administer(SetPhase(TradingPhase.CLOSED))
+        self.venue.administer(SetPhase(TradingPhase.CLOSED))
         if not self._await(lambda: not any(order.is_day for order in self.oracle.catch_up().orders.values())):
             raise NoAnswer(f"the day's orders were not cancelled within {TIMEOUT_S:g} s of the close")
-        self.venue.node.administer(SetPhase(TradingPhase.CONTINUOUS))
+        self.venue.administer(SetPhase(TradingPhase.CONTINUOUS))
         for trader in traders:
             trader.trade([BARRIER])
             trader.check(self.oracle.catch_up().of_client(trader.account))
@@ -194,7 +200,8 @@ class YearsDrill:
         """Compare each store with the journal. One that differs has `timeout_s` to catch up."""
         history = self.oracle.catch_up()
         self._await(lambda: self._sinks_have(history.seq), timeout_s)
-        for name, read in self.readers.items():
+        readers = {kind: store.read for kind, store in self.venue.stores.items()} | {"market data": self._read_book}
+        for name, read in readers.items():
             self._check_store(name, read, history.of_venue(), timeout_s)
 
     def _sinks_have(self, seq: int) -> bool:
@@ -226,22 +233,3 @@ class YearsDrill:
         for pattern in ("*.replaced-*", "*/set-aside-*"):
             for path in venue.journal.parent.glob(pattern):
                 shutil.rmtree(path)
-
-
-@contextmanager
-def years_drill(
-    journal: Path, log: Path, stores: Mapping[str, DrillStore], *, orders: int, seed: int
-) -> Iterator[YearsDrill]:
-    """Start a new venue. The drill's other files go beside `journal`."""
-    with ExitStack() as stack:
-        venue = DrillVenue(
-            journal,
-            log,
-            stack.enter_context(supervised_driver()),
-            http_keys=[f"{HttpTrader.protocol}-{account}" for account in HTTP_ACCOUNTS],
-            sinks={kind: store.options for kind, store in stores.items()},
-            snapshot_every=max(orders // SNAPSHOTS_PER_DAY, 1),
-        )
-        stack.enter_context(venue).start()
-        venue.node.administer(definition(INSTRUMENT, SYMBOL, tick_exponent=-2))
-        yield stack.enter_context(closing(YearsDrill(venue, stores, orders, seed)))

@@ -50,6 +50,8 @@ class Trader(ABC):
         self.fills: list[Fill] = []
         self.notices: Counter[str] = Counter()
         """Number of times that the venue has reported a `restore` or a `gap`."""
+        self.expected_notices: set[str] = set()
+        """The notices for which there has been a cause since the last check. Any other is a violation."""
         self._last_mark = 0
         """The mark of the last event received."""
         self._has_gap = False
@@ -86,14 +88,20 @@ class Trader(ABC):
             position, self._has_gap = expected.positions[self.account], False
         found = Holdings(live_orders=self.live_orders(), positions={self.account: position})
         self._checker.check_holdings("clients", self.name, found, expected)
+        self.expected_notices.clear()
+
+    def _on_notice(self, kind: str) -> None:
+        self.notices[kind] += 1
+        if kind not in self.expected_notices:
+            self._checker.add_violation("clients", f"{self.name}: notified of a {kind} without a cause")
 
     def _on_gap(self) -> None:
-        self.notices["gap"] += 1
+        self._on_notice("gap")
         self._has_gap = True
 
     def _on_restore(self, last_mark: int) -> None:
         """Undo the fills after `last_mark`. If a correction is among them, the backup may end inside its gap."""
-        self.notices["restore"] += 1
+        self._on_notice("restore")
         self._has_gap |= any(fill.is_correction and fill.mark > last_mark for fill in self.fills)
         self.fills = [fill for fill in self.fills if fill.mark <= last_mark]
         self._last_mark = min(self._last_mark, last_mark)

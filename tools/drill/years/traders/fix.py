@@ -41,8 +41,8 @@ class FixTrader(Trader):
         self._port, self._resets_daily = port, resets_daily
         self._client = self._new_client()
         self._statuses: dict[int, Message] = {}
-        self._exec_ids: dict[str, int] = {}
-        """The mark of each fill and bust."""
+        self._exec_ids: dict[str, Fill] = {}
+        """Each fill and bust by its ExecID (17)."""
 
     def log_on(self) -> None:
         deadline = time.monotonic() + TIMEOUT_S
@@ -106,7 +106,7 @@ class FixTrader(Trader):
         if message.get(148) == RESTORED:
             last_mark = _mark(message[42])  # OrigTime
             self._on_restore(last_mark)
-            self._exec_ids = {exec_id: mark for exec_id, mark in self._exec_ids.items() if mark <= last_mark}
+            self._exec_ids = {exec_id: fill for exec_id, fill in self._exec_ids.items() if fill.mark <= last_mark}
         elif message.get(148) == UNAVAILABLE:
             self._on_gap()
         elif message.kind != "8" or message[150] == REJECTED:
@@ -119,10 +119,16 @@ class FixTrader(Trader):
         mark = _mark(report[60])
         self._last_mark = max(self._last_mark, mark)
         self._checker.check_id("ExecID", report[17], f"{report[150]} of order {report[37]} at {report[60]}")
-        if report[150] in (TRADE, BUST) and report[17] not in self._exec_ids:
-            self._exec_ids[report[17]] = mark
-            lots = signed_lots(report.whole(32), is_buy=report.whole(54) == Side.BUY, is_bust=report[150] == BUST)
-            self.fills.append(Fill(mark, lots))
+        if report[150] not in (TRADE, BUST) or report[17] in self._exec_ids:
+            return
+        if report[150] == TRADE:
+            lots = signed_lots(report.whole(32), is_buy=report.whole(54) == Side.BUY, is_bust=False)
+        elif busted := self._exec_ids.get(report[19]):  # ExecRefID
+            lots = -busted.lots
+        else:  # the trade was in a reported gap
+            lots, self._has_gap = 0, self.notices["gap"] > 0
+        self.fills.append(Fill(mark, lots))
+        self._exec_ids[report[17]] = self.fills[-1]
 
 
 def _fields(order: Order) -> dict[int, object]:

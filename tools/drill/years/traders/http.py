@@ -81,7 +81,7 @@ class HttpTrader(Trader):
         query = "" if self._cursor is None else f"?{urlencode({'cursor': self._cursor})}"
         executions = self._request("GET", f"/executions{query}", expected_errors=NOTICES)
         if isinstance(executions, dict):
-            self.notices[NOTICES[executions["error"]]] += 1
+            self._on_notice(NOTICES[executions["error"]])
             self._cursor = None
             self._record(self._request("GET", "/executions"))
             self.fills = [Fill(0, self._position())]

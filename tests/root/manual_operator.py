@@ -1,0 +1,134 @@
+"""Follows the operations manual at the venue of `seriatim drill years`, and records which instructions it followed."""
+
+import shlex
+import sys
+from collections.abc import Iterator
+from contextlib import ExitStack, chdir, closing, contextmanager, suppress
+from dataclasses import replace
+from pathlib import Path
+from typing import Self
+
+from operations_manual import SECTIONS, instructions, shell_lines
+from page_reader import Block, Reader, blocks
+
+from seriatim import Client
+from seriatim.errors import OutcomeUnknown
+from seriatim.tools.drill.years.run import YearsDrill
+from seriatim.tools.drill.years.stores import DrillStore, drill_stores
+from seriatim.tools.drill.years.traders.base import BARRIER
+from seriatim.tools.drill.years.traders.python import new_order
+from seriatim.tools.drill.years.venue import DrillVenue
+from seriatim.tools.supervisor.process import SupervisedProcess
+from tests.command_line import output_of
+from tests.sinks.postgres_server import PostgresServer
+from tests.sinks.redis_server import RedisServer
+
+POISON_ID = 999_999_999
+POISON = {"SERIATIM_PLANT_PANIC": str(POISON_ID)}
+"""The environment of a process that crashes on the order with this id."""
+
+
+class Operator(Reader):
+    """Types commands in the current directory. A server's command restarts that server with the printed options."""
+
+    venue: DrillVenue
+    drill: YearsDrill
+
+    def __init__(self, folder: Path) -> None:
+        super().__init__(folder)
+        self.environment |= POISON
+        self.followed: set[tuple[tuple[str, str], str]] = set()
+        """Each instruction with its page and heading."""
+        self._section = "", ""
+
+    def __enter__(self) -> Self:
+        with ExitStack() as stack:
+            self._postgres, self._redis = stack.enter_context(PostgresServer()), stack.enter_context(RedisServer())
+            stack.enter_context(chdir(self.folder))
+            stack.callback(super().__exit__)
+            self.stack, self._stores = stack.pop_all(), 0
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stack.close()
+
+    def new_stores(self) -> dict[str, DrillStore]:
+        """An empty store of each kind."""
+        self._stores += 1
+        postgres, redis = self._postgres.database(f"venue{self._stores}"), f"{self._redis.address}/{self._stores}"
+        return drill_stores(self.folder / f"tables-{self._stores}", postgres, redis)
+
+    def open(self, venue: DrillVenue) -> None:
+        """Let the clients trade at a started venue."""
+        self.venue, self.environment["AERON_DIR"] = venue, venue.aeron_dir
+        self.drill = self.stack.enter_context(closing(YearsDrill(venue, orders=120, seed=1)))
+
+    @contextmanager
+    def at_noon(self) -> Iterator[None]:
+        """Interrupt a day on which all clients trade, and check them and the stores after it."""
+        try:
+            with self.drill.day("procedure", is_complete=True):
+                yield
+            assert self.drill.checker.examples == []
+        except BaseException:
+            print(self.venue.log_tails())
+            raise
+
+    def read(self, page: str, heading: str) -> list[str]:
+        """Turn to a section, and return its instructions."""
+        self._section = page, heading
+        return instructions(SECTIONS[self._section])
+
+    def follow(self, instruction: str) -> str:
+        """Record and return an instruction of the section, which the caller carries out."""
+        assert instruction in self.read(*self._section)
+        self.followed.add((self._section, instruction))
+        return instruction
+
+    def run_section(self, page: str, heading: str) -> None:
+        """Run all blocks of a section."""
+        self.read(page, heading)
+        for block in blocks(SECTIONS[page, heading]):
+            if block.language == "sh":
+                for line in shell_lines(block.text):
+                    self.type(line)
+            else:
+                self.run(Block(block.language, self.follow(block.text), block.prints))
+
+    def type(self, line: str, options: str = "", replacing: tuple[str, object] = ("", "")) -> None:
+        """Run one of the section's commands, with further options and with a value for its example or placeholder."""
+        example, value = replacing
+        line = f"{self.follow(line).replace(example, str(value))} {options}"
+        program, *words = shlex.split(line)
+        if program != "seriatim" or "skip" in words:  # only a process that crashes on a command can skip it
+            self._run_to_completion(["bash", "-c", line])
+        elif words[0] in self.venue.processes:
+            self.restart(self.venue.processes[words[0]], words + ["--outside-driver"] * (words[0] == "node"))
+        elif words[0] == "up":  # another venue
+            super()._run_shell_line(line)
+        else:
+            output_of(*words)
+
+    def restart(self, process: SupervisedProcess, words: list[str]) -> None:
+        """Run a server with other arguments."""
+        if any("endpoint=" in word for word in words):
+            self.lock_ports()
+        if process.is_running:
+            process.stop()
+        process.command = command_line(words, self.venue.aeron_dir)
+        process.start()
+
+    def send_poison(self, node: SupervisedProcess) -> int:
+        """Send the command that crashes `node`, and return the seq that its error names."""
+        with suppress(OutcomeUnknown), Client(replace(self.venue.client_config(), reconnect_s=0)) as client:
+            client.submit(new_order(POISON_ID, BARRIER, 0))
+            reason = node.exit_reason()
+        return int(reason.partition("seriatim journal skip ")[2].split()[0])
+
+    def restores_noticed(self) -> list[int]:
+        return [trader.notices["restore"] for trader in self.drill.traders]
+
+
+def command_line(words: list[str], aeron_dir: str) -> list[str]:
+    """The command of a `SupervisedProcess`."""
+    return [sys.executable, "-m", "seriatim", *words, "--aeron-dir", aeron_dir, "--with-parent", "--json"]

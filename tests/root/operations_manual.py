@@ -1,0 +1,92 @@
+"""Finds the instructions in the operations manual, so that a test can show that it has followed all of them."""
+
+import re
+from collections.abc import Iterator
+
+from page_reader import BLOCK, pages
+
+SECTIONS = {
+    (name.removeprefix("operations/"), section.partition("\n")[0].removeprefix("# ")): section
+    for name, path in pages().items()
+    if name.startswith("operations/")
+    for section in re.split(r"^#{2,4} ", path.read_text(), flags=re.MULTILINE)
+}
+"""The text of each section, by page and heading."""
+
+PROGRAMS = "seriatim|systemctl|docker|runuser|chmod|chown|install|cp|mv|rm|ln|kill|pip|prlimit|sysctl|cpupower"
+QUOTED_COMMAND = re.compile(rf"(?:{PROGRAMS}) .*")
+COMMAND_NAME = re.compile(r"seriatim( (admin|journal|cluster|drill|bench|gateway))?( user)? [a-z]+")
+"""A command without operands or options, which a sentence only mentions."""
+STEP = re.compile(r"^\d+\. ", re.MULTILINE)
+
+
+def shell_lines(text: str) -> Iterator[str]:
+    """The commands of a shell block, without comments and line breaks."""
+    lines = (" ".join(line.partition(" #")[0].split()) for line in text.replace("\\\n", " ").splitlines())
+    return filter(None, lines)
+
+
+TESTED_ELSEWHERE = {
+    "seriatim up my-venue --keep 20 --keep-days 30 --archive my-archive": (
+        "tools/test_up.py::test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running"
+    ),
+    "seriatim up my-cluster --nodes 3": (
+        "tools/test_up.py::test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_run"
+    ),
+    "seriatim drill power --every-flush": "tools/test_drill.py::test_no_failed_flush_loses_an_acknowledged_command",
+    "seriatim drill power --nodes 3": (
+        "tools/test_drill_failover.py::test_a_power_cut_of_all_members_loses_nothing_unless_they_do_not_sync"
+    ),
+    "seriatim drill failover --nodes 3 --kills 50 --json": (
+        "tools/test_drill_failover.py::test_a_cluster_loses_nothing_in_a_drill_whose_checker_detects_each_kind_of_fault"
+    ),
+    "seriatim drill years --plot years.svg": (
+        "tools/test_drill_years.py::test_clients_and_stores_equal_the_journal_after_a_restore_and_a_lost_disk"
+    ),
+    "seriatim bench path --nodes 3": (
+        "tools/test_cluster_demo.py::test_the_path_benchmark_measures_a_cluster_beside_one_node"
+    ),
+    "seriatim bench catch-up": (
+        "tools/test_cluster_demo.py::test_the_catch_up_benchmark_measures_the_leader_before_and_meanwhile"
+    ),
+}
+"""Commands that make a venue or journal of their own, and the tests that run a shorter form."""
+
+CHANGES_THE_MACHINE = {
+    *shell_lines(BLOCK.findall(SECTIONS["running", "With systemd"])[0][1]),  # tests/deploy/clean_root.py runs these
+    "ln -s member-2/journal /var/lib/seriatim/journal",
+    'echo "RECORDER_OPTIONS=--key-file operator.key --listen-beyond-loopback '
+    '--serve aeron:udp?endpoint=10.0.0.2:9501" >> /etc/seriatim/options',
+    "systemctl enable --now seriatim.target seriatim-{driver,member,recorder,metrics}",
+    "docker compose --file deploy/compose.yaml up --build",
+    "docker compose --file deploy/compose.yaml logs venue",
+    "cpupower idle-set --disable-by-latency 10",
+    "sysctl net.core.rmem_max=2097152",
+}
+"""Commands that need systemd, Docker or kernel settings. tests/deploy checks the units and the Compose file."""
+
+
+def instructions(section: str) -> list[str]:
+    """A section's shell lines, other code blocks and quoted commands, and its numbered steps as `N steps`."""
+    found: list[str] = []
+    for language, text in BLOCK.findall(section):
+        if language != "text":
+            found += shell_lines(text) if language in ("sh", "bash") else [text]
+    prose = BLOCK.sub("", section)
+    quoted = re.findall("`([^`]+)`", " ".join(prose.split()))
+    found += [text for text in quoted if QUOTED_COMMAND.fullmatch(text) and not COMMAND_NAME.fullmatch(text)]
+    if steps := STEP.findall(prose):
+        found.append(f"{len(steps)} steps")
+    return found
+
+
+def unfollowed(followed: set[tuple[tuple[str, str], str]], *, of_cluster: bool) -> list[tuple[tuple[str, str], str]]:
+    """The instructions on the cluster's page, or on all others, that are neither followed nor listed above."""
+    return [
+        (place, instruction)
+        for place, section in SECTIONS.items()
+        for instruction in instructions(section)
+        if (place[0] == "cluster") == of_cluster
+        and (place, instruction) not in followed
+        and instruction not in (*TESTED_ELSEWHERE, *CHANGES_THE_MACHINE)
+    ]
