@@ -17,6 +17,7 @@ from typing import Any
 from seriatim.config import RetentionPolicy
 from seriatim.errors import SeriatimError
 from seriatim.journal import JournalLocked
+from seriatim.journal.storage.lock import is_locked
 from seriatim.recorder.truncation.truncate import TruncationResult, held_by_error, truncate
 from seriatim.sequencer.node.retention import USAGE, RetentionSettings
 
@@ -52,9 +53,9 @@ def truncate_once(settings: RetentionSettings, log: JsonLogger) -> None:
     policy = RetentionPolicy(settings.keep_bytes, settings.keep_ns, archive)
     try:
         result = truncate(Path(settings.journal), log, policy, key=key)
-    except JournalLocked:
-        return  # a backup or verification is running
     except (SeriatimError, OSError) as error:
+        if isinstance(error, JournalLocked) and not (archive and is_locked(archive)):
+            return  # a backup or verification is running
         log.warning("the journal cannot be truncated", error=str(error))
         with suppress(SeriatimError, OSError):
             log.usage(held_by_error(Path(settings.journal), policy))

@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+from contextlib import closing
 from glob import glob
 from pathlib import Path
 from typing import Any
@@ -19,6 +20,7 @@ from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup, segment_snapshots
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.environment import used_bytes
+from seriatim.journal.storage.lock import WriterLock
 from seriatim.marketdata import Publisher, PublisherConfig
 from seriatim.metrics._activity import Activity
 from seriatim.recorder import Recorder
@@ -224,6 +226,16 @@ def test_a_journal_whose_archive_fails_is_reported_as_held_back(venue_folder: Pa
     truncate_once(settings, JsonLogger())
     warning, usage = map(json.loads, capsys.readouterr().out.splitlines())
     assert "is not a copy of a journal" in warning["error"]
+    assert list(usage["held_bytes"]) == ["error"]
+
+
+def test_an_archive_that_another_process_writes_to_is_reported(venue_folder: Path, capsys: pytest.CaptureFixture[str]):
+    journal, archive = venue_folder / "journal", venue_folder / "archive"
+    backup(journal, archive)
+    with closing(WriterLock(archive)):
+        truncate_once(RetentionSettings(str(journal), 0, None, str(archive), ""), JsonLogger())
+    warning, usage = map(json.loads, capsys.readouterr().out.splitlines())
+    assert f"writes to {archive}" in warning["error"]
     assert list(usage["held_bytes"]) == ["error"]
 
 
