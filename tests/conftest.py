@@ -7,9 +7,11 @@ import os
 import signal
 from collections.abc import Generator, Iterator
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
+from seriatim._common.log import Log, emit_to_structlog
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import external_driver
 
@@ -58,6 +60,13 @@ def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.Tes
         nodes = [node for node in gc.get_objects() if issubclass(type(node), SupervisedNode) and node.log]
         report.sections += [(f"log of the node at {node.journal}", node.log_tail()) for node in nodes]
     return report
+
+
+@pytest.fixture(autouse=True)
+def default_log_handler() -> Iterator[None]:
+    """A command that runs in the test's process replaces the handler, which would hide the next tests' logs."""
+    with patch.object(Log, "handler", staticmethod(emit_to_structlog)):
+        yield
 
 
 @pytest.fixture(scope="module")

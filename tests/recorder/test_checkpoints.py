@@ -326,7 +326,7 @@ def test_retention_spares_the_log_until_a_snapshot_holds_the_ledger(folder: Path
     remove_segments(folder / "journal", 2)
     paths = {"journal": folder / "journal", "log": folder / "log", "aeron_dir": str(folder / "no-driver")}
     first_seqs = segments(folder / "log")
-    with Recorder(RecorderConfig(**paths, keep_bytes=0)) as recorder:
+    with Recorder(RecorderConfig(**paths, keep_bytes=0, fix_hold_ns=0)) as recorder:
         recorder.truncate_log()
         assert segments(folder / "log") == first_seqs
         wait_for(lambda: recorder.turn() is None or recorder.snapshots.taken)

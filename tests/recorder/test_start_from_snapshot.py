@@ -74,9 +74,10 @@ def test_a_recorder_takes_snapshots_and_starts_from_them(tmp_path: Path, aeron_d
         client.call(instrument())
         with RecorderProcess(journal, log_folder, aeron_dir, "--snapshot-every", "1000") as recorder:
             first_id = 1
-            while len(scan(journal).snapshots) < 3:
+            for count in (1, 2, 3):
                 send_all(client, flow(first_id, 2_000, first_id=first_id))
                 first_id += 2_000
+                wait_for(lambda count=count: len(scan(journal).snapshots) >= count, 120)
             recorder.kill()
             recorder.start()
             assert recorder.wait_for("recorder started")["seq"] >= 1_000
