@@ -13,7 +13,8 @@ from tests.bus.bus_help import wait_for
 SLOW_IMPORT = """
 import pathlib, time
 pathlib.Path(__file__).with_suffix(".begun").touch()
-time.sleep(60)
+for _ in range(600):  # Python does not wake from a sleep for a signal that arrived just before it
+    time.sleep(0.1)
 """
 INTERRUPTIBLE = """
 import os, signal, sys
