@@ -1,7 +1,7 @@
 """The files in an event log's directory, and the keys in its segments.
 
     log.json                     the journal's cluster id and the row format
-    start                        the first seq that truncation has kept; absent if the log was never truncated
+    start-4711                   empty; names the first seq that truncation has kept, if the log was ever truncated
     00000000000000000001.lmdb    a segment: the records from that seq to the start of the next segment
     0000000000000….snapshot      a publisher's state after that block
     *.claim                      a reader's position, which holds back truncation (see claim.py)
@@ -45,15 +45,17 @@ from seriatim.journal.format.layout import (
 from seriatim.journal.system.permissions import file_mode, open_new
 
 FORMAT = 1
-START_NAME = "start"
+START_PREFIX = "start-"
 
 SEQ = struct.Struct(">Q")
 RECORDS, SESSIONS, EVENTS, EVENTLESS, COMMANDS = b"r", b"s", b"t", b"u", b"w"
 CHECKPOINTS, VENUE_CHECKPOINTS = b"x", b"y"
 COMMAND = struct.Struct(">IQ")
 """The value of an `EVENTLESS` entry: session and command number."""
-_UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json|start)\.new")
-_LOG_FILE_NAME = re.compile(r"\d{20}\.lmdb(-lock|\.new-lock)?|\d{20}\.snapshot|log\.json|start|.+\.claim|set-aside-\d+")
+_UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json)\.new")
+_LOG_FILE_NAME = re.compile(
+    r"\d{20}\.lmdb(-lock|\.new-lock)?|\d{20}\.snapshot|log\.json|.+\.claim|(start|set-aside)-\d+"
+)
 _RECORD_KEY = struct.Struct(">cQ")
 _SESSION_KEY = struct.Struct(">cIQ")
 
@@ -148,31 +150,35 @@ def row_bytes(folder: Path, default: int = EVENT.itemsize) -> int:
 def write_meta(folder: Path, cluster_id: bytes, row: np.dtype = EVENT) -> None:
     """Write `log.json` durably."""
     sync_parent(folder)
-    _write_durably(folder, META_NAME, describe(cluster_id, row))
+    unfinished, mode = unfinished_path(folder / META_NAME), file_mode(folder)
+    with open(unfinished, "w", opener=open_new) as file:
+        os.fchmod(file.fileno(), mode)
+        json.dump(describe(cluster_id, row), file)
+        file.flush()
+        os.fsync(file.fileno())
+    unfinished.rename(folder / META_NAME)
+    sync_folder(folder)
 
 
 def write_start(folder: Path, first_seq: int) -> None:
-    """Record durably that everything before `first_seq` is truncated, and not lost."""
-    _write_durably(folder, START_NAME, first_seq)
+    """Record durably that everything before `first_seq` is truncated, and not lost. The record is a file's name, so
+    that a log can be truncated on a full disk.
+    """
+    path = folder / f"{START_PREFIX}{first_seq}"
+    for previous in start_markers(folder):
+        previous.rename(path)
+    path.touch(file_mode(folder))
+    sync_folder(folder)
 
 
 def read_start(folder: Path) -> int:
     """The seq with which the log should begin, according to `write_start`."""
-    try:
-        return int((folder / START_NAME).read_text())
-    except (FileNotFoundError, ValueError):
-        return 1
+    return max((int(path.name.removeprefix(START_PREFIX)) for path in start_markers(folder)), default=1)
 
 
-def _write_durably(folder: Path, name: str, content: object) -> None:
-    unfinished, mode = unfinished_path(folder / name), file_mode(folder)
-    with open(unfinished, "w", opener=open_new) as file:
-        os.fchmod(file.fileno(), mode)
-        json.dump(content, file)
-        file.flush()
-        os.fsync(file.fileno())
-    unfinished.rename(folder / name)
-    sync_folder(folder)
+def start_markers(folder: Path) -> list[Path]:
+    """The file that `write_start` has created, if any."""
+    return [folder / name for name in os.listdir(folder) if re.fullmatch(rf"{START_PREFIX}\d+", name)]
 
 
 def read_meta(folder: Path) -> dict[str, object] | None:

@@ -32,13 +32,13 @@ from seriatim.journal.system.write_back import write_back
 from seriatim.recorder.event_log.layout import (
     COMMAND,
     SEQ,
-    START_NAME,
     commands_key,
     event_key,
     eventless_key,
     record_key,
     segments,
     session_key,
+    start_markers,
 )
 from seriatim.recorder.event_log.ownership import check_ownership, take_ownership
 from seriatim.recorder.event_log.quarantine import set_aside
@@ -229,7 +229,8 @@ class EventLogWriter(Closeable):
             sync_folder(self.folder)
             self._open_segment(path)
         elif self._pending:
-            (self.folder / START_NAME).unlink(missing_ok=True)  # it describes a log that no longer exists
+            for path in start_markers(self.folder):
+                path.unlink()  # it describes a log that no longer exists
             self._start_segment()
 
     def _open_segment(self, path: Path) -> None:
