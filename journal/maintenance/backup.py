@@ -10,14 +10,14 @@ import errno
 import os
 import shutil
 from collections.abc import Callable, Collection, Mapping
-from contextlib import closing
+from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 import lmdb
 
-from seriatim.journal.errors import JournalDamaged, JournalFailed, JournalFull, NotAJournal
+from seriatim.journal.errors import HistoryTruncated, JournalDamaged, JournalFailed, JournalFull, NotAJournal
 from seriatim.journal.format.block import Block
 from seriatim.journal.format.layout import (
     KEY,
@@ -34,6 +34,7 @@ from seriatim.journal.maintenance.inventory import check_complete
 from seriatim.journal.maintenance.recovery import trim_and_sync
 from seriatim.journal.maintenance.verification import check_segments, disk_mismatch
 from seriatim.journal.reader import JournalReader
+from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.claims import WarningLogger
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.journal.storage.meta import Meta, copy_meta
@@ -47,6 +48,10 @@ BATCH_BYTES = 32 << 20
 """Bytes written per commit."""
 NO_END = 1 << 62
 """Greater than every block index."""
+SNAPSHOTS_PINNED = 3
+"""The newest snapshots are opened before a copy begins. By its end a recorder may have replaced them all with ones that
+lie beyond the copy, and a truncated journal cannot be replayed without one.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,8 +70,10 @@ class BackupResult:
     """Snapshots that the copy now holds."""
 
 
-def backup(folder: Path, target: Path, on_progress: Callable[[int], None] = lambda _: None) -> BackupResult:
-    """Copy all committed blocks, calling `on_progress(seq)` along the way.
+def backup(
+    folder: Path, target: Path, on_progress: Callable[[int], None] = lambda _: None, *, first_index: int = 1
+) -> BackupResult:
+    """Copy the committed blocks from `first_index` on, calling `on_progress(seq)` along the way.
 
     Raises `NotAJournal` if the target holds anything but a copy of this journal, `JournalDamaged` if either is damaged
     or incomplete, `HistoryTruncated` if there would be a gap between them, `JournalFull`, `JournalFailed`,
@@ -74,7 +81,8 @@ def backup(folder: Path, target: Path, on_progress: Callable[[int], None] = lamb
     """
     with JournalReader(folder) as reader, preventing_truncation(folder):
         reader.check_complete()
-        return _copy(reader, target, range(reader.first_index, NO_END), on_progress)
+        part = range(max(first_index, reader.first_index), NO_END)
+        return _copy(reader, target, part, on_progress, range(first_index - 1, NO_END))
 
 
 def salvage_copy(
@@ -136,20 +144,24 @@ def _copy(
     target: Path,
     part: range,
     on_progress: Callable[[int], None],
-    snapshots: Collection[int] = range(NO_END),
+    snapshots: Collection[int],
 ) -> BackupResult:
     """Copy the existing blocks within `part`, and the existing snapshots among `snapshots`."""
-    _prepare_target(reader, target, part.start)
-    with closing(WriterLock(target)):
-        try:
-            return _Backup(reader, target, part, on_progress).run(snapshots)
-        except (OSError, lmdb.Error) as error:
-            code = error.code if isinstance(error, lmdb.Error) else error.errno
-            if code in NO_SPACE:
-                raise JournalFull(f"no space for the copy in {target}: free some and rerun to resume") from error
-            if isinstance(error, lmdb.Error) or code == errno.EIO:
-                raise JournalFailed(f"the copy in {target} failed: {error}; check the disk and copy again") from error
-            raise
+    try:
+        _prepare_target(reader, target, part.start)
+        with closing(WriterLock(target)), ExitStack() as stack:
+            pinned = {}
+            for index in scan(reader.folder).snapshots[-SNAPSHOTS_PINNED:]:
+                with suppress(FileNotFoundError):
+                    pinned[index] = stack.enter_context(snapshot_path(reader.folder, index).open("rb"))
+            return _Backup(reader, target, part, on_progress).run(snapshots, pinned)
+    except (OSError, lmdb.Error) as error:
+        code = error.code if isinstance(error, lmdb.Error) else error.errno
+        if code in NO_SPACE:
+            raise JournalFull(f"no space for the copy in {target}: free some and run the command again") from error
+        if isinstance(error, lmdb.Error) or code == errno.EIO:
+            raise JournalFailed(f"the copy in {target} failed: {error}; check the disk and copy again") from error
+        raise
 
 
 def _prepare_target(reader: JournalReader, target: Path, first_index: int) -> None:
@@ -182,7 +194,7 @@ class _Backup:
         self._on_progress = on_progress
         self._blocks = self._bytes = 0
 
-    def run(self, snapshots: Collection[int]) -> BackupResult:
+    def run(self, snapshots: Collection[int], pinned: Mapping[int, BinaryIO]) -> BackupResult:
         source, target = self._reader.folder, self._target
         for path in scan(target).unfinished:
             discard(path)
@@ -205,11 +217,11 @@ class _Backup:
             first_segment=target_segments[0] if target_segments else self._part.start,
             newest_segment=target_segments[-1] if target_segments else 0,
             committed_index=last_index,
+            last_seq=journal_end(target),
         )
-        snapshot_indices = [index for index in scan(source).snapshots if index <= last_index and index in snapshots]
-        return BackupResult(
-            last_index, len(copied), self._blocks, self._bytes, _copy_snapshots(source, target, snapshot_indices)
-        )
+        indices = [index for index in {*pinned, *scan(source).snapshots} if index <= last_index and index in snapshots]
+        snapshot_count = _copy_snapshots(source, target, sorted(indices), pinned)
+        return BackupResult(last_index, len(copied), self._blocks, self._bytes, snapshot_count)
 
     def _unconfirmed_segments(self, last_index: int) -> list[int]:
         """Segments left by a failed or interrupted run: the copy's commit position advances only after the
@@ -242,6 +254,12 @@ class _Backup:
         return 0
 
     def _check_follows(self, last: Block) -> None:
+        if last.index + 1 < self._reader.first_index:
+            raise HistoryTruncated(
+                f"the copy in {self._target} ends with block {last.index}, and {self._reader.folder} has since been "
+                f"truncated up to block {self._reader.first_index}. Specify a new directory for the copy",
+                self._reader.first_index,
+            )
         self._reader.seek(last.index + 1)
         if last.index + 1 != self._part.stop and (next_block := self._reader.step()) is not None:
             hashes_match = next_block.previous_hash == last.hash()
@@ -313,7 +331,7 @@ def segment_snapshots(folder: Path) -> dict[int, int]:
     return {contents.segments[slot - 1]: index for slot, index in slots if slot}
 
 
-def _copy_snapshots(folder: Path, target: Path, indices: list[int]) -> int:
+def _copy_snapshots(folder: Path, target: Path, indices: list[int], pinned: Mapping[int, BinaryIO]) -> int:
     """Replace the copy's snapshots with `indices`, and return how many it has. The oldest of each segment stays, so
     that no moment needs a long replay, and a copy that does not begin with block 1 can be replayed at all.
     """
@@ -321,10 +339,11 @@ def _copy_snapshots(folder: Path, target: Path, indices: list[int]) -> int:
     for index in indices:
         if index not in existing:
             path = snapshot_path(target, index)
-            with (
-                snapshot_path(folder, index).open("rb") as source,
-                open(unfinished_path(path), "wb", opener=open_new) as copy,
-            ):
+            try:
+                source = pinned.get(index) or snapshot_path(folder, index).open("rb")
+            except FileNotFoundError:
+                continue  # the recorder has replaced it
+            with source, open(unfinished_path(path), "wb", opener=open_new) as copy:
                 shutil.copyfileobj(source, copy)
                 os.fchmod(copy.fileno(), file_mode(target))
                 copy.flush()

@@ -228,7 +228,7 @@ class Meta:
         return self._numbered_entries(b"skip/")
 
     def put_skip(self, seq: int, override: bytes) -> None:
-        self._put(b"skip/%020d" % seq, override)
+        self._put(_skip_key(seq), override)
 
     def _numbered_entries(self, prefix: bytes) -> dict[int, bytes]:
         """The entries whose key is a prefix and a number, ascending."""
@@ -331,12 +331,22 @@ def create_member_meta(
     _write_meta(folder, entries | {b"member": _U64.pack(1), b"wal_bytes": _U64.pack(wal_bytes)})
 
 
-def copy_meta(meta: Meta, target: Path, *, first_segment: int, newest_segment: int, committed_index: int) -> None:
+def copy_meta(
+    meta: Meta,
+    target: Path,
+    *,
+    first_segment: int,
+    newest_segment: int,
+    committed_index: int,
+    last_seq: int | None = None,
+) -> None:
     """Create `meta.lmdb` for a copy of a journal with these segments and this commit position. The copy is a single
     node with an id of its own, so that it can never vote in the original's place, and it is marked as a backup.
+    Skips after `last_seq` are left out, because a node refuses those.
     """
     overrides = {b"first": first_segment, b"newest": newest_segment, b"commit": committed_index, b"tail": 0}
-    entries = {key: value for key, value in meta.entries().items() if key not in _NOT_COPIED}
+    lost_skips = {_skip_key(seq) for seq in meta.skips() if last_seq is not None and seq > last_seq}
+    entries = {key: value for key, value in meta.entries().items() if key not in {*_NOT_COPIED, *lost_skips}}
     entries |= {key: _U64.pack(value) for key, value in overrides.items()} | {b"backup": _U64.pack(_ANY_INDEX)}
     node_id = _random_node_id(os.urandom)
     if (target / META_NAME).exists():
@@ -397,6 +407,10 @@ def renew_meta(folder: Path) -> None:
         copy.flush()
         os.fsync(copy.fileno())
     adopt(unfinished, path)
+
+
+def _skip_key(seq: int) -> bytes:
+    return b"skip/%020d" % seq
 
 
 def _schema_key(version: int) -> bytes:

@@ -5,9 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from seriatim.journal import HistoryTruncated, JournalReader, NotAJournal, verify
-from seriatim.journal.format.layout import scan, segment_path
+from seriatim.journal import HistoryTruncated, JournalReader, Meta, NotAJournal, verify
+from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup
+from seriatim.journal.storage.bounds import journal_end
 from tests.journal.journal_chain import fill, open_writer, read_all, write_blocks
 
 
@@ -50,6 +51,31 @@ def test_a_backup_refuses_a_target_that_is_not_a_copy_of_the_same_journal(folder
         backup(folder, other)
 
 
+def test_a_backup_has_snapshots_although_all_are_replaced_while_it_runs(folder: Path, tmp_path: Path):
+    def replace_snapshots(_seq: int) -> None:
+        for index in scan(folder).snapshots:
+            snapshot_path(folder, index).unlink()
+        snapshot_path(folder, 11).write_bytes(b"beyond the copy")
+
+    write_blocks(folder, 10)
+    for index in (5, 6, 7, 8):
+        snapshot_path(folder, index).write_bytes(b"state")
+    backup(folder, tmp_path / "copy", replace_snapshots)
+    assert scan(tmp_path / "copy").snapshots == [6, 7, 8]
+    assert snapshot_path(tmp_path / "copy", 8).read_bytes() == b"state"
+
+
+def test_a_copy_has_no_skip_beyond_its_end(folder: Path, tmp_path: Path):
+    """A node would refuse it. A salvage leaves out the journal's end, and a skip may be added during a backup."""
+    write_blocks(folder, 3)
+    last_seq = journal_end(folder)
+    with Meta(folder) as meta:
+        meta.put_skip(last_seq, b"kept"), meta.put_skip(last_seq + 1, b"lost")
+    backup(folder, tmp_path / "copy")
+    with Meta(tmp_path / "copy") as meta:
+        assert meta.skips() == {last_seq: b"kept"}
+
+
 def test_a_journal_is_not_backed_up_onto_itself(folder: Path, tmp_path: Path):
     """That would report success without a copy, and make the next start a restore."""
     write_blocks(folder, 3)
@@ -79,7 +105,7 @@ def test_truncated_blocks_stay_in_the_backup_and_a_gap_is_refused(folder: Path, 
     assert read_all(tmp_path / "copy") == written
     assert first == scan(tmp_path / "copy").segments[0]
     assert verify(tmp_path / "copy").whole
-    with pytest.raises(HistoryTruncated):
+    with pytest.raises(HistoryTruncated, match="Specify a new directory"):
         backup(folder, early)
     backup(folder, tmp_path / "late")
     assert read_all(tmp_path / "late") == read_all(folder)
