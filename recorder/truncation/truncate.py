@@ -95,6 +95,15 @@ def held_by_error(folder: Path, policy: RetentionPolicy) -> TruncationResult:
     return _result(folder, Excess(folder, policy, partial(_end_time_ns, folder)), [Hold("error", 0, "it failed")], 0)
 
 
+def first_index_kept(folder: Path, policy: RetentionPolicy) -> int:
+    """The first block of a copy that obeys `policy`, and can be replayed from the last `SNAPSHOTS_MIN` snapshots.
+    Raises `JournalError`, OSError.
+    """
+    excess, snapshots = Excess(folder, policy, partial(_end_time_ns, folder)), scan(folder).snapshots[-SNAPSHOTS_MIN:]
+    removed = len(excess.removable(Hold("snapshots", min(snapshots, default=0) + 1, "a replay starts from them")))
+    return min(excess.segments[removed:], default=1)
+
+
 def _result(folder: Path, excess: Excess, holds: list[Hold], removed_bytes: int) -> TruncationResult:
     removed = len(excess.removable(*holds))
     return TruncationResult(

@@ -17,9 +17,12 @@ from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.claims import Claim
 from seriatim.journal.storage.meta import Meta
+from seriatim.journal.storage.tail import PAGE_BYTES
+from seriatim.recorder.event_log import EventLogWriter
 from seriatim.schemas import Side
 from seriatim.tools.journal.restore import restore
 from tests.bus.bus_help import instrument, order, replayed, run_command, small_config
+from tests.command_line import run_main
 from tests.golden.reference_replica import ReferenceReplica
 
 
@@ -116,6 +119,28 @@ def test_restore_reports_both_ends_and_keeps_the_journal_with_its_permissions(
     assert (journal.stat().st_mode, segment.st_mode & 0o777, segment.st_uid) == (status.st_mode, 0o640, status.st_uid)
 
 
+def test_restore_warns_of_a_backup_that_an_earlier_restore_has_undone(journal: Path, copy: Path, config: ClientConfig):
+    def warns(source: Path) -> bool:
+        completed = run_main("journal", "restore", source, journal)
+        assert completed.returncode == 0
+        return "an earlier restore has undone" in completed.stderr
+
+    later = journal.with_name("later")
+    with Node(small_config(journal, config.aeron_dir)):
+        backup(journal, later)
+    assert not warns(copy)
+    with Node(small_config(journal, config.aeron_dir)):
+        pass
+    assert (warns(later), warns(copy)) == (True, False)
+
+
+def test_a_journal_with_damaged_pages_is_replaced(journal: Path, copy: Path):
+    path = segment_path(journal, 1)
+    path.write_bytes(path.read_bytes()[: 2 * PAGE_BYTES].ljust(path.stat().st_size, b"\0"))
+    result = restore(copy, journal)
+    assert (result.seq, result.replaced_seq) == (replayed(journal).seq, None)
+
+
 def test_a_refused_restore_changes_nothing(journal: Path, copy: Path, config: ClientConfig, tmp_path: Path):
     with Node(small_config(journal, config.aeron_dir)), pytest.raises(JournalLocked):
         restore(copy, journal)
@@ -125,10 +150,21 @@ def test_a_refused_restore_changes_nothing(journal: Path, copy: Path, config: Cl
         pass
     (tmp_path / "documents").mkdir()
     (tmp_path / "documents" / "letter.txt").touch()
+    EventLogWriter(tmp_path / "log", cluster_id=bytes(16)).close()
+    segment_path(tmp_path / "log", 1).touch()
+    shutil.copytree(copy, tmp_path / "new.restoring")
+    shutil.copytree(tmp_path / "documents", tmp_path / "letters.restoring")
     before = sorted(tmp_path.iterdir()), replayed(journal)
-    for target, problem in (("other", "another journal"), ("copy", "separate"), ("documents", "other files")):
+    for source, target, problem in (
+        ("copy", "other", "another journal"),
+        ("copy", "copy", "separate"),
+        ("copy", "documents", "other files"),
+        ("copy", "log", "other files"),
+        ("copy", "letters", "rename that directory"),
+        ("new.restoring", "new", "rename that directory"),
+    ):
         with pytest.raises(ConfigError, match=problem):
-            restore(copy, tmp_path / target)
+            restore(tmp_path / source, tmp_path / target)
     segment_path(copy, scan(copy).segments[-1]).unlink()
     with pytest.raises(JournalDamaged):
         restore(copy, journal)

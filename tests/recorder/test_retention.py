@@ -43,7 +43,8 @@ from seriatim.tools.metrics import CounterCollector
 from seriatim.tools.output.tables import console
 from seriatim.tools.top import view
 from seriatim.tools.up import api_key, plan_components
-from tests.bus.bus_help import wait_for
+from tests.bus.bus_help import replayed, wait_for
+from tests.bus.test_bus_full_disk import on_a_small_disk
 from tests.recorder.recorder_help import (
     logged,
     make_journal,
@@ -239,6 +240,47 @@ def test_an_archive_that_another_process_writes_to_is_reported(venue_folder: Pat
     assert list(usage["held_bytes"]) == ["error"]
 
 
+def test_a_restore_can_leave_out_the_beginning_of_its_backup(venue_folder: Path):
+    journal, copy = venue_folder / "journal", venue_folder / "copy"
+    backup(journal, copy)
+    whole, expected = scan(copy), replayed(copy)
+    run_journal("restore", copy, journal, "--keep", 0)
+    assert (scan(journal).segments, scan(journal).snapshots) == (whole.segments[3:], whole.snapshots[-2:])
+    assert record_once(journal, venue_folder / "log")[0]["seq"] == expected.seq
+    assert backup(journal, copy).last_index == expected.index
+    run_journal("restore", copy, journal, "--keep", 1)
+    assert scan(journal).segments == whole.segments
+
+
+ON_A_FULL_DISK = """
+import contextlib, shutil, sys
+from pathlib import Path
+from seriatim import Recorder, RecorderConfig
+from seriatim.recorder.event_log.layout import read_start, segments
+from tests.command_line import error_of
+
+journal, log, disk = map(Path, sys.argv[1:])
+shutil.copytree(log, disk / "log")
+config = RecorderConfig(journal=journal, log=disk / "log", aeron_dir=str(disk / "none"), keep_bytes=0)
+with Recorder(config) as recorder:
+    with contextlib.suppress(OSError):
+        (disk / "filler").write_bytes(bytes(17 << 20))
+    assert "no space" in error_of("journal", "backup", journal, disk / "copy")
+    assert "with --keep" in error_of("journal", "restore", journal, disk / "restored")
+    recorder.truncate_log()
+assert read_start(disk / "log") == segments(disk / "log")[0] == segments(log)[-2] > 1
+"""
+
+
+def test_on_a_full_disk_a_log_is_truncated_and_a_copy_is_refused(venue_folder: Path):
+    record(venue_folder)
+    disk = venue_folder / "disk"
+    disk.mkdir()
+    paths = venue_folder / "journal", venue_folder / "small", disk
+    completed = on_a_small_disk(disk, "-c", ON_A_FULL_DISK, *map(str, paths))
+    assert completed.returncode == 0, completed.stderr
+
+
 def test_an_archive_needs_a_limit_and_a_directory_of_its_own(tmp_path: Path):
     NodeConfig(journal=tmp_path, keep_ns=1, archive=tmp_path / "archive")
     with pytest.raises(ConfigError, match="a directory of its own"):
@@ -256,4 +298,4 @@ def test_up_passes_the_policy_to_each_writer(tmp_path: Path):
     components = plan_components(tmp_path, (None, None), (None, None), str(tmp_path / "driver"), retention=policy)
     commands = {component.name: " ".join(component.supervised.command) for component in components}
     for name, archive in (("node", "journal"), ("recorder", "log"), ("market data", "public")):
-        assert f"--keep=0.5 --keep-days=0.5 --archive=old/{archive} " in commands[name]
+        assert f"--segment-mib=64 --keep=0.5 --keep-days=0.5 --archive=old/{archive} " in commands[name]

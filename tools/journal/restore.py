@@ -4,7 +4,6 @@ import itertools
 import os
 import shutil
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -12,10 +11,12 @@ import click
 
 from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
+from seriatim.config import RetentionPolicy
 from seriatim.errors import ConfigError
-from seriatim.journal import JournalError, JournalReader
-from seriatim.journal.format.layout import scan, sync_parent
+from seriatim.journal import JournalError, JournalFull, JournalReader
+from seriatim.journal.format.layout import LOG_META_NAME, scan, sync_parent
 from seriatim.journal.maintenance.backup import backup
+from seriatim.journal.maintenance.comparison import Comparison, compare
 from seriatim.journal.member import check_not_member
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.claims import readers
@@ -24,6 +25,7 @@ from seriatim.journal.storage.meta import Meta
 from seriatim.journal.system.permissions import make_folder
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
 from seriatim.tools.options.param_types import NonEmptyPath
+from seriatim.tools.options.retention import keep_option
 from seriatim.tools.options.shared import json_option
 from seriatim.tools.output import emit, progress
 
@@ -46,9 +48,10 @@ class RestoreResult:
 @click.command("restore", short_help="Replace a journal with its backup.")
 @click.argument("source", metavar="COPY", type=NonEmptyPath(file_okay=False))
 @JOURNAL
+@keep_option("Restore only the last this many GiB, and what the last two snapshots need.")
 @KEY_FILE
 @json_option
-def restore_command(source: Path, folder: Path, key_file: Path | None, as_json: bool) -> None:
+def restore_command(source: Path, folder: Path, keep_bytes: int | None, key_file: Path | None, as_json: bool) -> None:
     """Restore the backup in directory COPY to directory JOURNAL, and print the last seq and time that it holds.
 
     Stop the venue first. Everything after the backup's end is lost, so restore only if no node can start on JOURNAL.
@@ -58,14 +61,20 @@ def restore_command(source: Path, folder: Path, key_file: Path | None, as_json: 
     \b
     Examples:
       seriatim journal restore my-copy my-journal
+      seriatim journal restore my-archive my-journal --keep 20
     """
     with progress("copying", journal_end(source)) as advance_to:
-        result = restore(source, folder, read_key(key_file), advance_to)
+        result = restore(source, folder, read_key(key_file), advance_to, keep_bytes=keep_bytes)
     emit(asdict(result), as_json, f"{folder}, restored from {source}")
 
 
 def restore(
-    source: Path, folder: Path, key: bytes = b"", on_progress: Callable[[int], None] = lambda _: None
+    source: Path,
+    folder: Path,
+    key: bytes = b"",
+    on_progress: Callable[[int], None] = lambda _: None,
+    *,
+    keep_bytes: int | None = None,
 ) -> RestoreResult:
     """Copy the backup beside `folder`, replay the copy as a node would, and only then put it in place.
 
@@ -77,9 +86,9 @@ def restore(
     folder = folder.resolve()
     _check_replaceable(source, folder)
     staged = folder.with_name(f"{folder.name}.restoring")
-    _make_staging_folder(staged, folder)
+    _make_staging_folder(source, staged, folder)
     try:
-        backup(source, staged, on_progress)
+        _copy(source, staged, keep_bytes, on_progress)
         with JournalReader(staged) as reader, restore_replica(reader, key, log) as replica:
             replay(remaining_blocks(reader), replica)
             state = replica.state
@@ -91,7 +100,25 @@ def restore(
     replaced = _move_aside(folder)
     staged.replace(folder)
     sync_parent(folder)
-    return RestoreResult(state.seq, state.time_ns, state.live_orders, replaced and str(replaced), _last_seq(replaced))
+    comparison = Comparison() if replaced is None else compare(folder, replaced)
+    if comparison.has_diverged:
+        log.warning(
+            "the backup holds commands that an earlier restore has undone. Clients that have continued since may not "
+            "notice: have each reload its orders and positions"
+        )
+    return RestoreResult(state.seq, state.time_ns, state.live_orders, replaced and str(replaced), comparison.last_seq)
+
+
+def _copy(source: Path, staged: Path, keep_bytes: int | None, on_progress: Callable[[int], None]) -> None:
+    from seriatim.recorder.truncation.truncate import first_index_kept  # noqa: PLC0415 - loads the engine
+
+    first_index = 1 if keep_bytes is None else first_index_kept(source, RetentionPolicy(keep_bytes))
+    try:
+        backup(source, staged, on_progress, first_index=first_index)
+    except JournalFull as error:
+        raise JournalFull(
+            f"no space in {staged.parent} for a copy of {source}: free some, or restore less of it with --keep"
+        ) from error
 
 
 def _check_replaceable(source: Path, folder: Path) -> None:
@@ -108,7 +135,7 @@ def _check_replaceable(source: Path, folder: Path) -> None:
     if running := [reader.claimed.who for reader in readers(folder) if reader.is_alive]:
         raise ConfigError(f"{folder} is in use; first stop its {' and '.join(running)}")
     contents = scan(folder)
-    if contents.foreign and not (contents.has_meta or contents.segments):
+    if (folder / LOG_META_NAME).exists() or (contents.foreign and not (contents.has_meta or contents.segments)):
         raise ConfigError(f"{folder} holds other files than a journal; specify the journal's directory, or a new one")
     try:
         meta = Meta(folder)
@@ -120,9 +147,11 @@ def _check_replaceable(source: Path, folder: Path) -> None:
             raise ConfigError(f"{source} is a backup of another journal than {folder}; move that one away first")
 
 
-def _make_staging_folder(staged: Path, folder: Path) -> None:
+def _make_staging_folder(source: Path, staged: Path, folder: Path) -> None:
     """Create it with the journal's mode, which decides who may read the files."""
     if staged.exists():  # left by a restore that was killed
+        if source.resolve().is_relative_to(staged) or scan(staged).foreign:
+            raise ConfigError(f"a restore needs the name {staged} for its copy; rename that directory")
         check_unlocked(staged)
         shutil.rmtree(staged)
     make_folder(staged)
@@ -143,9 +172,3 @@ def _move_aside(folder: Path) -> Path | None:
         return None
     names = (folder.with_name(f"{folder.name}.replaced-{number}") for number in itertools.count(1))
     return folder.rename(next(path for path in names if not path.exists()))
-
-
-def _last_seq(folder: Path | None) -> int | None:
-    with suppress(JournalError, OSError):
-        return None if folder is None else journal_end(folder)
-    return None

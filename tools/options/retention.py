@@ -6,25 +6,23 @@ from typing import Any
 import click
 
 from seriatim.config import FIX_HOLD_NS, RetentionPolicy
+from seriatim.journal import SEGMENT_BYTES
+from seriatim.journal.storage.segment_size import grown_bytes
 from seriatim.tools.options.param_types import NonEmptyPath, Number
 from seriatim.tools.options.shared import option, stacked
 
 GIB, DAY_NS = 1 << 30, 24 * 3_600 * 1_000_000_000
 KEEP_GIB_MAX, KEEP_DAYS_MAX = 1 << 30, 100_000
 """Bytes and nanoseconds must fit into 64 bits."""
+SEGMENTS_PER_LIMIT = 8
+"""Whole segments are removed, so a log keeps close to its size limit only if that spans several."""
 
 
 def retention_options(what: str, default: str = "everything") -> Callable[[Any], Any]:
     """`--keep`, `--keep-days` and `--archive` for the log `what`, as the fields of `RetentionPolicy`."""
     return stacked(
-        option(
-            "--keep",
-            "keep_bytes",
-            type=Number(0, KEEP_GIB_MAX),
-            callback=_times(GIB),
-            show_default=default,
-            metavar="GIB",
-            help=f"Keep this many GiB of {what}. Older segments are removed once they are no longer needed.",
+        keep_option(
+            f"Keep this many GiB of {what}. Older segments are removed once they are no longer needed.", default
         ),
         option(
             "--keep-days",
@@ -43,6 +41,14 @@ def retention_options(what: str, default: str = "everything") -> Callable[[Any],
     )
 
 
+def keep_option(text: str, default: str = "everything") -> Callable[[Any], Any]:
+    """`--keep`, as `keep_bytes`."""
+    size = Number(0, KEEP_GIB_MAX)
+    return option(
+        "--keep", "keep_bytes", type=size, callback=_times(GIB), show_default=default, metavar="GIB", help=text
+    )
+
+
 def fix_hold_option(command: Any) -> Any:
     """`--fix-hold-days`, as `RecorderConfig.fix_hold_ns`."""
     return option(
@@ -58,12 +64,18 @@ def fix_hold_option(command: Any) -> Any:
 
 def retention_arguments(policy: RetentionPolicy, name: str) -> tuple[str, ...]:
     """The options that pass a policy to a child process, which archives to the subdirectory `name`."""
+    size_bytes = policy.keep_bytes
     values = {
-        "--keep": None if policy.keep_bytes is None else policy.keep_bytes / GIB,
+        "--segment-mib": None if size_bytes is None else _segment_mib(size_bytes),
+        "--keep": None if size_bytes is None else size_bytes / GIB,
         "--keep-days": None if policy.keep_ns is None else policy.keep_ns / DAY_NS,
         "--archive": None if policy.archive is None else policy.archive / name,
     }
     return tuple(f"{flag}={value}" for flag, value in values.items() if value is not None)
+
+
+def _segment_mib(keep_bytes: int) -> int:
+    return grown_bytes(keep_bytes // SEGMENTS_PER_LIMIT, SEGMENT_BYTES) >> 20
 
 
 def _times(unit: int) -> Callable[[click.Context, click.Parameter, float | None], int | None]:
