@@ -22,10 +22,11 @@ from seriatim.auth.keys import read_key
 from seriatim.engine import NewOrder, Side
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.bounds import journal_start
-from seriatim.tools.drill.years.incidents import Incident
 from seriatim.tools.drill.years.oracle import OpenOrder
+from seriatim.tools.drill.years.traders.http import HttpTrader
 from seriatim.tools.drill.years.venue import DrillVenue
 from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.supervisor.process import STOP_TIMEOUT_S
 from tests.bus.bus_help import popen
 from tests.command_line import error_of, output_of
 
@@ -151,7 +152,7 @@ def require_keys(operator: Operator) -> None:
     with operator.at_noon():
         for trader in operator.drill.traders:
             trader.log_off()
-        venue.fix.stop(), venue.http.stop()
+        assert all(gateway.terminate(STOP_TIMEOUT_S) for gateway in (venue.fix, venue.http))
         operator.run_section("security", "Allow access over UDP")
         operator.follow("3 steps")
         node_options = "--key-file venue.key --users users.toml --ingress aeron:ipc"
@@ -244,7 +245,7 @@ def test_the_drill_detects_a_client_or_store_that_differs_from_the_journal(
     """The journal seems to have one lot more for each client. Parquet has no live orders, and the book nothing else."""
     drill = operator.drill
     if not drill.days:
-        drill.trade_day(Incident.NONE)
+        upgrade(operator)
     history = drill.oracle.catch_up().copy()
     for trader in drill.traders:
         session = history.session_by_account[trader.account]
@@ -261,3 +262,17 @@ def test_the_drill_detects_a_client_or_store_that_differs_from_the_journal(
         drill.check_stores(timeout_s=0)
         assert drill.checker.violations - before == +Counter(clients=clients, stores=stores)
         assert not drill.result()["passed"]
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(600)
+def test_the_drill_detects_a_notice_without_a_cause(operator: Operator):
+    """The gateway refuses another key's cursor as it does one that a restore has lost."""
+    drill = operator.drill
+    if not drill.days:
+        upgrade(operator)
+    first, second = (trader for trader in drill.traders if isinstance(trader, HttpTrader))
+    with patch.object(drill.checker, "examples", []) as examples, patch.object(second, "_cursor", first._cursor):
+        second.expected_notices.clear()
+        second.log_on()
+    assert [example.partition(": ")[2] for example in examples] == ["http-4: notified of a restore without a cause"]
