@@ -33,8 +33,12 @@ class WriterLock:
             locked_error = _locked_error(self._fd, folder)
             os.close(self._fd)
             raise locked_error from None
-        os.ftruncate(self._fd, 0)
-        os.pwrite(self._fd, f"{os.getpid()}\n".encode(), 0)
+        try:
+            os.ftruncate(self._fd, 0)
+            os.pwrite(self._fd, f"{os.getpid()}\n".encode(), 0)
+        except OSError:  # on a full disk; this process may try again
+            self.close()
+            raise
         _held_locks.add(self)
 
     @property

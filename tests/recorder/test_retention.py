@@ -261,18 +261,27 @@ from tests.command_line import error_of
 
 journal, log, disk = map(Path, sys.argv[1:])
 shutil.copytree(log, disk / "log")
-config = RecorderConfig(journal=journal, log=disk / "log", aeron_dir=str(disk / "none"), keep_bytes=0)
-with Recorder(config) as recorder:
+settings = {"journal": journal, "aeron_dir": str(disk / "none"), "keep_bytes": 0}
+with (
+    Recorder(RecorderConfig(log=disk / "log", **settings)) as recorder,
+    Recorder(RecorderConfig(log=log, archive=disk / "archive", **settings)) as archiving,
+):
     with contextlib.suppress(OSError):
         (disk / "filler").write_bytes(bytes(17 << 20))
     assert "no space" in error_of("journal", "backup", journal, disk / "copy")
     assert "with --keep" in error_of("journal", "restore", journal, disk / "restored")
+    first_seqs = segments(log)
+    archiving.truncate_log()
+    assert segments(log) == first_seqs
     recorder.truncate_log()
-assert read_start(disk / "log") == segments(disk / "log")[0] == segments(log)[-2] > 1
+    assert read_start(disk / "log") == segments(disk / "log")[0] == first_seqs[-2] > 1
+    (disk / "filler").unlink()
+    archiving.truncate_log()
+    assert segments(disk / "archive") == first_seqs[:-2]
 """
 
 
-def test_on_a_full_disk_a_log_is_truncated_and_a_copy_is_refused(venue_folder: Path):
+def test_on_a_full_disk_a_log_is_truncated_and_copies_wait_for_space(venue_folder: Path):
     record(venue_folder)
     disk = venue_folder / "disk"
     disk.mkdir()
