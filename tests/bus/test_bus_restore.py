@@ -6,12 +6,13 @@ import pickle
 import shutil
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from seriatim import Client, ClientConfig, Node
 from seriatim.engine import EventKind
-from seriatim.errors import ConfigError, VenueRestored
+from seriatim.errors import ConfigError, LogonRefused, VenueRestored
 from seriatim.journal import JournalDamaged, JournalLocked, JournalReader
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.maintenance.backup import backup
@@ -101,6 +102,27 @@ def test_a_client_that_is_ahead_is_refused_until_it_continues_from_the_backup(jo
             Client(config, name="ahead", last_event=ahead.last_event).connect()
         with Client(config, name="ahead", last_event=kept) as resumed:
             assert resumed.call(order(1))["kind"][0] == EventKind.ACCEPTED
+
+
+def test_an_instance_proves_a_saved_position(journal: Path, copy: Path, config: ClientConfig, tmp_path: Path):
+    """Both other histories have the position's session and event number."""
+
+    def trade_on(folder: Path, trades: int, **position: Any) -> dict[str, Any]:
+        with Node(small_config(folder, config.aeron_dir)), Client(config, **position) as client:
+            client.call(instrument())
+            for _ in range(trades):
+                trade(client)
+            return {"session": client.session, "instance": client.instance, "last_event": client.last_event}
+
+    trade_on(journal, 3, session=1)
+    trade_on(tmp_path / "other", 5)
+    saved = trade_on(copy, 1, session=1)
+    saved = trade_on(copy, 0, **saved)
+    with pytest.raises(LogonRefused, match="another client"):
+        trade_on(tmp_path / "other", 0, **saved)
+    restore(journal, copy)
+    with pytest.raises(VenueRestored):
+        trade_on(copy, 0, **saved)
 
 
 def test_restore_reports_both_ends_and_keeps_the_journal_with_its_permissions(
