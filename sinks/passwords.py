@@ -1,5 +1,6 @@
 """Keeps the password in a store's address out of messages. Client libraries quote addresses that they cannot parse."""
 
+import os
 import re
 from urllib.parse import unquote
 
@@ -11,8 +12,10 @@ FRAGMENT = re.compile(r"\w{4,}")
 
 
 def redact(message: str, address: str) -> str:
-    """Replace everything in the message that may be a password of the address, or a part of one."""
-    found = [*IN_URL.findall(address), *IN_PARAMETER.findall(address)]
+    """Replace everything in the message that may be a password of the address, or a part of one. Redis's variable
+    counts too, because Redis quotes the arguments of a command that it does not know.
+    """
+    found = [*IN_URL.findall(address), *IN_PARAMETER.findall(address), os.environ.get("REDISCLI_AUTH", "")]
     passwords = {form for password in found for form in (password.strip("'"), unquote(password)) if form}
     fragments = {fragment for password in passwords for fragment in FRAGMENT.findall(password)}
     for secret in sorted(passwords | fragments, key=len, reverse=True):

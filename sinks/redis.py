@@ -8,10 +8,10 @@ take-back adds `IDS_PER_RESTORE` to the first part of all later ids.
 """
 
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from itertools import islice
-from typing import Any
+from typing import Any, TypeVar
 
 from redis.exceptions import OutOfMemoryError, ResponseError, WatchError
 
@@ -24,10 +24,12 @@ from seriatim.recorder.event_log import Events
 from seriatim.sinks import history
 from seriatim.sinks import redis_values as values
 from seriatim.sinks.redis_connection import Node, cluster_nodes, connect, location_of, translated_errors
+from seriatim.sinks.redis_script import execute_as_script
 from seriatim.sinks.redis_values import Entry, Order
 from seriatim.sinks.store import START, Baseline, BatchRefused, Checkpoint, StoreUnavailable, opening
 
 log = Log("seriatim.sink")
+T = TypeVar("T")
 
 PREFIX = "{seriatim}:"
 """The hash tag in braces keeps all keys on one cluster node, so that one transaction can cover them."""
@@ -41,9 +43,7 @@ FORMAT = 2
 IDS_PER_RESTORE = 10**15
 """More seqs than a journal reaches in 30 years at a million per second."""
 CHUNK = 1_000
-"""Entries or keys per request of a reset, so that it needs little memory and does not block other clients."""
-ATTEMPTS = 5
-"""Attempts at a batch while readers delete stream entries, which aborts a transaction that watches the stream."""
+"""Entries, fields or keys per command, so that it fits a script, needs little memory and does not block others."""
 NODES_REFRESH_S = 10.0
 
 
@@ -107,7 +107,7 @@ class RedisStore(Closeable):
 
     def _refresh_nodes(self) -> None:
         if time.monotonic() >= self._nodes_due_at:
-            self._nodes[:] = cluster_nodes(self._redis)
+            self._nodes[:] = cluster_nodes(self._redis) or self._nodes  # a busy server refuses to list them
             self._nodes_due_at = time.monotonic() + NODES_REFRESH_S if self._nodes else float("inf")
 
     def check(self) -> None:
@@ -140,13 +140,15 @@ class RedisStore(Closeable):
         }
         with self._translated_errors():
             self._refresh_nodes()
-            for _ in range(ATTEMPTS):
+            # The first attempt also proves that the user may run each command; a script would stop halfway.
+            for is_script in (False, True, True):
                 with self._redis.pipeline(transaction=True) as pipe:
-                    self._queue_batch(pipe, events, streams)
+                    last_ids = self._queue_batch(pipe, events, streams, watches_streams=not is_script)
                     _set_fields(pipe, INSTRUMENTS, values.instrument_fields(defined))
                     self._set_checkpoint(pipe, checkpoint)
                     try:
-                        pipe.execute()
+                        if not (execute_as_script(pipe, last_ids) if is_script else pipe.execute()):
+                            continue
                     except WatchError as error:
                         if error.__context__ is None:
                             continue
@@ -156,13 +158,19 @@ class RedisStore(Closeable):
                 return
         raise BatchRefused(f"other clients keep changing the keys {PREFIX}*")
 
-    def _queue_batch(self, pipe: Any, events: Events, streams: Mapping[str, list[Entry]]) -> None:
-        """Read what the batch depends on, begin the transaction, and queue the entries, orders and positions."""
+    def _queue_batch(
+        self, pipe: Any, events: Events, streams: Mapping[str, list[Entry]], *, watches_streams: bool
+    ) -> dict[str, tuple[int, int]]:
+        """Read what the batch depends on, begin the transaction, and queue the entries, orders and positions. Return
+        the last ids of the streams that get entries.
+        """
         streams_to_write = {name: entries for name, entries in streams.items() if entries}
-        pipe.watch(CHECKPOINT, POSITIONS, INSTRUMENTS, *streams_to_write)
+        pipe.watch(CHECKPOINT, POSITIONS, INSTRUMENTS, *(streams_to_write if watches_streams else ()))
         self._check_checkpoint(pipe)
-        for name, entries in streams_to_write.items():
-            _check_appendable(pipe, name, self._entry_id(*entries[0][0]))
+        last_ids = {
+            name: _check_appendable(pipe, name, self._entry_id(*entries[0][0]))
+            for name, entries in streams_to_write.items()
+        }
         if len(events.terms):
             pipe.hget(INSTRUMENTS, 0)  # fails if the key has another type
         changes = values.position_changes(streams[EXECUTIONS])
@@ -174,11 +182,12 @@ class RedisStore(Closeable):
             for position, entry in entries:
                 pipe.xadd(name, entry, id="{}-{}".format(*self._entry_id(*position)), maxlen=self._keep)
         # The key of a new order is unlinked too: HSET would fail if it had another type.
-        if unlinked := [order_id for order_id, order in orders.items() if order is None or order_id not in stored]:
-            pipe.unlink(*map(_order_key, unlinked))
+        for chunk in _chunks(order_id for order_id, order in orders.items() if order is None or order_id not in stored):
+            pipe.unlink(*map(_order_key, chunk))
         for order_id, order in orders.items():
             _set_fields(pipe, _order_key(order_id), order or {})
         _set_fields(pipe, POSITIONS, positions)
+        return last_ids
 
     def _read_orders(self, ids: list[int]) -> dict[int, Order]:
         with self._redis.pipeline(transaction=False) as pipe:
@@ -208,12 +217,11 @@ class RedisStore(Closeable):
                     )
                 self._announce_restore(baseline.checkpoint.seq)
                 self._delete_entries(baseline.checkpoint.seq)
-            keys = self._redis.scan_iter(f"{ORDER_KEY_PREFIX}*", count=CHUNK)
-            while chunk := list(islice(keys, CHUNK)):
+            for chunk in _chunks(self._redis.scan_iter(f"{ORDER_KEY_PREFIX}*", count=CHUNK)):
                 self._redis.unlink(*chunk)
-            for start in range(0, len(baseline.orders), CHUNK):
+            for orders in _chunks(baseline.orders):
                 with self._redis.pipeline(transaction=False) as pipe:
-                    for order in baseline.orders[start : start + CHUNK]:
+                    for order in orders:
                         fields = values.live_order_fields(order, instruments[order.instrument])
                         pipe.hset(_order_key(order.state.order_id), mapping=fields)
                     pipe.execute()
@@ -292,14 +300,22 @@ def _last_id(client: Any, stream: str) -> tuple[int, int]:
     return int(first), int(second)
 
 
-def _check_appendable(client: Any, stream: str, entry_id: tuple[int, int]) -> None:
+def _check_appendable(client: Any, stream: str, entry_id: tuple[int, int]) -> tuple[int, int]:
+    """Return the stream's last id, which must be lower."""
     if (last := _last_id(client, stream)) >= entry_id:
         raise StoreUnavailable(
             f"another client has added the entry {last[0]}-{last[1]} to {stream}, so Redis refuses the sink's ids; "
             "replace the stream with a copy without that entry, or delete the stream"
         )
+    return last
 
 
 def _set_fields(pipe: Any, key: str, fields: Mapping[Any, Any]) -> None:
-    if fields:
-        pipe.hset(key, mapping=fields)
+    for chunk in _chunks(fields.items()):
+        pipe.hset(key, mapping=dict(chunk))
+
+
+def _chunks(items: Iterable[T]) -> Iterator[list[T]]:
+    remaining = iter(items)
+    while chunk := list(islice(remaining, CHUNK)):
+        yield chunk

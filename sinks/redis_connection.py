@@ -12,6 +12,7 @@ from urllib.parse import SplitResult, urlsplit
 from redis import Redis
 from redis.backoff import NoBackoff
 from redis.exceptions import (
+    AskError,
     AuthenticationError,
     BusyLoadingError,
     ClusterDownError,
@@ -20,6 +21,7 @@ from redis.exceptions import (
     ReadOnlyError,
     RedisError,
     ResponseError,
+    TryAgainError,
 )
 from redis.retry import Retry
 
@@ -28,6 +30,9 @@ from seriatim.sinks.store import BatchRefused, StoreBusy, StoreUnavailable
 
 CONNECT_TIMEOUT_S = 5.0
 TIMEOUT_S = 30.0
+BUSY_ERRORS = AskError, BusyLoadingError, ClusterDownError, ReadOnlyError, TryAgainError
+BUSY_CODES = "BUSY ", "MISCONF ", "NOREPLICAS "
+"""Errors without a class: another client's script is running, the server cannot save, or it has too few replicas."""
 INVALID_ADDRESS = (
     "invalid Redis address; expected a URL such as redis://localhost:6379/0, with special characters percent-encoded"
 )
@@ -93,10 +98,9 @@ def translated_errors() -> Iterator[None]:
         raise StoreUnavailable(f"Redis requires a valid password: set REDISCLI_AUTH ({error})") from error
     except OutOfMemoryError as error:
         raise BatchRefused("Redis is out of memory: raise its maxmemory, or use a smaller --keep") from error
-    except (BusyLoadingError, ClusterDownError, ReadOnlyError) as error:
-        raise StoreBusy(f"Redis: {error}") from error
     except RedisError as error:
-        raise StoreUnavailable(f"Redis: {error}") from error
+        is_busy = isinstance(error, BUSY_ERRORS) or str(error).startswith(BUSY_CODES)
+        raise (StoreBusy if is_busy else StoreUnavailable)(f"Redis: {error}") from error
 
 
 def _split(address: str) -> SplitResult:

@@ -3,7 +3,9 @@
 import signal
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
+from dataclasses import replace
 from decimal import Decimal
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -15,10 +17,12 @@ from seriatim.engine import EventKind, Side
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
 from seriatim.sinks import exporter
-from seriatim.sinks.redis import RedisStore
+from seriatim.sinks.redis import RedisStore, _set_fields
+from seriatim.sinks.redis_script import execute_as_script
 from seriatim.sinks.store import BatchRefused, StoreBusy, StoreUnavailable
 from tests.bus.bus_help import free_port, wait_for
 from tests.sinks.redis_server import RedisServer
+from tests.sinks.sink_thread import sink_thread
 from tests.sinks.store_readers import RedisReader, events_of, expected_contents, write, write_batch
 from tests.sinks.test_parquet import split_batches
 from tests.sinks.test_redis import open_store
@@ -33,19 +37,20 @@ def server() -> Iterator[RedisServer]:
         yield server
 
 
-@pytest.mark.parametrize("is_during_the_batch", [False, True])
+@pytest.mark.parametrize("moment", ["before the batch", "before the transaction", "before the script"])
 def test_a_foreign_entry_stops_the_whole_batch_until_the_stream_is_repaired(
-    log: Path, server: RedisServer, monkeypatch: pytest.MonkeyPatch, is_during_the_batch: bool
+    log: Path, server: RedisServer, monkeypatch: pytest.MonkeyPatch, moment: str
 ):
     reader, (first, second) = RedisReader(server, 0), split_batches(events_of(log), 2)
     with open_store(server.address) as store:
         write_batch(store, first)
         before = reader.contents()
         reader.redis.copy(TRADES, "copy")
-        if is_during_the_batch:
-            before_first_transaction(monkeypatch, lambda: reader.redis.xadd(TRADES, {"just": "a test"}))
+        add, trim = partial(reader.redis.xadd, TRADES, {"just": "a test"}), partial(reader.redis.xtrim, TRADES, 1)
+        if moment == "before the batch":
+            add()
         else:
-            reader.redis.xadd(TRADES, {"just": "a test"})
+            before_transactions(monkeypatch, [add] if moment == "before the transaction" else [trim, add])
         with pytest.raises(StoreUnavailable, match="another client has added"):
             write_batch(store, second)
     reader.redis.rename("copy", TRADES)
@@ -55,13 +60,13 @@ def test_a_foreign_entry_stops_the_whole_batch_until_the_stream_is_repaired(
     assert reader.contents() == expected_contents(log)
 
 
-def before_first_transaction(monkeypatch: pytest.MonkeyPatch, action: Any) -> None:
-    """Run `action` once, after the sink has checked the keys."""
-    multi, actions = Pipeline.multi, [action]
+def before_transactions(monkeypatch: pytest.MonkeyPatch, actions: list[Any]) -> None:
+    """Remove and run the next action whenever the sink has checked the keys."""
+    multi = Pipeline.multi
 
     def delayed_multi(pipe: Pipeline) -> None:
-        while actions:
-            actions.pop()()
+        if actions:
+            actions.pop(0)()
         multi(pipe)
 
     monkeypatch.setattr(Pipeline, "multi", delayed_multi)
@@ -83,12 +88,34 @@ def test_readers_may_create_groups_first_and_delete_entries(
 ):
     client, (first, second) = server.client(), split_batches(events_of(log), 2)
     client.xgroup_create(TRADES, "readers", "$", mkstream=True)
-    with open_store(server.address) as store:
+    with RedisStore(server.address, "a journal", keep=1_000_000) as store:
         write_batch(store, first)
         ((_, entries),) = client.xreadgroup("readers", "one", {TRADES: ">"})
-        before_first_transaction(monkeypatch, lambda: client.xdel(TRADES, *(entry_id for entry_id, _ in entries)))
+        deletions = [partial(client.xdel, TRADES, entry_id) for entry_id, _ in entries]
+        before_transactions(monkeypatch, deletions)
         write_batch(store, second)
-    assert len(entries) + client.xlen(TRADES) == len(expected_contents(log).trades)
+    contents, expected = RedisReader(server, 0).contents(), expected_contents(log)
+    assert contents == replace(expected, trades=expected.trades[len(entries) - len(deletions) :])
+
+
+def test_a_script_takes_more_fields_than_lua_can_unpack(server: RedisServer):
+    with server.client().pipeline() as pipe:
+        _set_fields(pipe, "hash", dict.fromkeys(range(5_000), 2**64 - 1))
+        assert execute_as_script(pipe, {})
+    assert server.client().hvals("hash") == [str(2**64 - 1)] * 5_000
+
+
+def test_a_starting_sink_waits_for_a_server_that_refuses_writes(log: Path, server: RedisServer):
+    server.client().config_set("min-replicas-to-write", 1)
+    with sink_thread(log, partial(RedisStore, server.address)) as sink:
+        wait_for(lambda: sink.logged("NOREPLICAS") and sink.metric("connected") == 0, BOUND_S)
+
+
+def test_a_password_from_the_environment_is_not_quoted(log: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setenv("REDISCLI_AUTH", "Tr0ub4dor")
+    with RedisServer("--rename-command", "AUTH", "") as server, pytest.raises(ConfigError, match="AUTH") as raised:
+        write(log, RedisReader(server, 0), "--to", f"{server.address}?protocol=2")
+    assert "Tr0ub4dor" not in str(raised.value)
 
 
 def test_batches_shrink_when_memory_is_short(log: Path, server: RedisServer, monkeypatch: pytest.MonkeyPatch):
@@ -169,6 +196,12 @@ def test_positions_and_ids_are_exact_at_their_limits(log: Path, server: RedisSer
     total = f"{units}.{fraction:017}"
     assert client.hgetall("{seriatim}:positions") == {"4294967295/OAK": total, "4294967294/OAK": f"-{total}"}
     assert [int(entry["trade_id"]) for _, entry in client.xrange(TRADES)] == rows["order_id"].tolist()
+
+
+def test_known_nodes_are_kept_if_the_server_refuses_to_list_them(server: RedisServer):
+    nodes = [("127.0.0.1", server.port)]
+    RedisStore(server.address, "a journal", nodes=nodes).close()
+    assert nodes == [("127.0.0.1", server.port)]
 
 
 def cluster_node() -> tuple[RedisServer, int]:
