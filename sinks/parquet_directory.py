@@ -41,6 +41,7 @@ class ParquetDirectory(Closeable):
             self.manifest = self._read_manifest() or self._initialize(initial)
             if self.manifest.get("format", 1) > FORMAT:
                 raise ConfigError(f"{folder} was written by a later release; use that release's `seriatim sink`")
+            os.fsync(self._fd)  # the last writer may have stopped before its manifest was durable
             self._complete()
             shutil.rmtree(folder / STAGED, ignore_errors=True)
         except BaseException:

@@ -3,6 +3,7 @@ lost.
 """
 
 import itertools
+import os
 import shutil
 from pathlib import Path
 
@@ -44,6 +45,7 @@ def _new_quarantine(folder: Path) -> Path:
     target = next(path for path in candidates if not path.exists())
     target.mkdir(FOLDER_MODE)
     shutil.copymode(folder, target)
-    shutil.copy(folder / META_NAME, target)
+    with open(shutil.copy(folder / META_NAME, target), "rb") as meta:
+        os.fsync(meta.fileno())  # without it the records cannot be read after a power cut
     sync_folder(folder)
     return target

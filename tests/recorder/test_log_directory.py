@@ -14,6 +14,7 @@ from seriatim.journal import EventLogMismatch, JournalFailed, NotAJournal
 from seriatim.journal.format.layout import segment_path
 from seriatim.recorder.event_log import EventLogWriter
 from seriatim.recorder.event_log.layout import segments
+from seriatim.recorder.event_log.quarantine import set_aside
 from tests.files import file_contents
 from tests.recorder.recorder_help import RecorderProcess, logged, make_journal, record_once, replayed_events
 
@@ -87,6 +88,14 @@ def test_a_log_in_another_format_is_rebuilt_only_from_an_untruncated_journal(cop
     assert json.loads((folder / "log.json").read_text()) == meta
     quarantined = file_contents(folder / "set-aside-0001")
     assert all(quarantined[name] == data for name, data in before.items() if name.endswith((".lmdb", ".json")))
+
+
+def test_the_metadata_of_a_log_that_is_set_aside_is_flushed(copied: Path, monkeypatch: pytest.MonkeyPatch):
+    flushed = set[int]()
+    monkeypatch.setattr("os.fsync", lambda fd: flushed.add(os.fstat(fd).st_ino))
+    target = set_aside(copied / "log", 0)
+    assert target is not None
+    assert (target / "log.json").stat().st_ino in flushed
 
 
 def read_cluster_id(log: Path) -> bytes:

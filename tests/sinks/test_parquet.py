@@ -185,6 +185,26 @@ def test_a_batch_is_atomic_across_a_crash_at_any_rename(log: Path, tmp_path: Pat
     assert ParquetReader(folder).contents() == expected_contents(log)
 
 
+def test_recovery_shows_no_file_before_its_manifest_is_durable(
+    log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    """After a power cut, such a file's rows would be written again."""
+    folder, visible_at_flush = tmp_path / "tables", list[int]()
+
+    def failing_fsync(fd: int) -> None:
+        if os.path.samestat(os.fstat(fd), folder.stat()):
+            raise OSError("the directory cannot be flushed")
+
+    with ParquetStore(folder, "a journal") as store:
+        monkeypatch.setattr(os, "fsync", failing_fsync)
+        with pytest.raises(StoreUnavailable, match="cannot be flushed"):
+            write_batch(store, next(split_batches(events_of(log), 20)))
+    monkeypatch.setattr(os, "fsync", lambda _: visible_at_flush.append(len(list(folder.rglob("*.parquet")))))
+    ParquetStore(folder, "a journal").close()
+    assert visible_at_flush == [0]
+    assert any(folder.rglob("*.parquet"))
+
+
 def test_readers_never_see_partial_files(log: Path, tmp_path: Path):
     """The trade count that DuckDB reads never decreases while files are added."""
     store = ParquetReader(tmp_path / "tables")
