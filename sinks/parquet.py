@@ -129,7 +129,7 @@ class ParquetStore(Closeable):
         is_earlier = is_bust & ~np.isin(ids, ids[in_batch])
         for instrument in set(trades["instrument"][is_earlier].tolist()):
             wanted = ids[is_earlier & (trades["instrument"] == instrument)].tolist()
-            days |= files.days_of_trades(self._folder, self._instruments[instrument].symbol, wanted)
+            days |= files.days_of_trades(self._folder, self._instruments[instrument], wanted)
         return days
 
     def _instruments_file(self, instruments: Iterable[Instrument]) -> Iterator[File]:
@@ -199,7 +199,7 @@ class ParquetStore(Closeable):
         self._instruments = instruments
 
     def _rows_before(self, seq: int, paths: Iterable[Path]) -> Iterator[File]:
-        """Yield a successor for each file that has rows before `seq`. A partition has at most one."""
+        """Yield a successor for each file that has rows before `seq`. An instrument's day has at most one."""
         for path in paths:
             table = files.read_file(path)
             if count := int(np.count_nonzero(table["seq"].to_numpy() < seq)):

@@ -9,6 +9,7 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
+from seriatim.engine import Instrument
 from seriatim.errors import ConfigError
 from seriatim.sinks.parquet_directory import COMPRESSION, ParquetDirectory
 
@@ -26,9 +27,15 @@ def days_of(table: Path) -> list[np.datetime64]:
     return sorted(np.datetime64(path.name.removeprefix("day=")) for path in table.glob("day=????-??-??"))
 
 
-def files_of(partition: Path) -> list[Path]:
-    """Return a partition's files in log order. Those of format 1 come first: their numbers are not padded."""
-    return sorted(partition.glob("[0-9]*-[0-9]*.parquet"), key=lambda path: (len(path.name), path.name))
+def files_of(partition: Path) -> dict[int, list[Path]]:
+    """Return a partition's files by instrument id, in log order. Instruments from before logic version 7 may share a
+    symbol, and so a partition. Files of format 1 come first: their numbers are not padded.
+    """
+    files: dict[int, list[Path]] = {}
+    for path in sorted(partition.glob("[0-9]*-[0-9]*.parquet"), key=lambda path: (len(path.name), path.name)):
+        if (instrument := path.name.partition("-")[0]).isdigit():
+            files.setdefault(int(instrument), []).append(path)
+    return files
 
 
 def read_file(path: Path, columns: list[str] | None = None) -> pa.Table:
@@ -40,13 +47,14 @@ def read_file(path: Path, columns: list[str] | None = None) -> pa.Table:
         raise ConfigError(f"{path} is damaged ({error}); restore it, or use a new directory") from error
 
 
-def days_of_trades(folder: Path, symbol: str, trade_ids: Iterable[int]) -> dict[int, np.datetime64]:
+def days_of_trades(folder: Path, instrument: Instrument, trade_ids: Iterable[int]) -> dict[int, np.datetime64]:
     """Return the day of each of an instrument's trades, if a file has it. Trade ids rise, so the search goes back only
     as far as the oldest of them.
     """
     wanted, found = np.array(list(trade_ids), np.uint64), dict[int, np.datetime64]()
     for day in reversed(days_of(folder / "trades")):
-        for path in reversed(files_of(folder / partition_path("trades", day, symbol))):
+        files = files_of(folder / partition_path("trades", day, instrument.symbol))
+        for path in reversed(files.get(instrument.id, [])):
             rows = read_file(path, ["trade_id", "quantity"])
             ids = rows["trade_id"].to_numpy()[rows["quantity"].cast(pa.float64()).to_numpy() > 0]
             found |= dict.fromkeys(np.intersect1d(ids, wanted).tolist(), day)
@@ -57,8 +65,8 @@ def days_of_trades(folder: Path, symbol: str, trade_ids: Iterable[int]) -> dict[
 
 def files_from(table: Path, seq: int) -> Iterator[Path]:
     """Yield the files of a table that have rows from `seq` on. A bust can put such a row into any day."""
-    for partition in table.glob("day=*/instrument=*"):
-        for path in reversed(files_of(partition)):
+    for files in _files_by_instrument(table.glob("day=*/instrument=*")):
+        for path in reversed(files):
             if read_file(path, ["seq"])["seq"][-1].as_py() < seq:
                 break
             yield path
@@ -71,19 +79,22 @@ def renumbered(path: Path, number: str) -> str:
 
 def merge_day(directory: ParquetDirectory, day: Path) -> None:
     """Replace one table's day, atomically, by one with a single file per instrument."""
-    partitions = {partition: files_of(partition) for partition in day.glob("instrument=*")}
-    to_merge = {partition: files for partition, files in partitions.items() if len(files) > 1}
+    to_merge = [files for files in _files_by_instrument(day.glob("instrument=*")) if len(files) > 1]
     if not to_merge:
         return
-    merged = {path for files in to_merge.values() for path in files}
+    merged = {path for files in to_merge for path in files}
     with directory.replacing(day) as (replacement, number):
         for path in sorted(day.rglob("*")):
             if path.is_dir():
                 (replacement / path.relative_to(day)).mkdir()
             elif path not in merged:
                 os.link(path, replacement / path.relative_to(day))
-        for partition, files in to_merge.items():
-            _concatenate(files, replacement / partition.name / renumbered(files[-1], number))
+        for files in to_merge:
+            _concatenate(files, replacement / files[-1].parent.name / renumbered(files[-1], number))
+
+
+def _files_by_instrument(partitions: Iterable[Path]) -> Iterator[list[Path]]:
+    return (files for partition in partitions for files in files_of(partition).values())
 
 
 def _concatenate(sources: list[Path], target: Path) -> None:

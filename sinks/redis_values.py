@@ -88,13 +88,11 @@ def positions_after(changes: Mapping[str, Decimal], previous: Iterable[str | Non
 
 def position_fields(positions: Mapping[tuple[int, int, int], int], instruments: Instruments) -> dict[str, str]:
     """Convert lots by session, account and instrument to quantities by `SESSION/SYMBOL`."""
-    totals: dict[tuple[int, int], int] = defaultdict(int)
+    totals: dict[str, Decimal] = defaultdict(Decimal)
     for (session, _, instrument), lots in positions.items():
-        totals[session, instrument] += lots
-    return {
-        f"{session}/{instruments[instrument].symbol}": _decimal_text(instruments[instrument].lot_size, lots)
-        for (session, instrument), lots in totals.items()
-    }
+        key = f"{session}/{instruments[instrument].symbol}"  # instruments from before logic version 7 may share one
+        totals[key] = EXACT.fma(instruments[instrument].lot_size, lots, totals[key])
+    return {key: f"{total:f}" for key, total in totals.items()}
 
 
 def instrument_fields(instruments: Instruments) -> dict[int, str]:

@@ -14,7 +14,7 @@ from seriatim.engine import instrument_of
 from seriatim.engine.order_state import accepts, states_after
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
-from seriatim.sinks import history, redis
+from seriatim.sinks import history, redis, redis_values
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import START, Baseline, Checkpoint, LiveOrder
 from tests.sinks.redis_server import RedisServer
@@ -135,3 +135,27 @@ def test_a_parquet_take_back_survives_crashes_and_reuses_no_name(
         assert all(before.get(path, data) == data for path, data in files_in(tmp_path).items())
         store.reset(Baseline(START, [], [], {}))
     assert not files_in(tmp_path)
+
+
+@pytest.fixture
+def one_symbol(log: Path) -> Events:
+    """Events of two instruments with the same symbol, which logic versions before 7 allowed."""
+    events = over_days(events_of(log), 3)
+    terms = events.terms[:2].copy()
+    terms["symbol"] = terms["symbol"][0]
+    return Events(events.rows[events.rows["instrument"] <= 2], terms)
+
+
+def test_parquet_takes_back_instruments_that_share_a_symbol(one_symbol: Events, tmp_path: Path):
+    with ParquetStore(tmp_path, "a journal", merge_after_days=2) as store:
+        for part in split_batches(one_symbol, 7):
+            write_batch(store, part)
+        for seq in (3_000, 1_000):  # within a day of several files, and within a merged one
+            store.reset(baseline_at(one_symbol, seq))
+            kept = history.orders(between(one_symbol, 1, seq).rows)["seq"]
+            assert np.array_equal(np.sort(pq.read_table(tmp_path / "orders")["seq"]), kept)
+
+
+def test_redis_adds_the_positions_of_instruments_that_share_a_symbol(one_symbol: Events):
+    instruments = {instrument.id: instrument for instrument in map(instrument_of, one_symbol.terms)}
+    assert redis_values.position_fields({(9, 0, 1): 5, (9, 0, 2): -7}, instruments) == {"9/OAK": "-2"}
