@@ -34,6 +34,8 @@ SNAPSHOTS_MIN = 2
 """Valid snapshots required: with only one, a single damaged file would lose all earlier state."""
 EVENT_LOG_WRITER = "recorder"
 """A claim with this reader name belongs to an event log."""
+ARCHIVE = "archive"
+"""The holder of what is not archived yet. While a node archives, it has a claim of this name."""
 KEEP_NEEDED = RetentionPolicy(keep_bytes=0)
 """Keeps only the segments that something holds."""
 
@@ -72,7 +74,7 @@ def truncate(
     archive, archive_holds = policy.archive, []
     if archive is not None:
         # A reader may advance after the backup, releasing blocks that the archive does not have.
-        archive_holds = [Hold("archive", backup(folder, archive).last_index + 1, f"{archive} ends there")]
+        archive_holds = [Hold(ARCHIVE, backup(folder, archive).last_index + 1, f"{archive} ends there")]
     with truncating(folder), JournalReader(folder) as reader:
         excess, holds = _excess(folder, log, policy)
         holds += archive_holds
@@ -122,7 +124,11 @@ def _excess(folder: Path, log: WarningLogger, policy: RetentionPolicy) -> tuple[
     excess = Excess(folder, policy, partial(_end_time_ns, folder))
     if not excess.count:
         return excess, []
-    return excess, [_snapshot_hold(folder), *claim_holds(folder, "block", log, is_full=is_nearly_full(folder))]
+    claims = claim_holds(folder, "block", log, is_full=is_nearly_full(folder))
+    holds = [_snapshot_hold(folder), *(hold for hold in claims if hold.name != ARCHIVE)]
+    if policy.archive is None and any(reader.name == ARCHIVE and reader.is_alive for reader in readers(folder)):
+        holds.append(Hold(ARCHIVE, 0, "its node archives what it removes: leave it to that, or specify its --archive"))
+    return excess, holds
 
 
 def _end_time_ns(folder: Path, first_index: int) -> int:

@@ -9,7 +9,8 @@ import os
 import select
 import sys
 import time
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -17,8 +18,9 @@ from typing import Any
 from seriatim.config import RetentionPolicy
 from seriatim.errors import SeriatimError
 from seriatim.journal import JournalLocked
+from seriatim.journal.storage.claims import Claim
 from seriatim.journal.storage.lock import is_locked
-from seriatim.recorder.truncation.truncate import TruncationResult, held_by_error, truncate
+from seriatim.recorder.truncation.truncate import ARCHIVE, TruncationResult, held_by_error, truncate
 from seriatim.sequencer.node.retention import USAGE, RetentionSettings
 
 INTERVAL_S, PAUSE_FACTOR = 2.0, 10
@@ -65,15 +67,28 @@ def truncate_once(settings: RetentionSettings, log: JsonLogger) -> None:
     log.usage(result)
 
 
+@contextmanager
+def _archive_claim(journal: Path) -> Iterator[None]:
+    """Keep a truncation without the archive from leaving a gap in it. Raises OSError."""
+    with Claim(journal, ARCHIVE, lapses=False) as claim:
+        yield
+        claim.path.unlink(missing_ok=True)
+
+
 def main() -> None:
     """Truncate periodically until standard input is closed."""
     os.nice(NICENESS)
     settings, log = RetentionSettings(**json.loads(sys.stdin.readline())), JsonLogger()
-    pause_s = 0.0
-    while not select.select([sys.stdin], [], [], pause_s)[0]:
-        started_at = time.monotonic()
-        truncate_once(settings, log)
-        pause_s = max(INTERVAL_S, PAUSE_FACTOR * (time.monotonic() - started_at))
+    pause_s, needs_claim = 0.0, settings.archive is not None
+    with ExitStack() as stack:
+        while not select.select([sys.stdin], [], [], pause_s)[0]:
+            if needs_claim:
+                with suppress(OSError):  # a full disk, or a killed node's child that is still at work
+                    stack.enter_context(_archive_claim(Path(settings.journal)))
+                    needs_claim = False
+            started_at = time.monotonic()
+            truncate_once(settings, log)
+            pause_s = max(INTERVAL_S, PAUSE_FACTOR * (time.monotonic() - started_at))
 
 
 if __name__ == "__main__":

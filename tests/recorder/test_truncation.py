@@ -167,6 +167,18 @@ def test_a_node_truncates_its_journal_and_logs_it(venue_folder: Path):
     assert journal_state(venue_folder / "archive")["seq"] >= initial_state["seq"]
 
 
+def test_a_truncation_by_hand_leaves_no_gap_in_a_running_nodes_archive(venue_folder: Path):
+    journal, archive = venue_folder / "journal", venue_folder / "archive"
+    Claim(journal, "retired").close()
+    with SupervisedNode(journal, options=(*SMALL_SEGMENTS, "--keep", "1", "--archive", str(archive))) as venue:
+        wait_for(lambda: Activity(venue.aeron_dir).sample()["retention"].get("journal"))
+        result = json.loads(run_journal("truncate", journal, "--release", "retired", "--json"))
+        assert (result["removed"], list(result["held_bytes"])[-1]) == (0, "archive")
+        venue.stop()
+    Claim(journal, "archive").close()  # as after a power cut
+    assert truncate(journal, log).removed
+
+
 def test_nothing_is_removed_before_it_is_archived(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
     journal, archive = venue_folder / "journal", venue_folder / "archive"
     segments = scan(journal).segments
