@@ -108,7 +108,7 @@ impl<G: GatewayState> SessionLedger<G> {
             }
         }
         let Some((slot, order)) = found else { return account };
-        let entered = (self.named.is_some() && order.entered.is_none() && order.seq != event.seq).then(|| order.now);
+        let entered = (self.named.is_some() && order.entered.is_none() && order.seq != event.seq).then_some(order.now);
         order.now.apply(event);
         if order.now.state != State::Live {
             self.orders.remove(slot);

@@ -93,9 +93,9 @@ enum SeriatimEventKind
     SERIATIM_EVENT_KIND_UNKNOWN = 0,
     // The outcome of a resent or queried command.
     SERIATIM_EVENT_KIND_OUTCOME = 25,
-    // A plain order is live.
+    // An order without extended attributes was accepted.
     SERIATIM_EVENT_KIND_ACCEPTED = 40,
-    // A command changed nothing.
+    // A command was rejected, and changed nothing.
     SERIATIM_EVENT_KIND_REJECTED = 41,
     // An order has traded.
     SERIATIM_EVENT_KIND_FILLED = 42,
@@ -111,7 +111,7 @@ enum SeriatimEventKind
     SERIATIM_EVENT_KIND_SESSION_CLOSED = 48,
     // An instrument was defined.
     SERIATIM_EVENT_KIND_INSTRUMENT_DEFINED = 49,
-    // An order with further attributes is live.
+    // An order with extended attributes was accepted.
     SERIATIM_EVENT_KIND_ACCEPTED_EXTENDED = 50,
     // A stop was triggered.
     SERIATIM_EVENT_KIND_TRIGGERED = 51,
@@ -370,6 +370,7 @@ enum SeriatimRefusalReason
     SERIATIM_REFUSAL_REASON_USER_DISABLED = 20,
     SERIATIM_REFUSAL_REASON_USER_NOT_LISTED = 21,
     SERIATIM_REFUSAL_REASON_NOT_LEADER = 22,
+    SERIATIM_REFUSAL_REASON_RESTORED = 23,
     SERIATIM_REFUSAL_REASON_NULL_VAL = 255,
 };
 #ifndef __cplusplus
