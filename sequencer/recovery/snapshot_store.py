@@ -5,7 +5,7 @@ A journal's snapshots are in its own directory, a publisher's in that of its log
 """
 
 import os
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from seriatim.errors import SnapshotRefused
@@ -95,19 +95,31 @@ def loadable_snapshots(folder: Path, log: WarningLogger) -> dict[int, bytes]:
     """Map the last index of each loadable snapshot to that block's hash. Reads no block, so the journal may be damaged.
     Propagates errors from opening its `Meta`.
     """
+    return dict(_loadable(folder, scan(folder).snapshots, log))
+
+
+def missing_snapshot(folder: Path, log: WarningLogger) -> str | None:
+    """The problem if a truncated journal has no loadable snapshot that leads to its blocks, else None."""
+    contents = scan(folder)
+    first_index = min(contents.segments, default=1)
+    indices = [index for index in reversed(contents.snapshots) if index + 1 >= first_index]
+    if first_index == 1 or any(_loadable(folder, indices, log)):
+        return None
+    return f"{folder} begins with block {first_index} and has no valid snapshot, so no node can start on it"
+
+
+def _loadable(folder: Path, indices: Iterable[int], log: WarningLogger) -> Iterator[tuple[int, bytes]]:
     with Meta(folder) as meta:
         cluster_id = meta.cluster_id
-    hashes = {}
-    for index in scan(folder).snapshots:
+    for index in indices:
         path = snapshot_path(folder, index)
         try:
             with Replica.load(read_snapshot(path), cluster_id) as replica:
                 if replica.state.index != index:
                     raise SnapshotRefused("its last block does not match its file name")
-                hashes[index] = replica.state.header_hash
+                yield index, replica.state.header_hash
         except (SnapshotRefused, OSError) as error:
             log.warning("snapshot skipped", error=f"{path}: {error}")
-    return hashes
 
 
 def _load_first_valid(

@@ -25,7 +25,7 @@ from seriatim.tools.journal import command as journal_commands
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
-from tests.command_line import error_of
+from tests.command_line import error_of, run_main
 from tests.files import flip
 from tests.recorder.recorder_help import (
     logged,
@@ -188,3 +188,16 @@ def test_nothing_is_removed_before_it_is_archived(venue_folder: Path, monkeypatc
     assert (result.removed, list(result.held_bytes)) == (1, ["archive"])
     assert truncate(journal, log, RetentionPolicy(0, archive=archive)).removed > 0
     assert scan(archive).segments == segments
+
+
+def test_backup_and_verify_fail_if_no_node_can_start_on_the_copy(venue_folder: Path):
+    journal, copy = venue_folder / "journal", venue_folder / "copy"
+    assert truncate(journal, log).removed
+    oldest, *newer = (snapshot_path(journal, index) for index in scan(journal).snapshots)
+    for path in newer:
+        flip(path, 100)
+    run_journal("verify", journal)
+    flip(oldest, 100)
+    assert "no valid snapshot" in error_of("journal", "backup", journal, copy)
+    verified = run_main("journal", "verify", copy, "--json")
+    assert (verified.returncode, "no valid snapshot" in verified.stdout) == (1, True)

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import click
 
+from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
 from seriatim.journal import verify
 from seriatim.sequencer.recovery.poison import skip_poison
@@ -120,14 +121,19 @@ def verify_command(folder: Path, as_json: bool) -> None:
     """Check every page, block and frame of the journal in directory JOURNAL.
 
     The check runs in a child process. The exit code is 1 if it finds a problem. A node may be writing the journal; the
-    newest blocks, which are still in the write-ahead log, are then not checked.
+    newest blocks, which are still in the write-ahead log, are then not checked. A truncated journal must also have a
+    snapshot that loads.
 
     \b
     Examples:
       seriatim journal verify my-journal
       seriatim journal verify my-journal --json
     """
+    from seriatim.sequencer.recovery.snapshot_store import missing_snapshot  # noqa: PLC0415 - loads the engine
+
     report = verify(folder)
+    if report.whole and (problem := missing_snapshot(folder, Log("seriatim.journal"))):
+        report.problems.append(problem)
     result = {
         "whole": report.whole,
         "segments": len(report.segments),

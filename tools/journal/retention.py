@@ -9,6 +9,7 @@ from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
 from seriatim.config import RetentionPolicy
 from seriatim.errors import ConfigError
+from seriatim.journal import JournalDamaged
 from seriatim.journal.maintenance.backup import backup, salvage_copy
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.claims import readers
@@ -41,13 +42,16 @@ def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> 
       seriatim journal backup my-journal my-copy
       seriatim journal state my-copy
     """
-    from seriatim.sequencer.recovery.snapshot_store import loadable_snapshots  # noqa: PLC0415 - loads the engine
+    from seriatim.sequencer.recovery import snapshot_store  # noqa: PLC0415 - loads the engine
 
     with progress("copying", None if salvage else journal_end(folder)) as advance_to:
         if salvage:
-            copied = salvage_copy(folder, target, log, advance_to, snapshots=loadable_snapshots(folder, log))
+            snapshots = snapshot_store.loadable_snapshots(folder, log)
+            copied = salvage_copy(folder, target, log, advance_to, snapshots=snapshots)
         else:
             copied = backup(folder, target, advance_to)
+    if problem := snapshot_store.missing_snapshot(target, log):
+        raise JournalDamaged(f"{problem}: let the recorder take a snapshot, and back up again")
     emit(asdict(copied), as_json, f"{target}, {'a salvaged copy' if salvage else 'a copy'} of {folder}")
 
 
