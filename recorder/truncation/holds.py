@@ -52,6 +52,11 @@ class Excess:
                 break
             self.count += 1
 
+    @property
+    def end(self) -> int:
+        """The position after the segments in excess."""
+        return self.segments[self.count]
+
     def removable(self, *holds: Hold) -> list[int]:
         """The segments in excess that none of `holds` needs."""
         ends = self.segments[1 : self.count + 1]
@@ -74,13 +79,13 @@ class Excess:
         return sum(self._sizes[removed:])
 
 
-def claim_holds(folder: Path, unit: str, log: WarningLogger, *, is_full: bool) -> Iterable[Hold]:
-    """The holds of readers' claims, whose positions are called `unit`. On a nearly full disk the claims of dead readers
-    lapse, unless the operator has disabled that.
+def claim_holds(folder: Path, unit: str, log: WarningLogger, *, lapse_before: int = 0) -> Iterable[Hold]:
+    """The holds of readers' claims, whose positions are called `unit`. The claims of dead readers that need a position
+    before `lapse_before` lapse, unless the operator has disabled that.
     """
     for reader in readers(folder):
         claimed = reader.claimed
-        if is_full and claimed.lapses and not reader.is_alive:
+        if claimed.index + 1 < lapse_before and claimed.lapses and not reader.is_alive:
             reader.path.unlink()
             log.warning("disk nearly full: the claim of a dead reader has lapsed, what it has not read may go",
                         reader=reader.name, log=claimed.log, index=claimed.index)  # fmt: skip

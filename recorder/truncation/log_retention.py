@@ -113,7 +113,7 @@ class LogRetention(Closeable):
                 break
             with truncating(self._folder):
                 # A claim may have appeared or moved back during the copy.
-                if any(hold.first_needed < end for hold in claim_holds(self._folder, "seq", self._log, is_full=False)):
+                if any(hold.first_needed < end for hold in claim_holds(self._folder, "seq", self._log)):
                     break
                 write_start(self._folder, end)
                 discard(segment_path(self._folder, first))
@@ -135,7 +135,7 @@ class LogRetention(Closeable):
         for name in sorted(lapsed - self._lapsed):
             self._log.warning("disk nearly full: a hold has lapsed, and its events may be removed", holder=name)
         self._lapsed = lapsed
-        claims = claim_holds(self._folder, "seq", self._log, is_full=is_full)
+        claims = claim_holds(self._folder, "seq", self._log, lapse_before=excess.end if is_full else 0)
         return [*(hold for hold in own_holds if hold.name not in lapsed), *claims]
 
     def _archive(self, first_seq: int) -> bool:

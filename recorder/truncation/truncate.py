@@ -124,7 +124,7 @@ def _excess(folder: Path, log: WarningLogger, policy: RetentionPolicy) -> tuple[
     excess = Excess(folder, policy, partial(_end_time_ns, folder))
     if not excess.count:
         return excess, []
-    claims = claim_holds(folder, "block", log, is_full=is_nearly_full(folder))
+    claims = claim_holds(folder, "block", log, lapse_before=excess.end if is_nearly_full(folder) else 0)
     holds = [_snapshot_hold(folder), *(hold for hold in claims if hold.name != ARCHIVE)]
     if policy.archive is None and any(reader.name == ARCHIVE and reader.is_alive for reader in readers(folder)):
         holds.append(Hold(ARCHIVE, 0, "its node archives what it removes: leave it to that, or specify its --archive"))

@@ -137,6 +137,12 @@ def test_claims_and_holds_keep_segments_until_they_are_released_or_lapse(
     assert not readers(venue_folder / "small")
 
 
+def test_a_claim_that_holds_nothing_back_does_not_lapse(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
+    """That of the stopped recorder is the only proof that an event log exists."""
+    monkeypatch.setattr("seriatim.recorder.truncation.truncate.is_nearly_full", lambda _: True)
+    assert truncate(venue_folder / "journal", log).removed
+
+
 def test_top_and_the_metrics_name_the_holders(venue_folder: Path):
     first_seqs, folder, archive = record(venue_folder), venue_folder / "small", venue_folder / "archive"
     sizes = [used_bytes(segment_path(folder, first)) for first in first_seqs]
