@@ -27,6 +27,8 @@ from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.claim import LogClaim
 from seriatim.recorder.event_log.layout import segments
+from seriatim.recorder.event_log.layout import read_start, segments, write_start
+from seriatim.recorder.event_log.quarantine import set_aside
 from seriatim.recorder.event_log.segment_file import record_header
 from seriatim.recorder.event_log.writer import SEGMENT_BYTES_MIN
 from seriatim.recorder.follow import follow
@@ -139,6 +141,17 @@ def test_claims_and_holds_keep_segments_until_they_are_released_or_lapse(
 
 def test_a_claim_that_holds_nothing_back_does_not_lapse(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
     """That of the stopped recorder is the only proof that an event log exists."""
+def test_a_claim_holds_everything_after_a_restore_to_before_the_log(venue_folder: Path):
+    """A stopped sink needs the state at the backup's end to take back what followed it."""
+    first_seqs, folder = record(venue_folder, keep_bytes=0), venue_folder / "small"
+    with LogClaim(folder, "sink") as claim:
+        claim.advance(first_seqs[-1])
+    set_aside(folder, first_seqs[0])
+    assert record(venue_folder, keep_bytes=0)[0] == 1
+
+
+def test_logs_are_truncated_on_a_full_disk(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
+    """The claim of the stopped recorder is in nobody's way, and is the only proof that an event log exists."""
     monkeypatch.setattr("seriatim.recorder.truncation.truncate.is_nearly_full", lambda _: True)
     assert truncate(venue_folder / "journal", log).removed
 
