@@ -22,6 +22,7 @@ import pyarrow.parquet as pq
 
 from seriatim._common.closeable import Closeable
 from seriatim.errors import ConfigError
+from seriatim.journal.format.layout import LOST_AND_FOUND
 from seriatim.sinks.store import StoreUnavailable
 
 MANIFEST, STAGED, REPLACED = "place.json", "staged", "staged/replaced"
@@ -100,7 +101,7 @@ class ParquetDirectory(Closeable):
         self._sync()
 
     def _initialize(self, initial: Mapping[str, Any]) -> dict[str, Any]:
-        if set(os.listdir(self.folder)) - {f"{MANIFEST}.new"}:
+        if set(os.listdir(self.folder)) - {f"{MANIFEST}.new", LOST_AND_FOUND}:
             raise ConfigError(f"{self.folder} contains other files; use a new directory")
         return self._write_manifest({**initial, "format": FORMAT, "commit": 0, "moves": []})
 

@@ -46,6 +46,8 @@ RUNNING_NAME, IN_SYNC_NAME = "running", "in-sync"
 ORPHAN_NAME = "unfiled"
 TAIL_NAME, TAIL_END_NAME = "tail", "tail-end"
 WAL_NAME, WAL_INDEX_NAME = "wal", "wal-index"
+LOST_AND_FOUND = "lost+found"
+"""An empty ext4 volume has this directory."""
 _MARKER_NAMES = WRITER_LOCK_NAME, RUNNING_NAME, IN_SYNC_NAME
 _AUXILIARY_NAMES = *_MARKER_NAMES, ORPHAN_NAME, TAIL_NAME, TAIL_END_NAME, WAL_NAME, WAL_INDEX_NAME
 

@@ -35,6 +35,7 @@ from seriatim.engine import EVENT
 from seriatim.journal.errors import EventLogMismatch
 from seriatim.journal.format.layout import LOG_META_NAME as META_NAME
 from seriatim.journal.format.layout import (
+    LOST_AND_FOUND,
     WRITER_LOCK_NAME,
     not_readable,
     scan,
@@ -116,7 +117,7 @@ def scan_log(folder: Path) -> LogContents:
     """Classify the files of a directory. Raises OSError."""
     names = sorted(os.listdir(folder))
     unfinished = [folder / name for name in names if _UNFINISHED.fullmatch(name)]
-    known = {path.name for path in unfinished} | {WRITER_LOCK_NAME}
+    known = {path.name for path in unfinished} | {WRITER_LOCK_NAME, LOST_AND_FOUND}
     foreign = [folder / name for name in names if name not in known and not _LOG_FILE_NAME.fullmatch(name)]
     return LogContents(segments(folder), unfinished, foreign)
 

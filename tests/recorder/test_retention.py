@@ -40,6 +40,7 @@ from seriatim.recorder.truncation.truncate import truncate
 from seriatim.recorder.truncation.worker import JsonLogger, truncate_once
 from seriatim.sequencer.node.retention import RetentionSettings
 from seriatim.sequencer.recovery.snapshot_store import loadable_snapshots, restore_replica
+from seriatim.sinks.parquet import ParquetStore
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.metrics import CounterCollector
 from seriatim.tools.output.tables import console
@@ -307,6 +308,14 @@ def test_on_a_full_disk_a_log_is_truncated_and_copies_wait_for_space(venue_folde
     paths = venue_folder / "journal", venue_folder / "small", disk
     completed = on_a_small_disk(disk, "-c", ON_A_FULL_DISK, *map(str, paths))
     assert completed.returncode == 0, completed.stderr
+
+
+def test_backups_logs_archives_and_tables_may_have_a_volume_of_their_own(venue_folder: Path):
+    for name in ("copy", "small", "archive", "tables"):
+        (venue_folder / name / "lost+found").mkdir(parents=True)
+    backup(venue_folder / "journal", venue_folder / "copy")
+    assert record(venue_folder, keep_bytes=0, archive=venue_folder / "archive")[0] > 1
+    ParquetStore(venue_folder / "tables", "a journal").close()
 
 
 def test_an_archive_needs_a_limit_and_a_directory_of_its_own(tmp_path: Path):
