@@ -105,6 +105,7 @@ class Exporter:
         elif not self.location:
             raise ConfigError(str(error)) from error
         log.warning("nothing can be written; what is missed comes later", error=redact(str(error), self._address))
+        self._log.close_removed_segments()
         self.stopped.wait(RETRY_S)
 
     def _export(self, store: Store) -> None:

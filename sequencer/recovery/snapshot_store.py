@@ -5,7 +5,9 @@ A journal's snapshots are in its own directory, a publisher's in that of its log
 """
 
 import os
+import time
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from seriatim.errors import SnapshotRefused
@@ -20,6 +22,8 @@ from seriatim.sequencer.replica import Replica, State
 
 SNAPSHOTS_RETAINED = 3
 """Snapshots retained. If the newest is damaged, the previous one only makes recovery a little slower."""
+ABANDONED_AFTER_S = 600
+"""No writer takes this long between the last byte of a snapshot and its renaming."""
 
 
 def store_snapshot(
@@ -42,7 +46,7 @@ def store_snapshot(
                 raise SnapshotRefused(f"the snapshot after block {state.index} loads as a different state; report this")
 
     write_atomically(path, data, lambda fd: os.fchmod(fd, file_mode(folder)), check)
-    for expired_path in () if keeps_older else _expired_snapshots(folder):
+    for expired_path in () if keeps_older else _expired_snapshots(folder) | _abandoned_files(folder):
         expired_path.unlink(missing_ok=True)
     return path
 
@@ -57,6 +61,16 @@ def _expired_snapshots(folder: Path) -> set[Path]:
         max((index for index in indices if index <= reader.claimed.index), default=0) for reader in readers(folder)
     }
     return {snapshot_path(folder, index) for index in set(by_age[:-SNAPSHOTS_RETAINED]) - needed}
+
+
+def _abandoned_files(folder: Path) -> set[Path]:
+    """The temporary files of snapshot writers that were killed."""
+    abandoned = set()
+    for path in folder.glob("*.snapshot.*.new"):
+        with suppress(FileNotFoundError):  # its writer has just finished
+            if time.time() - path.stat().st_mtime > ABANDONED_AFTER_S:
+                abandoned.add(path)
+    return abandoned
 
 
 def restore_replica(

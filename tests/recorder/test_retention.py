@@ -41,6 +41,7 @@ from seriatim.recorder.truncation.worker import JsonLogger, truncate_once
 from seriatim.sequencer.node.retention import RetentionSettings
 from seriatim.sequencer.recovery.snapshot_store import loadable_snapshots, restore_replica
 from seriatim.sinks.parquet import ParquetStore
+from seriatim.sinks.store import StoreUnavailable
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.metrics import CounterCollector
 from seriatim.tools.output.tables import console
@@ -58,6 +59,7 @@ from tests.recorder.recorder_help import (
     run_journal,
     take_until,
 )
+from tests.sinks.sink_thread import sink_thread
 
 log = Log("seriatim.test")
 
@@ -192,11 +194,39 @@ def test_a_reader_notices_segments_that_are_removed_after_its_scan(venue_folder:
         assert events.first_after_epoch(0) == first_seqs[-2]
 
 
-def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aeron_dir: str):
-    def open_removed_segments() -> list[str]:
-        targets = [os.path.realpath(descriptor) for descriptor in glob("/proc/self/fd/*")]
-        return [target for target in targets if target.startswith(str(folder)) and target.endswith("(deleted)")]
+def open_removed_segments(folder: Path) -> list[str]:
+    targets = [os.path.realpath(descriptor) for descriptor in glob("/proc/self/fd/*")]
+    return [target for target in targets if target.startswith(str(folder)) and target.endswith("(deleted)")]
 
+
+def test_a_sink_closes_removed_segments_while_its_store_is_down(venue_folder: Path):
+    first_seqs, folder, tables = record(venue_folder), venue_folder / "small", venue_folder / "tables"
+
+    def open_once(journal: str) -> ParquetStore:
+        if (venue_folder / "away").exists():
+            raise StoreUnavailable("it is down")
+        return ParquetStore(tables, journal)
+
+    with sink_thread(folder, open_once) as sink:
+        wait_for(lambda: (sink.metric("seq") or 0) >= first_seqs[-1], 60)
+        tables.rename(venue_folder / "away")
+        wait_for(lambda: sink.logged("nothing can be written"), 60)
+        for first in first_seqs[:-2]:
+            segment_path(folder, first).unlink()
+        wait_for(lambda: not open_removed_segments(folder))
+
+
+def test_a_new_snapshot_removes_what_a_killed_writer_has_left(venue_folder: Path):
+    journal = venue_folder / "journal"
+    abandoned, in_progress = (Path(f"{snapshot_path(journal, 1)}.{pid}.new") for pid in (1, 2))
+    abandoned.touch()
+    in_progress.touch()
+    os.utime(abandoned, (0, 0))
+    write_snapshot(journal)
+    assert scan(journal).unfinished == [in_progress]
+
+
+def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aeron_dir: str):
     first_seqs, folder = record(venue_folder), venue_folder / "small"
     config = RecorderConfig(**settings(venue_folder, keep_bytes=0, aeron_dir=aeron_dir))
     with LogClaim(folder, "ledger") as claim, recording(config):
@@ -204,7 +234,7 @@ def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aero
             take_until(follower, first_seqs[-1])
         wait_for(lambda: recorder_counters(aeron_dir)["followers"] == 0)
         claim.advance(first_seqs[-1])
-        wait_for(lambda: segments(folder) == first_seqs[-2:] and not open_removed_segments())
+        wait_for(lambda: segments(folder) == first_seqs[-2:] and not open_removed_segments(folder))
 
 
 def test_an_archive_sets_aside_what_another_log_replaces(venue_folder: Path):
