@@ -43,6 +43,11 @@ class Cursor:
         """The first seq that a sink needs to resume from the last batch."""
         return self._proof.last.seq if self._proof.spans else self._checkpoint.seq
 
+    def idle_checkpoint(self) -> Checkpoint | None:
+        """Return the checkpoint after the commands without events that followed the last batch, if there are any."""
+        is_further = bool(self._proof.spans) and not self._next_event and self.next_seq > self._checkpoint.seq
+        return Checkpoint(self.next_seq, 0, self._proof.encode()) if is_further else None
+
     def verify(self) -> bool:
         """Check that the position is on the log's history. Return False if the log has not reached it."""
         if self._last_read is None:

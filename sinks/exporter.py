@@ -8,7 +8,7 @@ from threading import Event
 
 from seriatim._common.log import Log
 from seriatim.errors import ConfigError, LogRewound, PositionGone
-from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log import NO_EVENTS, EventLog
 from seriatim.recorder.event_log.claim import LogClaim
 from seriatim.recorder.event_log.layout import read_meta
 from seriatim.sinks.baseline import common_baseline, oldest_baseline
@@ -130,6 +130,8 @@ class Exporter:
             has_written = self._write_batch(store, cursor)
             self.seq = cursor.next_seq - 1
             if self._once and cursor.is_at_end:
+                if (checkpoint := cursor.idle_checkpoint()) is not None:  # the next log may begin only there
+                    store.write(NO_EVENTS, checkpoint)
                 return
             if cursor.is_at_end or not has_written:
                 self._idle(store, cursor, store.pause_s if has_written else POLL_S)
@@ -197,7 +199,7 @@ class Exporter:
         if store.checkpoint != START:
             raise PositionGone(
                 f"the store ends at seq {store.checkpoint.seq}, but the event log in {self._folder} begins with seq "
-                f"{first_seq}: run the sink on a log or an archive that has the events in between, or use a new store",
+                f"{first_seq}: run it with --once on an archive that has the events in between, or use a new store",
                 first_seq,
             ) from None
         try:

@@ -27,7 +27,6 @@ from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.claim import LogClaim
 from seriatim.recorder.event_log.layout import segments
-from seriatim.recorder.event_log.layout import read_start, segments, write_start
 from seriatim.recorder.event_log.quarantine import set_aside
 from seriatim.recorder.event_log.segment_file import record_header
 from seriatim.recorder.event_log.writer import SEGMENT_BYTES_MIN
@@ -144,6 +143,8 @@ def test_claims_and_holds_keep_segments_until_they_are_released_or_lapse(
 
 def test_a_claim_that_holds_nothing_back_does_not_lapse(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
     """That of the stopped recorder is the only proof that an event log exists."""
+
+
 def test_a_claim_holds_everything_after_a_restore_to_before_the_log(venue_folder: Path):
     """A stopped sink needs the state at the backup's end to take back what followed it."""
     first_seqs, folder = record(venue_folder, keep_bytes=0), venue_folder / "small"

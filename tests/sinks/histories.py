@@ -2,7 +2,7 @@
 
 early ─┬─ later ─┬─ lost                     `early`, `later` and `short` are backups
        │         └─ second
-       ├─ quiet                              a node has started, and nobody has traded
+       ├─ quiet ── after_quiet               a node has started, and nobody has traded; the second has only the rest
        ├─ by_hand                            without the backup's mark, so epochs and ids repeat
        └─ restored ── short ─┬─ short_lost   `short` is truncated, so these two logs begin at a snapshot
                              └─ short_restored
@@ -23,6 +23,7 @@ from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.meta import Meta
 from seriatim.schemas import Side
 from tests.bus.bus_help import flow, instrument, order, replayed, run_command, send_all, small_config
+from tests.recorder.recorder_help import remove_segments
 
 ORDERS = 60
 
@@ -36,6 +37,9 @@ class Histories:
         self._branch("later", "second")
         with self._node(self._copy("early", "quiet")):
             pass
+        run_command("journal", "snapshot", folder / self._copy("quiet", "after_quiet"))
+        self._day("after_quiet", "ASH")
+        remove_segments(folder / "after_quiet", 1)
         with Meta(folder / self._copy("early", "unmarked")) as meta:
             meta.end_backup(replayed(folder / "unmarked").index)
         self._branch("unmarked", "by_hand", days=2)

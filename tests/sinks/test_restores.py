@@ -168,6 +168,15 @@ def test_a_store_that_ends_before_the_log_says_what_is_missing(histories: Histor
         write(histories.log("short"), database, "--take-back")
 
 
+def test_a_store_continues_after_an_archive_that_ends_without_events(histories: Histories, store: StoreReader):
+    archive, log = histories.log("quiet"), histories.log("after_quiet")
+    with EventLog(log) as events:
+        assert events.first_seq > last_seq_with_events(archive) + 1
+    write(archive, store)
+    write(log, store)
+    assert store.contents().trades == expected_contents(archive, log).trades
+
+
 def test_a_sink_claims_its_position_in_the_event_log(histories: Histories, database: PostgresReader, tmp_path: Path):
     log = shutil.copytree(histories.log("lost"), tmp_path / "log", ignore=shutil.ignore_patterns("*.claim"))
     write(log, database)
