@@ -2,13 +2,14 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import partial
+from functools import partial, reduce
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from seriatim.errors import ConfigError
+from seriatim.sinks.passwords import redact
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import driver_option, option, stacked
 from seriatim.tools.runtime.service import service
@@ -19,13 +20,34 @@ if TYPE_CHECKING:
     from seriatim.sinks.store import Store
 
 
-@click.group("sink")
+class _SinkGroup(click.Group):
+    """Keeps the password of a misplaced address out of usage errors, which quote arguments."""
+
+    def invoke(self, ctx: click.Context) -> Any:
+        arguments = list(ctx.args)
+        try:
+            return super().invoke(ctx)
+        except click.UsageError as error:
+            error.message = reduce(redact, arguments, error.message)
+            raise
+
+
+class _LogPath(NonEmptyPath):
+    """The event log's directory. An address is refused, because later errors would quote it."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        if "://" in str(value) or "password=" in str(value):
+            self.fail("it must be the event log's directory; the store's address follows --to.", param, ctx)
+        return super().convert(value, param, ctx)
+
+
+@click.group("sink", cls=_SinkGroup)
 def command() -> None:
     """Export orders, trades and positions to a database or to files."""
 
 
 _sink_options = stacked(
-    click.argument("log", type=NonEmptyPath(file_okay=False)),
+    click.argument("log", type=_LogPath(file_okay=False)),
     option("--once", is_flag=True, help="Exit after catching up with the event log."),
     option("--take-back", is_flag=True, help="After a restore, undo the events that were lost instead of stopping."),
     driver_option("Directory of the venue's media driver, so that `seriatim top` lists this sink"),

@@ -11,6 +11,7 @@ from seriatim.sinks.exporter import BATCHES_BEFORE_GROWTH, BatchLimit
 from seriatim.sinks.passwords import redact
 from seriatim.tools.main import cli
 from tests.bus.bus_help import free_port
+from tests.command_line import run_main
 
 
 def test_batches_shrink_to_one_event_and_grow_back():
@@ -54,3 +55,11 @@ def test_no_error_contains_a_part_of_the_password(log: Path, kind: str, address:
 )
 def test_a_password_is_redacted_whole_and_in_parts(address: str):
     assert redact("host 'sesame' is not open sesame, user", address) == "host '***' is not ***, user"
+
+
+@pytest.mark.parametrize("address", ["postgresql://anna:hunter22@db/venue", "host=db password=hunter22"])
+def test_a_misplaced_address_is_refused_without_its_password(address: str):
+    for arguments in ((address, "--to", "my-log"), ("my-log", "--to", "postgresql://", address)):
+        result = run_main("sink", "postgres", *arguments)
+        assert result.returncode == 2
+        assert "hunter22" not in result.stderr
