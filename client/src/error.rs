@@ -98,9 +98,11 @@ impl fmt::Display for Error {
             Self::SingleSessionNode => f.write_str(
                 "the node is of an earlier release, to which a link carries one session; use a Client for each",
             ),
-            Self::TakenOver(session) => {
-                write!(f, "session {session} has logged on elsewhere; close and connect this client to take it back")
-            }
+            Self::TakenOver(session) => write!(
+                f,
+                "session {session} has logged on elsewhere; close and connect this client to take it back. If the node \
+                 now has another journal, create a new client instead"
+            ),
             Self::SessionEnded { session, next_number } => write!(
                 f,
                 "session {session} is closed: it has logged off. Log on again with Client(config, session={session}), \
