@@ -13,6 +13,8 @@ from seriatim.sequencer.recovery.snapshot_store import restore_replica
 
 log = Log("seriatim.journal")
 
+MEMBER_ADVICE = ". A member can stop on a command before its journal shows it: start it, and skip when it stops again"
+
 
 def skip_poison(folder: Path, seq: int, key: bytes) -> None:
     """Write the override that skips `seq`, which must be the command on which a replay of the journal fails.
@@ -44,7 +46,8 @@ def _check_poison(reader: JournalReader, seq: int, key: bytes) -> None:
             return
         end_seq = replica.state.seq
     if seq > end_seq:
-        raise OverrideRefused(f"there is no seq {seq} in {reader.folder}: its log ends with seq {end_seq}")
+        advice = MEMBER_ADVICE if reader.meta.is_member else ""
+        raise OverrideRefused(f"there is no seq {seq} in {reader.folder}: its log ends with seq {end_seq}{advice}")
     raise OverrideRefused(f"every command of {reader.folder} can be executed; there is nothing to skip")
 
 

@@ -20,6 +20,7 @@ from tests.cluster.cluster_help import (
     wait_executed,
     wait_logged,
 )
+from tests.command_line import error_of
 
 POISON_ID = 999_999
 
@@ -54,3 +55,8 @@ def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_th
         absent.start()
         wait_logged(absent, "blocks copied")
         wait_executed(absent, seq)
+
+
+def test_a_member_whose_journal_lacks_the_command_is_to_be_started_again(tmp_path: Path):
+    member = new_cluster(tmp_path).members[0]
+    assert "start it, and skip when it stops again" in error_of("journal", "skip", 5, member.journal)
