@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from seriatim.engine import BustTrade, SetPhase, Side, TimeInForce, TradingPhase
+from seriatim.engine.state.limits import TRADES_RETAINED
 from seriatim.errors import NoAnswer, SeriatimError
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.metrics.counters import counts
@@ -37,6 +38,7 @@ ORDERS_KEPT = 8
 BUSTABLE_MAX = 10_000
 BACKUPS_KEPT = 2
 POLL_S = 0.1
+WARM_UP_TIMEOUT_S = 600.0
 
 
 class YearsDrill:
@@ -57,6 +59,18 @@ class YearsDrill:
         self._orders, self._random = orders, random.Random(seed)
         self._backups: list[tuple[Path, History]] = []
         self._logon_ms: dict[str, float] = {}
+
+    def warm_up(self) -> None:
+        """Trade for an unmeasured day, until the venue holds as many bustable trades as it ever will. Snapshots and
+        memory grow until then.
+        """
+        self._log_on(self.traders)
+        while len(self.oracle.catch_up().trades) < TRADES_RETAINED:
+            for trader in self.traders:
+                orders = (self._random_order(is_lasting=False) for _ in range(BATCH_ORDERS))
+                trader.trade([order._replace(price=MID_TICKS) for order in orders])
+        self._close_day(self.traders)
+        self.check_stores(WARM_UP_TIMEOUT_S)
 
     def trade_day(self, incident: Incident) -> None:
         """Trade for a day with an incident at noon, close, and check."""

@@ -8,9 +8,10 @@ from pathlib import Path
 from seriatim._common.closeable import Closeable
 from seriatim.client import Client, administer
 from seriatim.config import ClientConfig
-from seriatim.engine import BustTrade, Instrument, NewOrder, SetPhase
+from seriatim.engine import BustTrade, NewOrder, SetPhase
 from seriatim.errors import NodeFailed
 from seriatim.gateways.http.keys import hash_of
+from seriatim.schemas import DefineInstrument
 from seriatim.tools.drill.years.stores import DrillStore
 from seriatim.tools.drill.years.traders.base import TIMEOUT_S
 from seriatim.tools.drill.years.traders.http import HttpTrader
@@ -61,7 +62,7 @@ class DrillVenue(Closeable):
         """The settings of a client that waits through an outage."""
         return self.node.client_config(timeout_s=TIMEOUT_S, reconnect_s=2 * TIMEOUT_S)
 
-    def administer(self, command: BustTrade | Instrument | NewOrder | SetPhase) -> None:
+    def administer(self, command: BustTrade | DefineInstrument | NewOrder | SetPhase) -> None:
         """Send a command in a new session of the operator. Raises CommandRejected."""
         with Client(self.client_config()) as operator:
             administer(operator, command)
