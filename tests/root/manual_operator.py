@@ -14,7 +14,7 @@ from page_reader import Block, Reader, blocks
 from seriatim import Client
 from seriatim.errors import OutcomeUnknown
 from seriatim.tools.drill.years.run import YearsDrill
-from seriatim.tools.drill.years.stores import DrillStore, drill_stores
+from seriatim.tools.drill.years.stores import drill_stores
 from seriatim.tools.drill.years.traders.base import BARRIER
 from seriatim.tools.drill.years.traders.python import new_order
 from seriatim.tools.drill.years.venue import DrillVenue
@@ -43,20 +43,15 @@ class Operator(Reader):
 
     def __enter__(self) -> Self:
         with ExitStack() as stack:
-            self._postgres, self._redis = stack.enter_context(PostgresServer()), stack.enter_context(RedisServer())
+            postgres, redis = stack.enter_context(PostgresServer()), stack.enter_context(RedisServer())
+            self.stores = drill_stores(self.folder / "my-tables", postgres.address, redis.address)
             stack.enter_context(chdir(self.folder))
             stack.callback(super().__exit__)
-            self.stack, self._stores = stack.pop_all(), 0
+            self.stack = stack.pop_all()
         return self
 
     def __exit__(self, *_: object) -> None:
         self.stack.close()
-
-    def new_stores(self) -> dict[str, DrillStore]:
-        """An empty store of each kind."""
-        self._stores += 1
-        postgres, redis = self._postgres.database(f"venue{self._stores}"), f"{self._redis.address}/{self._stores}"
-        return drill_stores(self.folder / f"tables-{self._stores}", postgres, redis)
 
     def open(self, venue: DrillVenue) -> None:
         """Let the clients trade at a started venue."""

@@ -203,8 +203,7 @@ def operator(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Operator]:
     folder = tmp_path_factory.mktemp("procedures")
     with supervised_driver() as aeron_dir, Operator(folder) as operator:
         with patch.dict(os.environ, POISON):
-            stores = operator.new_stores()
-            venue = DrillVenue(folder / "my-journal", folder / "my-log", aeron_dir, stores, snapshot_every=30)
+            venue = DrillVenue(folder / "my-journal", folder / "my-log", aeron_dir, operator.stores, snapshot_every=30)
         venue.node.command += OLD_LOGIC
         operator.stack.enter_context(venue).start()
         operator.stack.enter_context(patch.dict(os.environ, AERON_DIR=aeron_dir))

@@ -1,0 +1,227 @@
+"""The procedures of docs/operations/cluster.md run as printed, in the middle of a trading day.
+
+A machine is a directory, a media driver and a loopback address. The clients, gateways and sinks of `seriatim drill
+years` run on member 2's, and must equal its journal after each procedure.
+"""
+
+import json
+import os
+import re
+import shlex
+import shutil
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+from unittest.mock import patch
+
+import pytest
+from manual_operator import POISON, Operator, command_line
+from operations_manual import unfollowed
+
+from seriatim.auth.keys import read_key
+from seriatim.cluster.clients import venue_config
+from seriatim.config import ClientConfig
+from seriatim.errors import NodeFailed
+from seriatim.journal.format.layout import scan, segment_path
+from seriatim.journal.storage.claims import readers
+from seriatim.tools.drill.years.traders.base import TIMEOUT_S
+from seriatim.tools.drill.years.venue import DrillVenue
+from seriatim.tools.supervisor.driver import fresh_aeron_dir
+from seriatim.tools.supervisor.process import SupervisedProcess, start_together
+from tests.bus.bus_help import has_logged, wait_for
+from tests.command_line import output_of, run_main, run_process
+
+NETWORK = "10.0.0.", "127.0.31."
+IDS = 1, 2, 3
+KEY = "--key-file", "operator.key"
+
+
+class Machine:
+    """A member's machine, with the three processes that the page prints for member 2."""
+
+    def __init__(self, operator: Operator, member: int) -> None:
+        self.folder, self.aeron_dir = Path("." if member == 2 else f"machine-{member}"), fresh_aeron_dir()
+        self.journal = self.folder / f"member-{member}/journal"
+        self.folder.mkdir(exist_ok=True)
+        for name in ("cluster.toml", "ca.pem", "operator.key"):
+            shutil.copy(f"venue/{name}", self.folder)
+        shutil.move(f"venue/member-{member}", self.folder)
+        operator.stack.callback(shutil.rmtree, self.aeron_dir, ignore_errors=True)
+        processes = []
+        events = "driver started", "node started", "recorder found the media driver"
+        for line, event in zip(operator.read("cluster", "Start"), events, strict=False):
+            line = operator.follow(line).replace("member-2", f"member-{member}")  # noqa: PLW2901
+            words = shlex.split(line.replace("10.0.0.2", f"{NETWORK[1]}{member}"))[1:]
+            processes.append(process := SupervisedProcess(words, event, POISON))
+            process.command = ["env", "-C", str(self.folder), *command_line(words, self.aeron_dir)]
+            operator.stack.callback(process.close)
+        self.driver, self.member, self.recorder = processes
+
+
+class ClusterVenue(DrillVenue):
+    """The drill's venue, with the cluster in place of its node and recorder."""
+
+    def __init__(self, operator: Operator) -> None:
+        self.machines = {member: Machine(operator, member) for member in IDS}
+        home = self.machines[2]
+        with patch.dict(os.environ, POISON):
+            super().__init__(home.journal, Path("log"), home.aeron_dir, operator.stores, snapshot_every=30)
+        self.node.key = read_key(Path("operator.key"))
+        self.processes |= {"node": home.member, "recorder": home.recorder}
+        self.processes["marketdata"].command += KEY
+        self.fix.command += [*KEY, "--cluster", "cluster.toml"]
+        self.http_file = home.journal.with_name("http.toml")
+        with self.http_file.open("a") as file:
+            file.write('[venue]\nkey-file = "../operator.key"\ncluster = "../cluster.toml"\n')
+        self.cluster_file: str | None = "cluster.toml"
+
+    def client_config(self) -> ClientConfig:
+        settings = {"aeron_dir": self.aeron_dir, "key": self.node.key, "timeout_s": TIMEOUT_S}
+        return venue_config(self.cluster_file, reconnect_s=2 * TIMEOUT_S, **settings)
+
+    def start(self, *, take_back: bool = False) -> None:
+        for stage in ("driver", "member", "recorder"):
+            processes = (getattr(machine, stage) for machine in self.machines.values())
+            start_together(process for process in processes if not process.is_running)
+        super().start(take_back=take_back)
+
+    def log_tails(self) -> str:
+        members = (f"member {member}:\n{machine.member.log_tail()}" for member, machine in self.machines.items())
+        return "\n".join([super().log_tails(), *members])
+
+
+def status() -> dict[str, Any]:
+    return json.loads(run_main("cluster", "status", "cluster.toml", "--json").stdout)
+
+
+def settled_status(venue: ClusterVenue) -> dict[str, Any]:
+    """Wait until there is a leader, and all of the venue's members run without lag."""
+
+    def settled() -> dict[str, Any] | None:
+        found = status()
+        members = [member for member in found["members"] if member["id"] in venue.machines]
+        is_settled = all(member.get("state") == "running" and member["lag_commands"] == 0 for member in members)
+        return found if found["leader"] and is_settled else None
+
+    return wait_for(settled, TIMEOUT_S)
+
+
+def create(operator: Operator) -> ClusterVenue:
+    """The file names no drivers for the printed hosts. Longer timeouts keep a loaded machine from causing elections."""
+    operator.lock_ports()
+    (init,) = operator.read("cluster", "Create")
+    output_of(*operator.follow(init).replace(*NETWORK).split()[1:])
+    file = Path("venue/cluster.toml")
+    text = re.sub(r"aeron-dir = .*\n", "", file.read_text())
+    file.write_text(text.replace("timeout-ms = 500", "timeout-ms = 3000").replace("-ms = 1000", "-ms = 20000"))
+    venue = operator.stack.enter_context(ClusterVenue(operator))
+    operator.stack.enter_context(patch.dict(os.environ, AERON_DIR=venue.aeron_dir))
+    venue.start()
+    operator.open(venue)
+    return venue
+
+
+def restart_in_turn(operator: Operator, venue: ClusterVenue) -> None:
+    with operator.at_noon():
+        operator.type(operator.read("cluster", "Start")[-1], f"--timeout {TIMEOUT_S}")
+        operator.type(*operator.read("cluster", "Watch"), f"--timeout {TIMEOUT_S}")
+        operator.read("cluster", "Stop and restart")
+        operator.follow("3 steps")
+        leader = settled_status(venue)["leader"]
+        for member in sorted(IDS, key=lambda member: member == leader):
+            venue.machines[member].member.stop()
+            venue.start()
+            settled_status(venue)
+
+
+def repair_a_segment(operator: Operator, venue: ClusterVenue) -> None:
+    machine = venue.machines[1]
+    with operator.at_noon():
+        machine.member.stop()
+        segment_path(machine.journal, scan(machine.journal).segments[0]).rename("damaged-segment")
+        machine.member.start()
+        wait_for(lambda: has_logged(machine.member, "journal repaired"), TIMEOUT_S)
+        venue.start()
+        settled_status(venue)
+
+
+def skip_a_poison_command(operator: Operator, venue: ClusterVenue) -> None:
+    """A member stops once it learns that the command is committed, which may need another one's restart."""
+    with operator.at_noon(), operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
+        seq = operator.send_poison(venue.machines[settled_status(venue)["leader"]].member)
+        skip, steps = operator.read("cluster", "A poison command")
+        operator.follow(skip), operator.follow(steps)
+
+        def is_skipped_everywhere() -> bool:
+            for machine in (machine for machine in venue.machines.values() if not machine.member.is_running):
+                words = skip.replace("4711 member-2/journal", f"{seq} {machine.journal}").split()[1:]
+                done = run_process(*words, env=operator.environment)
+                assert done.returncode == 0 or "skip when it stops again" in done.stderr, done.stderr
+                with suppress(NodeFailed):  # its recovery may find the command
+                    machine.member.start()
+            return all(member.get("seq", 0) >= seq for member in status()["members"])
+
+        wait_for(is_skipped_everywhere, 3 * TIMEOUT_S)
+        for process in (venue.processes["marketdata"], *(machine.recorder for machine in venue.machines.values())):
+            process.kill()  # it may have crashed on the command, or be about to
+        venue.start()
+        settled_status(venue)
+
+
+def lose_a_member(operator: Operator, venue: ClusterVenue) -> None:
+    with operator.at_noon():
+        lose(venue, 3)
+        settled_status(venue)
+        (release,) = operator.read("cluster", "Back up and truncate")
+        journals = [machine.journal for machine in venue.machines.values()]
+
+        def claims() -> list[bool]:
+            """Whether each claim of member 3 is in use. One that is would return after its release."""
+            return [claim.is_alive for journal in journals for claim in readers(journal) if claim.name == "member-3"]
+
+        wait_for(lambda: claims() == [False, False], TIMEOUT_S)
+        for journal in journals:
+            operator.type(release, replacing=("member-2/journal", journal))
+        assert claims() == []
+
+
+def lose_the_majority(operator: Operator, venue: ClusterVenue) -> None:
+    with operator.at_noon():
+        for trader in operator.drill.traders:  # they are pointed at the single node
+            trader.log_off()
+        settled_status(venue)
+        lose(venue, 1)
+        venue.stop()
+        del venue.machines[2]
+        backup, node, steps = operator.read("cluster", "A lost majority")
+        operator.follow(steps)
+        with operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
+            operator.type(backup)
+            for name in ("recorder", "marketdata"):
+                process = venue.processes[name]
+                process.command[process.command.index(str(venue.journal))] = "single"
+            venue.journal = Path("single")
+        venue.processes["recorder"].command += ["--serve", "aeron:ipc"]
+        operator.type(node, shlex.join(KEY))
+        venue.cluster_file = None
+        del venue.fix.command[-2:]
+        venue.http_file.write_text(venue.http_file.read_text().partition("cluster = ")[0])
+        operator.drill.expect_notice("restore")
+        venue.start()
+
+
+def lose(venue: ClusterVenue, member: int) -> None:
+    machine = venue.machines.pop(member)
+    for process in (machine.recorder, machine.member, machine.driver):
+        process.kill()
+    shutil.rmtree(machine.folder)
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_every_client_and_sink_continues_after_a_procedure_on_a_cluster(tmp_path: Path):
+    with Operator(tmp_path) as operator:
+        venue = create(operator)
+        for procedure in (restart_in_turn, repair_a_segment, skip_a_poison_command, lose_a_member, lose_the_majority):
+            procedure(operator, venue)
+    assert unfollowed(operator.followed, of_cluster=True) == []
