@@ -143,6 +143,8 @@ def test_claims_and_holds_keep_segments_until_they_are_released_or_lapse(
 
 def test_a_claim_that_holds_nothing_back_does_not_lapse(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
     """That of the stopped recorder is the only proof that an event log exists."""
+    monkeypatch.setattr("seriatim.recorder.truncation.truncate.is_nearly_full", lambda _: True)
+    assert truncate(venue_folder / "journal", log).removed
 
 
 def test_a_claim_holds_everything_after_a_restore_to_before_the_log(venue_folder: Path):
