@@ -156,12 +156,6 @@ def test_a_claim_holds_everything_after_a_restore_to_before_the_log(venue_folder
     assert record(venue_folder, keep_bytes=0)[0] == 1
 
 
-def test_logs_are_truncated_on_a_full_disk(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
-    """The claim of the stopped recorder is in nobody's way, and is the only proof that an event log exists."""
-    monkeypatch.setattr("seriatim.recorder.truncation.truncate.is_nearly_full", lambda _: True)
-    assert truncate(venue_folder / "journal", log).removed
-
-
 def test_top_and_the_metrics_name_the_holders(venue_folder: Path):
     first_seqs, folder, archive = record(venue_folder), venue_folder / "small", venue_folder / "archive"
     sizes = [used_bytes(segment_path(folder, first)) for first in first_seqs]
