@@ -10,6 +10,8 @@ from statistics import median
 MIB = 1 << 20
 MEASURES = "disk_mib", "venue_memory_mib", "logon_ms"
 JUDGED_DAYS_MIN = 30
+SAMPLES_MIN = 3
+"""A kind of logon with fewer samples in either third is not judged."""
 GROWTH_MAX = 1.5
 TOLERANCES = {"disk_mib": 2.0, "venue_memory_mib": 0.0, "logon_ms": 100.0}
 """Allowed in addition: a segment, and the delays of scheduling."""
@@ -23,7 +25,9 @@ class Day:
     disk_mib: Mapping[str, float]
     venue_memory_mib: Mapping[str, float]
     logon_ms: Mapping[str, float]
-    """The slowest logon, until the response to its first order. `cold` ones follow a restart of the gateway."""
+    """The slowest logon, until the response to its first order. `cold` ones follow a crash, and `restored` ones a
+    restore, which adds a refused logon and a resend.
+    """
 
 
 def disk_mib(folder: Path) -> float:
@@ -66,7 +70,8 @@ def growing(days: Sequence[Day]) -> list[str]:
         early, late = _series(days[:count], measure), _series(days[-count:], measure)
         for name in sorted(early.keys() & late.keys()):
             first, last = typical(early[name]), typical(late[name])
-            if last > GROWTH_MAX * first + TOLERANCES[measure]:
+            has_samples = min(len(early[name]), len(late[name])) >= SAMPLES_MIN
+            if has_samples and last > GROWTH_MAX * first + TOLERANCES[measure]:
                 found.append(f"{measure} of {name}: from {first:.1f} to {last:.1f}")
     return found
 

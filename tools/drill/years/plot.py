@@ -6,7 +6,7 @@ from seriatim.tools.drill.years.incidents import RESTORES
 from seriatim.tools.drill.years.measurements import Day
 
 TITLES = {"disk_mib": "Disk, MiB", "venue_memory_mib": "Memory, MiB", "logon_ms": "Slowest logon and first order, ms"}
-COLOURS = "#0072b2", "#e69f00", "#009e73", "#d55e00", "#cc79a7", "#56b4e9", "#000000", "#999999"
+COLOURS = "#0072b2", "#e69f00", "#009e73", "#d55e00", "#cc79a7", "#56b4e9", "#000000", "#999999", "#882255"
 WIDTH, PANEL_HEIGHT = 800, 220
 LEFT, RIGHT, TOP, BOTTOM = 60, 690, 35, 190
 """The edges of the plot area within a panel."""

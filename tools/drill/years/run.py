@@ -95,7 +95,8 @@ class YearsDrill:
         self.oracle.catch_up()
         yield
         if incident not in (Incident.NONE, Incident.BACKUP):
-            self._log_on(present, "" if incident == Incident.NODE_RESTART else ", cold")
+            kind = ", restored" if incident in RESTORES else ", cold"
+            self._log_on(present, "" if incident == Incident.NODE_RESTART else kind)
         self._trade_half_day(present)
         self._bust_a_trade()
         self._close_day(present)
