@@ -28,8 +28,7 @@ class _SinkGroup(click.Group):
         try:
             return super().invoke(ctx)
         except click.UsageError as error:
-            error.message = reduce(redact, arguments, error.message)
-            raise
+            raise click.UsageError(reduce(redact, arguments, error.format_message()), error.ctx) from None
 
 
 class _LogPath(NonEmptyPath):
