@@ -39,6 +39,13 @@ def quickfix(deployment: Deployment, folder: Path, **settings: object) -> Any:
     return firms.QuickFix(folder, deployment.gateway.port, "ENGINE", LogonTimeout=60, **settings)
 
 
+def drop(client: FixClient) -> None:
+    """End the connection without confirming any report."""
+    client.send("5", {58: "gives up"})
+    with suppress(Disconnected):
+        client.receive(60)
+
+
 @pytest.fixture(scope="module")
 def restored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Restored]:
     folder = tmp_path_factory.mktemp("restore")
@@ -53,6 +60,10 @@ def restored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Restored]:
         reports.append(request(desk, "D", order("unconfirmed", SELL, 1, "49")))
         deployment.buy("49")
         reports.append(desk.receive(60))
+        hasty = deployment.client("HASTY", timeout_s=60)
+        log_on(hasty)
+        request(hasty, "D", order("unconfirmed", SELL, 1, "90"))
+        drop(hasty)
         backup(deployment.node.journal, folder / "copy")
         deployment.define(2, "LOST")
         reports += [request(desk, "D", order(f"lost {number}", SELL, 1, "60", "LOST")) for number in range(30)]
@@ -100,6 +111,24 @@ def test_a_firm_learns_which_reports_hold_and_continues_after_a_reset(restored: 
         numbers = {"next_out": desk.next_out, "next_in": later[0].number}
         with other.client("DESK", timeout_s=60, reset=False, **numbers) as desk:
             assert [desk.receive(60)[17] for _ in later] == [report[17] for report in later]
+
+
+def test_the_notice_precedes_the_reports_at_each_reset_until_it_is_confirmed(restored: Restored):
+    for leave in (drop, drop, FixClient.log_out):
+        firm = restored.deployment.client("HASTY", timeout_s=60)
+        log_on(firm)
+        news, copy, status = firm.receive(60), firm.receive(60), request(firm, "AF", {584: "all", 585: 7})
+        assert (news.get(148), copy.get(97), copy.get(11), status.get(911)) == (
+            "Venue restored",
+            "Y",
+            "unconfirmed",
+            "1",
+        )
+        leave(firm)
+    firm = restored.deployment.client("HASTY", timeout_s=60)
+    log_on(firm)
+    assert request(firm, "AF", {584: "all", 585: 7}).get(911) == "1"
+    firm.log_out()
 
 
 def test_a_session_that_the_backup_lacks_needs_a_reset_unless_it_starts_at_1(restored: Restored):

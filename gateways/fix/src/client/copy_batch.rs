@@ -3,8 +3,8 @@
 
 use crate::client::annotation::Annotation;
 use crate::client::cursor::LogCursor;
-use crate::session::OutboundMessage;
 use crate::session::resend::SentMessage;
+use crate::session::{OutboundMessage, news};
 use crate::slice_queue::SliceQueue;
 use crate::trading::order_tags::{CANCEL_REJECT, EXEC_ID, EXECUTION_REPORT, MASS_CANCEL_REPORT};
 use crate::wire::fields::field;
@@ -36,9 +36,11 @@ impl CopyBatch {
         Self { last_event, skips_copies_after, ..Self::default() }
     }
 
-    /// Queues the command that copies the message of an event, if that is a report or a notice.
+    /// Queues the command that copies the message of an event, if that is a report or a notice. The notice of a
+    /// restore is not copied but written anew at the logon: it must precede the reports that it has the client discard.
     pub fn copy(&mut self, event: u64, sent: &SentMessage, next_in: u64, commands: &mut SliceQueue) {
-        let is_report = [EXECUTION_REPORT, CANCEL_REJECT, MASS_CANCEL_REPORT, NEWS].contains(&sent.kind);
+        let is_report = [EXECUTION_REPORT, CANCEL_REJECT, MASS_CANCEL_REPORT].contains(&sent.kind)
+            || (sent.kind == NEWS && !news::is_restored(sent.fields));
         let is_redundant_copy = event > self.skips_copies_after && sent.fields.starts_with(POSS_RESEND);
         if !is_report || is_redundant_copy || field(sent.fields, EXEC_ID) == Some(STATUS_EXEC_ID) {
             return;

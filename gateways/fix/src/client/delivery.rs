@@ -5,9 +5,10 @@
 //! All numbers are session event numbers, which no reset changes; 0 means none.
 
 use crate::client::annotation::{Annotation, gateway_message};
+use crate::session::news;
 use crate::trading::report::Report;
 use crate::wire::fields::field;
-use crate::wire::tags::{HEARTBEAT, LOGON, LOGOUT, REJECT, RESEND_REQUEST, TEST_REQUEST, TEXT};
+use crate::wire::tags::{HEARTBEAT, LOGON, LOGOUT, NEWS, REJECT, RESEND_REQUEST, TEST_REQUEST, TEXT};
 use engine::rows::EventRow;
 use messages::administered_codec;
 use recorder::encoding::{Decoder, Encoder};
@@ -36,6 +37,8 @@ pub struct Delivery {
     unsent: Option<(u64, u64)>,
     /// The last `Reject` (3).
     last_reject: u64,
+    /// The last notice of a restore.
+    last_restore_notice: u64,
     is_disconnected: bool,
     expects_own_logon: bool,
 }
@@ -52,6 +55,7 @@ impl Delivery {
         let resets = [self.last_before_reset, self.first_unconfirmed_reset];
         let events = [self.logged, self.copied, self.last_report, self.last_before_logon, self.last_reject];
         [first_unsent, last_unsent].into_iter().chain(resets).chain(events).for_each(|event| out.unsigned(event));
+        out.unsigned(self.last_restore_notice);
         out.signed(self.receipt_ns);
         out.unsigned(self.is_disconnected);
     }
@@ -67,6 +71,7 @@ impl Delivery {
             last_report: input.unsigned()?,
             last_before_logon: input.unsigned()?,
             last_reject: input.unsigned()?,
+            last_restore_notice: input.unsigned()?,
             receipt_ns: input.signed()?,
             is_disconnected: input.flag()?,
             ..Self::default()
@@ -86,6 +91,12 @@ impl Delivery {
     /// Returns the time of the newest receipt in the log that confirmed more than the one before it; 0 for none.
     pub fn receipt_ns(&self) -> i64 {
         self.receipt_ns
+    }
+
+    /// Returns true if the notice of a restore is unconfirmed, and a reset has made it unreachable or is about to.
+    pub fn owes_restore_notice(&self, is_resetting: bool) -> bool {
+        self.last_restore_notice > self.settled()
+            && (is_resetting || self.last_restore_notice <= self.last_before_reset)
     }
 
     /// Returns the last event whose message a resend may not gap-fill.
@@ -206,6 +217,10 @@ impl Delivery {
             LOGOUT => self.is_disconnected = true,
             REJECT => self.last_reject = number,
             HEARTBEAT | TEST_REQUEST | RESEND_REQUEST => {}
+            NEWS if news::is_restored(fields) => {
+                self.last_restore_notice = number;
+                self.add_report(number);
+            }
             _ => self.add_report(number),
         }
     }

@@ -293,7 +293,7 @@ impl OrderEntryHandler {
         self.is_logged_on = true;
         self.state.delivery.expect_logon();
         self.confirm_logon();
-        if std::mem::take(&mut self.is_stale) {
+        if std::mem::take(&mut self.is_stale) || self.state.delivery.owes_restore_notice(self.is_resetting()) {
             let receipt_ns = self.state.delivery.receipt_ns();
             self.push_news(|body| news::write_restored(receipt_ns, body));
         }

@@ -1,8 +1,11 @@
 //! `News` (B): the gateway's notices to a firm. Clients may match on their `Headline` (148).
 
+use crate::wire::fields::field;
 use crate::wire::tags::{HEADLINE, NO_LINES_OF_TEXT, ORIG_TIME, TEXT};
 use crate::wire::time::write_time;
 use crate::wire::write::Body;
+
+const RESTORED: &str = "Venue restored";
 
 /// Writes the notice that follows a session's first logon after a restore. Every report up to `receipt_ns` is in the
 /// restored log, and every later one that is in it is carried over the reset.
@@ -10,7 +13,12 @@ pub fn write_restored(receipt_ns: i64, body: &mut Body) {
     let text = "The venue was restored from a backup. Discard any reports with a TransactTime (60) after OrigTime \
                 (42): those that still hold follow with PossResend (97). Then request the status of your orders";
     body.field(ORIG_TIME, &write_time(receipt_ns));
-    write("Venue restored", text, body);
+    write(RESTORED, text, body);
+}
+
+/// Returns true if these are the fields of a notice that [`write_restored`] wrote.
+pub fn is_restored(fields: &[u8]) -> bool {
+    field(fields, HEADLINE) == Some(RESTORED.as_bytes())
 }
 
 /// Writes the notice that `messages` have been deleted from the event log.
