@@ -160,6 +160,7 @@ def _open(path: Path, one_flush: bool) -> Environment:
         network = network_file_system(path.parent)
         has_lock = network is None and os.access(lock_path(path), os.R_OK | os.W_OK)
         if not has_lock:
+            path.stat()  # raises if a truncation has just removed the file, and then its lock file
             _check_not_written(path, network)
         # Open for writing if permitted, because the process's readers and its writer share one environment.
         writable = has_lock and os.access(path, os.W_OK) and os.access(path.parent, os.W_OK)

@@ -5,13 +5,16 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from pathlib import Path
 
 import pytest
 
 from seriatim.journal import JournalReader, JournalReadOnly, NotReadable
 from seriatim.journal.format.layout import META_NAME, lock_path, segment_path
+from seriatim.journal.storage.environment import open_environment
+from seriatim.journal.storage.lock import WriterLock
+from seriatim.journal.storage.preallocation import discard
 from seriatim.journal.system import network_fs
 from tests.journal.journal_chain import chain, fill, indices, open_writer, write_blocks
 
@@ -173,6 +176,16 @@ def test_a_network_file_system_is_refused_to_writers_and_to_readers_of_a_live_jo
     (folder / "running").touch()  # as if another machine were writing it
     with pytest.raises(NotReadable, match="read it on the machine that writes it"):
         JournalReader(folder)
+
+
+def test_a_segment_that_is_truncated_while_it_is_opened_counts_as_removed(
+    folder: Path, monkeypatch: pytest.MonkeyPatch
+):
+    write_blocks(folder, 2)
+    segment = segment_path(folder, 1)
+    monkeypatch.setattr(network_fs, "_file_system_type", lambda _: discard(segment))
+    with closing(WriterLock(folder)), pytest.raises(FileNotFoundError):
+        open_environment(segment)
 
 
 def test_the_file_system_type_comes_from_the_mount_table(tmp_path: Path):
