@@ -126,7 +126,10 @@ def test_a_cursor_is_refused_on_a_journal_that_opened_no_generation(tmp_path: Pa
         node, copy = deployment.node, tmp_path / "copy"
         trade(web)
         before = account(web) if is_copy else [[], [], []]
+        deployment.recorder.stop(), node.stop()  # they replace files while they run
         shutil.copytree(node.journal, copy)
+        node.start(), deployment.recorder.start()
+        get(web, "/orders"), get(web, "/orders", "bob")
         deployment.define(2, "ELM")
         assert web.order("buy", 1, "1.00", instrument="ELM").status == 201
         lost = trade(web)
