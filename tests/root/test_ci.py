@@ -1,5 +1,6 @@
 """The scripts in `.ci`: reruns of failed tests, and the check of the wheel."""
 
+import os
 import shutil
 import subprocess
 import sys
@@ -31,7 +32,8 @@ def fail_and_rerun(directory: Path, fails: set[int], listed: str) -> subprocess.
     (directory / "test_some.py").write_text(FLAKY_TEST_SOURCE.replace("{fails}", str(fails)))
     (directory / "pytest.ini").write_text("[pytest]\n")
     (directory / "flaky.txt").write_text(f"# a cause\n{listed}\n")
-    options = {"cwd": directory, "capture_output": True, "text": True, "timeout": 60}
+    environment = {**os.environ, "PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}  # plugins load slowly
+    options = {"cwd": directory, "capture_output": True, "text": True, "timeout": 140, "env": environment}
     assert subprocess.run(PYTEST, check=False, **options).returncode == (1 in fails)
     return subprocess.run((ROOT / ".ci/again", "flaky.txt", *PYTEST), check=False, **options)
 
