@@ -60,6 +60,7 @@ nav:
       - operations/administration.md
       - operations/security.md
       - operations/journal.md
+      - operations/retention.md
       - operations/snapshots.md
       - operations/upgrading.md
   - Reference:
@@ -79,3 +80,4 @@ nav:
       - internals/journal-format.md
       - internals/snapshot-format.md
       - internals/event-log-format.md
+      - internals/checkpoint-format.md

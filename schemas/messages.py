@@ -42,6 +42,7 @@ __all__ = [
     "CancelReason",
     "Cancelled",
     "Challenge",
+    "CheckpointRequest",
     "Claim",
     "ClearSchedule",
     "CloseSession",
@@ -130,6 +131,7 @@ __all__ = [
     "SchedulePhase",
     "SelfTradePrevention",
     "Sequenced",
+    "SessionCheckpoint",
     "SessionClosed",
     "SessionEnd",
     "SessionEvents",
@@ -289,6 +291,7 @@ class RefusalReason(IntEnum):
     USER_DISABLED = 20  # the user is disabled or was removed from the user list
     USER_NOT_LISTED = 21  # the node accepts only users in its user list
     NOT_LEADER = 22  # this member of the cluster is not the leader
+    RESTORED = 23  # the journal was restored from a backup that ends before the client's position
 
 
 class OutcomeKind(IntEnum):
@@ -909,7 +912,8 @@ class Refused(Message, schema=SCHEMA, template_id=24, block_length=21):
     __slots__ = ()
 
     number = Field(UINT64, at=0, id=34)  # of the command, or the correlation id of a logon
-    # the next command number that the session must send; with NotLeader, the id of the leader or 0
+    # the next command number that the session must send; with NotLeader, the id of the leader or 0; with Restored,
+    # the last event that the session still has
     expected = Field(UINT64, at=8, id=10024)
     session = Field(UINT32, at=16, id=10002)  # Never reused; 0 is the sequencer itself.
     reason = Field(Enumeration(RefusalReason, UINT8), at=20, id=10025)
@@ -947,7 +951,7 @@ class Disconnect(Message, schema=SCHEMA, template_id=26, block_length=8):
         self._build(session, session_epoch)
 
 
-class Claim(Message, schema=SCHEMA, template_id=27, block_length=161):
+class Claim(Message, schema=SCHEMA, template_id=27, block_length=169):
     """Optional trailer of a Logon: the requested session and its owner. The proof covers it too."""
 
     __slots__ = ()
@@ -960,11 +964,20 @@ class Claim(Message, schema=SCHEMA, template_id=27, block_length=161):
     # label of the gateway's client that owns the session within its user; empty for no change
     tenant = Field(Text(64, "utf-8"), at=81, id=10120, since=6)
     client_tag = Field(Bytes(16), at=145, id=10121, since=6)  # zeros for no change
+    # the last event that the client has; refuse the logon if a restore has lost it
+    last_event = Field(Optional(UINT64, null=18446744073709551615), at=161, id=10136, since=6)
 
     def __init__(
-        self, *, name: str, on_behalf_of: str, yields: Boolean, tenant: str = "", client_tag: bytes = bytes(16)
+        self,
+        *,
+        name: str,
+        on_behalf_of: str,
+        yields: Boolean,
+        tenant: str = "",
+        client_tag: bytes = bytes(16),
+        last_event: int | None = None,
     ) -> None:
-        self._build(name, on_behalf_of, yields, tenant, client_tag)
+        self._build(name, on_behalf_of, yields, tenant, client_tag, last_event)
 
 
 class OpenSession(Message, schema=SCHEMA, template_id=30, block_length=177):
@@ -1017,7 +1030,7 @@ class OpenEpoch(Message, schema=SCHEMA, template_id=32, block_length=21):
 
     __slots__ = ()
 
-    epoch = Field(UINT32, at=0, id=10006)  # Incremented at each restart (log epoch) or logon (session epoch).
+    epoch = Field(UINT32, at=0, id=10006)  # the previous one plus 1; any higher one opens a generation, after a restore
     logic_version = Field(UINT32, at=4, id=10029)  # the engine's logic version from here on
     durability = Field(Enumeration(Durability, UINT8), at=8, id=10009)
     first_session = Field(UINT32, at=9, id=10034)  # lowest session id that this epoch may assign
@@ -1247,7 +1260,7 @@ class MassCancelled(Message, schema=SCHEMA, template_id=46, block_length=5):
         self._build(affected, response)
 
 
-class SessionOpened(Message, schema=SCHEMA, template_id=47, block_length=57):
+class SessionOpened(Message, schema=SCHEMA, template_id=47, block_length=62):
     """SessionOpened."""
 
     __slots__ = ()
@@ -1265,6 +1278,9 @@ class SessionOpened(Message, schema=SCHEMA, template_id=47, block_length=57):
     # first event since SetNumbers last restarted the sequence; initially 1
     counts_from = Field(UINT64, at=45, id=10111, since=5)
     logic_version = Field(UINT32, at=53, id=10029, since=6)  # under which this logon's commands are executed
+    generation = Field(UINT32, at=57, id=10137, since=6)  # 1 until the journal is restored from a backup
+    # SetNumbers has not restarted the sequence since a restore
+    numbers_stale = Field(Enumeration(Boolean, UINT8), at=61, id=10138, since=6)
 
     def __init__(
         self,
@@ -1279,6 +1295,8 @@ class SessionOpened(Message, schema=SCHEMA, template_id=47, block_length=57):
         next_in: int = 0,
         counts_from: int = 0,
         logic_version: int = 0,
+        generation: int = 0,
+        numbers_stale: Boolean = Boolean.FALSE,
     ) -> None:
         self._build(
             next_number,
@@ -1291,6 +1309,8 @@ class SessionOpened(Message, schema=SCHEMA, template_id=47, block_length=57):
             next_in,
             counts_from,
             logic_version,
+            generation,
+            numbers_stale,
         )
 
 
@@ -1693,7 +1713,7 @@ class EventRecord(Message, schema=SCHEMA, template_id=70, block_length=64):
         self._build(index, first_seq, next_seq, time, state_hash, epoch, rows, rows_left, row_bytes, terms, crc)
 
 
-class FollowRequest(Message, schema=SCHEMA, template_id=71, block_length=89):
+class FollowRequest(Message, schema=SCHEMA, template_id=71, block_length=97):
     """Subscribes to a stream. Sent in response to the replay service's Challenge."""
 
     __slots__ = ()
@@ -1707,6 +1727,8 @@ class FollowRequest(Message, schema=SCHEMA, template_id=71, block_length=89):
     # Name in the venue's user list; empty for the holder of the venue key.
     user = Field(Text(16, "ascii"), at=57, id=553, since=1)
     cluster = Field(Bytes(16), at=73, id=10081, since=1)  # of the journal followed before; zeros if none
+    # of the last command received; with the epoch it proves that the position is on this history
+    time = Field(Optional(INT64, null=-9223372036854775808), at=89, id=60, since=6)
 
     def __init__(
         self,
@@ -1719,8 +1741,9 @@ class FollowRequest(Message, schema=SCHEMA, template_id=71, block_length=89):
         content: FollowContent,
         user: str = "",
         cluster: bytes = bytes(16),
+        time: int | None = None,
     ) -> None:
-        self._build(correlation_id, from_seq, from_index, epoch, proof, content, user, cluster)
+        self._build(correlation_id, from_seq, from_index, epoch, proof, content, user, cluster, time)
 
 
 class FollowPosition(Message, schema=SCHEMA, template_id=72, block_length=40):
@@ -1781,7 +1804,7 @@ class EventsRequest(Message, schema=SCHEMA, template_id=74, block_length=81):
         self._build(correlation_id, from_event, to_event, session, epoch, proof, user, commands)
 
 
-class SessionEvents(Message, schema=SCHEMA, template_id=75, block_length=32):
+class SessionEvents(Message, schema=SCHEMA, template_id=75, block_length=36):
     """Header of a chunk of event rows, with their event numbers in the session."""
 
     __slots__ = ()
@@ -1792,11 +1815,12 @@ class SessionEvents(Message, schema=SCHEMA, template_id=75, block_length=32):
     row_bytes = Field(UINT32, at=16, id=10074)  # of one event
     crc = Field(UINT32, at=20, id=10004)  # of the payload
     command_bytes = Field(UINT64, at=24, id=10113)  # of the commands after the events
+    epoch = Field(UINT32, at=32, id=10006, since=6)  # log epoch in which the events were emitted
 
     def __init__(
-        self, *, first_event: int, session: int, rows: int, row_bytes: int, crc: int, command_bytes: int
+        self, *, first_event: int, session: int, rows: int, row_bytes: int, crc: int, command_bytes: int, epoch: int = 0
     ) -> None:
-        self._build(first_event, session, rows, row_bytes, crc, command_bytes)
+        self._build(first_event, session, rows, row_bytes, crc, command_bytes, epoch)
 
 
 class OrdersRequest(Message, schema=SCHEMA, template_id=76, block_length=72):
@@ -2463,6 +2487,36 @@ class NamedSessions(Message, schema=SCHEMA, template_id=114, block_length=16):
         self._build(rows, rows_left, row_bytes, crc)
 
 
+class CheckpointRequest(Message, schema=SCHEMA, template_id=115, block_length=68):
+    """Requests a session's checkpoint. Sent in response to the replay service's Challenge."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # Chosen by the client and echoed in the response.
+    last_event = Field(UINT64, at=8, id=10083)  # the newest checkpoint at or before this event is wanted
+    session = Field(UINT32, at=16, id=10002)  # Never reused; 0 is the sequencer itself.
+    proof = Field(Bytes(32), at=20, id=10023)  # as in FollowRequest
+    # Name in the venue's user list; empty for the holder of the venue key.
+    user = Field(Text(16, "ascii"), at=52, id=553)
+
+    def __init__(self, *, correlation_id: int, last_event: int, session: int, proof: bytes, user: str) -> None:
+        self._build(correlation_id, last_event, session, proof, user)
+
+
+class SessionCheckpoint(Message, schema=SCHEMA, template_id=116, block_length=24):
+    """Header of a chunk of a session's checkpoint."""
+
+    __slots__ = ()
+
+    last_event = Field(UINT64, at=0, id=10083)  # the checkpoint is as of this session event
+    bytes_left = Field(UINT64, at=8, id=10139)  # in later chunks
+    session = Field(UINT32, at=16, id=10002)  # Never reused; 0 is the sequencer itself.
+    crc = Field(UINT32, at=20, id=10004)  # of the payload
+
+    def __init__(self, *, last_event: int, bytes_left: int, session: int, crc: int) -> None:
+        self._build(last_event, bytes_left, session, crc)
+
+
 class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=78):
     """A message of Raft. An Append may be followed by one block, as a segment stores it."""
 
@@ -2647,6 +2701,8 @@ TEMPLATES: Mapping[int, type[Message]] = {
     SetUserStatus.TEMPLATE_ID: SetUserStatus,
     NamedSessionsRequest.TEMPLATE_ID: NamedSessionsRequest,
     NamedSessions.TEMPLATE_ID: NamedSessions,
+    CheckpointRequest.TEMPLATE_ID: CheckpointRequest,
+    SessionCheckpoint.TEMPLATE_ID: SessionCheckpoint,
     RaftMessage.TEMPLATE_ID: RaftMessage,
     MemberStatus.TEMPLATE_ID: MemberStatus,
 }

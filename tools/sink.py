@@ -2,12 +2,14 @@
 
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from functools import partial, reduce
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from seriatim.errors import ConfigError
+from seriatim.sinks.passwords import redact
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import driver_option, option, stacked
 from seriatim.tools.runtime.service import service
@@ -18,21 +20,48 @@ if TYPE_CHECKING:
     from seriatim.sinks.store import Store
 
 
-@click.group("sink")
+class _SinkGroup(click.Group):
+    """Keeps the password of a misplaced address out of usage errors, which quote arguments."""
+
+    def invoke(self, ctx: click.Context) -> Any:
+        arguments = list(ctx.args)
+        try:
+            return super().invoke(ctx)
+        except click.UsageError as error:
+            raise click.UsageError(reduce(redact, arguments, error.format_message()), error.ctx) from None
+
+
+class _LogPath(NonEmptyPath):
+    """The event log's directory. An address is refused, because later errors would quote it."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        if "://" in str(value) or "password=" in str(value):
+            self.fail("it must be the event log's directory; the store's address follows --to.", param, ctx)
+        return super().convert(value, param, ctx)
+
+
+@click.group("sink", cls=_SinkGroup)
 def command() -> None:
     """Export orders, trades and positions to a database or to files."""
 
 
 _sink_options = stacked(
-    click.argument("log", type=NonEmptyPath(file_okay=False)),
+    click.argument("log", type=_LogPath(file_okay=False)),
     option("--once", is_flag=True, help="Exit after catching up with the event log."),
+    option("--take-back", is_flag=True, help="After a restore, undo the events that were lost instead of stopping."),
     driver_option("Directory of the venue's media driver, so that `seriatim top` lists this sink"),
     service(),
 )
 
 
 @command.command("postgres")
-@option("--to", "address", required=True, metavar="ADDRESS", help="Connection URI: postgresql://HOST/DATABASE.")
+@option(
+    "--to",
+    "address",
+    required=True,
+    metavar="ADDRESS",
+    help="Connection URI: postgresql://USER@HOST/DATABASE. Put the password in ~/.pgpass or PGPASSWORD.",
+)
 @_sink_options
 def postgres(address: str, **common: Any) -> None:
     """Export the event log in directory LOG to PostgreSQL, continuously.
@@ -42,17 +71,19 @@ def postgres(address: str, **common: Any) -> None:
       seriatim sink postgres my-log --to postgresql://localhost/venue
       seriatim sink postgres my-log --to postgresql://localhost/venue --once
     """
-
-    def open_store(journal: str) -> "Store":
-        with _optional_dependency("psycopg[binary]"):
-            from seriatim.sinks.postgres import PostgresStore  # noqa: PLC0415 - psycopg is optional
-        return PostgresStore(address, journal)
-
-    _run("postgres", open_store, **common)
+    with _optional_dependency("psycopg[binary]"):
+        from seriatim.sinks.postgres import PostgresStore  # noqa: PLC0415 - psycopg is optional
+    _run("postgres", lambda journal: PostgresStore(address, journal), address=address, **common)
 
 
 @command.command("redis")
-@option("--to", "address", required=True, metavar="ADDRESS", help="redis://HOST:PORT, or rediss:// with TLS.")
+@option(
+    "--to",
+    "address",
+    required=True,
+    metavar="ADDRESS",
+    help="redis://HOST:PORT, or rediss:// with TLS. Put the password in REDISCLI_AUTH.",
+)
 @option("--keep", type=Integer(1), help="Trim each stream to about this many entries. [default: keep all]")
 @_sink_options
 def redis(address: str, keep: int | None, **common: Any) -> None:
@@ -63,13 +94,10 @@ def redis(address: str, keep: int | None, **common: Any) -> None:
       seriatim sink redis my-log --to redis://localhost
       seriatim sink redis my-log --to rediss://cache.example --keep 1000000
     """
-
-    def open_store(journal: str) -> "Store":
-        with _optional_dependency("redis"):
-            from seriatim.sinks.redis import RedisStore  # noqa: PLC0415
-        return RedisStore(address, journal, keep)
-
-    _run("redis", open_store, **common)
+    with _optional_dependency("redis"):
+        from seriatim.sinks.redis import RedisStore  # noqa: PLC0415
+    nodes: list[tuple[str, int]] = []
+    _run("redis", lambda journal: RedisStore(address, journal, keep, nodes), address=address, **common)
 
 
 @command.command("parquet")
@@ -79,21 +107,37 @@ def redis(address: str, keep: int | None, **common: Any) -> None:
 @option(
     "--decimals", type=Integer(0, 18), help="Decimal places of prices and quantities, for a new directory. [default: 9]"
 )
+@option(
+    "--interval",
+    "interval_s",
+    type=Integer(1),
+    metavar="SECONDS",
+    help="Longest pause between batches. Each batch adds files. [default: 600]",
+)
+@option(
+    "--merge-after",
+    "merge_after_days",
+    type=Integer(1, 36_500),
+    metavar="DAYS",
+    help="Merge a day's files this many days later, which fails queries that are reading them. [default: never]",
+)
 @_sink_options
-def parquet(folder: Path, decimals: int | None, **common: Any) -> None:
+def parquet(
+    folder: Path, decimals: int | None, interval_s: int | None, merge_after_days: int | None, **common: Any
+) -> None:
     """Export the event log in directory LOG to Parquet files, continuously.
 
     \b
     Examples:
       seriatim sink parquet my-log --to my-tables
       seriatim sink parquet my-log --to my-tables --once
+      seriatim sink parquet my-log --to my-tables --interval 60 --merge-after 2
     """
-
-    def open_store(journal: str) -> "Store":
-        with _optional_dependency("pyarrow"):
-            from seriatim.sinks.parquet import ParquetStore  # noqa: PLC0415
-        return ParquetStore(folder, journal, decimals)
-
+    with _optional_dependency("pyarrow"):
+        from seriatim.sinks.parquet import ParquetStore  # noqa: PLC0415
+    open_store = partial(
+        ParquetStore, folder, decimals=decimals, interval_s=interval_s, merge_after_days=merge_after_days
+    )
     _run("parquet", open_store, **common)
 
 
@@ -107,16 +151,10 @@ def _optional_dependency(package: str) -> Iterator[None]:
 
 
 def _run(
-    kind: str,
-    open_store: "Callable[[str], Store]",
-    *,
-    log: Path,
-    once: bool,
-    aeron_dir: str,
-    parent_exited: Callable[[], bool],
+    kind: str, open_store: "Callable[[str], Store]", *, log: Path, parent_exited: Callable[[], bool], **options: Any
 ) -> None:
     from seriatim.sinks.runner import run_sink  # noqa: PLC0415 - --help should not import numpy
 
     notify_ready()
     with stop_signals() as stopped:
-        run_sink(log, kind, open_store, lambda: stopped.is_set() or parent_exited(), aeron_dir=aeron_dir, once=once)
+        run_sink(log, kind, open_store, lambda: stopped.is_set() or parent_exited(), **options)

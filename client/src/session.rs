@@ -41,8 +41,10 @@ pub(crate) enum State {
 }
 
 /// A session of a [`Link`](crate::link::Link).
+///
+/// Its large and rarely used fields are boxed, so that thousands of sessions fit the cache.
 pub struct Session<C> {
-    pub(crate) claim: Claim,
+    pub(crate) claim: Box<Claim>,
     pub(crate) state: State,
     /// `None` while it is closed, and until its first logon.
     pub(crate) protocol: Option<ClientSession>,
@@ -51,21 +53,21 @@ pub struct Session<C> {
     has_history: bool,
     pub(crate) inbox: Inbox,
     pub(crate) queue: EventQueue,
-    pub(crate) catch_up: Option<CatchUp<C>>,
+    pub(crate) catch_up: Option<Box<CatchUp<C>>>,
     /// False if its owner recovers missed events itself.
     pub(crate) catches_up: bool,
     /// True from a logon until that owner has taken it.
     has_new_logon: bool,
     /// Reported once, by the program's next call.
-    pub(crate) error: Option<Error>,
+    pub(crate) error: Option<Box<Error>>,
     /// The last error that was reported while it was not logged on, and the time. It ends the other waits too.
-    pub(crate) last_failure: Option<(i64, Error)>,
+    pub(crate) last_failure: Option<(i64, Box<Error>)>,
     /// As of the program's last read, so that it never runs ahead of the events.
     pub(crate) acked_through: u64,
     /// The program has been given an error about the commands up to this number.
     pub(crate) reported_through: u64,
     /// Time of the program's first call since it was last logged on.
-    pub(crate) outage_ns: Option<i64>,
+    pub(crate) outage_start_ns: Option<i64>,
     /// True from the loss of the connection until it has logged on again.
     pub(crate) is_resuming: bool,
     /// True while it is in the link's ready queue.
@@ -84,7 +86,7 @@ impl<C: Connection> Session<C> {
         // A missed-events row counts in an `i64`.
         queue.set_last_received(LastEvent { number: last.number.min(i64::MAX as u64), ..last });
         Self {
-            claim,
+            claim: Box::new(claim),
             state: State::Closed,
             protocol: None,
             logon: None,
@@ -98,7 +100,7 @@ impl<C: Connection> Session<C> {
             last_failure: None,
             acked_through: 0,
             reported_through: 0,
-            outage_ns: None,
+            outage_start_ns: None,
             is_resuming: false,
             is_ready: false,
             logged_on_ns: 0,
@@ -135,10 +137,17 @@ impl<C: Connection> Session<C> {
         self.protocol.as_ref().map_or(self.queue.last_received(), ClientSession::last_event)
     }
 
+    /// Returns the last event for a logon to name, so that the node can tell whether a restore has lost it. A node that
+    /// does not number events may not know that field's message.
+    pub(crate) fn position(&self) -> Option<u64> {
+        let last_event = self.last_known_event().number;
+        (self.has_history && self.logon.map_or(last_event != 0, |logon| logon.next_event != 0)).then_some(last_event)
+    }
+
     /// Returns true if it is logged on, as far as is known.
     #[inline]
     pub fn is_logged_on(&self) -> bool {
-        self.state == State::LoggedOn
+        matches!(self.state, State::LoggedOn)
     }
 
     /// Returns true if the program has not connected it, or has closed it.
@@ -203,12 +212,12 @@ impl<C: Connection> Session<C> {
         protocol.read(bytes, now_ns, &mut self.queue.sink((logon.next_event != 0).then_some(logon.session)));
     }
 
-    /// Decodes the inbox until the queue holds `room` events.
+    /// Decodes the inbox until the queue holds `queue_limit` events.
     #[inline]
-    pub(crate) fn decode_inbox(&mut self, room: usize, now_ns: i64) {
-        while !self.inbox.is_empty() && !self.is_behind() && self.queue.len() < room {
+    pub(crate) fn decode_inbox(&mut self, queue_limit: usize, now_ns: i64) {
+        while !self.inbox.is_empty() && !self.is_behind() && self.queue.len() < queue_limit {
             let mut inbox = std::mem::take(&mut self.inbox);
-            let frames = inbox.first(room - self.queue.len());
+            let frames = inbox.first(queue_limit - self.queue.len());
             self.decode(frames, now_ns);
             inbox.pop(frames.len());
             self.inbox = inbox;
@@ -250,6 +259,9 @@ impl<C: Connection> Session<C> {
         let logon = opened.logon;
         self.decode_before_logon(now_ns);
         self.inbox.clear(); // behind a catch-up, which now covers these frames too
+        if opened.takes_copies {
+            self.queue.shed(logon.session); // no catch-up holds copies back, so each logon would add to them
+        }
         self.commands_by_path = self.commands_by_path().unwrap_or_default();
         if self.protocol.is_none() {
             (self.acked_through, self.reported_through) = (logon.next_number - 1, 0);
@@ -258,14 +270,14 @@ impl<C: Connection> Session<C> {
         protocol.resume(logon, out).map_err(|error| session_error(logon.session, error))?;
         self.path = (path, protocol.next_number());
         (self.claim.session, self.logon, self.state) = (logon.session, Some(logon), State::LoggedOn);
-        (self.outage_ns, self.last_failure, self.is_resuming, self.logged_on_ns) = (None, None, false, now_ns);
+        (self.outage_start_ns, self.last_failure, self.is_resuming, self.logged_on_ns) = (None, None, false, now_ns);
         let has_history = std::mem::replace(&mut self.has_history, true);
         let has_missed_copies = has_history && opened.takes_copies;
         let missed = self.queue.last_received().missed(logon.next_event, logon.relaxed_epoch).filter(|_| has_history);
         if !self.catches_up {
             self.has_new_logon = true;
         } else if missed.is_some() || self.catch_up.is_some() {
-            let catch_up = self.catch_up.get_or_insert_with(|| CatchUp::new(logon.session));
+            let catch_up = self.catch_up.get_or_insert_with(|| Box::new(CatchUp::new(logon.session)));
             catch_up.restart(logon.next_event.saturating_sub(1), has_missed_copies);
         } else {
             if has_missed_copies {
@@ -285,7 +297,7 @@ impl<C: Connection> Session<C> {
     /// Discards all but its decoded events. What else it had received, the next logon reports as missed.
     pub(crate) fn close(&mut self) {
         (self.state, self.protocol, self.catch_up, self.error) = (State::Closed, None, None, None);
-        (self.outage_ns, self.is_resuming) = (None, false);
+        (self.outage_start_ns, self.is_resuming) = (None, false);
         self.inbox.clear();
     }
 
@@ -293,7 +305,7 @@ impl<C: Connection> Session<C> {
     #[inline]
     pub(crate) fn take_error(&mut self) -> Option<Error> {
         match (self.error.take(), self.state, &self.protocol) {
-            (Some(error), ..) => Some(error),
+            (Some(error), ..) => Some(*error),
             (_, State::Closed, _) => Some(Error::NotConnected),
             (_, State::TakenOver, _) => Some(Error::TakenOver(self.claim.session)),
             (.., Some(protocol)) if protocol.is_ended() => {

@@ -1,8 +1,10 @@
 """The files in an event log's directory, and the keys in its segments.
 
     log.json                     the journal's cluster id and the row format
+    start-4711                   empty; names the first seq that truncation has kept, if the log was ever truncated
     00000000000000000001.lmdb    a segment: the records from that seq to the start of the next segment
     0000000000000….snapshot      a publisher's state after that block
+    *.claim                      a reader's position, which holds back truncation (see claim.py)
     *.lmdb-lock, writer.lock     as in a journal
     00…1.lmdb.new, log.json.new  being created; garbage after a crash
     set-aside-0001/              segments that may not be rebuildable from the journal; readable as a separate log
@@ -14,8 +16,10 @@ In a segment, one unnamed LMDB database holds the records and their indexes:
     't' session event            first seq of the record in which the session's events begin with that event number
     'u' seq                      session and number of a command that no event in its record refers to
     'w' seq                      the commands with gateway fields, of the record with that first seq
+    'x' session event            a named session's checkpoint after that event
+    'y' seq                      the venue's checkpoint after that seq
 
-The last three exist from logic version 6 on, which introduced event numbers.
+'t', 'u' and 'w' exist from logic version 6 on, which introduced event numbers.
 """
 
 import json
@@ -31,6 +35,7 @@ from seriatim.engine import EVENT
 from seriatim.journal.errors import EventLogMismatch
 from seriatim.journal.format.layout import LOG_META_NAME as META_NAME
 from seriatim.journal.format.layout import (
+    LOST_AND_FOUND,
     WRITER_LOCK_NAME,
     not_readable,
     scan,
@@ -41,13 +46,17 @@ from seriatim.journal.format.layout import (
 from seriatim.journal.system.permissions import file_mode, open_new
 
 FORMAT = 1
+START_PREFIX = "start-"
 
 SEQ = struct.Struct(">Q")
 RECORDS, SESSIONS, EVENTS, EVENTLESS, COMMANDS = b"r", b"s", b"t", b"u", b"w"
+CHECKPOINTS, VENUE_CHECKPOINTS = b"x", b"y"
 COMMAND = struct.Struct(">IQ")
 """The value of an `EVENTLESS` entry: session and command number."""
 _UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json)\.new")
-_LOG_FILE_NAME = re.compile(r"\d{20}\.lmdb(-lock|\.new-lock)?|\d{20}\.snapshot|log\.json|set-aside-\d+")
+_LOG_FILE_NAME = re.compile(
+    r"\d{20}\.lmdb(-lock|\.new-lock)?|\d{20}\.snapshot|log\.json|.+\.claim|(start|set-aside)-\d+"
+)
 _RECORD_KEY = struct.Struct(">cQ")
 _SESSION_KEY = struct.Struct(">cIQ")
 
@@ -72,9 +81,22 @@ def commands_key(first_seq: int) -> bytes:
     return _RECORD_KEY.pack(COMMANDS, first_seq)
 
 
+def checkpoint_key(session: int, event: int) -> bytes:
+    return _SESSION_KEY.pack(CHECKPOINTS, session, event)
+
+
+def venue_checkpoint_key(seq: int) -> bytes:
+    return _RECORD_KEY.pack(VENUE_CHECKPOINTS, seq)
+
+
 def seq_of(key: bytes) -> int:
-    """The seq in an 'r' or 'u' key."""
+    """The seq in an 'r', 'u', 'w' or 'y' key."""
     return int(_RECORD_KEY.unpack(key)[1])
+
+
+def seq_of_entry(key: bytes, value: bytes) -> int:
+    """The seq that an entry belongs to. If it is not in the key, the value begins with it."""
+    return seq_of(key) if key[:1] in (RECORDS, EVENTLESS, COMMANDS) else int(SEQ.unpack_from(value)[0])
 
 
 def entry_of(key: bytes, kind: bytes = SESSIONS) -> tuple[int, int] | None:
@@ -95,7 +117,7 @@ def scan_log(folder: Path) -> LogContents:
     """Classify the files of a directory. Raises OSError."""
     names = sorted(os.listdir(folder))
     unfinished = [folder / name for name in names if _UNFINISHED.fullmatch(name)]
-    known = {path.name for path in unfinished} | {WRITER_LOCK_NAME}
+    known = {path.name for path in unfinished} | {WRITER_LOCK_NAME, LOST_AND_FOUND}
     foreign = [folder / name for name in names if name not in known and not _LOG_FILE_NAME.fullmatch(name)]
     return LogContents(segments(folder), unfinished, foreign)
 
@@ -128,8 +150,8 @@ def row_bytes(folder: Path, default: int = EVENT.itemsize) -> int:
 
 def write_meta(folder: Path, cluster_id: bytes, row: np.dtype = EVENT) -> None:
     """Write `log.json` durably."""
-    unfinished, mode = unfinished_path(folder / META_NAME), file_mode(folder)
     sync_parent(folder)
+    unfinished, mode = unfinished_path(folder / META_NAME), file_mode(folder)
     with open(unfinished, "w", opener=open_new) as file:
         os.fchmod(file.fileno(), mode)
         json.dump(describe(cluster_id, row), file)
@@ -137,6 +159,27 @@ def write_meta(folder: Path, cluster_id: bytes, row: np.dtype = EVENT) -> None:
         os.fsync(file.fileno())
     unfinished.rename(folder / META_NAME)
     sync_folder(folder)
+
+
+def write_start(folder: Path, first_seq: int) -> None:
+    """Record durably that everything before `first_seq` is truncated, and not lost. The record is a file's name, so
+    that a log can be truncated on a full disk.
+    """
+    path = folder / f"{START_PREFIX}{first_seq}"
+    for previous in start_markers(folder):
+        previous.rename(path)
+    path.touch(file_mode(folder))
+    sync_folder(folder)
+
+
+def read_start(folder: Path) -> int:
+    """The seq with which the log should begin, according to `write_start`."""
+    return max((int(path.name.removeprefix(START_PREFIX)) for path in start_markers(folder)), default=1)
+
+
+def start_markers(folder: Path) -> list[Path]:
+    """The file that `write_start` has created, if any."""
+    return [folder / name for name in os.listdir(folder) if re.fullmatch(rf"{START_PREFIX}\d+", name)]
 
 
 def read_meta(folder: Path) -> dict[str, object] | None:

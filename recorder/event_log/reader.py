@@ -9,7 +9,7 @@ from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, ClassVar, SupportsIndex
+from typing import Any, ClassVar, NamedTuple, SupportsIndex
 
 import lmdb
 import numpy as np
@@ -48,6 +48,14 @@ SEQ_MAX = 2**64 - 1
 _POLLS_PER_SCAN = 64
 
 
+class IndexEntry(NamedTuple):
+    """A key and its value, with the first seq of their segment."""
+
+    segment: int
+    key: bytes
+    value: bytes
+
+
 class EventLog(Closeable):
     """Reads an event log, which a recorder may be writing. Not thread-safe. All results are copies.
 
@@ -68,6 +76,8 @@ class EventLog(Closeable):
         self._last_reads: OrderedDict[int, tuple[int, int]] = OrderedDict()
         """By session: the first event number of the last read, and its segment."""
         self._folder_mtime_ns = -1
+        self.changes = 0
+        """Increases whenever this reader notices that files were added, removed or replaced."""
         self._idle_polls = 0
         self._closed = False
         self._scan()
@@ -164,11 +174,7 @@ class EventLog(Closeable):
         self, segment: int, session: int, first_event: int, first_seq: int, batch_bytes: int
     ) -> SessionEventBatch:
         record = self._indexed_record(segment, first_seq, batch_bytes)
-        with self._cursor(segment) as cursor, self._adding_rebuild_hint():
-            entries = _entries(cursor, eventless_key(first_seq), eventless_key(record.next_seq))
-            eventless = [(seq_of(key), *COMMAND.unpack(value)) for key, value in entries]
-            entries = _entries(cursor, commands_key(first_seq), commands_key(record.next_seq))
-            bodies = b"".join(unseal(value) for _, value in entries)
+        eventless, bodies = self._commands(segment, record)
         rows = session_events(record.events.rows, eventless, session)
         self._last_reads[session] = first_event, segment
         self._last_reads.move_to_end(session)
@@ -176,13 +182,47 @@ class EventLog(Closeable):
             self._last_reads.popitem(last=False)
         return SessionEventBatch(first_event, record.epoch, rows, answered_commands(bodies, rows)[1])
 
+    def _commands(self, segment: int, record: Record) -> tuple[list[tuple[int, int, int]], bytes]:
+        with self._cursor(segment) as cursor, self._adding_rebuild_hint():
+            entries = _entries(cursor, eventless_key(record.first_seq), eventless_key(record.next_seq))
+            eventless = [(seq_of(key), *COMMAND.unpack(value)) for key, value in entries]
+            entries = _entries(cursor, commands_key(record.first_seq), commands_key(record.next_seq))
+            return eventless, b"".join(unseal(value) for _, value in entries)
+
+    def with_commands(self, seq: int) -> tuple[Record, list[tuple[int, int, int]], bytes] | None:
+        """Like `at`. Also returns seq, session and number of the record's commands that no event refers to, and its
+        commands with gateway fields.
+        """
+        if (record := self.at(seq)) is None:
+            return None
+        return record, *self._commands(self._first_seqs[bisect.bisect_right(self._first_seqs, seq) - 1], record)
+
+    def first_entry(self, first_key: bytes, last_key: bytes) -> IndexEntry | None:
+        """The first entry with a key in this inclusive range, in the oldest segment that has one."""
+        self._scan()
+        for segment in self._first_seqs:
+            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:  # truncated since the scan
+                if cursor.set_range(first_key) and bytes(cursor.key()) <= last_key:
+                    return IndexEntry(segment, bytes(cursor.key()), bytes(cursor.value()))
+        return None
+
+    def last_entry(self, first_key: bytes, last_key: bytes) -> IndexEntry | None:
+        """The last entry with a key in this inclusive range, in the newest segment that has one."""
+        self._scan()
+        for segment in reversed(self._first_seqs):
+            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:
+                has_entry = cursor.prev() if cursor.set_range(last_key + b"\0") else cursor.last()
+                if has_entry and bytes(cursor.key()) >= first_key:
+                    return IndexEntry(segment, bytes(cursor.key()), bytes(cursor.value()))
+        return None
+
     def _first_event(self, session: int) -> int | None:
         """Number of a session's first event in the log."""
         for segment in self._first_seqs:
-            with self._cursor(segment) as cursor:
+            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:  # truncated since the scan
                 entry = entry_of(bytes(cursor.key()), EVENTS) if cursor.set_range(event_key(session, 0)) else None
-            if entry is not None and entry[0] == session:
-                return entry[1]
+                if entry is not None and entry[0] == session:
+                    return entry[1]
         return None
 
     def _indexed_record(self, segment: int, first_seq: int, batch_bytes: int = 0) -> Record:
@@ -225,8 +265,10 @@ class EventLog(Closeable):
             if record is None and self._scan_if_changed():
                 record = self._at(seq)
             return record
-        except FileNotFoundError:  # deleted since the scan: it is being rebuilt
+        except FileNotFoundError:  # deleted since the scan: it was truncated, or is being rebuilt
             self._scan()
+            with contextlib.suppress(FileNotFoundError):
+                return self._at(seq)
             return None
 
     def _at(self, seq: int) -> Record | None:
@@ -284,7 +326,9 @@ class EventLog(Closeable):
         return None
 
     def _last_record_of(self, segment: int) -> Record | None:
-        return self._read_record(segment, SEQ_MAX)
+        with contextlib.suppress(FileNotFoundError):  # truncated since the scan
+            return self._read_record(segment, SEQ_MAX)
+        return None
 
     def _decode(self, cursor: Any, batch_bytes: int) -> Record:
         records = []
@@ -305,7 +349,7 @@ class EventLog(Closeable):
 
     def _find_entry(self, segment: int, key: bytes, kind: bytes, session: int) -> tuple[int, int] | None:
         """A session's last entry at or before `key` in the index `kind`: its number, and its record's first seq."""
-        with self._cursor(segment) as cursor:
+        with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:  # truncated since the scan
             exact = cursor.set_range(key) and bytes(cursor.key()) == key
             if not exact and not (cursor.prev() if cursor.key() else cursor.last()):
                 return None
@@ -313,6 +357,7 @@ class EventLog(Closeable):
             if entry is None or entry[0] != session:
                 return None
             return entry[1], SEQ.unpack(bytes(cursor.value()))[0]
+        return None
 
     @contextmanager
     def _cursor(self, segment: int) -> Iterator[Any]:
@@ -341,6 +386,10 @@ class EventLog(Closeable):
     def _rebuild_hint(self) -> str:
         return f"restart the {self.who}, which rebuilds it"
 
+    def close_removed_segments(self) -> None:
+        """Free the disk space of truncated segments that are still open. Reading does this too."""
+        self._scan_if_changed()
+
     def _scan_if_changed(self) -> bool:
         """Rescan if one `stat` shows that segments may have been added or removed. Return True after a scan."""
         self._idle_polls += 1
@@ -354,8 +403,10 @@ class EventLog(Closeable):
         """List the directory, which must exist, and close the segments that a rebuild has replaced."""
         self._check_open()
         try:
+            previous = self._folder_mtime_ns, self._first_seqs
             self._folder_mtime_ns = os.stat(self.folder).st_mtime_ns
             self._first_seqs = segments(self.folder)
+            self.changes += previous != (self._folder_mtime_ns, self._first_seqs)
         except FileNotFoundError:
             raise EventLogDamaged(
                 f"the log's directory {self.folder} is missing; restore it, or restart the {self.who}"
@@ -368,6 +419,7 @@ class EventLog(Closeable):
             if not is_same_file:
                 environment.close()
                 del self._open_segments[first]
+                self.changes += 1
 
     def _check_open(self) -> None:
         if self._closed:

@@ -5,7 +5,9 @@ A journal's snapshots are in its own directory, a publisher's in that of its log
 """
 
 import os
-from collections.abc import Iterable
+import time
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
 
 from seriatim.errors import SnapshotRefused
@@ -20,11 +22,21 @@ from seriatim.sequencer.replica import Replica, State
 
 SNAPSHOTS_RETAINED = 3
 """Snapshots retained. If the newest is damaged, the previous one only makes recovery a little slower."""
+ABANDONED_AFTER_S = 600
+"""No writer takes this long between the last byte of a snapshot and its renaming."""
 
 
-def store_snapshot(folder: Path, data: bytes, state: State, cluster_id: bytes, kind: type[Replica] = Replica) -> Path:
-    """Store a serialised replica in a directory, check that it loads as `state`, and delete old snapshots. Raises
-    SnapshotRefused if the check fails, and OSError if it cannot be written.
+def store_snapshot(
+    folder: Path,
+    data: bytes,
+    state: State,
+    cluster_id: bytes,
+    kind: type[Replica] = Replica,
+    *,
+    keeps_older: bool = False,
+) -> Path:
+    """Store a serialised replica in a directory, check that it loads as `state`, and delete old snapshots unless it
+    `keeps_older`. Raises SnapshotRefused if the check fails, and OSError if it cannot be written.
     """
     path = snapshot_path(folder, state.index)
 
@@ -34,7 +46,7 @@ def store_snapshot(folder: Path, data: bytes, state: State, cluster_id: bytes, k
                 raise SnapshotRefused(f"the snapshot after block {state.index} loads as a different state; report this")
 
     write_atomically(path, data, lambda fd: os.fchmod(fd, file_mode(folder)), check)
-    for expired_path in _expired_snapshots(folder):
+    for expired_path in () if keeps_older else _expired_snapshots(folder) | _abandoned_files(folder):
         expired_path.unlink(missing_ok=True)
     return path
 
@@ -49,6 +61,16 @@ def _expired_snapshots(folder: Path) -> set[Path]:
         max((index for index in indices if index <= reader.claimed.index), default=0) for reader in readers(folder)
     }
     return {snapshot_path(folder, index) for index in set(by_age[:-SNAPSHOTS_RETAINED]) - needed}
+
+
+def _abandoned_files(folder: Path) -> set[Path]:
+    """The temporary files of snapshot writers that were killed."""
+    abandoned = set()
+    for path in folder.glob("*.snapshot.*.new"):
+        with suppress(FileNotFoundError):  # its writer has just finished
+            if time.time() - path.stat().st_mtime > ABANDONED_AFTER_S:
+                abandoned.add(path)
+    return abandoned
 
 
 def restore_replica(
@@ -87,19 +109,31 @@ def loadable_snapshots(folder: Path, log: WarningLogger) -> dict[int, bytes]:
     """Map the last index of each loadable snapshot to that block's hash. Reads no block, so the journal may be damaged.
     Propagates errors from opening its `Meta`.
     """
+    return dict(_loadable(folder, scan(folder).snapshots, log))
+
+
+def missing_snapshot(folder: Path, log: WarningLogger) -> str | None:
+    """The problem if a truncated journal has no loadable snapshot that leads to its blocks, else None."""
+    contents = scan(folder)
+    first_index = min(contents.segments, default=1)
+    indices = [index for index in reversed(contents.snapshots) if index + 1 >= first_index]
+    if first_index == 1 or any(_loadable(folder, indices, log)):
+        return None
+    return f"{folder} begins with block {first_index} and has no valid snapshot, so no node can start on it"
+
+
+def _loadable(folder: Path, indices: Iterable[int], log: WarningLogger) -> Iterator[tuple[int, bytes]]:
     with Meta(folder) as meta:
         cluster_id = meta.cluster_id
-    hashes = {}
-    for index in scan(folder).snapshots:
+    for index in indices:
         path = snapshot_path(folder, index)
         try:
             with Replica.load(read_snapshot(path), cluster_id) as replica:
                 if replica.state.index != index:
                     raise SnapshotRefused("its last block does not match its file name")
-                hashes[index] = replica.state.header_hash
+                yield index, replica.state.header_hash
         except (SnapshotRefused, OSError) as error:
             log.warning("snapshot skipped", error=f"{path}: {error}")
-    return hashes
 
 
 def _load_first_valid(

@@ -60,9 +60,9 @@ def driver_folder(aeron_dir: str | Path) -> str:
     """Resolve `aeron_dir` to the absolute path of a media driver directory.
 
     A name without a slash refers to a directory in shared memory, so that it means the same in every working directory.
-    The exception is a driver directory of that name in the current one.
+    The exception is a name that matches an existing driver directory in the working directory.
 
-    Raises ConfigError if the name is empty (as an unset shell variable gives) or not UTF-8.
+    Raises ConfigError if the name is empty (for example from an unset shell variable) or not UTF-8.
     """
     if not isinstance(aeron_dir, str | Path):
         raise ConfigError(f"aeron_dir is {aeron_dir!r}; it must be the name of a directory")
@@ -75,6 +75,43 @@ def driver_folder(aeron_dir: str | Path) -> str:
         raise ConfigError(f"aeron_dir (--aeron-dir) is {aeron_dir!r}, which is not UTF-8; name another") from None
     is_path = os.sep in path or path in (os.curdir, os.pardir) or os.path.exists(os.path.join(path, CNC_FILE))
     return os.path.abspath(path) if is_path else f"{memory_folder()}-{path}"
+
+
+@dataclass(frozen=True, slots=True)
+class RetentionPolicy:
+    """The limits of a journal, event log or public log. Its oldest segments are removed once they exceed either limit
+    and no reader needs them.
+
+    Attributes:
+        keep_bytes: A segment may be removed if the later ones total this size. None for no size limit.
+        keep_ns: A segment may be removed if it ends this long before the log does. None for no age limit.
+        archive: Directory that receives segments before they are removed.
+    """
+
+    keep_bytes: int | None = None
+    keep_ns: int | None = None
+    archive: Path | None = None
+
+    @property
+    def keeps_all(self) -> bool:
+        """True if there is no limit."""
+        return self.keep_bytes is None and self.keep_ns is None
+
+    def check(self, *folders: Path) -> None:
+        """Raise ConfigError if the archive would stay empty, or lies in one of `folders`."""
+        if self.archive is None:
+            return
+        if self.keeps_all:
+            raise ConfigError(
+                "archive (--archive) receives truncated segments, so it needs keep_bytes (--keep) or keep_ns "
+                "(--keep-days)"
+            )
+        for folder in folders:
+            if self.archive.resolve().is_relative_to(folder.resolve()):
+                raise ConfigError(f"the archive {self.archive} is inside {folder}; give it a directory of its own")
+
+
+KEEP_ALL = RetentionPolicy()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -96,8 +133,8 @@ class NodeConfig:
         tick_interval_ns: Idle time after which the node appends a `Tick`.
         session_expiry_ns: Time without a logon after which a session expires, unless it has a name, a live order, a
             position or a kill switch; 0 for never.
-        park_max_ns: Longest time that an idle node parks while it has a network client, for which not every media
-            driver wakes it. Without such a client it parks for up to 10 ms.
+        park_max_ns: Longest time that an idle node parks while it has a network client, because not every media
+            driver wakes it for network traffic. Without such a client it parks for up to 10 ms.
         room_orders: Number of live orders (64 bytes each) to allocate at start. Beyond it memory grows by 2 MiB at a
             time, which delays one command by a quarter of a millisecond.
         backlog_bytes: Unread events that the node buffers per client. Any excess goes to a shared pool of 16 times this
@@ -105,7 +142,8 @@ class NodeConfig:
         segment_bytes: Size up to which journal segments grow; at least 2 MiB.
         logic_version: Logic version to run, not older than the log's; by default the newest. Setting it also stops the
             node from upgrading the journal's format.
-        keep_bytes: Remove the oldest segments that no reader needs, as long as this much remains. None keeps all.
+        keep_bytes: Remove the oldest segments that no reader needs, as long as this much remains. None for no limit.
+        keep_ns: Also remove those that are older than this. None for no limit.
         archive: Directory of a backup that receives segments before they are removed.
         core: Pin the agent thread to this core, and keep the node's other threads off it.
         listed_users_only: Refuse a gateway's logon on behalf of a name that is not in `users`.
@@ -128,7 +166,8 @@ class NodeConfig:
     backlog_bytes: Annotated[int, Range(BACKLOG_BYTES_MIN)] = 64 << 20
     segment_bytes: Annotated[int, Range(NODE_SEGMENT_BYTES_MIN)] = 256 << 20
     logic_version: int | None = None
-    keep_bytes: Annotated[int, Range(0, hint="None keeps the whole journal")] | None = None
+    keep_bytes: Annotated[int, Range(0, hint="None for no size limit")] | None = None
+    keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
     archive: Path | None = None
     core: Annotated[int, Range(0, hint="None for any core")] | None = None
     listed_users_only: bool = False
@@ -144,8 +183,14 @@ class NodeConfig:
         check_users(self.users, self.key)
         check_owned(self.users, self.logic_version)  # assigned accounts and groups need a recent logic version
         check_listening(self.ingress, self.key, self.listen_beyond_loopback)
-        if self.archive is not None and self.keep_bytes is None:
-            raise ConfigError("archive (--archive) receives truncated segments, so it needs keep_bytes (--keep)")
+        self.retention.check()
+        if self.archive is not None and self.archive.resolve() == self.journal.resolve():
+            raise ConfigError(f"the archive {self.archive} is the journal itself; give it a directory of its own")
+
+    @property
+    def retention(self) -> RetentionPolicy:
+        """The retention policy of the journal."""
+        return RetentionPolicy(self.keep_bytes, self.keep_ns, self.archive)
 
 
 @dataclass(frozen=True, slots=True)
@@ -238,6 +283,10 @@ class ClientConfig:
         return self.members or (self.ingress,)
 
 
+FIX_HOLD_NS = 7 * 24 * 3_600 * 1_000_000_000
+"""Long enough for a firm that is away over a holiday."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecorderConfig:
     """Settings of a recorder.
@@ -256,6 +305,10 @@ class RecorderConfig:
         segment_bytes: Size of an event log segment.
         snapshot_every: Commands between snapshots, which are written to the journal's directory for a node to start
             from; 0 for none.
+        keep_bytes: Remove the oldest segments that no reader needs, as long as this much remains. None for no limit.
+        keep_ns: Also remove those that are older than this. None for no limit.
+        archive: Directory of an event log that receives segments before they are removed.
+        fix_hold_ns: Time for which reports that a FIX client has not confirmed are exempt from removal.
     """
 
     journal: Path
@@ -270,6 +323,10 @@ class RecorderConfig:
     followers_max: Annotated[int, Range(1, hint="an empty `serve` disables the service")] = 64
     segment_bytes: int = 256 << 20
     snapshot_every: Annotated[int, Range(0, hint="0 for no snapshots")] = 250_000
+    keep_bytes: Annotated[int, Range(0, hint="None for no size limit")] | None = None
+    keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
+    archive: Path | None = None
+    fix_hold_ns: Annotated[int, Range(0, hint="0 for no exemption")] = FIX_HOLD_NS
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", one_key(self.key, key_file))
@@ -284,3 +341,9 @@ class RecorderConfig:
         journal, log = Path(self.journal).resolve(), Path(self.log).resolve()
         if log != journal and journal in log.parents:
             raise ConfigError(f"the event log {self.log} is inside the journal's directory; choose another directory")
+        self.retention.check(journal, log)
+
+    @property
+    def retention(self) -> RetentionPolicy:
+        """The retention policy of the event log."""
+        return RetentionPolicy(self.keep_bytes, self.keep_ns, self.archive)

@@ -96,6 +96,18 @@ class SessionExpired(LogonRefused):
     """The session has expired because it had no logon for too long. Its id is never reused."""
 
 
+class VenueRestored(LogonRefused):
+    """The venue was restored from a backup that ends before this client's position.
+
+    The session's events after `last_event` have not happened. If that is 0, the session itself may be gone.
+    """
+
+    def __init__(self, message: str, reason: int, session: int, last_event: int) -> None:
+        super().__init__(message, reason)
+        self.session = session
+        self.last_event = last_event
+
+
 class FixLogonRefused(Disconnected):
     """The FIX acceptor refused the logon and closed the connection; `text` is its Text (58), if any."""
 
@@ -166,14 +178,14 @@ class PositionGone(SeriatimError):
 
 
 class LogRewound(SeriatimError):
-    """Entries that a follower has read were lost in a crash of a `relaxed` node. Discard everything from `seq` on, then
-    follow from there.
+    """Entries that a follower has read were lost in a restore, or in a crash of a `relaxed` node. Discard everything
+    from `seq` on, then follow from there.
     """
 
     def __init__(self, seq: int) -> None:
         super().__init__(
-            f"the journal was rewound: seq {seq} and all after it were lost in a crash of a `relaxed` node and have "
-            f"been reassigned. Discard what was read of them, and follow from seq {seq}"
+            f"the journal was rewound: seq {seq} and all after it were lost in a restore or in a crash of a `relaxed` "
+            f"node, and have been reassigned. Discard what was read of them, and follow from seq {seq}"
         )
         self.seq = seq
 
@@ -197,7 +209,7 @@ class FollowRefused(SeriatimError):
 
 
 class FeedChanged(SeriatimError):
-    """A receiver's channel now carries the market data of a different venue."""
+    """A receiver's channel now carries another feed: that of a restored venue, or of a different one."""
 
 
 BY_CODE: dict[int, type[SeriatimError]] = {

@@ -76,6 +76,12 @@ def test_a_client_trades_by_grpc_and_queries_the_recorder(venue: SupervisedNode,
         assert next(successor.events()).columns()["kind"].tolist() == ["ACCEPTED"]
 
 
+def test_the_fallback_replaces_a_list_of_recorders(venue: SupervisedNode, gateway: GatewayProcess):
+    unreachable = (f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}",)
+    with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}", recorders=unreachable)) as client:
+        assert len(client.orders().orders) == 0
+
+
 def test_a_wrong_key_is_refused_through_the_gateway(venue: SupervisedNode, gateway: GatewayProcess):
     with pytest.raises(LogonRefused) as refused:
         Client(replace(grpc_only_config(venue, f"127.0.0.1:{gateway.port}"), key=b"wrong")).connect()
@@ -196,9 +202,9 @@ def test_tls_authenticates_gateway_and_client(venue: SupervisedNode, tmp_path: P
         with tls_client("venue", "desk") as client:
             assert client.path == "grpc"
         for untrusted in (tls_client("venue", "stranger"), tls_client("desk", "desk")):
-            with pytest.raises(NoAnswer, match="no way by gRPC"):
+            with pytest.raises(NoAnswer, match="the gRPC fallback failed"):
                 untrusted.connect()
-        with pytest.raises(NoAnswer, match="no way by gRPC"):
+        with pytest.raises(NoAnswer, match="the gRPC fallback failed"):
             Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}")).connect()
 
 

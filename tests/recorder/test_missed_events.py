@@ -14,14 +14,15 @@ from typing import Any, Self
 import numpy as np
 import pytest
 
-from seriatim._transport.recorder_connection import LOOK_FOR_S
+from seriatim._transport.recorder_connection import DISCOVERY_TIMEOUT_S
 from seriatim.auth.users import User
 from seriatim.client import Client, Link
 from seriatim.client.history import SessionHistory
 from seriatim.config import IPC, ClientConfig, RecorderConfig
 from seriatim.engine import EVENT, BustTrade, DropCopy, EventKind
-from seriatim.errors import FollowRefused, LogRewound
-from seriatim.journal import JournalReader
+from seriatim.errors import FollowRefused, LogRewound, PositionGone
+from seriatim.journal import HistoryTruncated, JournalReader
+from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.environment import Environment, open_environment
 from seriatim.recorder.event_log import EventLog, reader
 from seriatim.recorder.event_log.layout import segments
@@ -249,7 +250,7 @@ def test_events_that_a_recorder_refuses_are_reported_as_missed(
             MissedReason.REFUSED,
             last_event,
         )
-    assert "a recorder does not tell a client what it missed" in capsys.readouterr().out
+    assert "a recorder refused to replay a client's missed events" in capsys.readouterr().out
 
 
 def test_a_user_can_read_its_own_events_but_not_another_users(tmp_path: Path, aeron_dir: str):
@@ -374,6 +375,24 @@ def test_a_client_with_rolled_back_events_learns_the_first_one(tmp_path: Path):
         assert rewound.value.seq == 4, "the session has fewer events than the client has seen"
 
 
+def test_a_client_of_a_relaxed_node_continues_although_its_last_event_was_truncated(copied: Path):
+    segment_path(copied / "log", 1).unlink()
+    with EventLog(copied / "log") as events, Replica() as replica:
+        with pytest.raises(HistoryTruncated) as truncated:
+            events.told(1, 1)
+        first = truncated.value.first_index
+
+        def query(from_event: int) -> SessionSource:
+            fields = {"session": 1, "from_event": from_event, "to_event": first, "epoch": 1}
+            request = EventsRequest(correlation_id=1, proof=bytes(32), user="", commands=Boolean.FALSE, **fields)
+            return SessionSource(events, replica, request, lambda: True)
+
+        assert [decode(message).first_event for message in query(first).messages(100)] == [first]
+        with pytest.raises(PositionGone) as gone:
+            query(first - 1).messages(100)
+        assert gone.value.seq == first
+
+
 @pytest.mark.parametrize("is_recorded", [True, False])
 def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path, is_recorded: bool):
     count = 24
@@ -399,7 +418,7 @@ def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path,
 
             started_at = time.monotonic()
             wait_for(all_received)
-            assert is_recorded or time.monotonic() - started_at < 2 * LOOK_FOR_S, (
+            assert is_recorded or time.monotonic() - started_at < 2 * DISCOVERY_TIMEOUT_S, (
                 "only the first session waits for a recorder"
             )
 

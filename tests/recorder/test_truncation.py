@@ -1,26 +1,31 @@
 """Truncation of a journal: its conditions, and its effect on readers."""
 
 import json
+from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 import pytest
 
 from seriatim._common.log import Log
+from seriatim.config import RetentionPolicy
 from seriatim.errors import PositionGone
 from seriatim.journal import HistoryTruncated, verify
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.claims import Claim, readers
-from seriatim.marketdata.journal_books import JournalBooks
+from seriatim.metrics._activity import Activity
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow
 from seriatim.recorder.truncation import truncate as truncation
 from seriatim.recorder.truncation.truncate import truncate
+from seriatim.tools.journal import command as journal_commands
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
+from tests.command_line import error_of, run_main
 from tests.files import flip
 from tests.recorder.recorder_help import (
     logged,
@@ -39,7 +44,7 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
     journal = venue_folder / "journal"
     initial_state, events = journal_state(journal), replayed_events(journal)
     oldest = scan(journal).snapshots[0]
-    outcome = truncate(journal, log, archive=venue_folder / "archive")
+    outcome = truncate(journal, log, RetentionPolicy(0, archive=venue_folder / "archive"))
     assert outcome.removed > 0
     assert outcome.first_index == scan(journal).segments[0] <= oldest + 1
     assert verify(journal).whole
@@ -54,13 +59,16 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
     middle = initial_state["seq"] - 100
     with follow(middle, "events", journal=journal) as follower:
         assert np.array_equal(take_until(follower, initial_state["seq"]), events[events["seq"] >= middle])
-    for open_reader in (
-        lambda: follow(1, "events", journal=journal),
-        lambda: follow(1, journal=journal),
-        lambda: JournalBooks(journal),
-    ):
+    for open_reader in (lambda: follow(1, "events", journal=journal), lambda: follow(1, journal=journal)):
         with pytest.raises(PositionGone, match=str(journal_start(journal))):
             open_reader()
+
+    with pytest.raises(PositionGone) as gone:
+        follow(journal_start(journal) - 1, "events", journal=journal)
+    lines = list(map(json.loads, run_journal("dump", journal, "--events", "--json", "--count", 50).splitlines()))
+    dumped_seqs = [line["seq"] for line in lines if "event" in line]
+    assert lines[0]["seq"] == gone.value.seq
+    assert dumped_seqs == [seq for seq in events["seq"] if gone.value.seq <= seq < gone.value.seq + 50] != []
 
     result, log_lines = record_once(journal, venue_folder / "log")  # resumes
     assert (result["state_hash"], log_lines[0]["event"]) == (state["state_hash"], "recorder started")
@@ -80,6 +88,32 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
     assert journal_state(venue_folder / "archive")["state_hash"] == state["state_hash"]
 
 
+def test_every_journal_command_works_on_a_truncated_journal(venue_folder: Path):
+    journal, snapshot, copy = venue_folder / "journal", venue_folder / "snapshot", venue_folder / "copy"
+    expected, names = journal_state(journal), set()
+
+    def run(name: str, *arguments: object) -> dict[str, Any]:
+        names.add(name)
+        return json.loads(run_journal(name, *arguments, "--json").splitlines()[0])
+
+    first_seq = run("truncate", journal)["first_seq"]
+    assert run("info", journal)["first_seq"] == first_seq > 1
+    assert run("verify", journal)["whole"]
+    for options in ((), ("--raw",), ("--salvage",), ("--events",)):
+        assert run("dump", journal, "--count", 1, *options)["seq"] == first_seq
+    assert run("snapshot", journal, snapshot, "--at", first_seq)["seq"] >= first_seq
+    assert run("snapshot", journal)["state_hash"] == expected["state_hash"]
+    run("backup", journal, copy)
+    run("backup", journal, venue_folder / "salvaged", "--salvage")
+    assert run("restore", copy, venue_folder / "restored")["seq"] == expected["seq"]
+    for arguments in ((journal, "--from", snapshot), (venue_folder / "salvaged",), (venue_folder / "restored",)):
+        assert run("state", *arguments)["state_hash"] == expected["state_hash"]
+    assert "nothing to skip" in error_of("journal", "skip", first_seq, journal)
+    assert {*names, "skip"} == set(journal_commands.commands)
+    for arguments in (("snapshot", journal, snapshot, "--at", 1), ("dump", journal, "--from-seq", 1)):
+        assert str(first_seq) in error_of("journal", *arguments)
+
+
 def test_needed_segments_stay_and_the_reason_is_reported(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
     journal = venue_folder / "journal"
     segments = scan(journal).segments
@@ -89,7 +123,7 @@ def test_needed_segments_stay_and_the_reason_is_reported(venue_folder: Path, mon
         assert (result.removed, scan(journal).segments) == (0, segments)
         return result.held_by
 
-    assert truncate(journal, log, keep_bytes=1 << 40).held_by == ""
+    assert truncate(journal, log, RetentionPolicy(1 << 40)).held_by == ""
     (recorder,) = readers(journal)
     recorder.path.unlink()
     assert "no event log holds" in held_by()
@@ -126,23 +160,44 @@ def test_a_node_truncates_its_journal_and_logs_it(venue_folder: Path):
         journal, options=(*SMALL_SEGMENTS, "--keep", "0", "--archive", str(venue_folder / "archive"))
     ) as venue:
         wait_for(lambda: any('"journal truncated"' in line for line in venue.log))
+        wait_for(lambda: Activity(venue.aeron_dir).sample()["retention"].get("journal"))
         state = venue.stop()
     assert scan(journal).segments[0] > 1
     assert journal_state(journal)["state_hash"] == state["state_hash"]
     assert journal_state(venue_folder / "archive")["seq"] >= initial_state["seq"]
 
 
+def test_a_truncation_by_hand_leaves_no_gap_in_a_running_nodes_archive(venue_folder: Path):
+    journal, archive = venue_folder / "journal", venue_folder / "archive"
+    Claim(journal, "retired").close()
+    with SupervisedNode(journal, options=(*SMALL_SEGMENTS, "--keep", "1", "--archive", str(archive))) as venue:
+        wait_for(lambda: Activity(venue.aeron_dir).sample()["retention"].get("journal"))
+        result = json.loads(run_journal("truncate", journal, "--release", "retired", "--json"))
+        assert (result["removed"], list(result["held_bytes"])[-1]) == (0, "archive")
+        venue.stop()
+    Claim(journal, "archive").close()  # as after a power cut
+    assert truncate(journal, log).removed
+
+
 def test_nothing_is_removed_before_it_is_archived(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
-    journal, archive, truncating = venue_folder / "journal", venue_folder / "archive", truncation.truncating
+    journal, archive = venue_folder / "journal", venue_folder / "archive"
     segments = scan(journal).segments
-    with Claim(journal, "ledger", lapses=False) as claim:
-
-        def advance_claim_then_lock(folder: Path):
-            claim.advance(1 << 40)  # just after the claims were first read
-            return truncating(folder)
-
-        monkeypatch.setattr(truncation, "truncating", advance_claim_then_lock)
-        assert truncate(journal, log, archive=archive).removed == 0
-        assert scan(journal).segments == segments
-        assert truncate(journal, log, archive=archive).removed > 0
+    with monkeypatch.context() as patch:  # as if the later blocks were written and read after the backup
+        patch.setattr(truncation, "backup", lambda *paths: replace(backup(*paths), last_index=segments[1] - 1))
+        result = truncate(journal, log, RetentionPolicy(0, archive=archive))
+    assert (result.removed, list(result.held_bytes)) == (1, ["archive"])
+    assert truncate(journal, log, RetentionPolicy(0, archive=archive)).removed > 0
     assert scan(archive).segments == segments
+
+
+def test_backup_and_verify_fail_if_no_node_can_start_on_the_copy(venue_folder: Path):
+    journal, copy = venue_folder / "journal", venue_folder / "copy"
+    assert truncate(journal, log).removed
+    oldest, *newer = (snapshot_path(journal, index) for index in scan(journal).snapshots)
+    for path in newer:
+        flip(path, 100)
+    run_journal("verify", journal)
+    flip(oldest, 100)
+    assert "no valid snapshot" in error_of("journal", "backup", journal, copy)
+    verified = run_main("journal", "verify", copy, "--json")
+    assert (verified.returncode, "no valid snapshot" in verified.stdout) == (1, True)

@@ -16,6 +16,7 @@ from seriatim.recorder.event_log import EventLog, Events
 from seriatim.schemas import Side
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica
+from seriatim.sinks.store import Checkpoint, Store
 from seriatim.tools.main import cli
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
@@ -48,21 +49,27 @@ class StoreReader(Protocol):
     def contents(self) -> Contents: ...
 
 
-def write(log: Path, store: StoreReader) -> None:
+def write(log: Path, store: StoreReader, *options: str) -> None:
     """Run the sink up to the end of the log, propagating its errors."""
-    name, *options = store.arguments
-    cli(["sink", name, str(log), *options, "--once"], standalone_mode=False)
+    name, *arguments = store.arguments
+    cli(["sink", name, str(log), *arguments, *options, "--once"], standalone_mode=False)
+
+
+def write_batch(store: Store, events: Events) -> None:
+    """Write events to an open store, without a sink."""
+    store.write(events, Checkpoint.after(events))
 
 
 class PostgresReader:
     """A new PostgreSQL database."""
 
-    def __init__(self, server: PostgresServer, name: str) -> None:
-        self._server, self._name = server, name
-        self.arguments = "postgres", "--to", server.database(name)
+    def __init__(self, server: PostgresServer, name: str, options: str = "") -> None:
+        self._server, self.name = server, name
+        self.address = server.database(name, options)
+        self.arguments = "postgres", "--to", self.address
 
     def _query(self, query: str) -> list[tuple[Any, ...]]:
-        return self._server.fetch_all(query, self._name)
+        return self._server.fetch_all(query, self.name, "SQL_ASCII")
 
     def contents(self) -> Contents:
         trades = self._query(
@@ -86,7 +93,7 @@ class RedisReader:
         self.arguments = "redis", "--to", f"{server.address}/{database}"
 
     def _stream(self, name: str) -> Iterator[dict[str, str]]:
-        return (entry for _, entry in self.redis.xrange(f"{{seriatim}}:{name}"))
+        return (entry for _, entry in self.redis.xrange(f"{{seriatim}}:{name}") if entry.get("what") != "restored")
 
     def contents(self) -> Contents:
         trades: dict[int, Trade] = {}
@@ -156,16 +163,19 @@ class ParquetReader:
 def events_of(log: Path) -> Events:
     """Return all events of the log."""
     with EventLog(log) as events:
-        batches = list(events.range(1, events.next_seq))
+        batches = list(events.range(events.first_seq, events.next_seq))
     return Events(np.concatenate([batch.rows for batch in batches]), np.concatenate([batch.terms for batch in batches]))
 
 
-def expected_contents(log: Path) -> Contents:
-    """Compute the expected contents by applying the events in order."""
+def expected_contents(log: Path, *later_logs: Path) -> Contents:
+    """Compute the expected contents by applying the events in order. Each later log continues the previous one."""
+    rows = events_of(log).rows
+    for later in (events_of(later_log).rows for later_log in later_logs):
+        rows = np.concatenate((rows, later[later["seq"] > rows["seq"][-1]]))
     leaves: dict[int, int] = {}
     trades: dict[int, Trade] = {}
     positions: dict[int, int] = defaultdict(int)
-    for row in event_values(events_of(log).rows):
+    for row in event_values(rows):
         sign = 1 if row.side == Side.BUY else -1
         match row.kind:
             case EventKind.ACCEPTED | EventKind.ACCEPTED_EXTENDED:

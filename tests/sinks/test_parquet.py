@@ -1,6 +1,8 @@
 """The Parquet sink: file layout, exact decimals, and atomicity under crashes and concurrent readers."""
 
 import os
+import shutil
+from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -8,19 +10,22 @@ from pathlib import Path
 
 import duckdb
 import numpy as np
+import pyarrow.dataset
 import pyarrow.parquet as pq
 import pytest
 
+from seriatim.engine import EventKind
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
-from seriatim.sinks import parquet
+from seriatim.sinks import parquet_files
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import Checkpoint, StoreUnavailable
 from tests.bus.test_bus_full_disk import on_a_small_disk
 from tests.sinks.conftest import SYMBOLS
-from tests.sinks.store_readers import ParquetReader, events_of, expected_contents, write
+from tests.sinks.store_readers import ParquetReader, events_of, expected_contents, write, write_batch
 
 BEGINNING = Checkpoint(1, 0)
+FIRST_DAY, DAY_NS = np.datetime64("2026-12-24"), 86_400 * 10**9
 
 
 def split_batches(events: Events, count: int, checkpoint: Checkpoint = BEGINNING) -> Iterator[Events]:
@@ -51,15 +56,109 @@ def test_sums_of_prices_are_exact(log: Path, tmp_path: Path):
     assert sum(row["price"] * row["quantity"] for row in rows) == value
 
 
-def test_small_batches_do_not_create_small_files(log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(parquet, "FILE_ROWS", 100)
+def files_in(folder: Path) -> dict[Path, bytes]:
+    return {path: path.read_bytes() for path in folder.glob("[!s]*/**/*.parquet")}
+
+
+def over_days(events: Events, days: int) -> Events:
+    """Spread the events evenly over this many days, from `FIRST_DAY`."""
+    rows = events.rows.copy()
+    rows["time_ns"] = FIRST_DAY.astype("datetime64[ns]").astype(np.int64)
+    rows["time_ns"] += (np.arange(len(rows)) * days // len(rows) * DAY_NS).astype(rows["time_ns"].dtype)
+    return Events(rows, events.terms)
+
+
+def test_files_never_change_or_disappear(log: Path, tmp_path: Path):
+    """A dataset keeps the footers of its files. Each batch defines an instrument, and three days pass."""
+    events = over_days(events_of(log), 3)
+    defined_early = np.isin(events.rows["instrument"], (1, 2))
+    first, rest = events.rows[defined_early], events.rows[~defined_early]
+    with ParquetStore(tmp_path, "a journal") as store:
+        write_batch(store, Events(first[: len(first) // 2], events.terms[:2]))
+        dataset = pyarrow.dataset.dataset(tmp_path / "trades", partitioning="hive")
+        table = dataset.to_table()
+        for part in (Events(first[len(first) // 2 :], events.terms[:3]), Events(rest, events.terms)):
+            before = files_in(tmp_path)
+            write_batch(store, part)
+            assert before.items() < files_in(tmp_path).items()
+    assert dataset.to_table() == table
+    assert ParquetReader(tmp_path).contents() == expected_contents(log)
+    assert pq.read_table(tmp_path / "instruments")["symbol"].to_pylist() == list(SYMBOLS)
+
+
+def test_the_pause_grows_to_the_interval(log: Path, tmp_path: Path):
+    events, pauses = events_of(log), list[float]()
+    with ParquetStore(tmp_path, "a journal", interval_s=2) as store:
+        for part in split_batches(Events(events.rows[:100], events.terms), 5):
+            write_batch(store, part)
+            pauses.append(store.pause_s)
+    assert pauses == [1, 1.25, 1.25**2, 1.25**3, 2]
+
+
+def test_finished_days_are_merged_into_one_file_per_instrument(
+    log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(parquet_files, "ROW_GROUP_ROWS", 50)
+    reader, names = ParquetReader(tmp_path), dict[Path, bytes]()
+
+    def days_with_several_files() -> set[str]:
+        counts = Counter(path.parent for path in tmp_path.glob("*/day=*/*/*.parquet"))
+        return {partition.parent.name for partition, count in counts.items() if count > 1}
+
+    with ParquetStore(tmp_path, "a journal", merge_after_days=2) as store:
+        for part in split_batches(over_days(events_of(log), 3), 7):
+            write_batch(store, part)
+            assert all(names.setdefault(path, data) == data for path, data in files_in(tmp_path).items())
+    assert days_with_several_files() == {"day=2026-12-25", "day=2026-12-26"}
+    assert reader.contents() == expected_contents(log)
+    ParquetStore(tmp_path, "a journal", merge_after_days=1).close()
+    assert days_with_several_files() == {"day=2026-12-26"}
+    assert reader.contents() == expected_contents(log)
+    assert all(np.all(np.diff(pq.read_table(path)["seq"]) >= 0) for path in tmp_path.glob("orders/*/*/*.parquet"))
+    assert not os.listdir(tmp_path / "staged")
+
+
+def test_a_crash_during_a_merge_changes_nothing(log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    with ParquetStore(tmp_path, "a journal") as store:
+        for part in split_batches(over_days(events_of(log), 2), 4):
+            write_batch(store, part)
+    before, concatenate = files_in(tmp_path), parquet_files._concatenate
+
+    def crash_after(sources: list[Path], target: Path) -> None:
+        concatenate(sources, target)
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(parquet_files, "_concatenate", crash_after)
+        with pytest.raises(KeyboardInterrupt):
+            ParquetStore(tmp_path, "a journal", merge_after_days=1)
+    assert files_in(tmp_path) == before
+    ParquetStore(tmp_path, "a journal", merge_after_days=1).close()
+    assert len(files_in(tmp_path)) < len(before)
+
+
+@pytest.mark.parametrize("batches", [1, 3])
+def test_a_bust_corrects_the_day_of_its_trade(log: Path, tmp_path: Path, batches: int):
+    """All trades of two days are busted on the third."""
+    events = events_of(log)
+    fills = events.rows[events.rows["kind"] == EventKind.FILLED]
+    busts = fills.copy()
+    busts["kind"], busts["seq"] = EventKind.TRADE_BUSTED, busts["seq"] + fills["seq"][-1]
+    rows = over_days(Events(np.concatenate((fills, busts)), events.terms), 4).rows
+    with ParquetStore(tmp_path, "a journal") as store:
+        for part in split_batches(Events(rows, events.terms), batches):
+            write_batch(store, part)
+    for table in ("trades", "executions"):
+        query = f"SELECT day::text, sum(quantity) FROM {table} GROUP BY 1 ORDER BY 1"
+        assert ParquetReader(tmp_path).fetch_all(query) == [("2026-12-24", 0), ("2026-12-25", 0)]
+
+
+def test_a_removed_directory_is_noticed_without_a_write(tmp_path: Path):
     with ParquetStore(tmp_path / "tables", "a journal") as store:
-        for part in split_batches(events_of(log), 8):
-            store.write(part)
-    assert ParquetReader(tmp_path / "tables").contents() == expected_contents(log)
-    rows = sorted(pq.read_metadata(path).num_rows for path in (tmp_path / "tables").glob("orders/*/*/*.parquet"))
-    assert len(rows) > 2 * len(SYMBOLS)
-    assert rows[len(SYMBOLS)] >= 100, "only the last file of an instrument is smaller"
+        store.check()
+        shutil.rmtree(tmp_path / "tables")
+        with pytest.raises(StoreUnavailable, match="removed or replaced"):
+            store.check()
 
 
 def test_a_batch_is_atomic_across_a_crash_at_any_rename(log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
@@ -79,20 +178,40 @@ def test_a_batch_is_atomic_across_a_crash_at_any_rename(log: Path, tmp_path: Pat
         renames_left = crashes
         with suppress(KeyboardInterrupt), ParquetStore(folder, "a journal") as store:
             for part in split_batches(events, 3, store.checkpoint):
-                store.write(part)
+                write_batch(store, part)
             break
         crashes += 1
     assert crashes > 3 * len(SYMBOLS)
     assert ParquetReader(folder).contents() == expected_contents(log)
 
 
+def test_recovery_shows_no_file_before_its_manifest_is_durable(
+    log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    """After a power cut, such a file's rows would be written again."""
+    folder, visible_at_flush = tmp_path / "tables", list[int]()
+
+    def failing_fsync(fd: int) -> None:
+        if os.path.samestat(os.fstat(fd), folder.stat()):
+            raise OSError("the directory cannot be flushed")
+
+    with ParquetStore(folder, "a journal") as store:
+        monkeypatch.setattr(os, "fsync", failing_fsync)
+        with pytest.raises(StoreUnavailable, match="cannot be flushed"):
+            write_batch(store, next(split_batches(events_of(log), 20)))
+    monkeypatch.setattr(os, "fsync", lambda _: visible_at_flush.append(len(list(folder.rglob("*.parquet")))))
+    ParquetStore(folder, "a journal").close()
+    assert visible_at_flush == [0]
+    assert any(folder.rglob("*.parquet"))
+
+
 def test_readers_never_see_partial_files(log: Path, tmp_path: Path):
-    """The trade count that DuckDB reads never decreases while files are rewritten."""
+    """The trade count that DuckDB reads never decreases while files are added."""
     store = ParquetReader(tmp_path / "tables")
     with ParquetStore(store.folder, "a journal") as writer, ThreadPoolExecutor(1) as pool:
         first, *others = split_batches(events_of(log), 15)
-        writer.write(first)
-        writing = pool.submit(lambda: [writer.write(part) for part in others])
+        write_batch(writer, first)
+        writing = pool.submit(lambda: [write_batch(writer, part) for part in others])
         counts = [0]
         while not writing.done():
             counts += [number for (number,) in store.fetch_all("SELECT count(*) FROM trades")]
@@ -107,25 +226,25 @@ from pathlib import Path
 import pytest
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import StoreUnavailable
-from tests.sinks.store_readers import ParquetReader, events_of, expected_contents
+from tests.sinks.store_readers import write_batch, ParquetReader, events_of, expected_contents
 from tests.sinks.test_parquet import split_batches
 
 disk, log = map(Path, sys.argv[1:])
 events, filler = events_of(log), disk / "filler"
 with ParquetStore(disk / "tables", "a journal") as store:
     first, second, third = split_batches(events, 3)
-    store.write(first)
+    write_batch(store, first)
     with pytest.raises(OSError), filler.open("wb", buffering=0) as file:
         while True:
             file.write(bytes(4096))
     with pytest.raises(StoreUnavailable, match="No space left"):
-        store.write(second)
+        write_batch(store, second)
 with pytest.raises(StoreUnavailable, match="No space left"), ParquetStore(disk / "tables", "a journal") as store:
-    store.write(second)
+    write_batch(store, second)
 filler.unlink()
 with ParquetStore(disk / "tables", "a journal") as store:
     for part in split_batches(events, 2, store.checkpoint):
-        store.write(part)
+        write_batch(store, part)
 assert ParquetReader(disk / "tables").contents() == expected_contents(log)
 """
 
@@ -157,7 +276,7 @@ def test_a_directory_created_without_stop_prices_keeps_its_schema(log: Path, tmp
     for folder in (store.folder, new.folder):
         for part in split_batches(events_of(log), 2):
             with ParquetStore(folder, "a journal") as writer:
-                writer.write(part)
+                write_batch(writer, part)
     assert store.contents() == expected_contents(log)
     columns = "SELECT column_name FROM (DESCRIBE orders)"
     assert set(new.fetch_all(columns)) - set(store.fetch_all(columns)) == {("stop_price",)}

@@ -6,12 +6,14 @@ from pathlib import Path
 
 import click
 
+from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
 from seriatim.journal import verify
 from seriatim.sequencer.recovery.poison import skip_poison
 from seriatim.tools.journal.dump import dump_command
 from seriatim.tools.journal.inspect import journal_info, show_info
 from seriatim.tools.journal.options import FROM, JOURNAL, KEY_FILE
+from seriatim.tools.journal.restore import restore_command
 from seriatim.tools.journal.retention import backup_command, truncate_command
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
@@ -24,7 +26,7 @@ from seriatim.tools.output.tables import console
 
 @click.group("journal")
 def command() -> None:
-    """Inspect, verify, back up and truncate a journal.
+    """Inspect, verify, back up, restore and truncate a journal.
 
     A journal can be read while a node is writing it. Reading stops at the commit position.
 
@@ -119,14 +121,19 @@ def verify_command(folder: Path, as_json: bool) -> None:
     """Check every page, block and frame of the journal in directory JOURNAL.
 
     The check runs in a child process. The exit code is 1 if it finds a problem. A node may be writing the journal; the
-    newest blocks, which are still in the write-ahead log, are then not checked.
+    newest blocks, which are still in the write-ahead log, are then not checked. A truncated journal must also have a
+    snapshot that loads.
 
     \b
     Examples:
       seriatim journal verify my-journal
       seriatim journal verify my-journal --json
     """
+    from seriatim.sequencer.recovery.snapshot_store import missing_snapshot  # noqa: PLC0415 - loads the engine
+
     report = verify(folder)
+    if report.whole and (problem := missing_snapshot(folder, Log("seriatim.journal"))):
+        report.problems.append(problem)
     result = {
         "whole": report.whole,
         "segments": len(report.segments),
@@ -165,4 +172,5 @@ def skip_command(seq: int, folder: Path, key_file: Path | None, as_json: bool) -
 
 command.add_command(dump_command)
 command.add_command(backup_command)
+command.add_command(restore_command)
 command.add_command(truncate_command)

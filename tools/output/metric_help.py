@@ -9,7 +9,7 @@ HELP = {
         "persisted seq": "Last sequence number on disk.",
         "executed seq": "Last sequence number executed.",
         "time ns": "Timestamp of the last executed command, as Unix time.",
-        "epoch": "Number of node starts in the journal.",
+        "epoch": "Log epoch. It rises with each node start, and skips ahead after a restore.",
         "commands": "Commands accepted into the log.",
         "repeats": "Duplicate commands received.",
         "refused": "Commands refused before they were logged.",
@@ -66,6 +66,10 @@ HELP = {
         "snapshot cycles": "Snapshot cycles published.",
         "requesters": "Receivers that have requested retransmissions.",
     },
+    "retention": {
+        "kept bytes": "Size of a journal, event log or public log that has a retention policy.",
+        "held bytes": "Bytes beyond the retention policy that are still needed, by holder.",
+    },
     "http": {
         "connected": CONNECTED,
         "requests": "HTTP requests, by status.",
@@ -82,7 +86,7 @@ HELP = {
     },
     "fix": {"connected": CONNECTED, "clients": "FIX clients, by state.", "stage ns": "Order latency, by stage."},
     "sink": {
-        "connected": "1 if connected to the store, otherwise 0.",
+        "connected": "1 if the store is connected and accepts writes, otherwise 0.",
         "seq": "Last sequence number written.",
         "events": "Events written.",
     },

@@ -35,11 +35,21 @@ impl<'a> Sections<'a> {
         Ok(Self { bytes, cursor: HEADER_BYTES, format })
     }
 
+    /// Returns the format version.
+    pub fn format(&self) -> u32 {
+        self.format
+    }
+
     /// Checks that the format version matches `logic_version`.
     pub fn check_format(&self, logic_version: u32) -> Result<(), SnapshotError> {
         let fault = SnapshotFault::Value("format version does not match the logic version");
         let is_expected = self.format == format_version(logic_version);
         if is_expected { Ok(()) } else { Err(SnapshotError { section: [0; 4], offset: 8, fault }) }
+    }
+
+    /// Returns true if the next section has this name.
+    pub fn is_next(&self, name: [u8; 4]) -> bool {
+        self.bytes[self.cursor..].starts_with(&name)
     }
 
     /// Reads the next section with `read`. It must have this name and be consumed completely.

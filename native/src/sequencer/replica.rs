@@ -25,6 +25,7 @@ pub struct State {
     sessions: u32,
     logic_version: u32,
     header_hash: [u8; 32],
+    generation: u32,
 }
 
 impl State {
@@ -43,6 +44,7 @@ impl State {
             sessions: replica.sessions().count(),
             logic_version: replica.logic_version(),
             header_hash: log.hash,
+            generation: replica.generation(),
         }
     }
 }
@@ -55,6 +57,14 @@ pub fn new_replica() -> Replica {
 /// Restores a replica from a snapshot of this cluster's log.
 pub fn loaded_replica(bytes: &[u8], cluster: &ClusterId) -> Result<Replica, SnapshotError> {
     Replica::load(bytes, cluster).map(for_this_process)
+}
+
+/// Like [`loaded_replica`], and also returns the encoded ledger if the snapshot has one.
+pub fn loaded_with_ledger<'a>(
+    bytes: &'a [u8],
+    cluster: &ClusterId,
+) -> Result<(Replica, Option<&'a [u8]>), SnapshotError> {
+    Replica::load_with_ledger(bytes, cluster).map(|(replica, ledger)| (for_this_process(replica), ledger))
 }
 
 fn for_this_process(mut replica: Replica) -> Replica {

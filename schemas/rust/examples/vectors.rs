@@ -212,7 +212,7 @@ fn sessions() -> Vec<Vector> {
         vector!(disconnect_codec::Disconnect, DisconnectEncoder, DisconnectDecoder, { session: 9, session_epoch: 2 }),
         vector!(claim_codec::Claim, ClaimEncoder, ClaimDecoder, {
             name: &NAME, on_behalf_of: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", yields: Boolean::True, tenant: &NAME,
-            client_tag: &CLUSTER,
+            client_tag: &CLUSTER, last_event (last_event_opt): Some(12_u64),
         }),
         vector!(open_session_codec::OpenSession, OpenSessionEncoder, OpenSessionDecoder, {
             session: 9, session_epoch: 2, instance: 77_u64, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", roles: seriatim::roles::Roles(5),
@@ -268,7 +268,8 @@ fn events() -> Vec<Vector> {
         vector!(session_opened_codec::SessionOpened, SessionOpenedEncoder, SessionOpenedDecoder, {
             next_number: 1, session: 9, session_epoch: 2, window: 65_536, next_event: 8,
             takes_copies: Boolean::True, correlation_id: 7_u64,
-            next_in: 12_u64, counts_from: 5_u64, logic_version: 7_u32,
+            next_in: 12_u64, counts_from: 5_u64, logic_version: 7_u32, generation: 2_000_000_u32,
+            numbers_stale: Boolean::True,
         }),
         vector!(session_closed_codec::SessionClosed, SessionClosedEncoder, SessionClosedDecoder, {
             session: 9, session_epoch: 2, end: SessionEnd::Disconnected,
@@ -352,7 +353,7 @@ fn follow_protocol() -> Vec<Vector> {
         }),
         vector!(follow_request_codec::FollowRequest, FollowRequestEncoder, FollowRequestDecoder, {
             correlation_id: 99, from_seq: 1_000_001, from_index: 3, epoch: 5, proof: &HASH, content: FollowContent::Events,
-            user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", cluster: &CLUSTER,
+            user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", cluster: &CLUSTER, time (time_opt): Some(TIME_NS),
         }),
         vector!(follow_position_codec::FollowPosition, FollowPositionEncoder, FollowPositionDecoder, {
             next_seq: 1_000_001, end_seq: 2_000_000, time: TIME_NS, cluster: &CLUSTER,
@@ -365,7 +366,7 @@ fn follow_protocol() -> Vec<Vector> {
             user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", commands: Boolean::True,
         }),
         vector!(session_events_codec::SessionEvents, SessionEventsEncoder, SessionEventsDecoder, {
-            first_event: 8, session: 9, rows: 10, row_bytes: 128, crc: 7, command_bytes: 48,
+            first_event: 8, session: 9, rows: 10, row_bytes: 128, crc: 7, command_bytes: 48, epoch: 5,
         }),
         vector!(orders_request_codec::OrdersRequest, OrdersRequestEncoder, OrdersRequestDecoder, {
             correlation_id: 99, last_event: 8, session: 9, epoch: 5, proof: &HASH,
@@ -385,6 +386,12 @@ fn follow_protocol() -> Vec<Vector> {
         }),
         vector!(named_sessions_codec::NamedSessions, NamedSessionsEncoder, NamedSessionsDecoder, {
             rows: 10, rows_left: 3, row_bytes: 88, crc: 7,
+        }),
+        vector!(checkpoint_request_codec::CheckpointRequest, CheckpointRequestEncoder, CheckpointRequestDecoder, {
+            correlation_id: 99, last_event: 8, session: 9, proof: &HASH, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0",
+        }),
+        vector!(session_checkpoint_codec::SessionCheckpoint, SessionCheckpointEncoder, SessionCheckpointDecoder, {
+            last_event: 8, bytes_left: 3, session: 9, crc: 7,
         }),
     ]
 }

@@ -32,8 +32,8 @@ pub enum EgressFrame {
     Session(u32),
     /// The next frame is a drop copy for this session, whichever session its header names.
     CopyTo(u32),
-    /// The response to a successful logon.
-    Opened(Opened),
+    /// The response to a successful logon, for [`Opened::read`]. Its fields here would slow every other frame down.
+    Opened,
     /// A command or a logon was refused.
     Refused {
         /// The command's number, or the logon's correlation id.
@@ -42,6 +42,8 @@ pub enum EgressFrame {
         session: u32,
         /// Reason for the refusal.
         reason: RefusalReason,
+        /// The number that goes with the reason.
+        expected: u64,
     },
     /// A new challenge: the node has no state for this connection.
     Challenge,
@@ -65,7 +67,8 @@ impl EgressFrame {
             }
             refused_codec::SBE_TEMPLATE_ID => {
                 let fields = refused_codec::RefusedDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
-                Self::Refused { number: fields.number(), session: fields.session(), reason: fields.reason() }
+                let (number, expected) = (fields.number(), fields.expected());
+                Self::Refused { number, session: fields.session(), reason: fields.reason(), expected }
             }
             challenge_codec::SBE_TEMPLATE_ID => Self::Challenge,
             _ => Self::Other,
@@ -80,23 +83,30 @@ fn read_event(bytes: &[u8]) -> Option<(EgressFrame, usize)> {
     let fields = event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0);
     let length = EVENT_HEADER_BYTES + fields.body_length() as usize;
     let body = bytes.get(EVENT_HEADER_BYTES..length)?;
-    let body_header = MessageHeader::read(body)?;
-    if body_header.template != session_opened_codec::SBE_TEMPLATE_ID {
-        return Some((EgressFrame::Session(fields.session()), length));
-    }
-    let relaxed_epoch = if fields.durability() == Durability::Relaxed { fields.epoch() } else { 0 };
-    Some((EgressFrame::Opened(opened(body, &body_header, relaxed_epoch)?), length))
+    let is_logon = MessageHeader::read(body)?.template == session_opened_codec::SBE_TEMPLATE_ID;
+    Some((if is_logon { EgressFrame::Opened } else { EgressFrame::Session(fields.session()) }, length))
 }
 
-#[cold]
-fn opened(body: &[u8], header: &MessageHeader, relaxed_epoch: u32) -> Option<Opened> {
+impl Opened {
+    /// Decodes a frame of the kind [`EgressFrame::Opened`]. Returns `None` if it is malformed.
+    #[cold]
+    pub fn read(frame: &[u8]) -> Option<Self> {
+        let (header, body) = frame.split_at_checked(EVENT_HEADER_BYTES)?;
+        let fields = event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0);
+        let relaxed_epoch = if fields.durability() == Durability::Relaxed { fields.epoch() } else { 0 };
+        opened(body, &MessageHeader::read(body)?, fields.epoch(), relaxed_epoch)
+    }
+}
+
+fn opened(body: &[u8], header: &MessageHeader, log_epoch: u32, relaxed_epoch: u32) -> Option<Opened> {
     let body = body.get(..MESSAGE_HEADER_BYTES + usize::from(header.block_length))?;
     let version = header.version.min(SBE_SCHEMA_VERSION);
     let fields = session_opened_codec::SessionOpenedDecoder::default();
     let fields = fields.wrap(ReadBuf::new(body), MESSAGE_HEADER_BYTES, header.block_length, version);
     let has_schema_5_fields = header.block_length >= SCHEMA_5_SESSION_OPENED_BLOCK_BYTES;
-    let has_logic_version = header.block_length >= session_opened_codec::SBE_BLOCK_LENGTH;
-    let numbers = || GatewayNumbers { next_in: fields.next_in(), counts_from: fields.counts_from() };
+    let has_schema_6_fields = header.block_length >= session_opened_codec::SBE_BLOCK_LENGTH;
+    let is_stale = has_schema_6_fields && fields.numbers_stale() == Boolean::True;
+    let numbers = || GatewayNumbers { next_in: fields.next_in(), counts_from: fields.counts_from(), is_stale };
     Some(Opened {
         logon: Logon {
             session: fields.session(),
@@ -105,8 +115,10 @@ fn opened(body: &[u8], header: &MessageHeader, relaxed_epoch: u32) -> Option<Ope
             window: u64::from(fields.window()),
             next_event: if has_schema_5_fields { fields.next_event() } else { 0 },
             numbers: if has_schema_5_fields { numbers() } else { GatewayNumbers::default() },
+            log_epoch,
             relaxed_epoch,
-            logic_version: if has_logic_version { fields.logic_version() } else { 0 },
+            logic_version: if has_schema_6_fields { fields.logic_version() } else { 0 },
+            generation: if has_schema_6_fields { fields.generation() } else { 0 },
         },
         takes_copies: has_schema_5_fields && fields.takes_copies() == Boolean::True,
         correlation_id: has_schema_5_fields.then(|| fields.correlation_id()),

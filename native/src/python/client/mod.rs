@@ -34,7 +34,7 @@ pub mod client {
 struct Handle {
     link: SharedLink,
     timeout_ns: i64,
-    /// False if a call must fail instead of waiting for the node or for room.
+    /// False if a call must fail instead of waiting for the node or for send capacity.
     waits: AtomicBool,
 }
 
@@ -66,22 +66,29 @@ impl Handle {
     }
 }
 
-/// Converts seconds. The result is at least 0, and small enough for sums of a few.
+/// Converts seconds to nanoseconds, clamped so that the result is not negative and a sum of a few cannot overflow.
 pub(super) fn nanoseconds(seconds: f64) -> i64 {
     ((seconds * 1e9) as i64).clamp(0, i64::MAX / 8)
 }
 
-/// Returns the error of a link that may not wait for its node.
-pub(super) fn away() -> Error {
-    Error::Disconnected("the node is away, and this link does not wait; Link.come_back does".into())
+/// Returns the error of a non-waiting link whose node is unreachable.
+pub(super) fn disconnected_error() -> Error {
+    Error::Disconnected(
+        "the node is unreachable, and this link does not wait; call Link.come_back to wait for it".into(),
+    )
 }
 
+/// Converts a client error to its Python exception.
 #[cold]
 pub fn raise(error: Error) -> PyErr {
     let text = error.to_string();
     let name = match error {
         Error::LogonRefused(reason) => return refused(text, reason),
         Error::SingleSessionNode => return refused(text, RefusalReason::UnsupportedVersion),
+        Error::Restored { session, last_event } => {
+            let restored = |reason| exception("VenueRestored", (text, reason, session, last_event));
+            return python_reason(RefusalReason::Restored).map_or_else(|error| error, restored);
+        }
         Error::OutcomeUnknown { commands: Commands { session, first, last }, .. } => {
             return exception("OutcomeUnknown", (text, session, first, last));
         }
@@ -99,7 +106,9 @@ pub fn raise(error: Error) -> PyErr {
 
 fn refused(text: String, reason: RefusalReason) -> PyErr {
     let name = if reason == RefusalReason::SessionExpired { "SessionExpired" } else { "LogonRefused" };
-    let member =
-        |py: Python| Ok(call_in_module(py, "seriatim.schemas", "RefusalReason", (u8::from(reason),))?.unbind());
-    Python::attach(member).map_or_else(|error| error, |reason| exception(name, (text, reason)))
+    python_reason(reason).map_or_else(|error| error, |reason| exception(name, (text, reason)))
+}
+
+fn python_reason(reason: RefusalReason) -> PyResult<Py<PyAny>> {
+    Python::attach(|py| Ok(call_in_module(py, "seriatim.schemas", "RefusalReason", (u8::from(reason),))?.unbind()))
 }

@@ -1,0 +1,117 @@
+"""Checkpoints in the event log: of a named session as of one of its events, and of the venue as of a seq. See
+docs/internals/checkpoint-format.md.
+"""
+
+import struct
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from seriatim.engine import TERMS
+from seriatim.engine.terms import without_gaps
+from seriatim.recorder.event_log.layout import (
+    CHECKPOINTS,
+    SEQ,
+    checkpoint_key,
+    entry_of,
+    event_key,
+    segments,
+    seq_of,
+    venue_checkpoint_key,
+)
+from seriatim.recorder.event_log.reader import SEQ_MAX, EventLog, IndexEntry
+from seriatim.recorder.event_log.session_commands import seal, unseal
+
+Entry = tuple[bytes, bytes]
+"""A key and its value."""
+
+_VENUE_HEADER = struct.Struct("<qII")
+"""Time, epoch and number of instruments."""
+
+
+class StoredCheckpoint(NamedTuple):
+    """A session's checkpoint."""
+
+    last_event: int
+    data: bytes
+
+
+BEFORE_FIRST_EVENT = StoredCheckpoint(0, b"")
+
+
+class VenueCheckpoint(NamedTuple):
+    """The venue's state after the command `seq`."""
+
+    seq: int
+    time_ns: int
+    epoch: int
+    terms: np.ndarray
+    ledger: bytes
+
+    def entry(self) -> Entry:
+        """The entry that stores it."""
+        header = _VENUE_HEADER.pack(self.time_ns, self.epoch, len(self.terms))
+        payload = header + without_gaps(self.terms).tobytes() + self.ledger
+        return venue_checkpoint_key(self.seq), _value(self.seq, payload)
+
+
+def session_entries(seq: int, checkpoints: list[tuple[int, int, bytes]]) -> list[Entry]:
+    """The entries of checkpoints that were taken after the command `seq`, each with its session and event number."""
+    return [(checkpoint_key(session, event), _value(seq, data)) for session, event, data in checkpoints]
+
+
+def _value(seq: int, payload: bytes) -> bytes:
+    return SEQ.pack(seq) + seal(payload)
+
+
+def payload_of(value: Any) -> bytes:
+    """The content of a checkpoint's entry. Raises `EventLogDamaged`."""
+    return unseal(value[SEQ.size :], "a checkpoint")
+
+
+def session_checkpoint(log: EventLog, session: int, event: int) -> StoredCheckpoint | None:
+    """The newest checkpoint at or before `event`. Without one: the empty checkpoint if the log has the session's first
+    event, or else the oldest checkpoint, or None. Raises `EventLogDamaged`.
+    """
+    if (found := _replay_start(log, session, event)) is None:
+        return None
+    entry = entry_of(found.key, CHECKPOINTS)
+    return BEFORE_FIRST_EVENT if entry is None else StoredCheckpoint(entry[1], payload_of(found.value))
+
+
+def checkpoint_seq(log: EventLog, session: int, event: int) -> int:
+    """The first seq of the segment from which the log is needed to regenerate a session's events after `event`."""
+    if (found := _replay_start(log, session, event)) is None:
+        return log.first_seq
+    return (log.last_entry(found.key, found.key) or found).segment  # later segments repeat an idle session's checkpoint
+
+
+def _replay_start(log: EventLog, session: int, event: int) -> IndexEntry | None:
+    """The entry of the newest checkpoint at or before `event`, or of the first event, or of the oldest checkpoint."""
+    return (
+        log.last_entry(checkpoint_key(session, 0), checkpoint_key(session, event))
+        or log.first_entry(event_key(session, 1), event_key(session, 1))
+        or log.first_entry(checkpoint_key(session, 0), checkpoint_key(session, SEQ_MAX))
+    )
+
+
+def venue_checkpoint(log: EventLog, seq: int | None) -> VenueCheckpoint | None:
+    """The newest checkpoint at or before `seq`; without a seq, the oldest. Raises `EventLogDamaged`."""
+    first = venue_checkpoint_key(0)
+    if seq is None:
+        found = log.first_entry(first, venue_checkpoint_key(SEQ_MAX))
+    else:
+        found = log.last_entry(first, venue_checkpoint_key(seq))
+    if found is None:
+        return None
+    payload = payload_of(found.value)
+    time_ns, epoch, count = _VENUE_HEADER.unpack_from(payload)
+    terms = np.frombuffer(payload, TERMS, count, _VENUE_HEADER.size).copy()
+    ledger = payload[_VENUE_HEADER.size + terms.nbytes :]
+    return VenueCheckpoint(seq_of(found.key), time_ns, epoch, terms, ledger)
+
+
+def last_segment_has_checkpoints(log: EventLog) -> bool:
+    """True if the log could be continued from its last segment alone."""
+    found = log.last_entry(venue_checkpoint_key(0), venue_checkpoint_key(SEQ_MAX))
+    return found is not None and found.segment == max(segments(log.folder))

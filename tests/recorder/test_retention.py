@@ -1,0 +1,365 @@
+"""The retention policy: by size and by age, on the journal and the derived logs, with holds and archives."""
+
+import json
+import os
+import shutil
+from contextlib import closing
+from glob import glob
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pytest
+
+from seriatim._common.log import Log
+from seriatim.config import IPC, NodeConfig, RecorderConfig, RetentionPolicy
+from seriatim.engine import EVENT
+from seriatim.errors import ConfigError
+from seriatim.journal import HistoryTruncated, JournalReader, Meta
+from seriatim.journal.format.layout import scan, segment_path, snapshot_path
+from seriatim.journal.maintenance.backup import backup, segment_snapshots
+from seriatim.journal.storage.claims import readers
+from seriatim.journal.storage.environment import used_bytes
+from seriatim.journal.storage.lock import WriterLock
+from seriatim.marketdata import Publisher, PublisherConfig
+from seriatim.metrics._activity import Activity
+from seriatim.recorder import Recorder
+from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.claim import LogClaim
+from seriatim.recorder.event_log.layout import segments
+from seriatim.recorder.event_log.quarantine import set_aside
+from seriatim.recorder.event_log.segment_file import record_header
+from seriatim.recorder.event_log.writer import SEGMENT_BYTES_MIN
+from seriatim.recorder.follow import follow
+from seriatim.recorder.ledger import LedgerReplica
+from seriatim.recorder.truncation import log_retention
+from seriatim.recorder.truncation.archive import archive_segment
+from seriatim.recorder.truncation.holds import Hold
+from seriatim.recorder.truncation.truncate import truncate
+from seriatim.recorder.truncation.worker import JsonLogger, truncate_once
+from seriatim.sequencer.node.retention import RetentionSettings
+from seriatim.sequencer.recovery.snapshot_store import loadable_snapshots, restore_replica
+from seriatim.sinks.parquet import ParquetStore
+from seriatim.sinks.store import StoreUnavailable
+from seriatim.tools.journal.snapshot import write_snapshot
+from seriatim.tools.metrics import CounterCollector
+from seriatim.tools.output.tables import console
+from seriatim.tools.top import view
+from seriatim.tools.up import api_key, plan_components
+from tests.bus.bus_help import replayed, wait_for
+from tests.bus.test_bus_full_disk import on_a_small_disk
+from tests.recorder.recorder_help import (
+    logged,
+    make_journal,
+    record_once,
+    recorder_counters,
+    recording,
+    replayed_events,
+    run_journal,
+    take_until,
+)
+from tests.sinks.sink_thread import sink_thread
+
+log = Log("seriatim.test")
+
+
+@pytest.fixture(scope="module")
+def long_lived(long_lived: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The usual directory with a fifth journal segment, long enough for a log of many segments."""
+    folder = Path(shutil.copytree(long_lived, tmp_path_factory.mktemp("longer") / "venue"))
+    make_journal(folder / "journal", 12_000)
+    readers(folder / "journal")[0].path.unlink()
+    record_once(folder / "journal", folder / "log")
+    return folder
+
+
+def settings(folder: Path, **policy: Any) -> dict[str, Any]:
+    """The settings of a recorder or publisher whose log has many small segments."""
+    paths = {"journal": folder / "journal", "log": folder / "small", "aeron_dir": str(folder / "no-driver")}
+    return {**paths, "segment_bytes": SEGMENT_BYTES_MIN, **policy}
+
+
+def record(folder: Path, kind: type[Recorder] = Recorder, **policy: Any) -> list[int]:
+    """Record the journal, truncate the log, and return its segments."""
+    with kind(RecorderConfig(**settings(folder, **policy))) as recorder:
+        recorder.catch_up()
+        recorder.truncate_log()
+    return segments(folder / "small")
+
+
+def test_a_log_is_truncated_at_the_first_limit_and_stays_so_after_a_restart(venue_folder: Path):
+    folder, archive = venue_folder / "small", venue_folder / "archive"
+    first_seqs = record(venue_folder)
+    assert len(first_seqs) >= 5
+    after_first = sum(used_bytes(segment_path(folder, first)) for first in first_seqs[1:])
+    ends_ns = [header.time_ns for first in first_seqs if (header := record_header(folder, first))]
+    age_of_second = ends_ns[-1] - ends_ns[1]
+    assert record(venue_folder, keep_bytes=after_first + 1, archive=archive) == first_seqs
+    assert record(venue_folder, keep_bytes=after_first, keep_ns=1 << 60, archive=archive) == first_seqs[1:]
+    assert record(venue_folder, keep_ns=age_of_second + 1, archive=archive) == first_seqs[1:]
+    assert record(venue_folder, keep_bytes=1 << 40, keep_ns=age_of_second, archive=archive) == first_seqs[2:]
+    assert record(venue_folder, keep_bytes=0, archive=archive) == first_seqs[-2:]
+    assert record(venue_folder) == first_seqs[-2:]
+    both = np.concatenate([logged(archive), logged(folder, first_seqs[-2])])
+    assert np.array_equal(both, replayed_events(venue_folder / "journal"))
+    assert truncate(venue_folder / "journal", log).removed  # although the log has lost these events
+
+
+def test_the_public_log_has_the_same_policy(venue_folder: Path):
+    with Publisher(PublisherConfig(**settings(venue_folder))) as publisher:
+        publisher.catch_up()
+    first_seqs, archive = segments(venue_folder / "small"), venue_folder / "archive"
+    with Publisher(PublisherConfig(**settings(venue_folder, keep_bytes=0, archive=archive))) as publisher:
+        publisher.truncate_log()
+    assert (segments(archive), segments(venue_folder / "small")) == (first_seqs[:-2], first_seqs[-2:])
+    assert segments(archive)
+
+
+def test_claims_and_holds_keep_segments_until_they_are_released_or_lapse(
+    venue_folder: Path, monkeypatch: pytest.MonkeyPatch
+):
+    first_seqs = record(venue_folder)
+
+    class HoldingRecorder(Recorder):
+        def _holds(self) -> list[Hold]:
+            return [Hold("resend", first_seqs[2], "it is not confirmed", lapses=True)]
+
+    with LogClaim(venue_folder / "small", "sink", "a database") as claim, LogClaim(venue_folder / "small", "dead"):
+        claim.advance(first_seqs[1] - 1)
+    assert record(venue_folder, keep_bytes=0) == first_seqs
+    run_journal("truncate", venue_folder / "journal", "--keep", 1, "--release", "dead")
+    assert record(venue_folder, keep_bytes=0) == first_seqs
+    with LogClaim(venue_folder / "small", "sink", "a database") as claim:
+        claim.advance(first_seqs[1])
+        assert record(venue_folder, keep_bytes=0) == first_seqs[1:]
+        claim.advance(first_seqs[-1])
+        assert record(venue_folder, HoldingRecorder, keep_bytes=0) == first_seqs[2:]
+        claim.advance(first_seqs[2])
+        monkeypatch.setattr(log_retention, "lacks_space", lambda *_: True)
+        assert record(venue_folder, keep_bytes=0) == first_seqs[2:]
+    assert record(venue_folder, HoldingRecorder, keep_bytes=0) == first_seqs[-2:]
+    assert not readers(venue_folder / "small")
+
+
+def test_a_claim_that_holds_nothing_back_does_not_lapse(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
+    """That of the stopped recorder is the only proof that an event log exists."""
+    monkeypatch.setattr("seriatim.recorder.truncation.truncate.is_nearly_full", lambda _: True)
+    assert truncate(venue_folder / "journal", log).removed
+
+
+def test_a_claim_holds_everything_after_a_restore_to_before_the_log(venue_folder: Path):
+    """A stopped sink needs the state at the backup's end to take back what followed it."""
+    first_seqs, folder = record(venue_folder, keep_bytes=0), venue_folder / "small"
+    with LogClaim(folder, "sink") as claim:
+        claim.advance(first_seqs[-1])
+    set_aside(folder, first_seqs[0])
+    assert record(venue_folder, keep_bytes=0)[0] == 1
+
+
+def test_top_and_the_metrics_name_the_holders(venue_folder: Path):
+    first_seqs, folder, archive = record(venue_folder), venue_folder / "small", venue_folder / "archive"
+    sizes = [used_bytes(segment_path(folder, first)) for first in first_seqs]
+    archive.mkdir()
+    (archive / "thesis.txt").touch()
+    config = RecorderConfig(**settings(venue_folder, keep_bytes=0, archive=archive))
+    with LogClaim(folder, "ledger") as claim, recording(config):
+        claim.advance(first_seqs[1])
+        activity = Activity(config.aeron_dir)
+        held = {"ledger": sum(sizes[1:-2]), "archive": sum(sizes[:-2])}
+        wait_for(
+            lambda: activity.sample()["retention"] == {"event log": {"kept_bytes": sum(sizes), "held_bytes": held}}
+        )
+        with console.capture() as printed:
+            console.print(view(activity.sample()))
+        assert "held back by ledger" in printed.get()
+        (metric,) = (metric for metric in CounterCollector(config.aeron_dir).collect() if "held" in metric.name)
+        assert metric.name == "seriatim_retention_held_bytes"
+        assert {sample.labels["holder"]: sample.value for sample in metric.samples} == held
+        (archive / "thesis.txt").unlink()
+        wait_for(lambda: segments(folder) == first_seqs[1:])
+    assert activity.sample()["retention"] == {}
+
+
+def test_a_reader_notices_segments_that_are_removed_after_its_scan(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
+    first_seqs = record(venue_folder)
+    with EventLog(venue_folder / "small") as events:
+        record(venue_folder, keep_bytes=0)
+        with pytest.raises(HistoryTruncated):
+            list(events.range(1, 10))
+        monkeypatch.setattr("seriatim.recorder.event_log.reader.segments", lambda _: first_seqs)
+        assert (events.holding(1, 1), events.told(1, 1)) == (None, None)
+        assert events.first_after_epoch(0) == first_seqs[-2]
+
+
+def open_removed_segments(folder: Path) -> list[str]:
+    targets = [os.path.realpath(descriptor) for descriptor in glob("/proc/self/fd/*")]
+    return [target for target in targets if target.startswith(str(folder)) and target.endswith("(deleted)")]
+
+
+def test_a_sink_closes_removed_segments_while_its_store_is_down(venue_folder: Path):
+    first_seqs, folder, tables = record(venue_folder), venue_folder / "small", venue_folder / "tables"
+
+    def open_once(journal: str) -> ParquetStore:
+        if (venue_folder / "away").exists():
+            raise StoreUnavailable("it is down")
+        return ParquetStore(tables, journal)
+
+    with sink_thread(folder, open_once) as sink:
+        wait_for(lambda: (sink.metric("seq") or 0) >= first_seqs[-1], 60)
+        tables.rename(venue_folder / "away")
+        wait_for(lambda: sink.logged("nothing can be written"), 60)
+        for first in first_seqs[:-2]:
+            segment_path(folder, first).unlink()
+        wait_for(lambda: not open_removed_segments(folder))
+
+
+def test_a_new_snapshot_removes_what_a_killed_writer_has_left(venue_folder: Path):
+    journal = venue_folder / "journal"
+    abandoned, in_progress = (Path(f"{snapshot_path(journal, 1)}.{pid}.new") for pid in (1, 2))
+    abandoned.touch()
+    in_progress.touch()
+    os.utime(abandoned, (0, 0))
+    write_snapshot(journal)
+    assert scan(journal).unfinished == [in_progress]
+
+
+def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aeron_dir: str):
+    first_seqs, folder = record(venue_folder), venue_folder / "small"
+    config = RecorderConfig(**settings(venue_folder, keep_bytes=0, aeron_dir=aeron_dir))
+    with LogClaim(folder, "ledger") as claim, recording(config):
+        with follow(1, "events", channel=IPC, aeron_dir=aeron_dir, timeout_s=30.0) as follower:
+            take_until(follower, first_seqs[-1])
+        wait_for(lambda: recorder_counters(aeron_dir)["followers"] == 0)
+        claim.advance(first_seqs[-1])
+        wait_for(lambda: segments(folder) == first_seqs[-2:] and not open_removed_segments(folder))
+
+
+def test_an_archive_sets_aside_what_another_log_replaces(venue_folder: Path):
+    archive, other = venue_folder / "archive", venue_folder / "log"
+    record(venue_folder, keep_bytes=0, archive=archive)
+    archived = logged(archive)
+    with Meta(venue_folder / "journal") as meta:
+        for _ in range(2):  # as after a crash before the segment was removed
+            archive_segment(other, 1, archive, meta.cluster_id, EVENT)
+    (quarantine,) = archive.glob("set-aside-*")
+    assert np.array_equal(logged(quarantine), archived)
+    events = logged(other)
+    assert np.array_equal(logged(archive), events[events["seq"] < segments(other)[1]])
+
+
+def test_a_journal_is_truncated_by_age_and_its_archive_has_a_snapshot_per_segment(venue_folder: Path):
+    journal, archive = venue_folder / "journal", venue_folder / "archive"
+    first_indices = scan(journal).segments
+    for index in scan(journal).snapshots[:-1]:
+        snapshot_path(journal, index).unlink()
+    with JournalReader(journal) as reader:
+        times_ns = {block.index: block.time_ns for block in reader}
+        reader.seek(first_indices[-1])
+        write_snapshot(journal, at_seq=next(iter(reader)).first_seq)
+    age_days = (max(times_ns.values()) - times_ns[first_indices[1] - 1]) / (86_400 * 1e9)
+    for share, removed in ((1.001, 0), (0.999, 1), (0, 2)):
+        options = "--keep-days", share * age_days, "--archive", archive, "--json"
+        assert json.loads(run_journal("truncate", journal, *options))["removed"] == removed
+    backup(journal, archive)
+    assert [segment_snapshots(archive)[first] + 1 for first in first_indices[1:3]] == first_indices[1:3]
+    assert list(loadable_snapshots(archive, log)) == scan(archive).snapshots
+    with JournalReader(archive) as reader:
+        for index in scan(archive).snapshots:
+            with restore_replica(reader, b"", log, LedgerReplica, last_index=index) as replica:
+                assert replica.ledger is not None, "without one, `journal snapshot --at` replays from block 1"
+
+
+def test_a_journal_whose_archive_fails_is_reported_as_held_back(venue_folder: Path, capsys: pytest.CaptureFixture[str]):
+    settings = RetentionSettings(str(venue_folder / "journal"), 0, None, str(venue_folder / "log"), "")
+    truncate_once(settings, JsonLogger())
+    warning, usage = map(json.loads, capsys.readouterr().out.splitlines())
+    assert "is not a copy of a journal" in warning["error"]
+    assert list(usage["held_bytes"]) == ["error"]
+
+
+def test_an_archive_that_another_process_writes_to_is_reported(venue_folder: Path, capsys: pytest.CaptureFixture[str]):
+    journal, archive = venue_folder / "journal", venue_folder / "archive"
+    backup(journal, archive)
+    with closing(WriterLock(archive)):
+        truncate_once(RetentionSettings(str(journal), 0, None, str(archive), ""), JsonLogger())
+    warning, usage = map(json.loads, capsys.readouterr().out.splitlines())
+    assert f"writes to {archive}" in warning["error"]
+    assert list(usage["held_bytes"]) == ["error"]
+
+
+def test_a_restore_can_leave_out_the_beginning_of_its_backup(venue_folder: Path):
+    journal, copy = venue_folder / "journal", venue_folder / "copy"
+    backup(journal, copy)
+    whole, expected = scan(copy), replayed(copy)
+    run_journal("restore", copy, journal, "--keep", 0)
+    assert (scan(journal).segments, scan(journal).snapshots) == (whole.segments[3:], whole.snapshots[-2:])
+    assert record_once(journal, venue_folder / "log")[0]["seq"] == expected.seq
+    assert backup(journal, copy).last_index == expected.index
+    run_journal("restore", copy, journal, "--keep", 1)
+    assert scan(journal).segments == whole.segments
+
+
+ON_A_FULL_DISK = """
+import contextlib, shutil, sys
+from pathlib import Path
+from seriatim import Recorder, RecorderConfig
+from seriatim.recorder.event_log.layout import read_start, segments
+from tests.command_line import error_of
+
+journal, log, disk = map(Path, sys.argv[1:])
+shutil.copytree(log, disk / "log")
+settings = {"journal": journal, "aeron_dir": str(disk / "none"), "keep_bytes": 0}
+with (
+    Recorder(RecorderConfig(log=disk / "log", **settings)) as recorder,
+    Recorder(RecorderConfig(log=log, archive=disk / "archive", **settings)) as archiving,
+):
+    with contextlib.suppress(OSError):
+        (disk / "filler").write_bytes(bytes(17 << 20))
+    assert "no space" in error_of("journal", "backup", journal, disk / "copy")
+    assert "with --keep" in error_of("journal", "restore", journal, disk / "restored")
+    first_seqs = segments(log)
+    archiving.truncate_log()
+    assert segments(log) == first_seqs
+    recorder.truncate_log()
+    assert read_start(disk / "log") == segments(disk / "log")[0] == first_seqs[-2] > 1
+    (disk / "filler").unlink()
+    archiving.truncate_log()
+    assert segments(disk / "archive") == first_seqs[:-2]
+"""
+
+
+def test_on_a_full_disk_a_log_is_truncated_and_copies_wait_for_space(venue_folder: Path):
+    record(venue_folder)
+    disk = venue_folder / "disk"
+    disk.mkdir()
+    paths = venue_folder / "journal", venue_folder / "small", disk
+    completed = on_a_small_disk(disk, "-c", ON_A_FULL_DISK, *map(str, paths))
+    assert completed.returncode == 0, completed.stderr
+
+
+def test_backups_logs_archives_and_tables_may_have_a_volume_of_their_own(venue_folder: Path):
+    for name in ("copy", "small", "archive", "tables"):
+        (venue_folder / name / "lost+found").mkdir(parents=True)
+    backup(venue_folder / "journal", venue_folder / "copy")
+    assert record(venue_folder, keep_bytes=0, archive=venue_folder / "archive")[0] > 1
+    ParquetStore(venue_folder / "tables", "a journal").close()
+
+
+def test_an_archive_needs_a_limit_and_a_directory_of_its_own(tmp_path: Path):
+    NodeConfig(journal=tmp_path, keep_ns=1, archive=tmp_path / "archive")
+    with pytest.raises(ConfigError, match="a directory of its own"):
+        NodeConfig(journal=tmp_path, keep_ns=1, archive=tmp_path)
+    for kind in (RecorderConfig, PublisherConfig):
+        with pytest.raises(ConfigError, match="needs keep_bytes"):
+            kind(**settings(tmp_path, archive=tmp_path / "archive"))
+        with pytest.raises(ConfigError, match="a directory of its own"):
+            kind(**settings(tmp_path, keep_bytes=0, archive=tmp_path / "small" / "archive"))
+
+
+def test_up_passes_the_policy_to_each_writer(tmp_path: Path):
+    api_key(tmp_path)
+    policy = RetentionPolicy(1 << 29, 43_200 * 10**9, Path("old"))
+    components = plan_components(tmp_path, (None, None), (None, None), str(tmp_path / "driver"), retention=policy)
+    commands = {component.name: " ".join(component.supervised.command) for component in components}
+    for name, archive in (("node", "journal"), ("recorder", "log"), ("market data", "public")):
+        assert f"--segment-mib=64 --keep=0.5 --keep-days=0.5 --archive=old/{archive} " in commands[name]
