@@ -25,6 +25,13 @@ def generate(cluster_id: bytes, member_ids: Sequence[int]) -> tuple[Identity, li
     return authority, members
 
 
+def issue(cluster_id: bytes, member_id: int, ca: Path, ca_key: Path) -> Identity:
+    """Create a further identity with the authority that `generate` created. Raises ConfigError."""
+    if (pem := certificates.issue(cluster_id, member_id, read_pem(ca), read_pem(ca_key))) is None:
+        raise ConfigError(f"{ca_key} is not the key of {ca}; use the ca.key that `seriatim cluster init` wrote")
+    return Identity(*pem)
+
+
 def tls_context(certificate: Path, key: Path, ca: Path, *, is_server: bool) -> ssl.SSLContext:
     """A context for mutual TLS 1.3 with a member's certificate. Raises ConfigError."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER if is_server else ssl.PROTOCOL_TLS_CLIENT)

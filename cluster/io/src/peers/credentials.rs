@@ -2,7 +2,7 @@
 #![allow(deprecated, reason = "ring lacks post-quantum algorithms; see `gateways/io/src/tls.rs`")]
 
 use super::PeersConfig;
-use super::certificates::certificate_name;
+use super::certificates::{Identity, certificate_name};
 use cluster::config::{ClusterId, MemberId};
 use rustls::client::danger::ServerCertVerifier;
 use rustls::client::{Resumption, WebPkiServerVerifier};
@@ -57,6 +57,13 @@ impl Credentials {
         server.send_tls13_tickets = 0;
         Ok(Self { client: Arc::new(client), server: Arc::new(server) })
     }
+}
+
+/// Checks that peers which trust `ca_pem` would accept a member's identity.
+pub fn check_identity(cluster: ClusterId, id: MemberId, ca_pem: &[u8], identity: &Identity) -> Result<(), Error> {
+    let (certificate_pem, key_pem) = (identity.certificate_pem.clone().into(), identity.key_pem.clone().into());
+    let config = PeersConfig { cluster, id, endpoints: Vec::new(), ca_pem: ca_pem.into(), certificate_pem, key_pem };
+    Credentials::new(&config).map(drop)
 }
 
 /// Returns the name that a member's certificate must hold.
