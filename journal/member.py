@@ -38,6 +38,7 @@ def create_member_journal(
     cluster_id: bytes,
     member_id: int,
     members: Collection[int],
+    learners: Collection[int] = (),
     schema_ir: bytes,
     schema_version: int,
     segment_bytes: int = SEGMENT_BYTES,
@@ -45,11 +46,15 @@ def create_member_journal(
 ) -> None:
     """Create a member's empty journal in a missing or empty directory. `wal_bytes` is the size of its write-ahead log.
 
+    `members` and `learners` are the cluster's first voters and learners. A member that is added later has neither, and
+    learns the membership from its peers.
+
     Raises `NotAJournal` if the directory is not empty, `JournalFull`, `JournalReadOnly`, `JournalFailed`.
     """
     check_segment_bytes(segment_bytes)
     check_wal_bytes(wal_bytes)
-    if len(cluster_id) != 16 or member_id not in members or min(members) < 1:
+    ids = [*members, *learners] or [member_id]
+    if len(cluster_id) != 16 or member_id not in ids or min(ids) < 1:
         raise ValueError("cluster_id must have 16 bytes, and member_id must be one of members, which are positive")
     check_name(folder)
     try:
@@ -66,6 +71,7 @@ def create_member_journal(
                 cluster_id=cluster_id,
                 member_id=member_id,
                 members=members,
+                learners=learners,
                 schemas={schema_version: schema_ir},
                 segment_bytes=segment_bytes,
                 wal_bytes=wal_bytes,

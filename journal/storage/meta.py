@@ -7,7 +7,8 @@
     member              u64 1, only in a cluster member's journal
     segment_bytes       u64: maximum segment size
     vote                u64 term, u64 node voted for (0 for none)
-    membership          u64 each: the voting nodes, ascending
+    membership          u64 each, ascending: the voters at the journal's creation; none in a later member's
+    learners            u64 each, ascending: the learners at that time; only in a cluster member's journal
     commit              u64: the last log index known to be committed
     first               u64: first index of the oldest segment after truncation; that segment must exist
     newest              u64: first index of the most recently started segment; that segment must exist
@@ -55,7 +56,7 @@ MAP_BYTES = 4 << 20
 _U32, _U64, _VOTE = struct.Struct("<I"), struct.Struct("<Q"), struct.Struct("<QQ")
 _ANY_INDEX = (1 << 64) - 1
 _DEFAULT_CREATED_NS = 1_767_225_600 * 10**9  # 2026-01-01, before the first release
-_NOT_COPIED = (b"member", b"unfit", b"wal_bytes")
+_NOT_COPIED = (b"member", b"learners", b"unfit", b"wal_bytes")
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,8 +134,13 @@ class Meta:
     def membership(self) -> tuple[int, ...]:
         return _nodes(self._required(b"membership"))
 
+    @property
+    def learners(self) -> tuple[int, ...]:
+        with self._reading() as transaction:
+            return _nodes(transaction.get(b"learners", b""))
+
     def set_membership(self, nodes: tuple[int, ...]) -> None:
-        self._put(b"membership", b"".join(map(_U64.pack, sorted(nodes))))
+        self._put(b"membership", _pack_nodes(nodes))
 
     @property
     def is_member(self) -> bool:
@@ -322,12 +328,14 @@ def create_member_meta(
     cluster_id: bytes,
     member_id: int,
     members: Collection[int],
+    learners: Collection[int],
     schemas: Mapping[int, bytes],
     segment_bytes: int,
     wal_bytes: int,
 ) -> None:
     """Create `meta.lmdb` for the new journal of a cluster member, whose write-ahead log exists."""
     entries = _new_entries(WAL_FORMAT, cluster_id, segment_bytes, schemas) | _identity(member_id, members)
+    entries[b"learners"] = _pack_nodes(learners)
     _write_meta(folder, entries | {b"member": _U64.pack(1), b"wal_bytes": _U64.pack(wal_bytes)})
 
 
@@ -346,7 +354,8 @@ def copy_meta(
     """
     overrides = {b"first": first_segment, b"newest": newest_segment, b"commit": committed_index, b"tail": 0}
     lost_skips = {_skip_key(seq) for seq in meta.skips() if last_seq is not None and seq > last_seq}
-    entries = {key: value for key, value in meta.entries().items() if key not in {*_NOT_COPIED, *lost_skips}}
+    left_out = {*_NOT_COPIED, *lost_skips}
+    entries = {key: value for key, value in meta.entries().items() if key not in left_out}
     entries |= {key: _U64.pack(value) for key, value in overrides.items()} | {b"backup": _U64.pack(_ANY_INDEX)}
     node_id = _random_node_id(os.urandom)
     if (target / META_NAME).exists():
@@ -369,8 +378,7 @@ def _new_entries(
 
 
 def _identity(node_id: int, members: Collection[int]) -> dict[bytes, bytes]:
-    membership = b"".join(map(_U64.pack, sorted(members)))
-    return {b"node": _U64.pack(node_id), b"vote": _VOTE.pack(0, 0), b"membership": membership}
+    return {b"node": _U64.pack(node_id), b"vote": _VOTE.pack(0, 0), b"membership": _pack_nodes(members)}
 
 
 def _random_node_id(randomness: Callable[[int], bytes]) -> int:
@@ -415,6 +423,10 @@ def _skip_key(seq: int) -> bytes:
 
 def _schema_key(version: int) -> bytes:
     return b"schema/%05d" % version
+
+
+def _pack_nodes(nodes: Collection[int]) -> bytes:
+    return b"".join(map(_U64.pack, sorted(nodes)))
 
 
 def _nodes(value: bytes) -> tuple[int, ...]:
