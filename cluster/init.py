@@ -3,14 +3,12 @@
 import contextlib
 import json
 import os
-import random
 import secrets
 import shutil
-import socket
 from collections.abc import Sequence
-from itertools import islice
 from pathlib import Path
 
+from seriatim._common.ports import LOOPBACK, free_ports
 from seriatim.auth.keys import KEY_BYTES
 from seriatim.cluster.catch_up.peer_claims import claim_for
 from seriatim.cluster.certificates import generate
@@ -27,14 +25,9 @@ OPERATOR_KEY_FILE = "operator.key"
 """The logon key, which members need because they receive commands over UDP."""
 CA_FILE = "ca.pem"
 CA_KEY_FILE = "ca.key"
-LOOPBACK = "127.0.0.1"
 PEER_PORT = 9401
 INGRESS_PORT = 9301
 RECORDER_PORT = 9501
-FREE_PORTS = range(20_000, 32_768)
-"""The range from which default loopback ports are chosen. It lies below Linux's ephemeral ports, which any process
-might take while a member is down.
-"""
 
 
 def init_cluster(
@@ -72,13 +65,11 @@ def init_cluster(
         raise ConfigError(f"the hosts include {mistakes[0]!r}; give names or addresses, and the ports separately")
     check_size(nodes)
     member_hosts = _per_member(hosts or [LOOPBACK], nodes, "hosts")
-    free_ports = [] if hosts else _free_ports(3 * nodes, {*peer_ports, *ingress_ports, *recorder_ports})
-    peers = _addresses(member_hosts, peer_ports or free_ports[:nodes] or [PEER_PORT], "peer ports")
-    ingresses = _addresses(
-        member_hosts, ingress_ports or free_ports[nodes : 2 * nodes] or [INGRESS_PORT], "ingress ports"
-    )
+    free = [] if hosts else free_ports(3 * nodes, {*peer_ports, *ingress_ports, *recorder_ports})
+    peers = _addresses(member_hosts, peer_ports or free[:nodes] or [PEER_PORT], "peer ports")
+    ingresses = _addresses(member_hosts, ingress_ports or free[nodes : 2 * nodes] or [INGRESS_PORT], "ingress ports")
     if with_recorders and not recorder_ports:
-        recorder_ports = free_ports[2 * nodes :] or [RECORDER_PORT]
+        recorder_ports = free[2 * nodes :] or [RECORDER_PORT]
     recorders = _addresses(member_hosts, recorder_ports, "recorder ports") if recorder_ports else []
     text = _cluster_text(peers, ingresses, recorders, election_timeout_ms, stall_timeout_ms)
     with contextlib.ExitStack() as undo:
@@ -113,32 +104,6 @@ def _addresses(hosts: list[str], ports: Sequence[int], what: str) -> list[str]:
         ports = [ports[0] + hosts[:index].count(host) for index, host in enumerate(hosts)]
     pairs = zip(hosts, _per_member([str(port) for port in ports], len(hosts), what), strict=True)
     return [f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}" for host, port in pairs]
-
-
-def _free_ports(count: int, taken: set[int]) -> list[int]:
-    """Reserve loopback ports that are free for both UDP and TCP."""
-    candidates = random.SystemRandom().sample(FREE_PORTS, min(50 * count, len(FREE_PORTS)))
-    ports = list(islice((port for port in candidates if port not in taken and _reserve(port)), count))
-    if len(ports) < count:
-        raise ConfigError(f"there are no free ports on {LOOPBACK}; name the hosts and ports")
-    return ports
-
-
-def _reserve(port: int) -> bool:
-    """Keep a free port from other new clusters for a minute, in which its member can start. False if it is in use.
-
-    A closed connection leaves the port in TIME_WAIT. Then this function cannot bind it, but a server with
-    SO_REUSEADDR can, provided that the closed socket had that option too.
-    """
-    with contextlib.suppress(OSError), socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
-        tcp.bind((LOOPBACK, port))
-        udp.bind((LOOPBACK, port))
-        tcp.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        tcp.listen()
-        with socket.create_connection((LOOPBACK, port)):
-            tcp.accept()[0].close()
-        return True
-    return False
 
 
 def _cluster_text(

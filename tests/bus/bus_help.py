@@ -2,7 +2,6 @@
 
 import shutil
 import signal
-import socket
 import struct
 import subprocess
 import tempfile
@@ -26,7 +25,7 @@ from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica, State
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.helpers import freeze
+from seriatim.tools.supervisor.helpers import free_port, freeze
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.process import SupervisedProcess
 
@@ -88,17 +87,8 @@ def small_config(journal: Path, aeron_dir: str, **settings: Any) -> NodeConfig:
     return NodeConfig(journal=journal, aeron_dir=aeron_dir, own_driver=False, segment_bytes=2 << 20, **settings)
 
 
-def free_port() -> int:
-    """Return a currently unused TCP port on the loopback interface."""
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
-
-
 def free_udp_port() -> int:
-    """Return a currently unused UDP port on the loopback interface."""
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    return free_port()
 
 
 @contextmanager

@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from seriatim._common.ports import reserve
 from seriatim.cluster import init
 from seriatim.cluster.config import certificate_name, load_cluster
 from seriatim.cluster.init import init_cluster
@@ -133,6 +134,6 @@ def test_init_removes_only_its_own_files_when_the_disk_fills(tmp_path: Path, mon
 def test_a_new_cluster_does_not_take_the_ports_of_one_that_has_not_started_yet(tmp_path: Path):
     first = load_cluster(init_cluster(tmp_path / "first", 3, **SMALL))
     ports = [int(member.peer.rpartition(":")[2]) for member in first.members]
-    assert [port for port in ports if init._reserve(port)] == []
+    assert [port for port in ports if reserve(port)] == []
     for port in ports:
         socket.create_server(("127.0.0.1", port)).close()

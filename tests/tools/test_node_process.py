@@ -1,10 +1,13 @@
 """Misuse of NodeProcess raises a clear error."""
 
+import socket
 from pathlib import Path
 
 import pytest
 
 from seriatim.errors import ConfigError, NodeFailed
+from seriatim.tools.supervisor.helpers import free_port
+from seriatim.tools.supervisor.services import RecorderProcess
 from seriatim.tools.testing import NodeProcess
 
 
@@ -48,3 +51,19 @@ def test_a_node_cannot_be_used_outside_its_context(tmp_path: Path):
     for operation in (node.start, node.stop, node.kill, node.client):
         with pytest.raises(NodeFailed, match="not started"):
             operation()
+
+
+def test_a_process_that_cannot_bind_its_port_is_reported_with_the_cause(node_process: NodeProcess, tmp_path: Path):
+    with socket.socket(type=socket.SOCK_DGRAM) as taken:
+        taken.bind(("127.0.0.1", port := free_port()))
+        assert port < int(Path("/proc/sys/net/ipv4/ip_local_port_range").read_text().split()[0])
+        (key := tmp_path / "key").write_text("ab" * 32)
+        key.chmod(0o600)
+        serve = "--key-file", str(key), "--serve", f"aeron:udp?endpoint=127.0.0.1:{port}"
+        with (
+            pytest.raises(NodeFailed, match="Address already in use"),
+            RecorderProcess(
+                node_process.journal, tmp_path / "log", aeron_dir=node_process.venue.aeron_dir, options=serve
+            ),
+        ):
+            pass

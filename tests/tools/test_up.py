@@ -4,18 +4,18 @@ import json
 import os
 import shutil
 import signal
-import socket
 import ssl
 import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 import pytest
 from websockets.sync.client import connect
 
+from seriatim._common.ports import free_ports
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.gateways.fix.client import FixClient
 from seriatim.metrics._activity import Activity
@@ -29,12 +29,6 @@ from tests.command_line import SERIATIM
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.recorder.recorder_help import make_journal
-
-
-def free_ports(count: int) -> list[int]:
-    with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
-        return [probe.getsockname()[1] for probe in sockets]
 
 
 @contextmanager

@@ -11,7 +11,6 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
-from socket import SOCK_DGRAM
 from typing import Any
 
 import click
@@ -72,7 +71,7 @@ def kill_drill(
     options: KillDrillOptions, folder: Path, on_progress: Callable[[int], None] = lambda _: None
 ) -> dict[str, Any]:
     """Run the drill in the empty directory `folder` and check the result. Raises NodeFailed if it cannot continue."""
-    ipc_and_udp = (IPC, UDP_INGRESS.format(port=free_port(kind=SOCK_DGRAM)))
+    ipc_and_udp = (IPC, UDP_INGRESS.format(port=free_port()))
     with ExitStack() as stack:
         driver = supervised_driver(liveness_s=options.liveness_s, loss=options.loss, seed=options.seed)
         aeron_dir = stack.enter_context(driver)

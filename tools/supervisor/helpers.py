@@ -3,12 +3,13 @@
 import json
 import os
 import signal
-import socket
 import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, suppress
 from typing import Any
+
+from seriatim._common.ports import free_ports
 
 
 @contextmanager
@@ -39,8 +40,6 @@ def freeze(process: subprocess.Popen[Any]) -> None:
             os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
 
-def free_port(host: str = "127.0.0.1", kind: socket.SocketKind = socket.SOCK_STREAM) -> int:
-    """A port that is unused at this moment."""
-    with socket.socket(type=kind) as probe:
-        probe.bind((host, 0))
-        return probe.getsockname()[1]
+def free_port() -> int:
+    """Reserve a port for a TCP or UDP server."""
+    return free_ports(1)[0]

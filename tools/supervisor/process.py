@@ -132,12 +132,17 @@ class SupervisedProcess:
             return f"killed by signal {-code}: {signal.strsignal(-code)}"
         if code == 0 or not self.log or self.log[-1].startswith("{"):  # a log event, not an error message
             return f"exited with code {code}"
-        return self.log[-1].removeprefix("seriatim: ")
+        return self.last_log_line().removeprefix("seriatim: ")
 
     def last_log_line(self) -> str:
-        """The last line of standard error. Waits up to a second for the process to close it."""
+        """The last line of standard error, or all lines of a final error message. Waits up to a second for the process
+        to close it.
+        """
         self._log_reader.join(1.0)
-        return self.log[-1] if self.log else "no log output"
+        lines = list(self.log) or ["no log output"]
+        starts = [index for index, line in enumerate(lines) if line.startswith(("seriatim: ", "{"))]
+        is_error = starts and not lines[starts[-1]].startswith("{")
+        return " ".join(lines[starts[-1] :]) if is_error else lines[-1]
 
     def log_tail(self) -> str:
         """The last log lines as indented plain text."""

@@ -42,7 +42,7 @@ class GatewayProcess(SupervisedProcess):
     """`seriatim gateway PROTOCOL`, on a free port that it keeps across restarts."""
 
     def __init__(self, aeron_dir: str, *options: str, protocol: str = "fix", host: str = "127.0.0.1") -> None:
-        self.port = free_port(host)
+        self.port = free_port()
         listen = ("--listen", f"{host}:{self.port}")
         super().__init__(("gateway", protocol, *listen, "--aeron-dir", aeron_dir, *options), "gateway started")
 
