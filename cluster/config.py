@@ -38,6 +38,8 @@ class MemberConfig:
         key: PEM file of that certificate's private key.
         aeron_dir: Directory of its media driver; None for the default.
         recorder: Aeron channel on which a recorder beside it serves clients; None if there is none.
+        market_channel: Aeron channel on which a publisher beside it sends market data; None if there is none.
+        market_requests: Aeron channel on which that publisher receives requests for gaps and snapshots.
     """
 
     id: Annotated[int, Range(1, MEMBER_ID_MAX)]
@@ -48,6 +50,8 @@ class MemberConfig:
     key: Path
     aeron_dir: str | None = None
     recorder: str | None = None
+    market_channel: str | None = None
+    market_requests: str | None = None
 
     def __post_init__(self) -> None:
         table = f"[member.{self.id}]"
@@ -57,8 +61,13 @@ class MemberConfig:
             raise ConfigError(f"{table}: ingress is empty; name at least one Aeron channel")
         for channel in self.ingress:
             check_channel(f"{table}: ingress", channel)
-        if self.recorder is not None:
-            check_channel(f"{table}: recorder", self.recorder)
+        for name in ("recorder", "market_channel", "market_requests"):
+            if (channel := getattr(self, name)) is not None:
+                check_channel(f"{table}: {name.replace('_', '-')}", channel)
+        if (self.market_channel is None) != (self.market_requests is None):
+            raise ConfigError(
+                f"{table}: a publisher needs both market-channel and market-requests; name both or neither"
+            )
         if self.aeron_dir is not None:
             object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
 
@@ -177,8 +186,9 @@ def _exclusive_resources(member: MemberConfig) -> list[str]:
     """Descriptions of what no two members, and no two channels of one member, can share."""
     host, port = member.address
     resources = [f"the address {host}:{port}", f"the journal {os.path.normpath(member.journal)} on {host}"]
-    for channel in filter(None, (*member.ingress, member.recorder)):
-        endpoint = Channel.parse(channel).parameters.get("endpoint", "")
+    for channel in filter(None, (*member.ingress, member.recorder, member.market_channel, member.market_requests)):
+        parameters = Channel.parse(channel).parameters
+        endpoint = parameters.get("control", parameters.get("endpoint", ""))
         ingress_host, _, ingress_port = endpoint.rpartition(":")
         if ingress_host not in ("", "0.0.0.0", "[::]"):
             resources.append(f"the address {ingress_host.strip('[]').lower()}:{ingress_port}")

@@ -7,6 +7,7 @@ import secrets
 import shutil
 from collections.abc import Sequence
 from pathlib import Path
+from typing import TypeVar
 
 from seriatim._common.ports import LOOPBACK, free_ports
 from seriatim.auth.keys import KEY_BYTES
@@ -20,6 +21,8 @@ from seriatim.journal.writer import SEGMENT_BYTES
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
 
+T = TypeVar("T")
+
 CLUSTER_FILE = "cluster.toml"
 OPERATOR_KEY_FILE = "operator.key"
 """The logon key, which members need because they receive commands over UDP."""
@@ -28,6 +31,7 @@ CA_KEY_FILE = "ca.key"
 PEER_PORT = 9401
 INGRESS_PORT = 9301
 RECORDER_PORT = 9501
+PUBLISHER_PORT = 9601
 
 
 def init_cluster(
@@ -38,17 +42,20 @@ def init_cluster(
     peer_ports: Sequence[int] = (),
     ingress_ports: Sequence[int] = (),
     recorder_ports: Sequence[int] = (),
+    publisher_ports: Sequence[int] = (),
     election_timeout_ms: int = 500,
     stall_timeout_ms: int = 1_000,
     segment_bytes: int = SEGMENT_BYTES,
     wal_bytes: int = MEMBER_WAL_BYTES,
     with_recorders: bool = False,
+    with_publishers: bool = False,
 ) -> Path:
     """Create a cluster with the member ids 1 to `nodes` in `folder`, and return the path of its cluster file.
 
     `hosts` and the lists of ports have one value per member, or one for all; members that share a host then get
     consecutive ports. Without `hosts` all members are on loopback, by default on ports that are free now. Only with
     `recorder_ports`, or `with_recorders` for default ports, does the file name recorders, which clients then wait for.
+    The same holds for publishers, each of which takes its port and the next.
 
     Raises ConfigError if a value is invalid or a file exists. Nothing is left behind after any error.
     """
@@ -65,13 +72,17 @@ def init_cluster(
         raise ConfigError(f"the hosts include {mistakes[0]!r}; give names or addresses, and the ports separately")
     check_size(nodes)
     member_hosts = _per_member(hosts or [LOOPBACK], nodes, "hosts")
-    free = [] if hosts else free_ports(3 * nodes, {*peer_ports, *ingress_ports, *recorder_ports})
+    taken = {*peer_ports, *ingress_ports, *recorder_ports, *publisher_ports, *(port + 1 for port in publisher_ports)}
+    if with_publishers and not publisher_ports:
+        publisher_ports = [PUBLISHER_PORT] if hosts else free_ports(nodes, taken, width=2)
+    free = [] if hosts else free_ports(3 * nodes, taken)
     peers = _addresses(member_hosts, peer_ports or free[:nodes] or [PEER_PORT], "peer ports")
     ingresses = _addresses(member_hosts, ingress_ports or free[nodes : 2 * nodes] or [INGRESS_PORT], "ingress ports")
     if with_recorders and not recorder_ports:
         recorder_ports = free[2 * nodes :] or [RECORDER_PORT]
     recorders = _addresses(member_hosts, recorder_ports, "recorder ports") if recorder_ports else []
-    text = _cluster_text(peers, ingresses, recorders, election_timeout_ms, stall_timeout_ms)
+    publishers = _publishers(member_hosts, publisher_ports)
+    text = _cluster_text(peers, ingresses, recorders, publishers, (election_timeout_ms, stall_timeout_ms))
     with contextlib.ExitStack() as undo:
         for missing in reversed([path for path in (folder, *folder.parents) if not path.exists()]):
             missing.mkdir()
@@ -93,22 +104,47 @@ def init_cluster(
     return file
 
 
-def _per_member(values: Sequence[str], nodes: int, what: str) -> list[str]:
+def publisher_settings(host: str, port: int) -> dict[str, str]:
+    """The keys of a member's table for a publisher that sends from `port`, and receives requests on the next port."""
+    return {
+        "market-channel": f"aeron:udp?control={_address(host, port)}|control-mode=dynamic",
+        "market-requests": f"aeron:udp?endpoint={_address(host, port + 1)}",
+    }
+
+
+def _publishers(hosts: list[str], ports: Sequence[int]) -> list[dict[str, str]]:
+    return list(map(publisher_settings, hosts, _ports(hosts, ports, "publisher ports", width=2))) if ports else []
+
+
+def _per_member(values: Sequence[T], nodes: int, what: str) -> list[T]:
     if len(values) not in (1, nodes):
         raise ConfigError(f"there are {len(values)} {what} for {nodes} members; give one for each, or one for all")
     return list(values) * (nodes // len(values))
 
 
 def _addresses(hosts: list[str], ports: Sequence[int], what: str) -> list[str]:
+    return list(map(_address, hosts, _ports(hosts, ports, what)))
+
+
+def _ports(hosts: list[str], ports: Sequence[int], what: str, width: int = 1) -> list[int]:
+    """Each member's port, which is the first of `width` consecutive ones."""
     if len(ports) == 1:
-        ports = [ports[0] + hosts[:index].count(host) for index, host in enumerate(hosts)]
-    pairs = zip(hosts, _per_member([str(port) for port in ports], len(hosts), what), strict=True)
-    return [f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}" for host, port in pairs]
+        ports = [ports[0] + width * hosts[:index].count(host) for index, host in enumerate(hosts)]
+    return _per_member(ports, len(hosts), what)
+
+
+def _address(host: str, port: int) -> str:
+    return f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def _cluster_text(
-    peers: list[str], ingresses: list[str], recorders: list[str], election_timeout_ms: int, stall_timeout_ms: int
+    peers: list[str],
+    ingresses: list[str],
+    recorders: list[str],
+    publishers: list[dict[str, str]],
+    timeouts_ms: tuple[int, int],
 ) -> str:
+    election_timeout_ms, stall_timeout_ms = timeouts_ms
     cluster_id = secrets.token_hex(CLUSTER_ID_BYTES)
     lines = [
         "# A Seriatim cluster. All members use the same file; paths start at its directory.",
@@ -128,6 +164,8 @@ def _cluster_text(
         }
         if recorders:
             settings["recorder"] = f"aeron:udp?endpoint={recorders[member_id - 1]}"
+        if publishers:
+            settings |= publishers[member_id - 1]
         if shares_a_host or peer.startswith("127."):
             settings["aeron-dir"] = f"cluster-{cluster_id[:8]}-{member_id}"
         lines += ["", f"[member.{member_id}]", *(f"{key} = {json.dumps(value)}" for key, value in settings.items())]

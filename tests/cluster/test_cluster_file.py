@@ -62,6 +62,7 @@ def test_paths_start_at_the_file_and_members_are_sorted(tmp_path: Path, data: by
         ("10.0.0.2:9401", "10.0.0.2:9401|mtu=8k", "must be HOST:PORT"),
         ("10.0.0.2:9401", "0.0.0.0:9401", "at which the others reach"),
         ('"aeron:ipc"', '"ipc"', "a channel looks like"),
+        ('key = "2.key"', 'key = "2.key"\nmarket-channel = "aeron:ipc"', "both market-channel and market-requests"),
     ],
     ids=lambda value: value[:20],
 )
@@ -73,12 +74,14 @@ def test_a_mistake_is_refused_with_the_name_of_the_file(tmp_path: Path, old: str
 
 def test_init_writes_journals_and_private_keys_and_never_overwrites(tmp_path: Path):
     command = [sys.executable, "-m", "seriatim", "cluster", "init", str(tmp_path / "new" / "venue"), "--json"]
-    command += ["--hosts", "a.example,a.example,::1", "--ingress-ports", "7001,7005,7001"]
+    command += ["--hosts", "a.example,a.example,::1", "--ingress-ports", "7001,7005,7001", "--publisher-ports", "9601"]
     result = json.loads(subprocess.run(command, capture_output=True, check=True).stdout)
     file = Path(result["cluster_file"])
     cluster, text = load_cluster(file), file.read_text()
     assert [member.peer for member in cluster.members] == ["a.example:9401", "a.example:9402", "[::1]:9401"]
     assert cluster.member(2).ingress[0] == "aeron:udp?endpoint=a.example:7005"
+    assert cluster.member(2).market_channel == "aeron:udp?control=a.example:9603|control-mode=dynamic"
+    assert cluster.member(3).market_requests == "aeron:udp?endpoint=[::1]:9602"
     assert len({member.aeron_dir for member in cluster.members}) == 3
     for member in cluster.members:
         with Meta(member.journal) as meta:
@@ -107,6 +110,7 @@ def test_init_writes_journals_and_private_keys_and_never_overwrites(tmp_path: Pa
         ({"hosts": ["a b"]}, "HOST:PORT"),
         ({"peer_ports": [65_535]}, "HOST:PORT"),
         ({"peer_ports": [9000], "ingress_ports": [9002]}, "used twice"),
+        ({"publisher_ports": [9000, 9001, 9004]}, "127.0.0.1:9001 is used twice"),
         ({"wal_bytes": 16 << 20}, "wal_bytes is 16777216, but must be"),
     ],
 )

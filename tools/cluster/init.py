@@ -49,6 +49,14 @@ from seriatim.tools.output import emit
     help="UDP port on which the recorder beside each member serves clients, or one port as above. Gateways need "
     "recorders.",
 )
+@click.option(
+    "--publisher-ports",
+    type=IntegerList(1, PORT_MAX - 1),
+    metavar="PORT,...",
+    show_default="no publishers",
+    help="UDP port from which the publisher beside each member sends market data, or one port as above. It receives "
+    "requests on the next port.",
+)
 @click.option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
 def init_command(
     folder: Path,
@@ -58,6 +66,7 @@ def init_command(
     peer_ports: list[int] | None,
     ingress_ports: list[int] | None,
     recorder_ports: list[int] | None,
+    publisher_ports: list[int] | None,
     as_json: bool,
 ) -> None:
     """Create a cluster in directory DIR: cluster.toml, a logon key, and a certificate and empty journal per member.
@@ -80,6 +89,7 @@ def init_command(
         peer_ports=peer_ports or (),
         ingress_ports=ingress_ports or (),
         recorder_ports=recorder_ports or (),
+        publisher_ports=publisher_ports or (),
     )
     cluster, key_file = load_cluster(file), file.with_name(OPERATOR_KEY_FILE)
     if as_json:

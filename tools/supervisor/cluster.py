@@ -41,6 +41,7 @@ class SupervisedMember(SupervisedProcess):
         self.id, self.journal, self.ingress = member.id, member.journal, member.ingress
         self.aeron_dir = member.aeron_dir or fresh_aeron_dir()
         self.event_log = member.journal.with_name(f"{member.journal.name}-events")
+        self.public_log = member.journal.with_name(f"{member.journal.name}-public")
         arguments = ["node", "--cluster", str(cluster_file), "--member", str(member.id), "--aeron-dir", self.aeron_dir]
         super().__init__((*arguments, *options), "node started", environment, program=program)
 
@@ -163,6 +164,17 @@ class SupervisedCluster:
                 arguments += retention_arguments(self._retention, f"log-{member.id}")
                 recorders[member.id] = SupervisedProcess(arguments, "recorder found the media driver")
         return recorders
+
+    def publishers(self, *options: str) -> dict[int, SupervisedProcess]:
+        """A publisher, not started yet, for each member that has channels for one; by member id."""
+        publishers = {}
+        for member in self.members:
+            if self.config.member(member.id).market_channel:
+                arguments = ["marketdata", str(member.journal), "--cluster", str(self.file), *options]
+                arguments += ["--aeron-dir", member.aeron_dir, "--key-file", str(self.key_file)]
+                arguments += retention_arguments(self._retention, f"public-{member.id}")
+                publishers[member.id] = SupervisedProcess(arguments, "publisher found the media driver")
+        return publishers
 
     def stop(self) -> dict[int, dict[str, Any]]:
         """Stop the running members together, and return their final states by id. Raises NodeFailed."""

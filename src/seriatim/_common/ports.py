@@ -13,10 +13,16 @@ FREE_PORTS = range(20_000, 32_768)
 """It lies below Linux's ephemeral ports, which any process might take before a server starts, or while it is down."""
 
 
-def free_ports(count: int, taken: Collection[int] = ()) -> list[int]:
-    """Reserve ports that are free for both UDP and TCP. Raises ConfigError if there are too few."""
+def free_ports(count: int, taken: Collection[int] = (), width: int = 1) -> list[int]:
+    """Reserve ports that are free for both UDP and TCP, each the first of `width` consecutive ones. Raises ConfigError
+    if there are too few.
+    """
+
+    def reserve_run(first: int) -> bool:
+        return all(port not in taken and reserve(port) for port in range(first, first + width))
+
     candidates = random.SystemRandom().sample(FREE_PORTS, min(50 * count, len(FREE_PORTS)))
-    ports = list(islice((port for port in candidates if port not in taken and reserve(port)), count))
+    ports = list(islice(filter(reserve_run, candidates), count))
     if len(ports) < count:
         raise ConfigError(f"there are no free ports on {LOOPBACK}; name the hosts and ports")
     return ports
