@@ -117,7 +117,7 @@ impl DiskThread<'_> {
             let result = operation();
             let is_full = matches!(
                 result.as_ref().map_err(io::Error::kind),
-                Err(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded)
+                Err(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)
             );
             self.state.is_wal_full.store(is_full, Ordering::Relaxed);
             if !is_full || self.state.is_abandoned.load(Ordering::Relaxed) {
