@@ -11,6 +11,7 @@ with SimulatedVenue(seed=7) as venue:          # a venue for testing a gateway o
 
 from seriatim._aliases import add_aliases
 from seriatim.simulator.client import SimulatedClient
+from seriatim.simulator.failover import FailoverVenue
 from seriatim.simulator.receiver import SimulatedReceiver
 from seriatim.simulator.simulation import (
     CLUSTER_COUNTS,
@@ -31,6 +32,7 @@ __all__ = [
     "COUNTS",
     "FAULTS",
     "ClusterSimulation",
+    "FailoverVenue",
     "InvariantViolation",
     "RunResult",
     "SimulatedClient",

@@ -17,6 +17,10 @@ def timeline_lines(entries: Iterable[tuple[int, str, int, int, bytes]], start_ns
         match kind:
             case "fault":
                 actor, text = f"fault {number}", data.decode()
+            case "member fault":
+                actor, text = f"fault {number}", f"{data.decode()}, member {client + 1}"
+            case "leader":
+                actor, text = f"member {client + 1}", f"leads in term {number}"
             case "action":
                 actor, text = "the test", data.decode()
             case "command" if (client, number, data) in sent:

@@ -10,20 +10,38 @@ from seriatim.marketdata import Books
 from seriatim.sequencer.replica import State, read_state
 from seriatim.simulator._timeline import timeline_lines
 from seriatim.simulator.client import STEPS_PER_POLL, TIMEOUT_S, SimulatedClient
+from seriatim.simulator.failover import FailoverVenue, MemberFault
 from seriatim.simulator.receiver import SimulatedReceiver
-from seriatim.simulator.simulation import FAULTS, STEPS_MAX, STEPS_PER_CALL, RunResult, Simulation, read_outcome
+from seriatim.simulator.simulation import (
+    CLUSTER_SIZES,
+    FAULTS,
+    STEPS_MAX,
+    STEPS_PER_CALL,
+    ClusterSimulation,
+    RunResult,
+    Simulation,
+    read_outcome,
+)
 
 DEFAULT_FAULTS = tuple(name for name in FAULTS if name not in ("rival", "operator"))
 """All faults except those that a test's client cannot survive alone: a session takeover and a closed venue."""
+DEFAULT_CLUSTER_FAULTS = (
+    *("crash", "restart", "cut", "ghost", "corrupt", "twice", "deaf", "slow-disk", "full-disk", "stalled-disk"),
+    *("loss", "delay", "duplicate", "reorder", "garbage", "partition", "one-way", "partial", "pause", "power-cut"),
+    *("torn-write", "clock-skew"),
+)
+"""Likewise for a cluster. None stops a member for good, so a majority remains when the test kills one."""
 
 
 class InvariantViolation(SeriatimError):
     """The venue violated an invariant. This is a bug in Seriatim, not in the test; the seed reproduces it."""
 
 
-class SimulatedVenue:
-    """One node with its journal and clients, under faults chosen by the seed. Use it as a context manager; after it
-    exits, every call on it or its clients raises SeriatimError.
+class SimulatedVenue(FailoverVenue):
+    """One node, or a cluster of 3 or 5 `nodes`, with its clients, under faults chosen by the seed. Use it as a context
+    manager; after it exits, every call on it or its clients raises SeriatimError.
+
+    `durability` is by default `fsync` for one node, and always `quorum` for a cluster.
 
     Only the test's clients trade, unless `clients` adds background clients, which send orders in instruments 1 and 2.
     Time passes only in `run` and while a client waits. Raises InvariantViolation as soon as an invariant is violated.
@@ -35,12 +53,14 @@ class SimulatedVenue:
         self,
         seed: int = 0,
         *,
-        faults: tuple[str, ...] = DEFAULT_FAULTS,
+        nodes: int = 1,
+        faults: tuple[str, ...] | None = None,
         clients: int = 0,
-        durability: str = "fsync",
+        durability: str | None = None,
         only_faults: Iterable[int] | None = None,
     ) -> None:
-        self.simulation = Simulation(seed=seed, steps=0, clients=clients, faults=faults, durability=durability)
+        self.simulation = _simulation(seed, nodes, faults, clients, durability)
+        super().__init__(nodes)
         if only_faults is not None:
             only_faults = list(only_faults)
             if not all(isinstance(number, int) and 0 < number <= STEPS_MAX for number in only_faults):
@@ -96,8 +116,10 @@ class SimulatedVenue:
         fallback: bool = False,
     ) -> SimulatedClient:
         """Return a logged-on client. The arguments select its session as in `seriatim.Client`; by default it is a new
-        one. With `fallback` it changes to gRPC while UDP is blocked.
+        one. With `fallback` it changes to gRPC while UDP is blocked, which needs a single node.
         """
+        if fallback and len(self.members) > 1:
+            raise ConfigError("the gRPC fallback works only with a single node; omit fallback, or nodes")
         client = SimulatedClient(
             self,
             self.native.add_client(fallback, TIMEOUT_S),
@@ -128,28 +150,27 @@ class SimulatedVenue:
 
     def run_until(self, condition: Callable[[], object], what: str = "the condition was not met") -> None:
         """Advance the simulation until `condition()` is true. Raises NoAnswer with the text `what` on a timeout."""
-        until_ns = self.now_ns + TIMEOUT_S * 1e9
-        while not condition():
-            if self.now_ns > until_ns:
-                raise NoAnswer(f"seed {self.seed}: {what} within {TIMEOUT_S} virtual seconds")
-            self.run(STEPS_PER_POLL)
+        if not self._run_until(condition, faults=True):
+            raise NoAnswer(f"seed {self.seed}: {what} within {TIMEOUT_S} virtual seconds")
 
     def crash(self) -> None:
-        """Kill the node as SIGKILL would. It restarts within milliseconds of virtual time."""
+        """Kill the node, or a cluster's leader, as SIGKILL would. It restarts within milliseconds of virtual time."""
+        self._await_any_leader()
         self.native.crash()
         self._raise_on_violation()
 
     def restart(self) -> None:
-        """Stop the node gracefully. It restarts by itself."""
+        """Stop the node, or a cluster's leader, gracefully. It restarts by itself."""
+        self._await_any_leader()
         self.native.restart()
         self._raise_on_violation()
 
     def stop_recorder(self) -> None:
-        """Stop the recorder. A client that has missed events waits for it, and then gets `EVENTS_MISSED`."""
+        """Stop the recorders. A client that has missed events waits for one, and then gets `EVENTS_MISSED`."""
         self.native.set_recorder_absent(True)
 
     def start_recorder(self) -> None:
-        """Start the recorder again."""
+        """Start the recorders again."""
         self.native.set_recorder_absent(False)
 
     def block_udp(self) -> None:
@@ -164,19 +185,14 @@ class SimulatedVenue:
         """Clear all faults, wait until every command has its response, and compare the live node with a replay of its
         journal. Return the state of the log.
         """
-        self.native.clear_faults()
-        until_ns = self.now_ns + TIMEOUT_S * 1e9
-        self.run(STEPS_PER_POLL, faults=False)
-        while (unsettled := self.native.unsettled()) is not None:
-            if self.now_ns > until_ns:
-                raise InvariantViolation(f"seed {self.seed}: the venue did not settle: {unsettled}")
-            self.run(STEPS_PER_POLL, faults=False)
+        self.heal()
+        self._settle(lambda: self.native.unsettled() is None)
         self.native.check_end()
         self._raise_on_violation()
         return self.order
 
     def timeline(self) -> list[str]:
-        """Return the last 1,000 faults, and logons, commands and events of the test's clients, as lines of text."""
+        """Return the last 1,000 faults and leaders, and logons, commands and events of the test's clients, as text."""
         return list(timeline_lines(self.native.timeline(), self._start_ns))
 
     def __enter__(self) -> Self:
@@ -188,6 +204,50 @@ class SimulatedVenue:
         self.native.close()
         self._clients.clear()
 
+    def _current_leader(self) -> int | None:
+        return self.native.leader()
+
+    def _inject(self, fault: MemberFault, member: int) -> None:
+        {"kill": self.native.kill, "pause": self.native.pause, "fill_disk": self.native.fill_disk}[fault](member)
+        self._raise_on_violation()
+
+    def _cut(self, first: int, second: int) -> None:
+        self.native.partition(first, second)
+
+    def _heal(self) -> None:
+        self.native.clear_faults()
+        self.run(STEPS_PER_POLL, faults=False)
+        self._settle(self.native.has_converged)
+
+    def _await_any_leader(self) -> None:
+        if len(self.members) > 1:
+            self.leader()
+
+    def _settle(self, condition: Callable[[], object]) -> None:
+        if not self._run_until(condition, faults=False):
+            raise InvariantViolation(f"seed {self.seed}: the venue did not settle: {self.native.unsettled()}")
+
+    def _run_until(self, condition: Callable[[], object], *, faults: bool) -> bool:
+        """Return False on a timeout."""
+        until_ns = self.now_ns + TIMEOUT_S * 1e9
+        while not condition():
+            if self.now_ns > until_ns:
+                return False
+            self.run(STEPS_PER_POLL, faults=faults)
+        return True
+
     def _raise_on_violation(self) -> None:
         if (violation := self.native.violation()) is not None:
             raise InvariantViolation(f"seed {self.seed}: {violation}")
+
+
+def _simulation(
+    seed: int, nodes: int, faults: tuple[str, ...] | None, clients: int, durability: str | None
+) -> Simulation:
+    if type(nodes) is not int or nodes not in (1, *CLUSTER_SIZES):
+        raise ConfigError(f"nodes of a simulated venue must be 1, 3 or 5, not {nodes!r}")
+    if faults is None:
+        faults = DEFAULT_FAULTS if nodes == 1 else DEFAULT_CLUSTER_FAULTS
+    if nodes == 1:
+        return Simulation(seed, 0, clients, faults, "fsync" if durability is None else durability)
+    return ClusterSimulation(seed, 0, clients, faults, "quorum" if durability is None else durability, nodes)

@@ -7,11 +7,13 @@ use std::collections::VecDeque;
 /// Entries that are kept.
 const ENTRIES_MAX: usize = 1_000;
 
-/// Something that has happened. A `usize` is the index of a client.
+/// Something that has happened. A leading `usize` is the index of a client, unless stated otherwise.
 #[derive(Clone, Debug)]
 pub enum Entry {
-    /// The schedule's fault with this number was injected.
-    Fault(u64, Fault),
+    /// The schedule's fault with this number was injected, into the member with this index if it has one.
+    Fault(u64, Fault, Option<usize>),
+    /// The member with this index has begun to serve clients, in this term.
+    Leader(usize, u64),
     /// A client has sent or resent the command with this number and body.
     Command(usize, u64, Vec<u8>),
     /// A client has received an event.
@@ -21,7 +23,7 @@ pub enum Entry {
     /// A client is no longer logged on.
     LoggedOff(usize),
     /// The caller has done this to the venue.
-    Action(&'static str),
+    Action(String),
 }
 
 /// The newest entries, each with its virtual time.

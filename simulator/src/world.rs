@@ -83,6 +83,8 @@ pub struct World {
     clients: Vec<SimulatedClient>,
     links: Vec<LinkClient>,
     rivals: Vec<Rival>,
+    /// Divides the time of each step, so that clients added later do not slow the members' duty cycles.
+    step_divisor: i64,
 }
 
 impl World {
@@ -120,7 +122,7 @@ impl World {
         }
         let (network, checker, report) = (Network::default(), Checker::new(config.durability), RunReport::default());
         let context = Context { now_ns: START_NS, random, network, checker, report };
-        Self { config, context, servers, clients, links, rivals: Vec::new() }
+        Self { config, context, servers, clients, links, rivals: Vec::new(), step_divisor: 1 }
     }
 
     /// Returns virtual time, in nanoseconds since the Unix epoch.
@@ -175,7 +177,7 @@ impl World {
     fn step_actor(&mut self, is_active: bool) {
         let (context, servers_weight) = (&mut self.context, NODE_WEIGHT * self.config.nodes as u64);
         context.report.steps += 1;
-        context.now_ns += context.random.between(STEP_NS.0, STEP_NS.1);
+        context.now_ns += context.random.between(STEP_NS.0, STEP_NS.1) / self.step_divisor;
         let actor = context.random.below(servers_weight + (self.clients.len() + self.links.len()) as u64);
         context.report.mix_into_trace(context.now_ns as u64 ^ actor);
         if let Some(index) = actor.checked_sub(servers_weight) {

@@ -30,8 +30,8 @@ def run_pytest(directory: Path, source: str, *arguments: str) -> str:
 @pytest.mark.parametrize(
     ("arguments", "what"),
     [
-        ("5", "takes seeds, faults, clients, durability by name, not 5 without a name"),
-        ("bogus=1", "takes seeds, faults, clients, durability by name, not 'bogus'"),
+        ("5", "takes seeds, faults, clients, durability, nodes by name, not 5 without a name"),
+        ("bogus=1", "takes seeds, faults, clients, durability, nodes by name, not 'bogus'"),
         ("seeds=0", "takes seeds as a number of at least 1, not 0"),
         ("seeds=-2", "takes seeds as a number of at least 1, not -2"),
         ("seeds='x'", "takes seeds as a number of at least 1, not 'x'"),

@@ -30,7 +30,7 @@ from seriatim.tools.testing._shrinking import shrink_faults
 if TYPE_CHECKING:
     from seriatim.simulator.venue import SimulatedVenue
 
-OPTIONS = ("seeds", "faults", "clients", "durability")
+OPTIONS = ("seeds", "faults", "clients", "durability", "nodes")
 """The marker's keyword arguments."""
 TIMELINE_LINES = 60
 SHRINK_S = 5.0
@@ -73,7 +73,7 @@ def fault_numbers(text: str) -> list[int]:
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
-        "markers", "seriatim(seeds=1, faults=…, clients=…, durability=…): configure `simulated_venue`"
+        "markers", "seriatim(seeds=1, faults=…, clients=…, durability=…, nodes=…): configure the venue of a test"
     )
 
 

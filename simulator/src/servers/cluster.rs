@@ -1,6 +1,7 @@
 //! The machines of a cluster, and the network between them. The member with index n has id n + 1.
 
 mod damage;
+pub mod hold;
 mod inject;
 mod lifecycle;
 

@@ -73,6 +73,14 @@ impl Profile {
         }
     }
 
+    /// Derives the settings of a cluster whose faults the caller injects. It has the largest blocks, because a user's
+    /// program does not adapt its load.
+    pub fn controlled(seed: u64, nodes: usize, clients: usize, tick_interval_ns: i64) -> Self {
+        let (profile, (pages, block_bytes, _)) = (Self::new(seed, nodes, clients, Faults(0)), SIZES[SIZES.len() - 1]);
+        let fault_duration_ns = (profile.election_timeout_ns / 20, 3 * profile.election_timeout_ns);
+        Self { wal_bytes: (1 + pages) * PAGE_BYTES, block_bytes, fault_duration_ns, tick_interval_ns, ..profile }
+    }
+
     /// Chooses the fault to inject before the next step, if any.
     pub fn next_fault(&mut self) -> Option<Fault> {
         let fault = self.random.one_in(self.fault_one_in).then(|| self.random.pick(&self.mix))?;

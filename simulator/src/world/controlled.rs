@@ -3,13 +3,17 @@
 //! Its faults are numbered, and drawn from a generator of their own. Leaving some out does not move the others, so a
 //! failing test can be reduced to the faults that it needs.
 
-use super::{FAULT_DURATION_NS, World, WorldConfig};
+use super::{TICK_INTERVAL_NS, World, WorldConfig};
 use crate::actors::link_client::LinkClient;
 use crate::actors::recorder::Outage;
 use crate::actors::session_log::SessionLog;
+use crate::context::{NODE_WEIGHT, STEP_NS};
 use crate::environment::random::Random;
 use crate::environment::transport::SimulatedLink;
 use crate::faults::Fault;
+use crate::servers::Servers;
+use crate::servers::cluster::hold::Held;
+use crate::servers::profile::Profile;
 use crate::servers::single::FAULT_ONE_IN;
 use crate::timeline::{Entry, Timeline};
 use client::config::Config;
@@ -17,10 +21,14 @@ use std::collections::BTreeSet;
 
 /// A node's default: sessions are kept for seven days.
 const SESSION_EXPIRY_NS: i64 = 7 * 24 * 3_600 * 1_000_000_000;
+/// The caller's clients for which a cluster's timeouts leave room. With more, steps become shorter.
+const PLANNED_CLIENTS: usize = 3;
+/// Average interval between a cluster's faults, in election timeouts. Most of the time there is a leader.
+const FAULT_INTERVAL_TIMEOUTS: i64 = 2;
 
-/// A single node, and the caller's clients.
+/// A single node or a cluster, and the caller's clients.
 pub struct ControlledWorld {
-    /// The node, the network and all clients.
+    /// The servers, the network and all clients.
     pub world: World,
     /// The recent history.
     pub timeline: Timeline,
@@ -35,13 +43,19 @@ pub struct ControlledWorld {
     /// The ends of the caller's own faults, which also apply to new clients.
     udp_blocked_until_ns: i64,
     recorder_absent_until_ns: i64,
+    held: Vec<Held>,
+    /// The term of the last leader that the timeline has.
+    observed_term: u64,
 }
 
 impl ControlledWorld {
     /// Creates a world that injects only the faults in `selection`, if there is one.
     pub fn new(config: WorldConfig, selection: Option<BTreeSet<u64>>) -> Self {
+        let config = WorldConfig { session_expiry_ns: SESSION_EXPIRY_NS, real_clients: false, ..config };
+        let profile =
+            || Profile::controlled(config.seed, config.nodes, config.clients + PLANNED_CLIENTS, TICK_INTERVAL_NS);
         Self {
-            world: World::new(WorldConfig { session_expiry_ns: SESSION_EXPIRY_NS, real_clients: false, ..config }),
+            world: if config.nodes == 1 { World::new(config) } else { World::with_profile(config, profile()) },
             timeline: Timeline::default(),
             injected: Vec::new(),
             selection,
@@ -50,18 +64,35 @@ impl ControlledWorld {
             observed: Vec::new(),
             udp_blocked_until_ns: 0,
             recorder_absent_until_ns: 0,
+            held: Vec::new(),
+            observed_term: 0,
         }
     }
 
     /// Adds a client of the operator, whose link is closed and has no session. Returns its index.
     pub fn add_client(&mut self, has_fallback: bool, timeout_ns: i64) -> usize {
-        let (members, reconnect_ns) = (vec!["the simulated network".into()], timeout_ns);
-        let config = Config { members, recorders: 1, has_fallback, timeout_ns, reconnect_ns, ..Config::default() };
+        let WorldConfig { nodes, clients, .. } = self.world.config;
+        let config = Config {
+            members: match nodes {
+                1 => vec!["the simulated network".into()],
+                _ => (1..=nodes).map(|id| format!("simulated member {id}")).collect(),
+            },
+            is_cluster: nodes > 1,
+            recorders: nodes,
+            has_fallback,
+            timeout_ns,
+            reconnect_ns: timeout_ns,
+            ..Config::default()
+        };
         let mut client = LinkClient::new(Random::new(self.random()), config);
         client.wire.detects_corruption = true;
         self.world.links.push(client);
         self.observed.push((0, None));
         self.apply_outages();
+        if nodes > 1 {
+            let others = NODE_WEIGHT as usize * nodes + clients;
+            self.world.step_divisor = (others + self.clients()).div_ceil(others + PLANNED_CLIENTS) as i64;
+        }
         self.observed.len() - 1
     }
 
@@ -87,22 +118,70 @@ impl ControlledWorld {
 
     /// Runs one step.
     pub fn step(&mut self, has_faults: bool) {
-        if has_faults && self.schedule.one_in(FAULT_ONE_IN) {
+        if has_faults && self.schedule.one_in(self.fault_one_in()) {
             self.inject_next();
         }
+        self.renew_held();
         self.world.step_actor(has_faults);
+        if let Some((index, term)) = self.leader().filter(|(_, term)| *term > self.observed_term) {
+            self.observed_term = term;
+            self.timeline.push(self.world.now_ns(), Entry::Leader(index, term));
+        }
         (0..self.clients()).for_each(|client| self.observe(client));
+    }
+
+    fn fault_one_in(&self) -> u64 {
+        let Servers::Cluster(cluster) = &self.world.servers else { return FAULT_ONE_IN };
+        let interval_ns = FAULT_INTERVAL_TIMEOUTS * cluster.profile.election_timeout_ns;
+        (interval_ns * self.world.step_divisor / STEP_NS.0.midpoint(STEP_NS.1)) as u64
     }
 
     fn inject_next(&mut self) {
         let Some(fault) = self.schedule.pick(&self.world.config.faults.injectable()) else { return };
-        let duration_ns = self.schedule.between(FAULT_DURATION_NS.0, FAULT_DURATION_NS.1);
+        let (shortest_ns, longest_ns) = self.world.fault_duration_ns();
+        let (duration_ns, target) = (self.schedule.between(shortest_ns, longest_ns), self.choose_member(fault));
         self.scheduled += 1;
         if self.selection.as_ref().is_none_or(|selection| selection.contains(&self.scheduled)) {
             self.injected.push((self.scheduled, fault));
-            self.timeline.push(self.world.now_ns(), Entry::Fault(self.scheduled, fault));
-            self.world.inject_for((fault, None), duration_ns);
+            self.timeline.push(self.world.now_ns(), Entry::Fault(self.scheduled, fault, target));
+            self.world.inject_for((fault, target), duration_ns);
         }
+    }
+
+    /// Chooses the member that a fault hits: the leader at least half of the time.
+    fn choose_member(&mut self, fault: Fault) -> Option<usize> {
+        use Fault::{Corrupt, Cut, Deaf, Ghost, PowerCut, Rival, Twice};
+        let nodes = self.world.config.nodes as u64;
+        let cluster = self.world.cluster()?;
+        let (hits_leader, any) = (self.schedule.one_in(2), self.schedule.below(nodes) as usize);
+        let has_target = !matches!(fault, Cut | Ghost | Corrupt | Twice | Deaf | Rival | PowerCut);
+        has_target.then(|| cluster.leader().filter(|_| hits_leader).unwrap_or(any))
+    }
+
+    /// Returns the index and the term of a cluster's leader, if it is serving clients.
+    pub fn leader(&self) -> Option<(usize, u64)> {
+        let Servers::Cluster(cluster) = &self.world.servers else { return None };
+        cluster.active_leader(self.world.now_ns())
+    }
+
+    /// Starts a fault of a cluster that lasts until [`ControlledWorld::clear_faults`].
+    pub fn hold(&mut self, held: Held) {
+        self.note(held);
+        if !self.held.contains(&held) {
+            self.held.push(held);
+        }
+        self.renew_held();
+    }
+
+    fn renew_held(&mut self) {
+        if let Servers::Cluster(cluster) = &mut self.world.servers {
+            self.held.iter().for_each(|held| cluster.hold(*held, &mut self.world.context));
+        }
+    }
+
+    /// Returns true if the node is running, or a leader is and the other members have caught up with it.
+    pub fn has_converged(&self) -> bool {
+        self.world.servers.node().is_some()
     }
 
     /// Adds a client's new commands, logons and events to the timeline.
@@ -120,16 +199,20 @@ impl ControlledWorld {
         session.events().since(first).for_each(|row| push(Entry::Event(client, *row)));
     }
 
-    /// Crashes the node.
+    /// Crashes the node, or the leader.
     pub fn crash(&mut self) {
-        self.note("crashes the node");
-        self.world.inject_for((Fault::Crash, None), 0);
+        self.interrupt(Fault::Crash, "crashes");
     }
 
-    /// Restarts the node gracefully: it first finishes everything that it has stamped.
+    /// Restarts the node, or the leader, gracefully: it first finishes everything that it has stamped.
     pub fn restart(&mut self) {
-        self.note("restarts the node");
-        self.world.inject_for((Fault::Restart, None), 0);
+        self.interrupt(Fault::Restart, "restarts");
+    }
+
+    fn interrupt(&mut self, fault: Fault, verb: &str) {
+        let target = self.leader().map(|(index, _)| index);
+        self.note(target.map_or(format!("{verb} the node"), |index| format!("{verb} member {}", index + 1)));
+        self.world.inject_for((fault, target), 0);
     }
 
     /// Blocks UDP for the caller's clients, or lets it through again.
@@ -150,11 +233,12 @@ impl ControlledWorld {
     pub fn clear_faults(&mut self) {
         self.note("clears the faults");
         (self.udp_blocked_until_ns, self.recorder_absent_until_ns) = (0, 0);
+        self.held.clear();
         self.world.clear_faults();
     }
 
-    fn note(&mut self, action: &'static str) {
-        self.timeline.push(self.world.now_ns(), Entry::Action(action));
+    fn note(&mut self, action: impl ToString) {
+        self.timeline.push(self.world.now_ns(), Entry::Action(action.to_string()));
     }
 
     fn apply_outages(&mut self) {

@@ -17,12 +17,17 @@ pub(super) struct Rival {
 }
 
 impl World {
-    /// Injects a fault that lasts for a random time.
-    pub(super) fn inject(&mut self, injection: Injection) {
-        let (shortest_ns, longest_ns) = match &self.servers {
+    /// Returns the range of the duration of a lasting fault.
+    pub(super) fn fault_duration_ns(&self) -> (i64, i64) {
+        match &self.servers {
             Servers::Single(_) => FAULT_DURATION_NS,
             Servers::Cluster(cluster) => cluster.profile.fault_duration_ns,
-        };
+        }
+    }
+
+    /// Injects a fault that lasts for a random time.
+    pub(super) fn inject(&mut self, injection: Injection) {
+        let (shortest_ns, longest_ns) = self.fault_duration_ns();
         let duration_ns = self.context.random.between(shortest_ns, longest_ns);
         self.inject_for(injection, duration_ns);
     }

@@ -7,8 +7,10 @@ use crate::python::call::{catching, lock};
 use crate::python::error::{exception, native_error};
 use crate::sequencer::replica::State;
 use client::error::Error;
+use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
+use simulator::servers::cluster::hold::Held;
 use simulator::timeline::Entry;
 use simulator::world::WorldConfig;
 use simulator::world::controlled::ControlledWorld;
@@ -18,7 +20,7 @@ use std::sync::{Arc, Mutex};
 /// The world, until the venue ends. Nothing runs Python code while it holds the mutex.
 pub(super) type SharedWorld = Arc<Mutex<Owned<Option<ControlledWorld>>>>;
 
-/// Virtual time, kind, client, number and data.
+/// Virtual time, kind, client or member, number and data.
 type TimelineEntry = (i64, &'static str, usize, u64, Vec<u8>);
 
 #[pyclass(frozen, module = "seriatim._core.simulator")]
@@ -36,6 +38,16 @@ impl Venue {
     pub(super) fn with<T>(&self, work: impl FnOnce(&mut ControlledWorld) -> T) -> PyResult<T> {
         let result = catching(|| Ok(lock(&self.world).0.as_mut().map(work))).map_err(native_error)?;
         result.ok_or_else(|| exception("SeriatimError", (ended().to_string(),)))
+    }
+
+    /// Returns the index of the member with this id.
+    fn index(&self, member: usize) -> PyResult<usize> {
+        let index = member.checked_sub(1).filter(|index| *index < self.config.nodes);
+        index.ok_or_else(|| PyValueError::new_err(format!("there is no member {member}")))
+    }
+
+    fn hold(&self, held: Held) -> PyResult<()> {
+        self.with(|venue| venue.hold(held))
     }
 }
 
@@ -70,6 +82,30 @@ impl Venue {
 
     fn restart(&self) -> PyResult<()> {
         self.with(ControlledWorld::restart)
+    }
+
+    fn kill(&self, member: usize) -> PyResult<()> {
+        self.hold(Held::Killed(self.index(member)?))
+    }
+
+    fn pause(&self, member: usize) -> PyResult<()> {
+        self.hold(Held::Paused(self.index(member)?))
+    }
+
+    fn fill_disk(&self, member: usize) -> PyResult<()> {
+        self.hold(Held::FullDisk(self.index(member)?))
+    }
+
+    fn partition(&self, first: usize, second: usize) -> PyResult<()> {
+        self.hold(Held::Partition(self.index(first)?, self.index(second)?))
+    }
+
+    fn leader(&self) -> PyResult<Option<usize>> {
+        self.with(|venue| venue.leader().map(|(index, _)| index + 1))
+    }
+
+    fn has_converged(&self) -> PyResult<bool> {
+        self.with(|venue| venue.has_converged())
     }
 
     fn set_udp_blocked(&self, is_blocked: bool) -> PyResult<()> {
@@ -143,7 +179,11 @@ impl Venue {
 
     fn timeline(&self) -> PyResult<Vec<TimelineEntry>> {
         let convert = |(time_ns, entry): &(i64, Entry)| match entry {
-            Entry::Fault(number, fault) => (*time_ns, "fault", 0, *number, fault.name().into()),
+            Entry::Fault(number, fault, None) => (*time_ns, "fault", 0, *number, fault.name().into()),
+            Entry::Fault(number, fault, Some(member)) => {
+                (*time_ns, "member fault", *member, *number, fault.name().into())
+            }
+            Entry::Leader(member, term) => (*time_ns, "leader", *member, *term, Vec::new()),
             Entry::Action(text) => (*time_ns, "action", 0, 0, text.as_bytes().into()),
             Entry::Command(client, number, body) => (*time_ns, "command", *client, *number, body.clone()),
             Entry::Event(client, row) => (*time_ns, "event", *client, row.number, bytes_of(row).into()),

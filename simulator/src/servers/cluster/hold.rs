@@ -1,0 +1,58 @@
+//! Faults that a test causes. They last until it heals the cluster, whatever the seed's faults do meanwhile.
+
+use super::{Cluster, Process};
+use crate::context::Context;
+use std::fmt;
+
+/// A fault without an end. Each `usize` is the index of a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Held {
+    /// The member's process is killed, and does not start again.
+    Killed(usize),
+    /// The member's process is suspended.
+    Paused(usize),
+    /// No write to the member's disk succeeds.
+    FullDisk(usize),
+    /// All messages between two members are lost.
+    Partition(usize, usize),
+}
+
+impl fmt::Display for Held {
+    fn fmt(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
+        match *self {
+            Self::Killed(index) => write!(formatter, "kills member {}", index + 1),
+            Self::Paused(index) => write!(formatter, "pauses member {}", index + 1),
+            Self::FullDisk(index) => write!(formatter, "fills the disk of member {}", index + 1),
+            Self::Partition(first, second) => write!(formatter, "cuts member {} off from {}", first + 1, second + 1),
+        }
+    }
+}
+
+impl Cluster {
+    /// Starts a fault, or renews it after another one has set its own end. [`Cluster::clear_faults`] ends it.
+    pub fn hold(&mut self, held: Held, context: &mut Context) {
+        match held {
+            Held::Killed(index) => {
+                self.crash(index, i64::MAX, context);
+                self.hosts[index].process = Process::Down { until_ns: i64::MAX };
+            }
+            Held::Paused(index) => self.hosts[index].paused_until_ns = i64::MAX,
+            Held::FullDisk(index) => {
+                let faults = &mut self.hosts[index].disk.faults;
+                (faults.full_until_ns, faults.stalled_until_ns) = (i64::MAX, i64::MAX);
+            }
+            Held::Partition(first, second) => {
+                self.network.links[first][second].blocked_until_ns = i64::MAX;
+                self.network.links[second][first].blocked_until_ns = i64::MAX;
+            }
+        }
+    }
+
+    /// Returns the index and the term of the member that serves clients, unless it is suspended or superseded.
+    pub fn active_leader(&self, now_ns: i64) -> Option<(usize, u64)> {
+        let index = self.leader().filter(|index| now_ns >= self.hosts[*index].paused_until_ns)?;
+        let term = self.member(index)?.consensus.term();
+        let mut members = self.hosts.iter().filter_map(|host| host.member());
+        members.all(|member| member.consensus.term() <= term).then_some((index, term))
+    }
+}

@@ -1,0 +1,115 @@
+"""`SimulatedVenue` with several nodes: the seed's faults, and those of a test on top of them."""
+
+import re
+from decimal import Decimal
+
+import pytest
+
+from seriatim.engine import EventKind, Instrument, NewOrder, Side
+from seriatim.errors import ConfigError
+from seriatim.simulator import CLUSTER_FAULTS, SimulatedVenue
+from seriatim.simulator.venue import DEFAULT_CLUSTER_FAULTS
+
+OAK = Instrument(9, "SIM", Decimal(1), Decimal(1))
+
+
+def trade_through_a_failover(venue: SimulatedVenue) -> None:
+    buyer, seller = venue.client(), venue.client()
+    buyer.call(OAK)
+    for cl_ord_id in range(1, 21):
+        buyer.submit(NewOrder(cl_ord_id, OAK.id, Side.BUY, 1, 100))
+        seller.submit(NewOrder(cl_ord_id, OAK.id, Side.SELL, 1, 100))
+        venue.run(100)
+        if cl_ord_id == 10:
+            venue.kill_leader()
+    venue.check()
+    for client in (buyer, seller):
+        assert sorted(client.poll().of_kind(EventKind.FILLED)["cl_ord_id"]) == list(range(1, 21))
+
+
+@pytest.mark.parametrize(("nodes", "clients"), [(3, 0), (3, 2), (5, 0)])
+def test_every_order_is_filled_once_under_the_default_faults(nodes: int, clients: int):
+    injected: set[str] = set()
+    for seed in range(15):
+        with SimulatedVenue(seed, nodes=nodes, clients=clients) as venue:
+            trade_through_a_failover(venue)
+            injected.update(venue.injected_faults.values())
+    assert injected == set(DEFAULT_CLUSTER_FAULTS)
+
+
+def test_the_same_seed_gives_the_same_timeline():
+    def history(seed: int) -> tuple[list[str], int]:
+        with SimulatedVenue(seed, nodes=3) as venue:
+            trade_through_a_failover(venue)
+            return venue.timeline(), venue.outcome.trace
+
+    assert history(5) == history(5) != history(6)
+    killed_and_next = re.search(r"(?s)the test +kills member (\d).*?member (\d) +leads", "\n".join(history(5)[0]))
+    assert killed_and_next is not None
+    assert killed_and_next[1] != killed_and_next[2]
+
+
+def test_every_fault_of_a_cluster_has_a_number_and_can_be_left_out():
+    with SimulatedVenue(3, nodes=3, faults=CLUSTER_FAULTS, only_faults=[]) as venue:
+        venue.run(10_000)
+        assert venue.check().epoch == 1
+        assert (venue.injected_faults, venue.outcome.exercised["crashes"]) == ({}, 0)
+
+
+@pytest.mark.parametrize("fault", ["kill", "pause", "fill_disk", "partition"])
+def test_the_seeds_faults_do_not_end_those_of_the_test(fault: str):
+    with SimulatedVenue(1, nodes=3, faults=("crash", "pause", "stalled-disk", "partition")) as venue:
+        client = venue.client()
+        client.call(OAK)
+        for member in (1, 2):
+            getattr(venue, fault)(member, *([3] if fault == "partition" else []))
+        if fault == "partition":
+            venue.partition(1, 2)
+        client.submit(NewOrder(1, OAK.id, Side.BUY, 1, 100))
+        venue.run(20_000)
+        assert len(venue.injected_faults) > 40
+        assert client.answered == 1
+        assert venue.check().live_orders == 1
+
+
+def test_many_clients_do_not_starve_the_members():
+    with SimulatedVenue(nodes=3, faults=()) as venue:
+        clients = [venue.client() for _ in range(60)]
+        clients[0].call(OAK)
+        venue.kill_leader()
+        for client in clients:
+            client.submit(NewOrder(1, OAK.id, Side.BUY, 1, 100))
+        state = venue.check()
+        assert (state.live_orders, state.epoch) == (60, 2)
+
+
+@pytest.mark.parametrize("interrupt", [SimulatedVenue.crash, SimulatedVenue.restart])
+def test_a_crash_or_a_restart_hits_the_leader(interrupt):
+    with SimulatedVenue(nodes=3, faults=()) as venue:
+        interrupt(venue)
+        venue.run_until(lambda: venue.order.epoch == 2)
+        venue.check()
+
+
+@pytest.mark.parametrize(
+    ("arguments", "what"),
+    [
+        ({"nodes": 2}, "must be 1, 3 or 5, not 2"),
+        ({"nodes": True}, "must be 1, 3 or 5, not True"),
+        ({"nodes": 3, "durability": "relaxed"}, "durability must be quorum"),
+        ({"nodes": 3, "faults": ("old-streams",)}, "no fault 'old-streams'"),
+        ({"faults": ("partition",)}, "no fault 'partition'"),
+    ],
+)
+def test_invalid_settings_are_refused(arguments: dict, what: str):
+    with pytest.raises(ConfigError, match=what):
+        SimulatedVenue(**arguments)
+
+
+def test_a_single_node_has_no_failover_and_a_cluster_no_fallback():
+    with SimulatedVenue() as venue:
+        for call in (venue.kill_leader, lambda: venue.pause(1)):
+            with pytest.raises(ConfigError, match="nodes=3"):
+                call()
+    with SimulatedVenue(nodes=3) as venue, pytest.raises(ConfigError, match="only with a single node"):
+        venue.client(fallback=True)
