@@ -11,55 +11,65 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from seriatim.engine import EventKind
 from seriatim.errors import ConfigError
 from seriatim.schemas import Outcome
-from seriatim.tools.drill.cluster_faults import Fault, plan_faults
 from seriatim.tools.drill.cluster_power import cut_power, trace_cluster
-from seriatim.tools.drill.failover import (
-    FailoverOptions,
-    FailoverRecord,
-    Outage,
-    check_record,
-    longest_gap_ms,
-    run_faults,
-)
+from seriatim.tools.drill.failover.faults import Outage, plan_faults
+from seriatim.tools.drill.failover.run import FailoverRecord, run_faults
+from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
+from seriatim.tools.drill.failover.timeline import Latencies, Timeline, explain_elections
+from seriatim.tools.drill.failover.verdict import check_record
 from seriatim.tools.drill.network import CLIENTS, Network
 from seriatim.tools.drill.trace import DURABLE_WHEN_DONE, RecordKind
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.output.labels import field_rows
 from tests.recorder.recorder_help import make_journal
 
+MS = 1_000_000
+
 
 @pytest.mark.timeout(600)
 def test_a_cluster_loses_nothing_in_a_drill_whose_checker_detects_each_kind_of_fault(tmp_path: Path):
     """The checks share one test, because a drill is slow."""
-    record = run_faults(FailoverOptions(nodes=3, kills=1, seed=5, clients=2, rate=300), tmp_path)
-    verdict = check_record(record)
+    record = run_faults(FailoverSettings(kills=1, seed=5, clients=2, sessions=3, rate=300), tmp_path)
+    verdict, _ = check_record(record)
     assert verdict["passed"], verdict
     assert (verdict["lost"], verdict["repeated"], verdict["hashes_agree"]) == (0, 0, True)
     assert verdict["acknowledged"] > 300
     faults = verdict["faults"]
     assert (faults["leader_kill"], faults["pause"], faults["partition"]) == (1, 1, verdict["partitioned"])
-    assert verdict["failover_ms"]["max"] >= verdict["failover_ms"]["p50"] > 300, "an election takes longer"
+    assert verdict["elections"] >= 3
+    assert verdict["machine_loss_ms"]["max"] > verdict["election_timeout_ms"] / 2, "only a timeout reveals it"
+    assert min(verdict["failover_ms"]["p50"], verdict["transfer_ms"]["p50"]) > 0
+    assert len({session for trader in record.traders for session in trader.sent["session"].tolist()}) == 3
     assert [label for label, *_ in field_rows(verdict) if "_" in label] == [], "fields without a label"
 
     for name, faulty in faulty_records(record, tmp_path / "other"):
-        faulty_verdict = check_record(faulty)
+        faulty_verdict, _ = check_record(faulty)
         assert faulty_verdict[name] != verdict[name], name
         assert not faulty_verdict["passed"]
 
 
 def faulty_records(record: FailoverRecord, other_journal: Path) -> list[tuple[str, FailoverRecord]]:
     """Altered records, each with the field of the verdict that must change."""
-    events, *others = record.received
+    trader, *others = record.traders
+    events = trader.responses
+
+    def with_event(event: np.ndarray) -> FailoverRecord:
+        return replace(record, traders=[trader._replace(events=np.concatenate([trader.events, event])), *others])
+
     response = events[(events["index"] == 0) & (events["flags"] == 1) & (events["kind"] != Outcome.TEMPLATE_ID)][-1:]
+    gap = np.zeros_like(response)
+    gap["kind"] = EventKind.EVENTS_MISSED
     never_logged = response.copy()
     never_logged["number"] += 1_000_000
     diverged = {**record.final_states[2], "state_hash": "0" * 16}
     make_journal(other_journal, commands=10)
     return [
-        ("lost", replace(record, received=[np.concatenate([events, never_logged]), *others])),
-        ("repeated", replace(record, received=[np.concatenate([events, response]), *others])),
+        ("lost", with_event(never_logged)),
+        ("repeated", with_event(response)),
+        ("event_gaps", with_event(gap)),
         ("hashes_agree", replace(record, final_states={**record.final_states, 2: diverged})),
         (  # a member that agrees with itself, but has another history
             "hashes_agree",
@@ -87,15 +97,50 @@ def test_a_power_cut_of_all_members_loses_nothing_unless_they_do_not_sync(tmp_pa
     assert not faulty_verdict["passed"]
 
 
-def test_the_gap_of_a_failover_is_not_shortened_by_events_that_were_read_late():
-    times_ns = np.array([0, 90, 99, 101, 150, 151, 300]) * 1_000_000
-    assert longest_gap_ms(times_ns, Outage(Fault.LEADER_KILL, 100_000_000, 152_000_000)) == 49
+def outage(fault: Fault, start_ms: int, end_ms: int, *, hit_leader: bool = True) -> Outage:
+    return Outage(fault, 1, hit_leader, start_ms * MS, (start_ms + 2) * MS, end_ms * MS)
+
+
+def latencies(*commands: tuple[int, int, int]) -> Latencies:
+    """Commands as session, due time and acknowledgement time, in milliseconds."""
+    session, due_ms, acknowledged_ms = np.array(commands).T
+    return Latencies(session, due_ms * MS, acknowledged_ms * MS)
+
+
+def test_a_failover_lasts_until_each_waiting_session_has_a_response_from_the_new_leader():
+    read_late, before_the_signal_arrived, after_the_recovery = (1, 99, 130), (1, 101, 103), (3, 400, 401)
+    client = latencies(
+        read_late, before_the_signal_arrived, (1, 105, 250), (2, 110, 290), (1, 115, 251), after_the_recovery
+    )
+    kill = outage(Fault.LEADER_KILL, 100, 500)
+    assert client.failovers_ms(kill).tolist() == [150, 190]
+    assert client.longest_wait_ms(kill) == 180
+
+
+def test_steady_latency_leaves_out_the_commands_that_met_a_fault():
+    client = latencies((1, 10, 11), (1, 99, 250), (1, 150, 250), (1, 299, 305), (1, 310, 312))
+    timeline = Timeline(0, 999 * MS, [client], [outage(Fault.LEADER_KILL, 100, 300)], [])
+    assert timeline.steady_latencies_ns().tolist() == [MS, 2 * MS]
+
+
+def test_an_election_is_explained_only_by_a_fault_of_the_leader():
+    kill, pause = outage(Fault.LEADER_KILL, 100, 200), outage(Fault.PAUSE, 500, 600)
+    outages = [kill, outage(Fault.PAUSE, 300, 400, hit_leader=False), pause]
+    expected = {50: None, 150: kill, 190: None, 350: None, 550: pause, 610: pause, 700: None}
+    assert explain_elections([time_ms * MS for time_ms in expected], outages, 10 * MS) == list(expected.values())
 
 
 def test_most_kills_hit_the_leader_and_partitions_need_a_network():
-    counts = Counter(plan_faults(50, random.Random(1), can_partition=True))
-    assert counts == dict(zip(Fault, (37, 7, 6, 13, 13), strict=True))
-    assert Fault.PARTITION not in plan_faults(50, random.Random(1), can_partition=False)
+    def plan(network_problem: str | None, *faults: Fault) -> Counter[Fault]:
+        return Counter(
+            plan_faults(FailoverSettings(seed=1, kills=50, faults=faults), random.Random(1), network_problem)
+        )
+
+    assert plan(None) == dict(zip(Fault, (37, 7, 6, 5, 5, 5, 5), strict=True))
+    assert plan(None, Fault.TRANSFER, Fault.PAUSE) == {Fault.TRANSFER: 50, Fault.PAUSE: 50}
+    assert Fault.PARTITION not in plan("not permitted")
+    with pytest.raises(ConfigError, match="not permitted"):
+        plan("not permitted", Fault.PARTITION)
 
 
 SEND = "import socket, sys; socket.socket(type=socket.SOCK_DGRAM).sendto(sys.argv[2].encode(), (sys.argv[1], 9))"

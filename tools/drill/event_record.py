@@ -1,8 +1,15 @@
-"""File format in which a drill's client records the events that it receives."""
+"""File formats in which a drill's client records the commands that it sends and the events that it receives.
 
+All times are from the monotonic clock, which all processes share.
+"""
+
+import struct
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
+
+from seriatim.engine import COMMAND
 
 RECEIVED_EVENT = np.dtype(
     [
@@ -10,19 +17,67 @@ RECEIVED_EVENT = np.dtype(
         ("seq", "<u8"),
         ("number", "<u8"),
         ("order_id", "<u8"),
+        ("orig_cl_ord_id", "<u8"),
+        ("price", "<i8"),
+        ("quantity", "<i8"),
         ("session", "<u4"),
         ("index", "<u4"),
         ("kind", "u1"),
         ("flags", "u1"),
-        ("reserved", "V6"),
+        ("reason", "u1"),
+        ("liquidity", "u1"),
+        ("reserved", "V4"),
     ]
 )
-"""An event of the client's own commands. `time_ns` is the monotonic clock, which all processes share."""
+"""The time at which a client read an event, and columns of its `EVENT` row. A fill has the trade id in
+`orig_cl_ord_id`.
+"""
+EVENT_COLUMNS = (RECEIVED_EVENT.names or ())[1:-1]
+
+SENT_HEADER = struct.Struct("<qqQQ")
+SENT_COMMAND = np.dtype(
+    [("due_ns", "<i8"), ("sent_ns", "<i8"), ("session", "<u8"), ("number", "<u8"), ("command", COMMAND)]
+)
+"""A SENT_HEADER and a command, which is all zeros for noise. Latency counts from `due_ns`, because a client that waits
+for a reconnect sends late.
+"""
 
 LAST_FLAG, REPEATED_FLAG = 1, 2
 
 
-def read_received(record: Path) -> np.ndarray:
-    """Read a client's record as a RECEIVED_EVENT array. A partial last row, left by a kill, is dropped."""
-    data = record.read_bytes()
-    return np.frombuffer(data[: len(data) // RECEIVED_EVENT.itemsize * RECEIVED_EVENT.itemsize], RECEIVED_EVENT)
+class TraderRecord(NamedTuple):
+    """The history of one client process, in the order of time."""
+
+    sent: np.ndarray
+    """A SENT_COMMAND array."""
+    events: np.ndarray
+    """A RECEIVED_EVENT array."""
+
+    @property
+    def responses(self) -> np.ndarray:
+        """The events of the client's own commands."""
+        return self.events[self.events["number"] > 0]
+
+    def acknowledged_ns(self) -> np.ndarray:
+        """The time of each command's first complete response, in the order of `sent`; 0 if it has none."""
+        responses = self.responses
+        acks = responses[responses["flags"] & LAST_FLAG > 0]
+        keys, firsts = np.unique(command_keys(acks), return_index=True)
+        wanted = command_keys(self.sent)
+        positions = np.searchsorted(keys, wanted).clip(max=len(keys) - 1)
+        return np.where(keys[positions] == wanted, acks["time_ns"][firsts[positions]], 0)
+
+
+def command_keys(rows: np.ndarray) -> np.ndarray:
+    """Session and command number of each row, as one integer."""
+    return rows["session"].astype(np.uint64) << np.uint64(40) | rows["number"]
+
+
+def sent_file(record: Path) -> Path:
+    """The file with the commands of the client whose events are in `record`."""
+    return record.with_name(f"commands-of-{record.name}")
+
+
+def read_record(record: Path) -> TraderRecord:
+    """Read the files of a client that has exited."""
+    return TraderRecord(np.fromfile(sent_file(record), SENT_COMMAND), np.fromfile(record, RECEIVED_EVENT))

@@ -34,6 +34,8 @@ class JournalHistory:
     """Number of commands that are in the journal more than once."""
     epochs: list[tuple[int, int]] = field(default_factory=list)
     """Timestamp (ns since 1970) and seq of each node start."""
+    terms: list[int] = field(default_factory=list)
+    """The Raft term of each of the `epochs`."""
     outcome_hash: int = 0
 
 
@@ -69,6 +71,7 @@ def _note_epochs(history: JournalHistory, block: Block) -> None:
         header = Command.wrap(data)
         if not header.session and data[header.encoded_length + 2 :][:2] == _OPEN_EPOCH:
             history.epochs.append((frame.time_ns, frame.seq))
+            history.terms.append(block.term)
 
 
 def _note_first_events(history: JournalHistory, rows: np.ndarray) -> None:

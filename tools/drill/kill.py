@@ -87,10 +87,10 @@ def kill_drill(
         _await_second_segment(run)
         _kill_repeatedly(run, options, on_progress)
         await_truncated(venue.journal, recorder)
-        received = run.traders.finish()
+        received = np.concatenate([record.responses for record in run.traders.finish()])
         state = venue.stop()
     backup(venue.journal, archive)  # completes the archive, which has the truncated segments
-    return _check_run(options, run, state, np.concatenate(received), archive)
+    return _check_run(options, run, state, received, archive)
 
 
 def _start_traders(traders: Traders, options: KillDrillOptions, venue: SupervisedNode, channels: Sequence[str]) -> None:

@@ -1,4 +1,4 @@
-"""Order flow of the drills: limit orders around a mid price, 10 % immediate and 20 % cancels."""
+"""Order flows of the drills: limit orders around a mid price, 10 % of them immediate, and cancels."""
 
 import numpy as np
 
@@ -6,6 +6,8 @@ from seriatim.engine import CommandKind
 from seriatim.tools.synthetic import random_orders
 
 NOISE_BYTES = 16_000
+LIVE_QUOTES = 40
+"""Orders that the sessions of one flow of `quotes` keep together, unless that is less than one each."""
 
 
 def orders(rng: np.random.Generator, count: int, first_id: int) -> np.ndarray:
@@ -14,6 +16,22 @@ def orders(rng: np.random.Generator, count: int, first_id: int) -> np.ndarray:
     cancels = np.flatnonzero(rng.random(count) < 0.2)
     commands["kind"][cancels] = CommandKind.CANCEL_ORDER
     commands["orig_cl_ord_id"][cancels] = np.maximum(commands["cl_ord_id"][cancels] - 5, 1)
+    return commands
+
+
+def quotes(rng: np.random.Generator, count: int, first: int, sessions: int) -> np.ndarray:
+    """`count` commands from position `first` on, of a flow whose commands go to `sessions` sessions in turn.
+
+    Each session alternates between a new order and a cancel of its oldest, so the book does not grow.
+    """
+    commands = random_orders(rng, count, 0)
+    positions = np.arange(first, first + count)
+    ids = positions // sessions + 1
+    commands["cl_ord_id"] = ids
+    oldest_ids = ids - (2 * max(LIVE_QUOTES // sessions, 1) + 1)
+    cancels = ((ids + positions % sessions) % 2 == 0) & (oldest_ids > 0)
+    commands["kind"][cancels] = CommandKind.CANCEL_ORDER
+    commands["orig_cl_ord_id"][cancels] = oldest_ids[cancels]
     return commands
 
 

@@ -1,5 +1,5 @@
-"""Client process of `drill kill` and `drill failover`: sends orders at a fixed rate and records each event with its
-arrival time.
+"""Client process of `drill kill` and `drill failover`: sends commands at a fixed rate, and records them and their
+events with their times.
 
 python -m seriatim.tools.drill.trader SETTINGS      (the arguments of `main`, as JSON)
 
@@ -10,89 +10,139 @@ It reconnects as often as needed. On SIGTERM it stops sending and waits for the 
 import json
 import sys
 import time
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any, BinaryIO
 
 import numpy as np
 
-from seriatim.client import Client
+from seriatim.client import Client, Link
 from seriatim.cluster.clients import venue_config
-from seriatim.engine import COMMAND
-from seriatim.tools.drill.event_record import RECEIVED_EVENT
-from seriatim.tools.drill.orders import noise, orders
+from seriatim.config import ClientConfig
+from seriatim.engine import COMMAND, EVENT
+from seriatim.tools.drill.event_record import EVENT_COLUMNS, RECEIVED_EVENT, SENT_HEADER, sent_file
+from seriatim.tools.drill.orders import noise, quotes
 from seriatim.tools.runtime.parent import die_with_parent
 from seriatim.tools.runtime.signals import stop_signals
 
-BATCHES_PER_S = 100
-NOISE_FRACTION = 0.5
+BATCHES_PER_S = 200
+GENERATED_BATCHES = 200
+NOISE_FRACTION = 0.25
 """Fraction of a noisy trader's batches that are preceded by a noise command: long, random and rejected."""
 IN_FLIGHT_MAX = 4_000
+BACKLOG_NS_MAX = 2_000_000_000
+"""Commands that are overdue by more than this are never sent."""
 FINISH_S = 60.0
 RECONNECT_S = 120.0
-PAUSE_S = 0.0005
+PAUSE_S = 0.005
+
+Ready = Callable[[float], Sequence[Client]]
+"""Waits up to so many seconds for events, and returns the sessions that have some."""
 
 
 class RecordingTrader:
-    """Generates and sends commands, and records their events."""
+    """Generates commands, sends them on its sessions in turn, and records them and their events."""
 
-    def __init__(self, client: Client, record: BinaryIO, seed: int, rate: int, *, sends_noise: bool) -> None:
-        self._rate, self._sends_noise = rate, sends_noise
-        self._client = client
-        self._record = record
+    def __init__(
+        self, sessions: Sequence[Client], ready: Ready, commands: BinaryIO, events: BinaryIO, seed: int
+    ) -> None:
+        self._sessions, self._ready, self._commands, self._events = sessions, ready, commands, events
+        self._session_ids = [session.session for session in sessions]
         self._rng = np.random.default_rng(seed)
-        self._next_id = 1
         self._unsent = np.zeros(0, COMMAND)
+        self._sent_count = 0
 
-    def send(self) -> None:
-        """Send a new batch, or the remainder of the last one."""
-        client = self._client
-        if client.next_number - client.answered > IN_FLIGHT_MAX:
-            return
-        # No noise while commands are in flight: it would pile up while the node is down and lengthen the recovery.
-        if self._sends_noise and not self.has_in_flight and self._rng.random() < NOISE_FRACTION:
-            client.submit(noise(self._rng))
-        if not len(self._unsent):
-            count = max(self._rate // BATCHES_PER_S, 1)
-            self._unsent = orders(self._rng, count, self._next_id)
-            self._next_id += count
-        self._unsent = self._unsent[client.send(self._unsent) :]
+    def send(self, count: int, due_ns: int) -> int:
+        """Send up to `count` commands, and return how many."""
+        if len(self._unsent) < count:
+            first = self._sent_count + len(self._unsent)
+            generated = quotes(self._rng, count * GENERATED_BATCHES, first, len(self._sessions))
+            self._unsent = np.concatenate([self._unsent, generated])
+        step, sent = count if len(self._sessions) == 1 else 1, 0
+        while sent < count:
+            turn = self._sent_count % len(self._sessions)
+            session, rows = self._sessions[turn], self._unsent[: min(step, count - sent)]
+            sent_ns, number = time.monotonic_ns(), session.next_number
+            if number - session.answered > IN_FLIGHT_MAX or not (taken := session.send(rows)):
+                break
+            for offset in range(taken):
+                self._note(turn, number + offset, due_ns, sent_ns, rows[offset : offset + 1].tobytes())
+            self._unsent, self._sent_count, sent = self._unsent[taken:], self._sent_count + taken, sent + taken
+        return sent
 
-    def receive(self) -> bool:
-        """Record the events that have arrived. Returns True if there were any."""
-        events = self._client.poll()
-        if not len(events):
-            return False
-        own = events[(events["session"] == self._client.session) & (events["number"] > 0)]
-        rows = np.zeros(len(own), RECEIVED_EVENT)
-        for name in ("seq", "number", "order_id", "session", "index", "kind", "flags"):
-            rows[name] = own[name]
-        rows["time_ns"] = time.monotonic_ns()
-        self._record.write(rows.tobytes())
-        return True
+    def send_noise(self) -> None:
+        """Perhaps send noise, but not while commands are in flight: it would pile up while the node is down."""
+        session = self._sessions[0]
+        if session.answered == session.next_number - 1 and self._rng.random() < NOISE_FRACTION:
+            command, sent_ns = noise(self._rng), time.monotonic_ns()
+            self._note(0, session.submit(command), sent_ns, sent_ns, bytes(COMMAND.itemsize))
+
+    def receive(self, timeout_s: float) -> None:
+        """Wait for events, and record them."""
+        events = np.frombuffer(b"".join(session.poll().tobytes() for session in self._ready(timeout_s)), EVENT)
+        if len(events):
+            rows = np.zeros(len(events), RECEIVED_EVENT)
+            rows["time_ns"] = time.monotonic_ns()
+            for name in EVENT_COLUMNS:
+                rows[name] = events[name]
+            self._events.write(rows.tobytes())
 
     @property
     def has_in_flight(self) -> bool:
         """True while a command is unacknowledged."""
-        return self._client.answered < self._client.next_number - 1
+        return any(session.answered < session.next_number - 1 for session in self._sessions)
+
+    def _note(self, turn: int, number: int, due_ns: int, sent_ns: int, command: bytes) -> None:
+        self._commands.write(SENT_HEADER.pack(due_ns, sent_ns, self._session_ids[turn], number) + command)
 
 
-def main(*, connection: dict[str, Any], record: str, seed: int, rate: int, sends_noise: bool, parent_pid: int) -> int:
+def log_on(stack: ExitStack, config: ClientConfig, sessions: int) -> tuple[Sequence[Client], Ready]:
+    """Log on one session as a `Client`, or several on a `Link`."""
+    if sessions > 1:
+        link = stack.enter_context(Link(config))
+        return link.sessions(sessions), link.ready
+    client = stack.enter_context(Client(config))
+    return [client], lambda timeout_s: [client] if client.wait(timeout_s) else []
+
+
+def trade(trader: RecordingTrader, rate: int, sends_noise: bool, is_stopped: Callable[[], bool]) -> None:
+    """Send `rate` commands per second in batches, whether or not the earlier ones have a response."""
+    batch = max(rate // BATCHES_PER_S, 1)
+    due_ns, unsent = time.monotonic_ns(), batch
+    while not is_stopped():
+        if (wait_ns := due_ns - time.monotonic_ns()) > 0:
+            trader.receive(wait_ns / 1e9)
+            continue
+        if sends_noise:
+            trader.send_noise()
+        unsent -= trader.send(unsent, due_ns)
+        trader.receive(PAUSE_S if unsent else 0.0)
+        if not unsent:
+            due_ns, unsent = max(due_ns + batch * 1_000_000_000 // rate, time.monotonic_ns() - BACKLOG_NS_MAX), batch
+
+
+def main(
+    *,
+    connection: dict[str, Any],
+    record: str,
+    seed: int,
+    rate: int,
+    sends_noise: bool,
+    parent_pid: int,
+    sessions: int = 1,
+) -> int:
     """Trade until a stop signal, and return the exit code. `connection` has arguments of `venue_config`."""
     die_with_parent(parent_pid)
-    config = venue_config(**connection, timeout_s=10.0, reconnect_s=RECONNECT_S)
-    with stop_signals() as stopped, Client(config) as client, Path(record).open("wb", buffering=0) as file:
-        trader = RecordingTrader(client, file, seed, rate, sends_noise=sends_noise)
-        next_batch_at = time.monotonic()
-        while not stopped.is_set():
-            if time.monotonic() >= next_batch_at:
-                trader.send()
-                next_batch_at = max(next_batch_at + 1 / BATCHES_PER_S, time.monotonic() - 0.1)
-            if not trader.receive():
-                time.sleep(PAUSE_S)
+    config = venue_config(**connection, timeout_s=FINISH_S, reconnect_s=RECONNECT_S)
+    with stop_signals() as stopped, ExitStack() as stack:
+        commands = stack.enter_context(sent_file(Path(record)).open("wb"))
+        events = stack.enter_context(Path(record).open("wb", buffering=0))
+        trader = RecordingTrader(*log_on(stack, config, sessions), commands, events, seed)
+        trade(trader, rate, sends_noise, stopped.is_set)
         deadline = time.monotonic() + FINISH_S
         while trader.has_in_flight and time.monotonic() < deadline:
-            if not trader.receive():
-                time.sleep(PAUSE_S)
+            trader.receive(PAUSE_S)
         return 1 if trader.has_in_flight else 0
 
 

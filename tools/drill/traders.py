@@ -11,12 +11,12 @@ from typing import Any
 import numpy as np
 
 from seriatim.errors import NodeFailed
-from seriatim.tools.drill.event_record import RECEIVED_EVENT, read_received
+from seriatim.tools.drill.event_record import RECEIVED_EVENT, TraderRecord, read_record
 from seriatim.tools.supervisor.helpers import trader_process
 
 RESPONSE_TIMEOUT_S = 60.0
 FINISH_TIMEOUT_S = 120.0
-POLL_S = 0.005
+POLL_S = 0.01
 
 
 class Traders:
@@ -46,8 +46,8 @@ class Traders:
                 raise NodeFailed(f"{waiting[0].name}: no response within {RESPONSE_TIMEOUT_S} s; {self._venue_log()}")
             time.sleep(POLL_S)
 
-    def finish(self) -> list[np.ndarray]:
-        """Stop the traders once all their commands are acknowledged, and return each one's events. Raises
+    def finish(self) -> list[TraderRecord]:
+        """Stop the traders once all their commands are acknowledged, and return each one's record. Raises
         NodeFailed.
         """
         for process in self._processes.values():
@@ -55,7 +55,7 @@ class Traders:
         for process in self._processes.values():
             if code := process.wait(FINISH_TIMEOUT_S):
                 raise NodeFailed(f"a client exited with code {code}: its last commands were not acknowledged")
-        return [read_received(record) for record in self._processes]
+        return [read_record(record) for record in self._processes]
 
 
 def _last_event_ns(record: Path) -> int:

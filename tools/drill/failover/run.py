@@ -1,0 +1,110 @@
+"""Runs the cluster, the clients and the faults of `drill failover`, and returns what happened."""
+
+import random
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from seriatim.errors import NodeFailed
+from seriatim.tools.drill.event_record import TraderRecord
+from seriatim.tools.drill.failover.faults import FaultInjector, Outage, plan_faults
+from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
+from seriatim.tools.drill.failover.site import Site
+from seriatim.tools.drill.network import CLIENTS
+from seriatim.tools.drill.traders import Traders
+from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.synthetic import definition
+
+BASELINE_S = 2.0
+"""Time before the first fault."""
+STEADY_S_MAX = 0.3
+"""Longest time between a recovery and the next fault."""
+TIMED_FAULTS = Fault.LEADER_KILL, Fault.MACHINE_LOSS, Fault.TRANSFER
+"""These always wait until restarted members have caught up."""
+OVERLAP_SHARE = 0.5
+"""Fraction of the other faults that do not."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FailoverRecord:
+    """The input of the drill's checkers. Journals and final states are by member id; times are monotonic."""
+
+    journals: Mapping[int, Path]
+    final_states: Mapping[int, Mapping[str, Any]]
+    traders: Sequence[TraderRecord]
+    outages: Sequence[Outage]
+    leaders: Mapping[int, int]
+    """The leader's id by term."""
+    start_ns: int
+    """The time by which every client had been served."""
+    end_ns: int
+    """The time at which the clients stopped."""
+    wall_offset_ns: int
+    """The wall clock less the monotonic one."""
+    election_timeout_ns: int
+    network_problem: str | None
+    """The reason why partitions were impossible; None if they were possible."""
+
+
+def run_faults(
+    settings: FailoverSettings, folder: Path, on_progress: Callable[[float], None] = lambda _: None
+) -> FailoverRecord:
+    """Run the drill in the empty directory `folder`. Raises NodeFailed or NoAnswer if the cluster stops working."""
+    with ExitStack() as stack:
+        site, rng = Site(stack, folder, settings), random.Random(settings.seed)
+        cluster, faults = site.cluster, plan_faults(settings, rng, site.network_problem)
+        site.repair()
+        cluster.administer(definition(1, "OAK"))
+        aeron_dir = stack.enter_context(supervised_driver(launcher=site.launcher(CLIENTS)))
+        traders = Traders(stack, folder, lambda: f"the members' logs:\n{cluster.log_tails()}")
+        for index in range(settings.clients):
+            flow = {"seed": settings.seed + index, "rate": settings.rate, "sessions": settings.sessions_of(index)}
+            connection = cluster.connection(aeron_dir)
+            traders.add(launcher=site.launcher(CLIENTS), connection=connection, sends_noise=index == 0, **flow)
+        traders.await_responses()
+        start_ns = time.monotonic_ns()
+        time.sleep(BASELINE_S)
+        outages = _inject_faults(faults, site, rng, traders.await_responses, on_progress)
+        cluster.await_caught_up()
+        end_ns, records = time.monotonic_ns(), traders.finish()
+        cluster.await_caught_up()
+        site.repair()
+        for recorder in site.recorders.values():
+            recorder.stop()  # raises if it has found that its member diverged
+        final_states = cluster.stop()
+    if len(final_states) < len(cluster.members):
+        raise NodeFailed(f"a member has exited by itself\n{cluster.log_tails()}")
+    return FailoverRecord(
+        journals={member.id: member.journal for member in cluster.members},
+        final_states=final_states,
+        traders=records,
+        outages=outages,
+        leaders=site.leaders,
+        start_ns=start_ns,
+        end_ns=end_ns,
+        wall_offset_ns=time.time_ns() - time.monotonic_ns(),
+        election_timeout_ns=cluster.config.election_timeout_ns,
+        network_problem=site.network_problem,
+    )
+
+
+def _inject_faults(
+    faults: list[Fault],
+    site: Site,
+    rng: random.Random,
+    await_responses: Callable[[], None],
+    on_progress: Callable[[float], None],
+) -> list[Outage]:
+    injector, outages = FaultInjector(site, rng, await_responses), []
+    for fault in faults:
+        if rng.random() >= OVERLAP_SHARE or fault in TIMED_FAULTS:
+            site.cluster.await_caught_up()
+        await_responses()
+        time.sleep(rng.uniform(0, STEADY_S_MAX))
+        outages.append(injector.inject(fault))
+        site.repair()
+        on_progress(len(outages) / len(faults))
+    return outages

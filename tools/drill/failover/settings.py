@@ -1,0 +1,37 @@
+"""The parameters of `drill failover`."""
+
+from dataclasses import dataclass
+from enum import StrEnum
+
+
+class Fault(StrEnum):
+    """A kind of fault. Its value is its name in `--faults` and in the drill's result."""
+
+    LEADER_KILL = "leader_kill"
+    FOLLOWER_KILL = "follower_kill"
+    MAJORITY_KILL = "majority_kill"
+    """Kills the leader, and then so many followers that no majority is left."""
+    MACHINE_LOSS = "machine_loss"
+    """The leader and everything beside it fall silent, as in a power cut: no socket closes, no packet is refused."""
+    TRANSFER = "transfer"
+    """A planned change of leader."""
+    PAUSE = "pause"
+    PARTITION = "partition"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FailoverSettings:
+    """The options of the command, which describes them."""
+
+    seed: int
+    nodes: int = 3
+    kills: int = 10
+    faults: tuple[Fault, ...] = ()
+    clients: int = 4
+    sessions: int | None = None
+    rate: int = 1_000
+    election_timeout_ms: int | None = None
+
+    def sessions_of(self, client: int) -> int:
+        """The number of sessions of the client with this index."""
+        return len(range(client, self.sessions or self.clients, self.clients))

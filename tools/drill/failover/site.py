@@ -1,0 +1,92 @@
+"""The drill's cluster: one machine per member, each with the member and the services that run beside it."""
+
+import json
+import signal
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, nullcontext
+from pathlib import Path
+from typing import Any
+
+from seriatim.cluster.init import init_cluster
+from seriatim.errors import ConfigError, NodeFailed
+from seriatim.tools.drill.failover.settings import FailoverSettings
+from seriatim.tools.drill.network import CLIENTS, Network
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.tools.supervisor.helpers import freeze
+from seriatim.tools.supervisor.process import SupervisedProcess, start_together
+
+SEGMENT_MIB = 2
+SNAPSHOT_EVERY = 20_000
+LEADS = '"serving clients as the leader"'
+
+
+class Site:
+    """A cluster in `folder` that lasts as long as `stack`, not started yet. If possible, each machine and the clients
+    have a network namespace.
+    """
+
+    def __init__(self, stack: ExitStack, folder: Path, settings: FailoverSettings) -> None:
+        ids = range(1, settings.nodes + 1)
+        self.network: Network | None = None
+        self.network_problem: str | None = None
+        """The reason why there is no `network`."""
+        try:
+            self.network = Network(stack, ids)
+        except ConfigError as error:
+            self.network_problem = str(error)
+        self.listen_options = ("--listen-beyond-loopback",) if self.network else ()
+        options: dict[str, Any] = {"segment_bytes": SEGMENT_MIB << 20, "with_recorders": True}
+        if settings.election_timeout_ms is not None:
+            options["election_timeout_ms"] = settings.election_timeout_ms
+        hosts = [self.network.address(member_id) for member_id in ids] if self.network else []
+        file = init_cluster(folder / "cluster", settings.nodes, hosts=hosts, **options)
+        self.cluster = SupervisedCluster(file, ["--segment-mib", str(SEGMENT_MIB), *self.listen_options])
+        self.leaders: dict[int, int] = {}
+        """The leader's id by term, as of the last `repair`."""
+        self._stack = stack
+        self._services: dict[int, list[SupervisedProcess]] = {member_id: [] for member_id in ids}
+        stack.callback(self.cluster.close)
+        for member in self.cluster.members:
+            member.command[:0] = self.launcher(member.id)
+        recorder_options = "--segment-mib", "4", "--snapshot-every", str(SNAPSHOT_EVERY), *self.listen_options
+        self.recorders = self.cluster.recorders(*recorder_options)
+        for member_id, recorder in self.recorders.items():
+            self.add_service(member_id, recorder)
+
+    def launcher(self, host: int) -> list[str]:
+        """The prefix that runs a command on a member's machine, or on that of the `CLIENTS`."""
+        return self.network.launcher(host) if self.network else []
+
+    def add_service(self, member_id: int, service: SupervisedProcess) -> None:
+        """Put a process on a member's machine. `repair` starts it."""
+        service.command[:0] = self.launcher(member_id)
+        self._stack.callback(service.close)
+        self._services[member_id].append(service)
+
+    def repair(self) -> None:
+        """Start the processes that are not running. Raises NodeFailed if one has exited by itself."""
+        self.cluster.check_running()
+        self._note_leaders()
+        services = [service for services in self._services.values() for service in services]
+        for service in services:
+            if service.process is not None and service.process.poll() not in (None, -signal.SIGKILL):
+                raise NodeFailed(f"a service has exited: {service.exit_reason()}\n{service.log_tail()}")
+        self.cluster.start()
+        start_together(service for service in services if not service.is_running)
+
+    @contextmanager
+    def powered_off(self, member: SupervisedMember) -> Iterator[None]:
+        """Freeze everything on a member's machine, and cut it off. The processes are killed when the context ends."""
+        processes = member, *self._services[member.id]
+        for supervised in processes:
+            assert supervised.process is not None
+            freeze(supervised.process)
+        others = [CLIENTS, *(other.id for other in self.cluster.members if other is not member)]
+        with self.network.dropping((member.id, other) for other in others) if self.network else nullcontext():
+            yield
+            for supervised in processes:
+                supervised.kill()
+
+    def _note_leaders(self) -> None:
+        for member in self.cluster.members:
+            self.leaders |= {json.loads(line)["term"]: member.id for line in list(member.log) if LEADS in line}
