@@ -78,6 +78,34 @@ class MemberConfig:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class StandbyConfig:
+    """Settings of a standby, which copies the committed log without a vote.
+
+    Attributes:
+        id: The standby's id, which its journal and its certificate also hold. No member has it.
+        peer: Address at which it responds to status queries, as HOST:PORT, over TCP.
+        journal: Directory of its journal.
+        certificate: PEM file of its certificate.
+        key: PEM file of that certificate's private key.
+    """
+
+    id: Annotated[int, Range(1, MEMBER_ID_MAX)]
+    peer: str
+    journal: Path
+    certificate: Path
+    key: Path
+
+    def __post_init__(self) -> None:
+        check_types(self, f"[standby.{self.id}]")
+        split_address(self.peer, f"[standby.{self.id}]: peer")
+
+    @property
+    def address(self) -> tuple[str, int]:
+        """Host and port of `peer`."""
+        return split_address(self.peer, "peer")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class ClusterConfig:
     """Settings that all members of a cluster share.
 
@@ -87,6 +115,7 @@ class ClusterConfig:
         members: Three or five members, in the order of their ids.
         election_timeout_ns: Time without a leader after which a follower is willing to vote.
         stall_timeout_ns: Time for which a leader's disk may hang before it hands over.
+        standbys: The standbys, in the order of their ids.
     """
 
     cluster_id: bytes
@@ -94,15 +123,26 @@ class ClusterConfig:
     members: tuple[MemberConfig, ...]
     election_timeout_ns: Annotated[int, TIMEOUT_NS] = 500_000_000
     stall_timeout_ns: Annotated[int, TIMEOUT_NS] = 1_000_000_000
+    standbys: tuple[StandbyConfig, ...] = ()
 
     def __post_init__(self) -> None:
         check_types(self)
         object.__setattr__(self, "members", tuple(sorted(self.members, key=lambda member: member.id)))
+        object.__setattr__(self, "standbys", tuple(sorted(self.standbys, key=lambda standby: standby.id)))
         if len(self.cluster_id) != CLUSTER_ID_BYTES:
             raise ConfigError(f"cluster_id has {len(self.cluster_id)} bytes; it must have {CLUSTER_ID_BYTES}")
         check_size(len(self.members))
-        _check_distinct([f"the id {member.id}" for member in self.members])
-        _check_distinct([resource for member in self.members for resource in _exclusive_resources(member)])
+        _check_distinct([f"the id {node.id}" for node in self.nodes])
+        _check_distinct([resource for node in self.nodes for resource in _exclusive_resources(node)])
+
+    @property
+    def nodes(self) -> tuple[MemberConfig | StandbyConfig, ...]:
+        """The members, and then the standbys."""
+        return *self.members, *self.standbys
+
+    def node(self, node_id: int) -> MemberConfig | StandbyConfig:
+        """Return the member or standby with this id. Raises ConfigError if there is none."""
+        return next((standby for standby in self.standbys if standby.id == node_id), None) or self.member(node_id)
 
     def member(self, member_id: int) -> MemberConfig:
         """Return the member with this id. Raises ConfigError if there is none."""
@@ -163,13 +203,14 @@ class _TopLevel:
 
 
 def _read_cluster(table: dict[str, Any], folder: Path) -> ClusterConfig:
-    top = from_table(_TopLevel, table, "the file", folder, tables=["member"])
+    top = from_table(_TopLevel, table, "the file", folder, tables=["member", "standby"])
     return ClusterConfig(
         cluster_id=bytes.fromhex(top.id),
         ca=top.ca,
         members=tuple(_read_member(name, member, folder) for name, member in named_tables(table, "member")),
         election_timeout_ns=top.election_timeout_ms * 1_000_000,
         stall_timeout_ns=top.stall_timeout_ms * 1_000_000,
+        standbys=tuple(_read_standby(name, standby, folder) for name, standby in named_tables(table, "standby")),
     )
 
 
@@ -182,10 +223,18 @@ def _read_member(name: str, table: dict[str, Any], folder: Path) -> MemberConfig
     return from_table(MemberConfig, table, what, folder, id=int(name))
 
 
-def _exclusive_resources(member: MemberConfig) -> list[str]:
+def _read_standby(name: str, table: dict[str, Any], folder: Path) -> StandbyConfig:
+    if not re.fullmatch("[0-9]{1,9}", name):
+        raise ConfigError(f"[standby.{name}] must be named by the standby's id, such as [standby.101]")
+    return from_table(StandbyConfig, table, f"[standby.{name}]", folder, id=int(name))
+
+
+def _exclusive_resources(member: MemberConfig | StandbyConfig) -> list[str]:
     """Descriptions of what no two members, and no two channels of one member, can share."""
     host, port = member.address
     resources = [f"the address {host}:{port}", f"the journal {os.path.normpath(member.journal)} on {host}"]
+    if isinstance(member, StandbyConfig):
+        return resources
     for channel in filter(None, (*member.ingress, member.recorder, member.market_channel, member.market_requests)):
         parameters = Channel.parse(channel).parameters
         endpoint = parameters.get("control", parameters.get("endpoint", ""))

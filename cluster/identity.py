@@ -17,7 +17,7 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
     try:
         with Meta(journal) as meta:
             cluster_id, node_id, membership = meta.cluster_id, meta.node_id, meta.membership
-            unfit_reason, wal_bytes = meta.unfit_reason, meta.wal_bytes
+            unfit_reason, wal_bytes, is_standby = meta.unfit_reason, meta.wal_bytes, meta.is_standby
     except NotAJournal:
         raise MemberUnfit(
             f"member {member_id} has no journal in {journal}. For its first start, move the directory that `seriatim "
@@ -27,6 +27,8 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
     member_ids = tuple(member.id for member in cluster.members)
     if cluster_id != cluster.cluster_id:
         problem = f"belongs to cluster {cluster_id.hex()}, not {cluster.cluster_id.hex()}"
+    elif is_standby:
+        problem = "is a standby's, which only `seriatim cluster recover` turns into a member's"
     elif len(membership) == 1:
         problem = f"is a backup or a single node's journal, and cannot take the place of member {member_id}"
     elif node_id != member_id:

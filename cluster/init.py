@@ -1,19 +1,18 @@
 """Creates a new cluster: its file, certificates, logon key and empty journals."""
 
 import contextlib
-import json
 import os
 import secrets
 import shutil
-from collections.abc import Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import TypeVar
 
-from seriatim._common.ports import LOOPBACK, free_ports
 from seriatim.auth.keys import KEY_BYTES
+from seriatim.cluster.addresses import AddressPlan, Settings
 from seriatim.cluster.catch_up.peer_claims import claim_for
-from seriatim.cluster.certificates import generate
-from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, check_size, load_cluster
+from seriatim.cluster.certificates import Identity, generate
+from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, MemberConfig, StandbyConfig
+from seriatim.cluster.file_edit import load_draft, table_text
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
 from seriatim.journal.member import MEMBER_WAL_BYTES, check_wal_bytes, create_member_journal
@@ -21,17 +20,12 @@ from seriatim.journal.writer import SEGMENT_BYTES
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
 
-T = TypeVar("T")
-
 CLUSTER_FILE = "cluster.toml"
 OPERATOR_KEY_FILE = "operator.key"
 """The logon key, which members need because they receive commands over UDP."""
 CA_FILE = "ca.pem"
 CA_KEY_FILE = "ca.key"
-PEER_PORT = 9401
-INGRESS_PORT = 9301
-RECORDER_PORT = 9501
-PUBLISHER_PORT = 9601
+ELECTION_TIMEOUT_MS, STALL_TIMEOUT_MS = 500, 1_000
 
 
 def init_cluster(
@@ -43,8 +37,8 @@ def init_cluster(
     ingress_ports: Sequence[int] = (),
     recorder_ports: Sequence[int] = (),
     publisher_ports: Sequence[int] = (),
-    election_timeout_ms: int = 500,
-    stall_timeout_ms: int = 1_000,
+    election_timeout_ms: int = ELECTION_TIMEOUT_MS,
+    stall_timeout_ms: int = STALL_TIMEOUT_MS,
     segment_bytes: int = SEGMENT_BYTES,
     wal_bytes: int = MEMBER_WAL_BYTES,
     with_recorders: bool = False,
@@ -52,51 +46,37 @@ def init_cluster(
 ) -> Path:
     """Create a cluster with the member ids 1 to `nodes` in `folder`, and return the path of its cluster file.
 
-    `hosts` and the lists of ports have one value per member, or one for all; members that share a host then get
-    consecutive ports. Without `hosts` all members are on loopback, by default on ports that are free now. Only with
-    `recorder_ports`, or `with_recorders` for default ports, does the file name recorders, which clients then wait for.
-    The same holds for publishers, each of which takes its port and the next.
-
-    Raises ConfigError if a value is invalid or a file exists. Nothing is left behind after any error.
+    `AddressPlan` describes the hosts and ports. Raises ConfigError if a value is invalid or a file exists. Nothing is
+    left behind after any error.
     """
     try:
         check_wal_bytes(wal_bytes)
     except ValueError as error:
         raise ConfigError(str(error)) from None
-    folder = Path(folder).expanduser().absolute()
-    ids = range(1, nodes + 1)
-    names = [CLUSTER_FILE, CA_FILE, CA_KEY_FILE, OPERATOR_KEY_FILE, *(f"member-{member_id}" for member_id in ids)]
-    if existing := [folder / name for name in names if os.path.lexists(folder / name)]:
-        raise ConfigError(f"{existing[0]} already exists, and is never overwritten; choose a new directory")
-    if mistakes := [host for host in hosts if not host or host.count(":") == 1]:
-        raise ConfigError(f"the hosts include {mistakes[0]!r}; give names or addresses, and the ports separately")
-    check_size(nodes)
-    member_hosts = _per_member(hosts or [LOOPBACK], nodes, "hosts")
-    taken = {*peer_ports, *ingress_ports, *recorder_ports, *publisher_ports, *(port + 1 for port in publisher_ports)}
-    if with_publishers and not publisher_ports:
-        publisher_ports = [PUBLISHER_PORT] if hosts else free_ports(nodes, taken, width=2)
-    free = [] if hosts else free_ports(3 * nodes, taken)
-    peers = _addresses(member_hosts, peer_ports or free[:nodes] or [PEER_PORT], "peer ports")
-    ingresses = _addresses(member_hosts, ingress_ports or free[nodes : 2 * nodes] or [INGRESS_PORT], "ingress ports")
-    if with_recorders and not recorder_ports:
-        recorder_ports = free[2 * nodes :] or [RECORDER_PORT]
-    recorders = _addresses(member_hosts, recorder_ports, "recorder ports") if recorder_ports else []
-    publishers = _publishers(member_hosts, publisher_ports)
-    text = _cluster_text(peers, ingresses, recorders, publishers, (election_timeout_ms, stall_timeout_ms))
+    folder, ids = Path(folder).expanduser().absolute(), range(1, nodes + 1)
+    check_absent(folder, [CLUSTER_FILE, CA_FILE, CA_KEY_FILE, OPERATOR_KEY_FILE, *map(member_folder, ids)])
+    plan = AddressPlan(
+        nodes=nodes,
+        hosts=hosts,
+        peer_ports=peer_ports,
+        ingress_ports=ingress_ports,
+        recorder_ports=recorder_ports,
+        publisher_ports=publisher_ports,
+        with_recorders=with_recorders,
+        with_publishers=with_publishers,
+    )
+    members = dict(zip(ids, plan.settings(), strict=True))
+    text = cluster_text(secrets.token_bytes(CLUSTER_ID_BYTES), members, (election_timeout_ms, stall_timeout_ms))
     with contextlib.ExitStack() as undo:
-        for missing in reversed([path for path in (folder, *folder.parents) if not path.exists()]):
-            missing.mkdir()
-            undo.callback(_remove_if_empty, missing)
-            sync_parent(missing)
+        make_folders(folder, undo)
         # The cluster file is renamed into place last, so that a cluster whose creation was killed cannot be started.
         draft = folder / f"{CLUSTER_FILE}.new"
-        _write(draft, text, undo)
-        try:
-            cluster = load_cluster(draft)
-        except ConfigError as error:
-            raise ConfigError(str(error).removeprefix(f"{draft}: ")) from None
-        _write_keys(cluster, folder, undo)
-        _create_journals(cluster, segment_bytes, wal_bytes)
+        write_new_file(draft, text, undo)
+        cluster = load_draft(draft)
+        write_certificates(cluster, undo)
+        write_new_file(folder / OPERATOR_KEY_FILE, new_operator_key(), undo, 0o600)
+        for member in cluster.members:
+            create_journal(cluster, member, ids, segment_bytes=segment_bytes, wal_bytes=wal_bytes)
         file = draft.rename(folder / CLUSTER_FILE)
         undo.callback(file.unlink)
         sync_parent(file)
@@ -104,109 +84,94 @@ def init_cluster(
     return file
 
 
-def publisher_settings(host: str, port: int) -> dict[str, str]:
-    """The keys of a member's table for a publisher that sends from `port`, and receives requests on the next port."""
-    return {
-        "market-channel": f"aeron:udp?control={_address(host, port)}|control-mode=dynamic",
-        "market-requests": f"aeron:udp?endpoint={_address(host, port + 1)}",
-    }
+def member_folder(member_id: int) -> str:
+    """The name of the directory with a member's files."""
+    return f"member-{member_id}"
 
 
-def _publishers(hosts: list[str], ports: Sequence[int]) -> list[dict[str, str]]:
-    return list(map(publisher_settings, hosts, _ports(hosts, ports, "publisher ports", width=2))) if ports else []
+def new_operator_key() -> str:
+    """The text of a key file."""
+    return secrets.token_hex(KEY_BYTES) + "\n"
 
 
-def _per_member(values: Sequence[T], nodes: int, what: str) -> list[T]:
-    if len(values) not in (1, nodes):
-        raise ConfigError(f"there are {len(values)} {what} for {nodes} members; give one for each, or one for all")
-    return list(values) * (nodes // len(values))
+def check_absent(folder: Path, names: Iterable[str]) -> None:
+    """Raise ConfigError if one of these files exists."""
+    if existing := [folder / name for name in names if os.path.lexists(folder / name)]:
+        raise ConfigError(f"{existing[0]} already exists, and is never overwritten; choose a new directory")
 
 
-def _addresses(hosts: list[str], ports: Sequence[int], what: str) -> list[str]:
-    return list(map(_address, hosts, _ports(hosts, ports, what)))
+def make_folders(folder: Path, undo: contextlib.ExitStack) -> None:
+    """Create a directory and its parents durably, as far as they are missing."""
+    for missing in reversed([path for path in (folder, *folder.parents) if not path.exists()]):
+        missing.mkdir()
+        undo.callback(_remove_if_empty, missing)
+        sync_parent(missing)
 
 
-def _ports(hosts: list[str], ports: Sequence[int], what: str, width: int = 1) -> list[int]:
-    """Each member's port, which is the first of `width` consecutive ones."""
-    if len(ports) == 1:
-        ports = [ports[0] + width * hosts[:index].count(host) for index, host in enumerate(hosts)]
-    return _per_member(ports, len(hosts), what)
-
-
-def _address(host: str, port: int) -> str:
-    return f"[{host.strip('[]')}]:{port}" if ":" in host else f"{host}:{port}"
-
-
-def _cluster_text(
-    peers: list[str],
-    ingresses: list[str],
-    recorders: list[str],
-    publishers: list[dict[str, str]],
-    timeouts_ms: tuple[int, int],
-) -> str:
-    election_timeout_ms, stall_timeout_ms = timeouts_ms
-    cluster_id = secrets.token_hex(CLUSTER_ID_BYTES)
+def cluster_text(cluster_id: bytes, members: Mapping[int, Settings], timeouts_ms: tuple[int, int]) -> str:
+    """A cluster file with these election and stall timeouts. `members` have their addresses, and may have a journal."""
     lines = [
         "# A Seriatim cluster. All members use the same file; paths start at its directory.",
-        f'id = "{cluster_id}"',
+        f'id = "{cluster_id.hex()}"',
         f'ca = "{CA_FILE}"',
-        f"election-timeout-ms = {election_timeout_ms}",
-        f"stall-timeout-ms = {stall_timeout_ms}",
+        f"election-timeout-ms = {timeouts_ms[0]}",
+        f"stall-timeout-ms = {timeouts_ms[1]}\n",
     ]
-    shares_a_host = len({peer.rpartition(":")[0] for peer in peers}) < len(peers)
-    for member_id, (peer, ingress) in enumerate(zip(peers, ingresses, strict=True), 1):
-        settings = {
-            "peer": peer,
-            "ingress": [f"aeron:udp?endpoint={ingress}", "aeron:ipc"],
-            "journal": f"member-{member_id}/journal",
-            "certificate": f"member-{member_id}/certificate.pem",
-            "key": f"member-{member_id}/key.pem",
-        }
-        if recorders:
-            settings["recorder"] = f"aeron:udp?endpoint={recorders[member_id - 1]}"
-        if publishers:
-            settings |= publishers[member_id - 1]
-        if shares_a_host or peer.startswith("127."):
-            settings["aeron-dir"] = f"cluster-{cluster_id[:8]}-{member_id}"
-        lines += ["", f"[member.{member_id}]", *(f"{key} = {json.dumps(value)}" for key, value in settings.items())]
-    return "\n".join(lines) + "\n"
+    hosts = [str(settings["peer"]).rpartition(":")[0] for settings in members.values()]
+    for host, (member_id, settings) in zip(hosts, members.items(), strict=True):
+        name = member_folder(member_id)
+        table = settings | {"journal": settings.get("journal", f"{name}/journal")}
+        table |= {"certificate": f"{name}/certificate.pem", "key": f"{name}/key.pem"}
+        if len(set(hosts)) < len(hosts) or host.startswith("127."):
+            table["aeron-dir"] = f"cluster-{cluster_id.hex()[:8]}-{member_id}"
+        lines.append(table_text(f"member.{member_id}", table))
+    return "\n".join(lines)
 
 
-def _write_keys(cluster: ClusterConfig, folder: Path, undo: contextlib.ExitStack) -> None:
+def write_certificates(cluster: ClusterConfig, undo: contextlib.ExitStack) -> None:
+    """Create a certificate authority, and each member's directory with its certificate and key."""
     authority, identities = generate(cluster.cluster_id, [member.id for member in cluster.members])
-    _write(cluster.ca, authority.certificate, undo)
-    _write(folder / CA_KEY_FILE, authority.key, undo, 0o600)
-    _write(folder / OPERATOR_KEY_FILE, secrets.token_hex(KEY_BYTES) + "\n", undo, 0o600)
+    write_new_file(cluster.ca, authority.certificate, undo)
+    write_new_file(cluster.ca.with_name(CA_KEY_FILE), authority.key, undo, 0o600)
     for member, identity in zip(cluster.members, identities, strict=True):
-        member.key.parent.mkdir()
-        undo.callback(shutil.rmtree, member.key.parent, ignore_errors=True)
-        _write(member.certificate, identity.certificate, undo)
-        _write(member.key, identity.key, undo, 0o600)
-        sync_parent(member.key)
+        write_identity(member, identity, undo)
 
 
-def _create_journals(cluster: ClusterConfig, segment_bytes: int, wal_bytes: int) -> None:
-    for member in cluster.members:
-        create_member_journal(
-            member.journal,
-            cluster_id=cluster.cluster_id,
-            member_id=member.id,
-            members=tuple(other.id for other in cluster.members),
-            schema_ir=bundled_ir(),
-            schema_version=SCHEMA.version,
-            segment_bytes=segment_bytes,
-            wal_bytes=wal_bytes,
-        )
-        for peer in cluster.members:
-            if peer is not member:  # so that truncation also waits for a member that starts late
-                claim_for(member.journal, peer.id).close()
+def write_identity(node: MemberConfig | StandbyConfig, identity: Identity, undo: contextlib.ExitStack) -> None:
+    """Create the directory of a member's or standby's key, which must not exist, with the certificate and the key."""
+    node.key.parent.mkdir()
+    undo.callback(shutil.rmtree, node.key.parent, ignore_errors=True)
+    write_new_file(node.certificate, identity.certificate, undo)
+    write_new_file(node.key, identity.key, undo, 0o600)
+    sync_parent(node.key)
+    sync_parent(node.key.parent)
 
 
-def _write(path: Path, text: str, undo: contextlib.ExitStack, mode: int = 0o644) -> None:
+def create_journal(
+    cluster: ClusterConfig, member: MemberConfig, voters: Collection[int], *, segment_bytes: int, wal_bytes: int
+) -> None:
+    """Create the empty journal of one of a cluster's first members. Those that are not `voters` are learners."""
+    create_member_journal(
+        member.journal,
+        cluster_id=cluster.cluster_id,
+        member_id=member.id,
+        members=voters,
+        learners=[other.id for other in cluster.members if other.id not in voters],
+        schema_ir=bundled_ir(),
+        schema_version=SCHEMA.version,
+        segment_bytes=segment_bytes,
+        wal_bytes=wal_bytes,
+    )
+    for peer in cluster.members:
+        if peer is not member:  # so that truncation also waits for a member that starts late
+            claim_for(member.journal, peer.id).close()
+
+
+def write_new_file(path: Path, content: str | bytes, undo: contextlib.ExitStack, mode: int = 0o644) -> None:
     """Create a file that must not exist, and flush it."""
-    with open(path, "x", opener=lambda name, flags: os.open(name, flags, mode)) as file:
+    with open(path, "xb", opener=lambda name, flags: os.open(name, flags, mode)) as file:
         undo.callback(path.unlink, missing_ok=True)
-        file.write(text)
+        file.write(content.encode() if isinstance(content, str) else content)
         file.flush()
         os.fsync(file.fileno())
 

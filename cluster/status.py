@@ -22,10 +22,10 @@ Status = dict[str, Any]
 
 
 def query_members(cluster: ClusterConfig, ids: Sequence[int], tls: ssl.SSLContext, timeout_s: float) -> list[Status]:
-    """Query these members at the same time. One that does not respond has `responds` false, and an `error`."""
+    """Query these members or standbys at once. One that does not respond has `responds` false, and an `error`."""
 
     def query(member_id: int) -> Status:
-        identity = {"id": member_id, "peer": cluster.member(member_id).peer}
+        identity = {"id": member_id, "peer": cluster.node(member_id).peer}
         try:
             with Source(cluster, member_id, tls, timeout_s, threading.Event()) as source:
                 status = source.status()
@@ -40,22 +40,27 @@ def query_members(cluster: ClusterConfig, ids: Sequence[int], tls: ssl.SSLContex
 
 
 def cluster_status(cluster: ClusterConfig, timeout_s: float = TIMEOUT_S) -> Status:
-    """The leader, the highest term, and each member's status with its lag behind the most advanced one.
+    """The leader, the highest term, and each member's and standby's status with its lag behind the most advanced.
 
-    Authenticates with the first member's key that this user can read. Raises ConfigError if there is none.
+    Authenticates with the first member's or standby's key that this user can read. Raises ConfigError if there is none.
     """
-    own = next((member for member in cluster.members if os.access(member.key, os.R_OK)), None)
+    own = next((node for node in cluster.nodes if os.access(node.key, os.R_OK)), None)
     if own is None:
         raise ConfigError(
             f"a status query needs a member's key, such as {cluster.members[0].key}, and none can be read; run it on a "
             "member's machine, as that member's user"
         )
     tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
-    members = query_members(cluster, [member.id for member in cluster.members], tls, timeout_s)
+    nodes = query_members(cluster, [node.id for node in cluster.nodes], tls, timeout_s)
+    members, standbys = nodes[: len(cluster.members)], nodes[len(cluster.members) :]
     reports = [member for member in members if "term" in member]
     term, commit, seq = (max((report[key] for report in reports), default=0) for key in ("term", "commit", "seq"))
     for report in reports:
         report |= {"lag_blocks": commit - report["commit"], "lag_commands": seq - report["seq"]}
+    for standby in standbys:
+        if "seq" in standby:  # one that is cut off from the members does not know its whole lag
+            standby["lag_commands"] = max(standby["lag_commands"], seq - standby["seq"])
     leaders = (report for report in reports if (report["role"], report["state"]) == (LEADER, "running"))
     leader = next((report["id"] for report in leaders if report["term"] == term), None)
-    return {"cluster_id": cluster.cluster_id.hex(), "leader": leader, "term": term, "members": members}
+    summary = {"cluster_id": cluster.cluster_id.hex(), "leader": leader, "term": term}
+    return summary | {"members": members, "standbys": standbys}

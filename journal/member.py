@@ -84,6 +84,11 @@ def create_member_journal(
 
 def check_not_member(meta: Meta) -> None:
     """Raise `JournalError` for a member's journal, which a single node would make diverge from its cluster."""
+    if meta.is_standby:
+        raise JournalError(
+            f"{meta.path.parent} is the journal of a standby: run it with `seriatim cluster standby run`, or promote "
+            "it with `seriatim cluster recover`"
+        )
     if meta.is_member:
         raise JournalError(
             f"{meta.path.parent} is the journal of a cluster member: start it with `seriatim node --cluster FILE "

@@ -12,6 +12,7 @@ from seriatim.cluster.catch_up.sources import Sources
 from seriatim.cluster.config import ClusterConfig
 from seriatim.config import NodeConfig
 from seriatim.journal import JournalDamaged, Meta, OutOfOrder
+from seriatim.journal.format.position import Position
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.sequencer.node.conductor import open_writer
 
@@ -42,7 +43,7 @@ def catch_up(
     Raises the errors of `JournalWriter`, OSError, and ConfigError if the certificate cannot be used.
     """
     sources, started_at = Sources(cluster, member_id, stop), time.monotonic()
-    with contextlib.closing(_Copier(config, through_index, on_progress)) as copier, contextlib.suppress(Stopped):
+    with contextlib.closing(Copier(config, through_index, on_progress)) as copier, contextlib.suppress(Stopped):
         first_index = copier.next_index()
         if not sources.copy(copier.report_next_index, copier.copy_from, TIMEOUT_S):
             log.warning("no member supplies the next block; rejoining to ask again", index=copier.next_index())
@@ -51,7 +52,9 @@ def catch_up(
         log.info("blocks copied", first_index=first_index, last_index=copier.next_index() - 1, seconds=seconds)
 
 
-class _Copier:
+class Copier:
+    """Appends the blocks of one source after another to a journal, whose writer it holds until `close`."""
+
     def __init__(self, config: NodeConfig, through_index: int, on_progress: Callable[[int], object]) -> None:
         self._config = config
         self._on_progress = on_progress
@@ -61,6 +64,11 @@ class _Copier:
     def next_index(self) -> int:
         return self._writer.position.index + 1
 
+    @property
+    def position(self) -> Position:
+        """The end of the journal's segments."""
+        return self._writer.position
+
     def report_next_index(self) -> int:
         self._on_progress(self._writer.position.index)
         return self.next_index()
@@ -68,6 +76,8 @@ class _Copier:
     def copy_from(self, source: Source) -> bool:
         """Copy what this source has. Return True if the journal has caught up."""
         inventory = source.inventory()
+        if self.next_index() == 1:
+            self._writer.meta.adopt_origin(*source.origin())
         if inventory.first_index > self.next_index():
             if self.next_index() > self._through_index:
                 return True

@@ -1,13 +1,18 @@
-"""The other members' claims on this member's journal, so that truncation keeps what they have not stored yet."""
+"""Other members' and standbys' claims on this member's journal, so that truncation keeps what they have not stored."""
 
+import threading
+import time
 from pathlib import Path
 
 from seriatim.journal.storage.claims import Claim
 
+STANDBY_SILENCE_S = 5.0
+"""Time without a request after which a standby counts as disconnected."""
 
-def claim_for(journal: Path, peer: int) -> Claim:
+
+def claim_for(journal: Path, peer: int, kind: str = "member") -> Claim:
     """Open a peer's claim, creating it if there is none. Raises OSError."""
-    return Claim(journal, f"member-{peer}")
+    return Claim(journal, f"{kind}-{peer}")
 
 
 class PeerClaims:
@@ -16,8 +21,8 @@ class PeerClaims:
     connects, which may then have to catch up from a snapshot.
     """
 
-    def __init__(self, journal: Path) -> None:
-        self._journal = journal
+    def __init__(self, journal: Path, kind: str = "member") -> None:
+        self._journal, self._kind = journal, kind
         self._held: dict[int, Claim] = {}
 
     def update(self, peer: int, *, is_connected: bool, checkpointed: int) -> None:
@@ -27,6 +32,29 @@ class PeerClaims:
             self._held.pop(peer).close()
         if is_connected:
             if peer not in self._held:
-                self._held[peer] = claim_for(self._journal, peer)
+                self._held[peer] = claim_for(self._journal, peer, self._kind)
             if checkpointed > self._held[peer].index:
                 self._held[peer].advance(checkpointed)
+
+
+class StandbyClaims:
+    """The claims `standby-N`, which the standbys renew by request. Thread-safe."""
+
+    def __init__(self, journal: Path) -> None:
+        self._claims = PeerClaims(journal, "standby")
+        self._renewed_at: dict[int, float] = {}
+        self._lock = threading.Lock()
+
+    def renew(self, standby: int, index: int) -> None:
+        """Record that a standby has the blocks through `index`. Raises OSError."""
+        with self._lock:
+            self._renewed_at[standby] = time.monotonic()
+            self._claims.update(standby, is_connected=True, checkpointed=index)
+
+    def unlock_silent(self) -> None:
+        """Unlock the claims that were not renewed, so that they can lapse or be released."""
+        with self._lock:
+            for standby, renewed_at in list(self._renewed_at.items()):
+                if time.monotonic() - renewed_at > STANDBY_SILENCE_S:
+                    del self._renewed_at[standby]
+                    self._claims.update(standby, is_connected=False, checkpointed=0)

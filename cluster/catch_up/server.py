@@ -16,7 +16,7 @@ import lmdb
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim.cluster.catch_up.peer_claims import PeerClaims
+from seriatim.cluster.catch_up.peer_claims import PeerClaims, StandbyClaims
 from seriatim.cluster.catch_up.protocol import (
     BATCH_BYTES,
     REQUEST_BYTES_MAX,
@@ -48,6 +48,7 @@ class CopyServer:
         self._journal = Path(settings.journal)
         self._tls = tls_context(Path(settings.certificate), Path(settings.key), Path(settings.ca), is_server=True)
         self._claims = PeerClaims(self._journal)
+        self._standby_claims = StandbyClaims(self._journal)
         self._log = ThrottledLog("seriatim.cluster")
         self._latest: Fields = {"status": {"state": "starting"}, "at": time.monotonic()}
         self._handshakes: list[socket.socket] = []
@@ -67,6 +68,7 @@ class CopyServer:
 
     def _set_status(self, latest: Fields) -> None:
         self._latest = latest
+        self._standby_claims.unlock_silent()
         for peer in latest["status"].get("peers", ()):
             try:
                 self._claims.update(peer["id"], is_connected=peer["connected"], checkpointed=peer["checkpointed"])
@@ -119,22 +121,33 @@ class CopyServer:
 
     def _respond(self, request: Fields) -> tuple[Fields, bytes]:
         try:
-            match request:
-                case {"get": "status"}:
-                    latest = self._latest
-                    return {"status": latest["status"], "age_ms": round(1e3 * (time.monotonic() - latest["at"]))}, b""
-                case {"get": "inventory"}:
-                    return self._inventory(), b""
-                case {"get": "blocks", "first": int(first)} if 0 < first < 1 << 63:
-                    return {}, join_values(read_stored(self._journal, first, BATCH_BYTES))
-                case {"get": "snapshot", "index": int(index), "offset": int(offset)} if 0 <= offset < 1 << 63:
-                    with snapshot_path(self._journal, index).open("rb") as file:
-                        return {}, os.pread(file.fileno(), BATCH_BYTES, offset)
-                case _:
-                    return {"error": "unknown request"}, b""
+            return self._serve_request(request)
         except (JournalError, OSError, lmdb.Error) as error:
             self._log.warning("the copy service cannot serve a request", error=str(error))
             return {"error": str(error)}, b""
+
+    def _serve_request(self, request: Fields) -> tuple[Fields, bytes]:  # noqa: PLR0911 - one per request
+        match request:
+            case {"get": "status"}:
+                latest = self._latest
+                return {"status": latest["status"], "age_ms": round(1e3 * (time.monotonic() - latest["at"]))}, b""
+            case {"get": "inventory"}:
+                return self._inventory(), b""
+            case {"get": "origin"}:
+                with Meta(self._journal) as meta:
+                    schemas = meta.schemas()
+                    origin = {"created_ns": meta.created_ns, "schemas": list(schemas)}
+                return origin, join_values(list(schemas.values()))
+            case {"claim": int(index), "standby": int(standby)} if 0 <= index < 1 << 63 and 0 < standby < 1 << 16:
+                self._standby_claims.renew(standby, index)
+                return {}, b""
+            case {"get": "blocks", "first": int(first)} if 0 < first < 1 << 63:
+                return {}, join_values(read_stored(self._journal, first, BATCH_BYTES))
+            case {"get": "snapshot", "index": int(index), "offset": int(offset)} if 0 <= offset < 1 << 63:
+                with snapshot_path(self._journal, index).open("rb") as file:
+                    return {}, os.pread(file.fileno(), BATCH_BYTES, offset)
+            case _:
+                return {"error": "unknown request"}, b""
 
     def _inventory(self) -> Fields:
         with Meta(self._journal) as meta:

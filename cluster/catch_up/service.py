@@ -15,7 +15,7 @@ from typing import Any
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim.cluster.certificates import tls_context
-from seriatim.cluster.config import ClusterConfig, MemberConfig, certificate_name
+from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, certificate_name
 from seriatim.errors import ConfigError
 
 MESSAGE_BYTES_MAX = 1 << 16
@@ -49,7 +49,7 @@ class CopyService(Closeable):
 
     def __init__(self, cluster: ClusterConfig, member_id: int) -> None:
         self._cluster = cluster
-        self._member = cluster.member(member_id)
+        self._member = cluster.node(member_id)
         self._log = Log("seriatim.cluster")
         tls_context(self._member.certificate, self._member.key, cluster.ca, is_server=True)
         self._listener = _listen(self._member)
@@ -71,7 +71,7 @@ class CopyService(Closeable):
                 ca=str(cluster.ca),
                 certificate=str(member.certificate),
                 key=str(member.key),
-                names=[certificate_name(cluster.cluster_id, other.id) for other in cluster.members],
+                names=[certificate_name(cluster.cluster_id, other.id) for other in cluster.nodes],
                 listener_fd=fds[0],
                 parent_fd=fds[1],
             )
@@ -108,7 +108,7 @@ class CopyService(Closeable):
         self._listener.close()
 
 
-def _listen(member: MemberConfig) -> socket.socket:
+def _listen(member: MemberConfig | StandbyConfig) -> socket.socket:
     deadline = time.monotonic() + BIND_TIMEOUT_S
     while True:
         try:

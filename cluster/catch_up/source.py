@@ -48,7 +48,7 @@ class Source(Closeable):
         self._stop = stop
         name = certificate_name(cluster.cluster_id, member_id)
         try:
-            with socket.create_connection(cluster.member(member_id).address, timeout_s) as plain:
+            with socket.create_connection(cluster.node(member_id).address, timeout_s) as plain:
                 plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 self._connection = tls.wrap_socket(plain, server_hostname=name)
         except OSError as error:
@@ -65,6 +65,15 @@ class Source(Closeable):
         fields, _ = self._request(get="inventory")
         skips = {int(seq): bytes.fromhex(value) for seq, value in fields["skips"].items()}
         return Inventory(fields["first"], fields["snapshots"], skips)
+
+    def origin(self) -> tuple[int, dict[int, bytes]]:
+        """The journal's `created_ns`, and the IR of each schema version that its frames may have."""
+        fields, payload = self._request(get="origin")
+        return fields["created_ns"], dict(zip(fields["schemas"], split_values(payload), strict=True))
+
+    def claim(self, standby_id: int, index: int) -> None:
+        """Keep the blocks after `index` from truncation, for a standby."""
+        self._request(claim=index, standby=standby_id)
 
     def blocks(self, first_index: int) -> list[bytes]:
         """The next blocks as they are stored, unchecked; none if the member's segments end before `first_index`."""

@@ -26,7 +26,7 @@ class Sources:
     """The other members of a cluster, as sources of a copy."""
 
     def __init__(self, cluster: ClusterConfig, member_id: int, stop: threading.Event) -> None:
-        member = cluster.member(member_id)
+        member = cluster.node(member_id)
         self._cluster = cluster
         self._peers = [other.id for other in cluster.members if other.id != member_id]
         self._tls = tls_context(member.certificate, member.key, cluster.ca, is_server=False)

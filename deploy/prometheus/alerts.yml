@@ -11,7 +11,9 @@ groups:
           action: Check that the machine is up, then restart `seriatim metrics`.
 
       - alert: NodeDown
-        expr: seriatim_node_up == 0 unless max_over_time(seriatim_node_member_id[1d])
+        expr: >-
+          seriatim_node_up == 0 unless max_over_time(seriatim_node_member_id[1d])
+          unless ignoring (name) max_over_time(seriatim_standby_members_reached[1d])
         for: 15s
         labels: {severity: page}
         annotations:
@@ -198,3 +200,19 @@ groups:
         annotations:
           summary: The members' clocks differ by more than 250 ms, which a new leader's timestamps take seconds to absorb
           action: Check each machine's clock with `chronyc tracking`.
+
+      - alert: StandbyBehind
+        expr: seriatim_standby_behind_seconds > 30 or seriatim_standby_members_reached == 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: A standby is over 30 s behind or reaches no member, so the loss of the main site would cost more orders
+          action: Run `seriatim cluster status` on its machine, then check its log, its disk and the link between the sites.
+
+      - alert: StandbyDown
+        expr: max_over_time(seriatim_standby_members_reached[1d]) unless seriatim_standby_members_reached
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: A standby has stopped, so the other site's copy of the log is ageing
+          action: Read its log (`journalctl -u seriatim-standby`), and start it.

@@ -5,6 +5,7 @@
     cluster             16 bytes, random, the same on every node of a cluster
     node                u64, never 0: random, or a cluster member's id
     member              u64 1, only in a cluster member's journal
+    standby             u64 1, only in a standby's journal, which is otherwise like a member's
     segment_bytes       u64: maximum segment size
     vote                u64 term, u64 node voted for (0 for none)
     membership          u64 each, ascending: the voters at the journal's creation; none in a later member's
@@ -15,7 +16,7 @@
     wal_bytes           u64: the size of the write-ahead log, which must exist; 0 or absent if none is expected
     tail                u64: equal to `newest` while an older release's writer has a tail, which must exist; else 0
     tail_bytes          u64: the size of that tail; 0 or absent if unknown
-    created             u64: time of creation in ns since 1970; absent in members' and older releases' journals
+    created             u64: time of creation in ns since 1970; absent if a cluster or an older release began it
     backup              u64: a start opens a generation if the log ends at or before this index; only in copies
     unfit               UTF-8: the reason for which this member must never rejoin; usually absent
     schema/NNNNN        the IR of that schema version, as written by sbe-tool
@@ -56,7 +57,7 @@ MAP_BYTES = 4 << 20
 _U32, _U64, _VOTE = struct.Struct("<I"), struct.Struct("<Q"), struct.Struct("<QQ")
 _ANY_INDEX = (1 << 64) - 1
 _DEFAULT_CREATED_NS = 1_767_225_600 * 10**9  # 2026-01-01, before the first release
-_NOT_COPIED = (b"member", b"learners", b"unfit", b"wal_bytes")
+_NOT_COPIED = (b"member", b"standby", b"learners", b"unfit", b"wal_bytes")
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,6 +149,14 @@ class Meta:
         return bool(self._optional(b"member", 0))
 
     @property
+    def is_standby(self) -> bool:
+        """True for the journal of a cluster's standby. `is_member` is true too."""
+        return bool(self._optional(b"standby", 0))
+
+    def mark_standby(self) -> None:
+        self._put(b"standby", _U64.pack(1))
+
+    @property
     def unfit_reason(self) -> str | None:
         """The reason for which this cluster member must never rejoin, if one was found."""
         with self._reading() as transaction:
@@ -161,6 +170,13 @@ class Meta:
     def created_ns(self) -> int:
         """The origin of the clock from which generations are drawn. It is the same in all copies of a journal."""
         return self._optional(b"created", _DEFAULT_CREATED_NS)
+
+    def adopt_origin(self, created_ns: int, schemas: Mapping[int, bytes]) -> None:
+        """Take over the age and the schemas of the journal that this one is about to copy."""
+        for version, ir in schemas.items():
+            self.add_schema(version, ir)
+        if created_ns != self.created_ns:
+            self._put(b"created", _U64.pack(created_ns))
 
     def is_backup(self, last_index: int) -> bool:
         """True for a copy, ending with this block, to which no node has added a block yet."""

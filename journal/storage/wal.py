@@ -148,6 +148,15 @@ def recoverable_wal(folder: Path, end: Position) -> StoredBlocks:
     return blocks
 
 
+def logged_blocks(folder: Path, end: Position) -> list[bytes]:
+    """All stored blocks after `end` in a member's WAL, also the uncommitted ones. Raises as `recoverable_wal`."""
+    with _reading(folder):
+        stored, problem = native.read_logged(os.fspath(folder), end)
+    if problem:
+        raise WalDamaged(f"the write-ahead log is damaged: {problem}", folder / WAL_NAME)
+    return stored
+
+
 def _allocate_index(folder: Path) -> None:
     """Create the index file if needed, and allocate it, so that a full disk cannot keep a block from readers."""
     fd = os.open(folder / WAL_INDEX_NAME, os.O_RDWR | os.O_CREAT, PRIVATE)

@@ -15,8 +15,9 @@ from seriatim.config import ClientConfig
 from seriatim.journal import JournalReader
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, popen, wait_for
-from tests.command_line import run_main, run_process
+from seriatim.tools.supervisor.process import SupervisedProcess
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, free_port, instrument, order, popen, wait_for
+from tests.command_line import output_of, run_main, run_process
 
 WAL_BYTES = 20 << 20
 """A small size at which one record, an eighth of the log, still holds two blocks of the largest size."""
@@ -30,6 +31,13 @@ def new_cluster(folder: Path, nodes: int = 3, options: tuple[str, ...] = (), **s
     defaults = {"election_timeout_ms": 1_000, "stall_timeout_ms": 5_000, "wal_bytes": WAL_BYTES}
     file = init_cluster(folder / "cluster", nodes, segment_bytes=2 << 20, **defaults | settings)
     return SupervisedCluster(file, (*SMALL_SEGMENTS, *options))
+
+
+def standby_process(cluster: SupervisedCluster, *options: str) -> SupervisedProcess:
+    """Add standby 101 to the cluster file, and return its process, not started yet."""
+    output_of("cluster", "standby", "add", cluster.file, f"127.0.0.1:{free_port()}")
+    arguments = "cluster", "standby", "run", str(cluster.file), "--key-file", str(cluster.key_file)
+    return SupervisedProcess((*arguments, *SMALL_SEGMENTS, *options), "standby started")
 
 
 def client_of(cluster: SupervisedCluster, member: SupervisedMember, **settings: Any) -> Client:

@@ -100,7 +100,7 @@ class Members:
 
     def assert_recovers(self, first_index: int = 1) -> None:
         """Check that member 1 opens, holds the log from this block on, and replays to the right state."""
-        open_writer(self.config(1)).close()
+        open_writer(replace(self.config(1), journal=self.own)).close()
         with JournalReader(self.own) as reader, Replica() as expected:
             assert [bytes(block.data) for block in reader] == self.log[first_index - 1 :]
             replay(map(memoryview, self.log), expected)

@@ -99,3 +99,29 @@ tests:
             exp_annotations:
               summary: The cluster has no leader, so trading has stopped
               action: Run `seriatim cluster status`, and start or reconnect a majority of the members.
+
+  - name: a standby falls behind, recovers and stops
+    interval: 15s
+    input_series:
+      - {series: 'seriatim_node_up{job="venue", instance="s"}', values: "0x160"}
+      - {series: 'seriatim_standby_behind_seconds{job="venue", instance="s", name="101"}', values: "0.4x39 0+15x39 0.4x39 stale"}
+      - {series: 'seriatim_standby_members_reached{job="venue", instance="s", name="101"}', values: "3x119 stale"}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: StandbyBehind}
+      - eval_time: 15m
+        alertname: StandbyBehind
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: venue, instance: s, name: "101"}
+            exp_annotations:
+              summary: A standby is over 30 s behind or reaches no member, so the loss of the main site would cost more orders
+              action: Run `seriatim cluster status` on its machine, then check its log, its disk and the link between the sites.
+      - {eval_time: 25m, alertname: StandbyBehind}
+      - {eval_time: 25m, alertname: StandbyDown}
+      - eval_time: 35m
+        alertname: StandbyDown
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: venue, instance: s, name: "101"}
+            exp_annotations:
+              summary: A standby has stopped, so the other site's copy of the log is ageing
+              action: Read its log (`journalctl -u seriatim-standby`), and start it.
+      - {eval_time: 15m, alertname: NodeDown}

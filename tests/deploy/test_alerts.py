@@ -18,7 +18,7 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.tools.supervisor.process import SupervisedProcess, start_together
 from seriatim.tools.supervisor.services import GatewayProcess
 from tests.bus.bus_help import free_port, order, wait_for
-from tests.cluster.cluster_help import new_cluster
+from tests.cluster.cluster_help import new_cluster, standby_process
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import http_venue
 from tests.sinks.postgres_server import PostgresServer
@@ -67,8 +67,9 @@ def trading(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Cal
 
 @pytest.fixture(scope="module")
 def members(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[str]]:
-    """A cluster: the address of each member's metrics."""
-    with new_cluster(tmp_path_factory.mktemp("cluster")) as cluster, ExitStack() as stack:
+    """A cluster with a standby: the address of each member's metrics."""
+    cluster = new_cluster(tmp_path_factory.mktemp("cluster"))
+    with standby_process(cluster, "--aeron-dir", cluster.members[0].aeron_dir), cluster, ExitStack() as stack:
         addresses = {member.aeron_dir: f"127.0.0.1:{free_port()}" for member in cluster.members}
         servers = [
             SupervisedProcess(("metrics", "--listen", address, "--aeron-dir", aeron_dir), "metrics started")

@@ -5,8 +5,9 @@ from pathlib import Path
 
 import click
 
+from seriatim.cluster.addresses import INGRESS_PORT, PEER_PORT
 from seriatim.cluster.config import CLUSTER_SIZES, load_cluster
-from seriatim.cluster.init import CA_KEY_FILE, INGRESS_PORT, OPERATOR_KEY_FILE, PEER_PORT, init_cluster
+from seriatim.cluster.init import CA_KEY_FILE, OPERATOR_KEY_FILE, init_cluster
 from seriatim.config import PORT_MAX
 from seriatim.tools.options.param_types import IntegerList, NonEmptyPath
 from seriatim.tools.output import emit

@@ -50,7 +50,7 @@ def status_command(file: Path, *, timeout_s: float, as_json: bool) -> None:
 def show_status(status: Status) -> None:
     """Print a row per member, and a line for each problem."""
     table = plain_table("member", "state", "role", "term", "commit", "seq", "lag")
-    for member in status["members"]:
+    for member in (*status["members"], *status["standbys"]):
         numbers = (f"{member[key]:,}" if key in member else "" for key in ("term", "commit", "seq", "lag_commands"))
         table.add_row(str(member["id"]), member.get("state", "no response"), member.get("role", ""), *numbers)
     console.print(table)
@@ -72,5 +72,22 @@ def show_status(status: Status) -> None:
                 )
             if absent := [str(peer["id"]) for peer in member["peers"] if not peer["connected"]]:
                 print_line(f"{name} has no connection to {', '.join(absent)}.")
+    _show_standbys(status["standbys"])
     leader = status["leader"]
     print_line("There is no leader." if leader is None else f"Member {leader} leads in term {status['term']}.")
+
+
+def _show_standbys(standbys: list[Status]) -> None:
+    for standby in standbys:
+        print_line(f"Standby {standby['id']} {_standby_text(standby)}")
+
+
+def _standby_text(standby: Status) -> str:
+    if not standby["responds"]:
+        return f"at {standby['peer']} does not respond: {standby['error']}"
+    if standby["state"] != "running":
+        return f"is not copying: its state is `{standby['state']}`."
+    lag = f"is {standby['lag_commands']:,} commands and {standby['lag_ns'] / 1e9:.1f} s behind"
+    if not standby["members_reached"]:
+        return f"reaches no member, and {lag}."
+    return f"{lag}." if standby["source"] is None else f"copies from member {standby['source']}, and {lag}."

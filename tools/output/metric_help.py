@@ -66,6 +66,12 @@ HELP = {
         "snapshot cycles": "Snapshot cycles published.",
         "requesters": "Receivers that have requested retransmissions.",
     },
+    "standby": {
+        "seq": "Last sequence number copied.",
+        "behind seq": "Lag behind the last sequence number that a member has reported.",
+        "behind ns": "Age of the last block copied; 0 if the standby has everything that a leader has committed.",
+        "members reached": "Members that have reported to the standby in the last two seconds.",
+    },
     "retention": {
         "kept bytes": "Size of a journal, event log or public log that has a retention policy.",
         "held bytes": "Bytes beyond the retention policy that are still needed, by holder.",

@@ -91,6 +91,24 @@ pub fn committed_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u
     Ok(damage.map(|damage| if matches!(damage, Damage::Block(_)) { Damage::Block(end.index + 1) } else { damage }))
 }
 
+/// Reads a member's log, and passes all of its blocks that continue `end` to `take` in their stored form, also the
+/// uncommitted ones. Passes none if the log is damaged, and returns the damage.
+pub fn logged_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u8])) -> io::Result<Option<Damage>> {
+    let file = std::fs::read(folder.join(files::NAME))?;
+    let locations = match recover(&file, end.index) {
+        Ok(recovered) => recovered.blocks,
+        Err(damage) => return Ok(Some(damage)),
+    };
+    for location in locations {
+        let stored = &file[location.offset as usize..][..location.length as usize];
+        // A block that does not continue the segments was replaced while the member copied them from another.
+        let Some(next) = end.after(stored) else { break };
+        end = next;
+        take(stored);
+    }
+    Ok(None)
+}
+
 /// The contents of an index file, as far as they have survived a crash.
 #[derive(Default)]
 struct IndexContents {

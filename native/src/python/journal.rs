@@ -5,7 +5,7 @@
 use super::blocks::{PositionFields, log_end, position_fields};
 use super::buffer::Buffer;
 use super::call::{Shared, catching, detached};
-use journal_io::read::{checkpoint_batch, committed_blocks, published_blocks};
+use journal_io::read::{checkpoint_batch, committed_blocks, logged_blocks, published_blocks};
 use journal_io::{Appender, WalFiles};
 use pyo3::exceptions::PyOSError;
 use pyo3::prelude::*;
@@ -144,6 +144,17 @@ pub mod journal {
     ) -> PyResult<(Vec<Vec<u8>>, Option<String>)> {
         let mut blocks = Vec::new();
         let damage = file_call(py, || committed_blocks(folder.as_ref(), end, |block| blocks.push(block.to_vec())))?;
+        Ok((blocks, damage.map(|damage| damage.to_string())))
+    }
+
+    #[pyfunction]
+    fn read_logged(
+        py: Python<'_>,
+        folder: OsString,
+        #[pyo3(from_py_with = log_end)] end: LogEnd,
+    ) -> PyResult<(Vec<Vec<u8>>, Option<String>)> {
+        let mut blocks = Vec::new();
+        let damage = file_call(py, || logged_blocks(folder.as_ref(), end, |block| blocks.push(block.to_vec())))?;
         Ok((blocks, damage.map(|damage| damage.to_string())))
     }
 }

@@ -4,7 +4,7 @@ from typing_extensions import Buffer
 
 from seriatim.journal.format.position import Position
 
-__all__ = ["Appender", "Wal", "read_published", "recover"]
+__all__ = ["Appender", "Wal", "read_logged", "read_published", "recover"]
 
 @final
 class Wal:
@@ -41,3 +41,6 @@ def read_published(folder: str, first: int, last: int, bytes_max: int) -> tuple[
 
 def recover(folder: str, end: Position) -> tuple[list[bytes], str | None]:
     """The committed stored blocks after `end` in a log without a writer, and any damage after them. Raises OSError."""
+
+def read_logged(folder: str, end: Position) -> tuple[list[bytes], str | None]:
+    """All stored blocks that continue `end` in a member's log, committed or not, or else its damage. Raises OSError."""

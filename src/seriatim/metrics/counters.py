@@ -31,7 +31,7 @@ class Count(NamedTuple):
     """The value of one counter."""
 
     who: str
-    """Kind of process: `node`, `recorder`, `publisher`, `http`, `grpc`, `fix` or `sink`."""
+    """Kind of process: `node`, `recorder`, `publisher`, `http`, `grpc`, `fix`, `sink` or `standby`."""
     name: str
     """Name of the counter. One that ends in `ns` holds nanoseconds."""
     value: int

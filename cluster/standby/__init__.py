@@ -1,0 +1,1 @@
+"""Standbys: copies of a cluster's committed log in another site, which have no vote."""

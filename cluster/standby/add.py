@@ -1,0 +1,51 @@
+"""Creates a standby: its certificate, its empty journal and its table in the cluster file."""
+
+import contextlib
+import itertools
+import os
+from pathlib import Path
+
+from seriatim.cluster.certificates import issue
+from seriatim.cluster.config import StandbyConfig, load_cluster, split_address
+from seriatim.cluster.file_edit import replace_file, table_text
+from seriatim.cluster.init import write_identity
+from seriatim.journal import SEGMENT_BYTES, Meta
+from seriatim.journal.member import MEMBER_WAL_BYTES_MIN, create_member_journal
+from seriatim.schemas import SCHEMA
+from seriatim.schemas.dynamic import bundled_ir
+
+FIRST_ID = 101
+"""Leaves the lower ids to members."""
+
+
+def add_standby(file: Path, peer: str, ca_key: Path, *, segment_bytes: int = SEGMENT_BYTES) -> StandbyConfig:
+    """Create the directory `standby-ID` beside the cluster file, and add the standby to that file. `peer` is its
+    address, as HOST:PORT. The members need not be running.
+
+    Raises ConfigError, and then leaves nothing behind.
+    """
+    cluster, folder = load_cluster(file), file.absolute().parent
+    split_address(peer, "the standby's address")
+    ids = itertools.count(max(FIRST_ID, *(node.id + 1 for node in cluster.nodes)))
+    standby_id = next(number for number in ids if not os.path.lexists(folder / f"standby-{number}"))
+    name = f"standby-{standby_id}"
+    paths = {"journal": f"{name}/journal", "certificate": f"{name}/certificate.pem", "key": f"{name}/key.pem"}
+    standby = StandbyConfig(id=standby_id, peer=peer, **{key: folder / path for key, path in paths.items()})
+    with contextlib.ExitStack() as undo:
+        write_identity(standby, issue(cluster.cluster_id, standby_id, cluster.ca, ca_key), undo)
+        create_member_journal(
+            standby.journal,
+            cluster_id=cluster.cluster_id,
+            member_id=standby_id,
+            members=(),
+            schema_ir=bundled_ir(),
+            schema_version=SCHEMA.version,
+            segment_bytes=segment_bytes,
+            wal_bytes=MEMBER_WAL_BYTES_MIN,  # it stays empty: a standby copies blocks to segments
+        )
+        with Meta(standby.journal) as meta:
+            meta.mark_standby()
+        table = table_text(f"standby.{standby_id}", {"peer": peer} | paths)
+        replace_file(file, f"{file.read_text().rstrip()}\n\n{table}")
+        undo.pop_all()
+    return standby
