@@ -9,7 +9,7 @@ from seriatim.marketdata.books import Books, Gap, Indication, ReceiverState, Sta
 from seriatim.marketdata.receiver import Receiver
 from seriatim.marketdata.replica import MarketReplica, Packets
 from seriatim.marketdata.rows import RESTING, UPDATE, UpdateKind
-from seriatim.marketdata.settings import PublisherConfig
+from seriatim.marketdata.settings import PublisherChannels, PublisherConfig, publishers_of
 
 if TYPE_CHECKING:
     from seriatim.marketdata.async_receiver import AsyncReceiver
@@ -30,11 +30,13 @@ __all__ = [
     "Packets",
     "PublicLog",
     "Publisher",
+    "PublisherChannels",
     "PublisherConfig",
     "Receiver",
     "ReceiverState",
     "Statistics",
     "UpdateKind",
+    "publishers_of",
 ]
 
 __getattr__, __dir__ = lazy_exports(  # a receiver needs neither asyncio, the journal nor the recorder

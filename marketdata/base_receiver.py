@@ -2,7 +2,9 @@
 
 import os
 import time
+from collections.abc import Sequence
 from contextlib import ExitStack
+from pathlib import Path
 
 import numpy as np
 
@@ -11,9 +13,15 @@ from seriatim._transport.drivers import check_running
 from seriatim.aeron import Aeron
 from seriatim.config import IPC, default_aeron_dir, driver_folder
 from seriatim.engine import Instrument
-from seriatim.errors import Disconnected, NoAnswer, UsedAfterFork
+from seriatim.errors import ConfigError, Disconnected, NoAnswer, UsedAfterFork
 from seriatim.marketdata.books import Books, ReceiverState, Statistics
-from seriatim.marketdata.settings import ReceiverChannels, check_fixed_port_channel
+from seriatim.marketdata.settings import (
+    NO_PUBLISHER,
+    PublisherChannels,
+    ReceiverChannels,
+    check_fixed_port_channel,
+    publishers_of,
+)
 from seriatim.marketdata.streams import ReceiverStreams
 from seriatim.schemas import Side
 from seriatim.sequencer.service.driver_link import DriverLink
@@ -34,15 +42,20 @@ class BaseReceiver:
         aeron_dir: str | None = None,
         asks: bool = True,
         books: Books | None = None,
+        publishers: Sequence[PublisherChannels] | None = None,
+        cluster: Path | str | None = None,
     ) -> None:
-        check_fixed_port_channel("channel", channel)
-        if requests is None and channel.startswith(IPC):
-            requests = IPC
-        self._channels = ReceiverChannels(channel, requests if asks else None, response_channel)
+        self._channels = [
+            ReceiverChannels(each.channel, _request_channel(each) if asks else None, response_channel)
+            for each in _publishers(PublisherChannels(channel, requests), publishers, cluster)
+        ]
+        self._channel_names = " or ".join(each.channel for each in self._channels)
         self._aeron_dir = driver_folder(aeron_dir or default_aeron_dir())
         self.books = Books() if books is None else books
         """The books built so far."""
-        self._open_guard = ChannelOpenGuard(f"market data cannot be received over {channel}")
+        if len(self._channels) > 1:
+            self.books.native().enable_arbitration()
+        self._open_guard = ChannelOpenGuard(f"market data cannot be received over {self._channel_names}")
         self._link = DriverLink(self._aeron_dir, "receiver", self._open)
         self._streams: ReceiverStreams | None = None
         self._pid = os.getpid()
@@ -85,6 +98,11 @@ class BaseReceiver:
         return 0 if self._streams is None else self._streams.requests_sent
 
     @property
+    def live_publishers(self) -> int:
+        """The number of publishers that have sent on this receiver's feed in the last two seconds."""
+        return 0 if self._streams is None else sum(line.is_live for line in self._streams.lines)
+
+    @property
     def is_silent(self) -> bool:
         """True if nothing has been received for two seconds, or nothing yet through this media driver."""
         self._check_not_forked()
@@ -108,8 +126,8 @@ class BaseReceiver:
         if self._link.service is None:
             return f"no media driver runs in {self._aeron_dir}"
         if self.is_silent:
-            return f"no market data came over {self._channels.channel}"
-        return f"market data came over {self._channels.channel}, but not every book is complete yet"
+            return f"no market data came over {self._channel_names}"
+        return f"market data came over {self._channel_names}, but not every book is complete yet"
 
     @property
     def instruments(self) -> list[int]:
@@ -131,3 +149,29 @@ class BaseReceiver:
     def statistics(self, instrument: int) -> Statistics | None:
         """Return an instrument's statistics for the day, or None if it is not listed."""
         return self.books.statistics(instrument)
+
+
+def _publishers(
+    single: PublisherChannels, several: Sequence[PublisherChannels] | None, cluster: Path | str | None
+) -> Sequence[PublisherChannels]:
+    """The publishers that a receiver's arguments name. Raises ConfigError."""
+    if (single != PublisherChannels(IPC)) + (several is not None) + (cluster is not None) > 1:
+        raise ConfigError("name the publishers in one way only: by channel and requests, by publishers, or by cluster")
+    if cluster is not None:
+        if not isinstance(cluster, Path | str):
+            raise ConfigError(f"cluster is {cluster!r}; it must be the path of a cluster file")
+        if not (several := publishers_of(cluster)):
+            raise ConfigError(f"{cluster} names no publisher; {NO_PUBLISHER}")
+    publishers = [single] if several is None else several
+    is_list = isinstance(publishers, list | tuple) and all(isinstance(each, PublisherChannels) for each in publishers)
+    if not is_list or not publishers:
+        raise ConfigError(f"publishers is {several!r}; it must be a list of at least one PublisherChannels")
+    for each in publishers:
+        check_fixed_port_channel("channel", each.channel)
+    if len({each.channel for each in publishers}) < len(publishers):
+        raise ConfigError("publishers names a channel twice; each publisher needs one of its own")
+    return publishers
+
+
+def _request_channel(publisher: PublisherChannels) -> str | None:
+    return IPC if publisher.requests is None and publisher.channel.startswith(IPC) else publisher.requests

@@ -66,8 +66,8 @@ class ReceiverState:
     orders: int
     """The number of visible orders in all books."""
     counts: dict[str, int]
-    """Counters: applied, gaps, skipped, snapshots, malformed, foreign (packets of another feed or history), and wrong
-    (messages that were inconsistent with the book).
+    """Counters: applied, gaps, skipped, snapshots, malformed, foreign (packets of another feed or history), wrong
+    (messages that were inconsistent with the book), and late (packets that another publisher had already delivered).
     """
 
 

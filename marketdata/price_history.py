@@ -9,6 +9,7 @@ import time
 from contextlib import ExitStack
 
 from seriatim.aeron import Aeron, Channel, MessageBatch, Subscription
+from seriatim.marketdata.line import Line
 from seriatim.marketdata.outbox import publisher_channel
 from seriatim.marketdata.receiver import Receiver
 from seriatim.marketdata.replica import MarketReplica
@@ -64,16 +65,19 @@ class HistorySender:
 class HistorySubscriber:
     """Reassembles the price history at one media driver. Raises Aeron's errors."""
 
-    def __init__(self, aeron: Aeron, channel: str) -> None:
-        self._aeron, self._channel = aeron, channel
+    def __init__(self, aeron: Aeron, lines: list[Line]) -> None:
+        self._aeron, self._lines, self._line = aeron, lines, lines[0]
         self._subscription: Subscription | None = None
         self._batch = MessageBatch()
         self._received = bytearray()
 
     def poll(self) -> bytearray | None:
-        """Subscribe if necessary, and return the history once a copy is complete."""
+        """Subscribe to the most advanced publisher if necessary, and return the history once a copy is complete."""
+        best = max(self._lines, key=lambda line: (line.is_live, line.next_number))
+        if best.is_live and not self._line.is_live:
+            self.unsubscribe()
         if self._subscription is None:
-            self._subscription = self._aeron.add_subscription(self._channel, HISTORY_STREAM)
+            self._line, self._subscription = best, self._aeron.add_subscription(best.channel, HISTORY_STREAM)
         self._subscription.poll_batch(self._batch)
         for chunk in (chunk for chunk in self._batch if len(chunk) > CHUNK_HEADER.size):
             offset, total_bytes = CHUNK_HEADER.unpack_from(chunk)
@@ -97,8 +101,9 @@ class HistoryReceiver(Receiver):
     """A receiver that can also fetch the price history."""
 
     def _open(self, aeron: Aeron, stack: ExitStack) -> ReceiverStreams:
-        self._subscriber = HistorySubscriber(aeron, self._channels.channel)
-        return super()._open(aeron, stack)
+        streams = super()._open(aeron, stack)
+        self._subscriber = HistorySubscriber(aeron, streams.lines)
+        return streams
 
     def poll_history(self) -> bytearray | None:
         """Return the history once a copy has arrived. Call it until `end_history`."""

@@ -8,7 +8,8 @@ It publishes only what is on the node's disk, whatever the durability, so no pub
 numbers are the same after any restart. It is off the order path, and waits for no subscriber.
 
 A restore does retract messages, and the journal's snapshots hold no message numbers. In both cases it begins a new
-feed, with another id and higher numbers. A snapshot records the new feed durably before the log changes.
+feed, with another id and higher numbers. A snapshot records the new feed durably before the log changes. Beside
+a cluster member it first asks the other members for the numbers, so that all publishers stay on one feed.
 """
 
 import time
@@ -28,6 +29,7 @@ from seriatim.marketdata.feed import Feed, FeedOpener
 from seriatim.marketdata.public_log import INDEX_SESSION, WORD, PublicLog, UncommittedPackets, words_of
 from seriatim.marketdata.replica import MarketReplica, Packets
 from seriatim.marketdata.settings import PublisherConfig, feed_of
+from seriatim.marketdata.state_transfer import StateTransfer
 from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
 from seriatim.recorder.event_log import TERMS, SegmentEnd
 from seriatim.recorder.event_log.layout import segments, write_start
@@ -94,7 +96,8 @@ class Publisher(LogBuilder):
         try:
             self._begin(None).close()
         except HistoryTruncated:
-            self._adopt_journal_snapshot()
+            if not self._copy_peer_state():
+                self._adopt_journal_snapshot()
         with suppress(PositionGone):
             return super()._restore_within_log()
         self._quarantine(0, "out of date", "it ends before the oldest snapshot")
@@ -108,6 +111,20 @@ class Publisher(LogBuilder):
                 return market
             market.close()
         return super()._restore_for_new_log()
+
+    def _copy_peer_state(self) -> bool:
+        """Continue the feed of another member's publisher. Return False if this one is to begin a feed."""
+        if self.config.cluster is None:
+            return False
+        market = StateTransfer(
+            self.config.cluster, self._reader, self.config.key, self._stopped or (lambda: False)
+        ).run()
+        if market is None:
+            return False
+        with market:
+            self._continue_from(market)
+            self.log.info("the publisher's state was copied from another member", seq=market.state.seq)
+        return True
 
     def _adopt_journal_snapshot(self) -> None:
         try:
@@ -131,11 +148,16 @@ class Publisher(LogBuilder):
     def _begin_feed(self, market: MarketReplica, reason: str, number_min: int = 0) -> None:
         """Give a replica a new feed, and store it as the snapshot from which this publisher continues."""
         market.begin_feed(max(time.time_ns(), number_min * 1_000))
+        self._continue_from(market)
+        self.log.warning(
+            "a new feed begins, and subscribers must start again", reason=reason, after_seq=market.state.seq
+        )
+
+    def _continue_from(self, market: MarketReplica) -> None:
         cluster_id, state = self._reader.meta.cluster_id, market.state
         store_snapshot(self._snapshot_folder, market.save(cluster_id), state, cluster_id, MarketReplica)
         if self._claim is not None:
             self._claim.advance(min(self._claim.index, state.index))
-        self.log.warning("a new feed begins, and subscribers must start again", reason=reason, after_seq=state.seq)
 
     def _logged_number(self) -> int:
         """The number after the log's last message; 0 if there is none, or if that part awaits its repair."""

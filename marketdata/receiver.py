@@ -8,6 +8,7 @@ import numpy as np
 from seriatim._common.closeable import Closeable
 from seriatim._core.timer import PollTimer
 from seriatim.marketdata.base_receiver import BaseReceiver
+from seriatim.marketdata.streams import ReceiverStreams
 
 IDLE_S = 2e-4
 
@@ -24,6 +25,10 @@ class Receiver(BaseReceiver, Closeable):
     snapshots. Responses arrive on `response_channel`, by default at the local address that routes to the publisher.
     `books` can be a subclass of `Books` that observes the packets.
 
+    In place of `channel` and `requests`, `cluster` is a cluster file that names publishers, or `publishers` lists those
+    of one venue. The receiver subscribes to all, and applies each message from whichever delivers it first. It is
+    current while one of them is, and any of them serves its gaps and snapshots.
+
     Raises ConfigError, also if no media driver is running.
     """
 
@@ -35,12 +40,13 @@ class Receiver(BaseReceiver, Closeable):
 
     def poll(self) -> np.ndarray:
         """Apply the received packets, request missing ones, and return the applied messages as an UPDATE array. Blocks
-        only to reopen its streams at a new media driver.
+        only to reopen its streams at a new media driver, or those that the driver has refused.
 
         Raises FeedChanged if another feed has replaced the one that it followed, as after a restore; Disconnected after
         `close`; UsedAfterFork in a forked child.
         """
         self._check_usable(is_closed=self._is_closed)
+        self._link.attempt(ReceiverStreams.open_lines, None)
         has_received = self._link.do_work()
         if self._timer is not None:
             self._timer.rearm(has_received)

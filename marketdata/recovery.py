@@ -1,27 +1,21 @@
-"""Gap recovery of a receiver: it requests missing messages from the publisher, or gives up and waits for snapshots."""
+"""Gap recovery of a receiver: it requests missing messages from a publisher, or gives up and waits for snapshots."""
 
-import os
 import time
 from typing import NamedTuple
 
-from seriatim._transport.response_stream import subscribe_to_responses
-from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch
 from seriatim.marketdata.books import Books, Gap
-from seriatim.marketdata.settings import MESSAGES_PER_REQUEST_MAX, PROTOCOL_VERSION, REQUEST_STREAM, ReceiverChannels
-from seriatim.schemas import MarketRequest, MarketRequestEnd, MarketRequestKind
+from seriatim.marketdata.line import Line
+from seriatim.marketdata.settings import MESSAGES_PER_REQUEST_MAX
+from seriatim.schemas import MarketRequestKind
 
 RETRY_S = 0.1
-"""A gap is requested again after this long without progress."""
+"""A gap is requested again after this long without progress, from the next publisher that has it."""
 GAPS_MAX = 32
 """Maximum number of gaps requested at a time."""
 GIVE_UP_S = 3.0
-"""A gap is given up after this long without progress."""
+"""A gap is given up after this long without progress, while a publisher that has it is live."""
 SNAPSHOT_RETRY_S = 1.0
-"""A snapshot is requested again after this long without a response."""
-TERM_BYTES = 64 << 10
-"""The term length of the request stream. Requests are few and small."""
-RESPONSE_SOURCE = 1
-"""The `source` of responses in `Books.take`, which keeps their snapshot fragments apart from the cycle's."""
+"""A snapshot is requested again after this long without a response, from the next publisher."""
 
 
 class GapProgress(NamedTuple):
@@ -35,54 +29,74 @@ NO_PROGRESS = GapProgress(0, 0.0)
 
 
 class GapRecovery:
-    """Requests missing messages and snapshots. Without a request channel, gaps are given up at once."""
+    """Requests missing messages and snapshots over `lines`, a list that may grow. A gap that no line can fill is given
+    up at once.
+    """
 
-    def __init__(self, aeron: Aeron, books: Books, channels: ReceiverChannels, requests_sent: int) -> None:
-        self._books = books
-        self._publication: ExclusivePublication | None = None
+    def __init__(self, books: Books, lines: list[Line], requests_sent: int) -> None:
+        self._books, self._lines = books, lines
         self.requests_sent = requests_sent
         """The number of requests sent, including those through earlier media drivers."""
-        self._correlation_id = 0
         self._gaps: dict[int, GapProgress] = {}  # by the gap's end, which stays fixed while it is filled
         self._snapshot_requested_at = self._received_at = -SNAPSHOT_RETRY_S
         self._first_gap_progress = NO_PROGRESS
-        if channels.requests is None:
-            return
-        self._subscription, self._response_stream = subscribe_to_responses(aeron, channels.requests, channels.response)
-        channel = Channel.parse(channels.requests).with_defaults(term_length_bytes=TERM_BYTES)
-        self._publication = aeron.add_exclusive_publication(channel, REQUEST_STREAM)
-        self._response_channel = self._subscription.resolved_channel or self._subscription.channel
-        self._batch = MessageBatch()
+        self._turn, self._turn_at = 0, 0.0
 
     def poll(self) -> None:
         """Apply responses and send any requests that are due."""
-        if self._publication is not None and self._subscription.poll_batch(self._batch):
-            batch = self._batch
-            self._received_at = time.monotonic()
-            self._books.take(batch.data, batch.offsets, batch.lengths, RESPONSE_SOURCE)
+        for line in self._lines:
+            if line.poll_responses():
+                self._received_at = time.monotonic()
         state = self._books.standing
         if state.gap is not None:
             self._recover(state.gap)
             return
-        self._first_gap_progress = NO_PROGRESS
+        if self._first_gap_progress is not NO_PROGRESS:
+            self._end_gap()
         if not state.is_current and state.next_number:
-            self._request_snapshot()
+            self._request_snapshot(state.next_number)
 
     def _recover(self, first_gap: Gap) -> None:
         now = time.monotonic()
+        ahead = [line for line in self._lines if line.next_number > first_gap.from_number]
         if self._first_gap_progress.from_number != first_gap.from_number:
+            self._first_gap_progress, self._turn_at = GapProgress(first_gap.from_number, now), now
+        servers = [line for line in ahead if line.takes_requests and not line.has_refused]
+        if not any(line.is_live for line in ahead):  # there would be no snapshot either, so giving up gains nothing
             self._first_gap_progress = GapProgress(first_gap.from_number, now)
-        if self._publication is None or self._is_unrecoverable(first_gap, now):
+        elif self._is_unrecoverable(first_gap, now, has_server=bool(servers)):
             self._books.skip_gap()
-            self._gaps.clear()
-            self._correlation_id = 0  # a late refusal of this request must not affect the next gap
+            self._end_gap()
             return
+        if now - self._turn_at >= RETRY_S:
+            self._turn, self._turn_at = self._turn + 1, now
+            self._gaps.clear()
+        if servers:
+            self._request_gaps(self._choose(servers), now)
+
+    def _is_unrecoverable(self, first_gap: Gap, now: float, *, has_server: bool) -> bool:
+        is_on_its_way = any(line.is_live and line.next_number <= first_gap.from_number for line in self._lines)
+        is_overdue = now - self._first_gap_progress.at > GIVE_UP_S
+        return is_overdue or first_gap.count > MESSAGES_PER_REQUEST_MAX or not (has_server or is_on_its_way)
+
+    def _end_gap(self) -> None:
+        self._first_gap_progress = NO_PROGRESS
+        self._gaps.clear()
+        for line in self._lines:
+            line.forget_requests()
+
+    def _choose(self, servers: list[Line]) -> Line:
+        servers = [line for line in servers if line.is_live] or servers
+        return servers[self._turn % len(servers)]
+
+    def _request_gaps(self, line: Line, now: float) -> None:
         gaps = {gap.from_number + gap.count: gap for gap in self._books.gaps(GAPS_MAX)}
         self._gaps = {end: progress for end, progress in self._gaps.items() if end in gaps}
         for end, gap in gaps.items():
             if not self._is_being_filled(end, gap, now):
-                if not self._request(MarketRequestKind.MESSAGES, gap):
+                if not line.request(MarketRequestKind.MESSAGES, gap):
                     break
+                self.requests_sent += 1
                 self._gaps[end] = GapProgress(gap.from_number, now)
 
     def _is_being_filled(self, end: int, gap: Gap, now: float) -> bool:
@@ -94,35 +108,13 @@ class GapRecovery:
             return True
         return now - progress.at < RETRY_S
 
-    def _is_unrecoverable(self, first_gap: Gap, now: float) -> bool:
-        reason = self._books.ended(self._correlation_id)
-        refused = reason in (MarketRequestEnd.GONE, MarketRequestEnd.FAILED, MarketRequestEnd.UNSUPPORTED_VERSION)
-        return refused or first_gap.count > MESSAGES_PER_REQUEST_MAX or now - self._first_gap_progress.at > GIVE_UP_S
-
-    def _request_snapshot(self) -> None:
-        """Request a snapshot, unless one is in flight."""
+    def _request_snapshot(self, next_number: int) -> None:
+        """Request a snapshot, unless one is in flight. That of a publisher that lags might be too old."""
         now = time.monotonic()
-        is_retry_due = now - max(self._snapshot_requested_at, self._received_at) > SNAPSHOT_RETRY_S
-        if is_retry_due and self._request(MarketRequestKind.SNAPSHOT, Gap(0, 0)):
+        servers = [line for line in self._lines if line.takes_requests and line.next_number >= next_number]
+        if not servers or now - max(self._snapshot_requested_at, self._received_at) <= SNAPSHOT_RETRY_S:
+            return
+        self._turn += 1
+        if self._choose(servers).request(MarketRequestKind.SNAPSHOT, Gap(0, 0)):
+            self.requests_sent += 1
             self._snapshot_requested_at = now
-
-    def _request(self, kind: MarketRequestKind, gap: Gap) -> bool:
-        if self._publication is None:
-            return False
-        correlation_id = int.from_bytes(os.urandom(8), "little") >> 1
-        request = MarketRequest(
-            correlation_id=correlation_id,
-            from_number=gap.from_number,
-            count=gap.count,
-            instrument=None,
-            response_stream=self._response_stream,
-            protocol_version=PROTOCOL_VERSION,
-            kind=kind,
-            response_channel=self._response_channel,
-        )
-        if self._publication.offer(request.encode()) < 0:
-            return False  # no publisher is connected, or back pressure
-        self.requests_sent += 1
-        if kind is MarketRequestKind.MESSAGES:
-            self._correlation_id = correlation_id
-        return True

@@ -7,6 +7,7 @@ from typing import Annotated
 from seriatim._common.validation import Range, check_types
 from seriatim.aeron import Channel
 from seriatim.auth.keys import check_channel, check_reach, one_key
+from seriatim.cluster.config import ClusterConfig, load_cluster
 from seriatim.config import IPC, RetentionPolicy, check_time, default_aeron_dir, driver_folder
 from seriatim.errors import ConfigError
 
@@ -19,6 +20,12 @@ REQUEST_STREAM = 105
 HISTORY_STREAM = 106
 """Stream id of the price history for gateways, on the same channels as the messages."""
 PROTOCOL_VERSION = 1
+
+NO_PUBLISHER = (
+    'give each member lines such as market-channel = "aeron:udp?control=HOST:9601|control-mode=dynamic" and '
+    'market-requests = "aeron:udp?endpoint=HOST:9602"'
+)
+"""Advice for a cluster file that lacks publishers."""
 
 MESSAGES_PER_REQUEST_MAX = 262_144
 """Maximum number of messages in one response. After a longer gap a receiver sends a further request, or takes a
@@ -43,8 +50,26 @@ def check_fixed_port_channel(what: str, text: str) -> None:
 
 
 @dataclass(frozen=True, slots=True)
+class PublisherChannels:
+    """The channels at which a receiver reaches one of several publishers."""
+
+    channel: str
+    """The channel on which it publishes."""
+    requests: str | None = None
+    """The channel on which it receives requests; by default IPC if `channel` is IPC, and otherwise none."""
+
+
+def publishers_of(cluster: ClusterConfig | Path | str) -> tuple[PublisherChannels, ...]:
+    """Return the publishers of a cluster, or of the cluster in a file; there may be none. Raises ConfigError."""
+    members = (cluster if isinstance(cluster, ClusterConfig) else load_cluster(cluster)).members
+    return tuple(
+        PublisherChannels(each.market_channel, each.market_requests) for each in members if each.market_channel
+    )
+
+
+@dataclass(frozen=True, slots=True)
 class ReceiverChannels:
-    """The channels of a receiver."""
+    """The channels of a receiver's line to one publisher."""
 
     channel: str
     """The publisher's channel, in a subscriber's form."""
@@ -85,6 +110,8 @@ class PublisherConfig:
     keep_bytes: Remove the oldest segments of the public log, as long as this much remains. None for no limit.
     keep_ns: Also remove those that are older than this. None for no limit.
     archive: Directory of a public log that receives segments before they are removed.
+    cluster: The cluster file, if the journal is a member's. A publisher whose journal begins too late to compute the
+        feed's numbers then copies them from another member, instead of beginning a feed of its own.
     """
 
     journal: Path
@@ -105,6 +132,7 @@ class PublisherConfig:
     keep_bytes: Annotated[int, Range(0, hint="None for no size limit")] | None = None
     keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
     archive: Path | None = None
+    cluster: Path | None = None
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", one_key(self.key, key_file))

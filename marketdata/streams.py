@@ -1,39 +1,60 @@
-"""A receiver's resources at a media driver: the streams of public messages, snapshots and requests."""
+"""A receiver's resources at a media driver: a line to each publisher, and the recovery of gaps."""
 
 import time
+from collections.abc import Sequence
 
-from seriatim.aeron import Aeron, Channel, MessageBatch
+from seriatim._common.log import Log
+from seriatim.aeron import Aeron, ConfigurationError, RegistrationError, StorageSpaceError
 from seriatim.errors import FeedChanged
 from seriatim.marketdata.books import Books
+from seriatim.marketdata.line import SILENCE_S, Line
 from seriatim.marketdata.recovery import GapRecovery
-from seriatim.marketdata.settings import MARKET_STREAM, SNAPSHOT_STREAM, ReceiverChannels
+from seriatim.marketdata.settings import ReceiverChannels
 
-SILENCE_S = 2.0
-"""Books count as stale after this much silence. By default a publisher sends at least every tenth of a second."""
-POLLS_MAX = 16
-"""Maximum batches per stream and duty cycle, so that a receiver that lags still serves its other streams."""
-CYCLE_SOURCE = 0
-"""The `source` of the snapshot cycle in `Books.take`."""
+log = Log("seriatim.receiver")
+
+REOPEN_S, REOPEN_FACTOR = 5.0, 20
+"""The pause before a line that the driver refused is tried again: a minimum, and a multiple of the time for which the
+last attempt held up the other lines, as a name lookup can.
+"""
 
 
 class ReceiverStreams:
     """A receiver's streams at one media driver. `requests_sent` is the number of requests sent earlier. Raises Aeron's
-    errors.
+    errors, but not for one of several publishers whose channel the driver refuses.
     """
 
-    def __init__(self, aeron: Aeron, books: Books, channels: ReceiverChannels, requests_sent: int) -> None:
-        # Untethered, so that a receiver that does not read is evicted and delays no other.
-        channel = Channel.parse(channels.channel).with_defaults(tether=False)
-        self._books = books
-        self._messages = aeron.add_subscription(channel, MARKET_STREAM)
-        self._snapshots = aeron.add_subscription(channel, SNAPSHOT_STREAM)
-        self._recovery = GapRecovery(aeron, books, channels, requests_sent)
-        self._batch = MessageBatch()
+    def __init__(self, aeron: Aeron, books: Books, channels: Sequence[ReceiverChannels], requests_sent: int) -> None:
+        self._aeron, self._books, self._channels = aeron, books, channels
+        self.lines: list[Line] = []
+        self._unopened = dict(enumerate(channels))
+        self._reopen_at = 0.0
+        self.open_lines()
+        self._recovery = GapRecovery(books, self.lines, requests_sent)
         self._received, self._foreign = books.heard  # messages of this feed, and of others
         self._received_at = time.monotonic()
         self._has_received = False
-        self._publishers: set[int] = set()
-        """The Aeron session of each publisher so far."""
+
+    def open_lines(self) -> None:
+        """Open the lines that are not open yet, if an attempt is due. That blocks."""
+        if not self._unopened or (started_at := time.monotonic()) < self._reopen_at:
+            return
+        refusals: dict[str, Exception] = {}
+        for index, channels in list(self._unopened.items()):
+            try:
+                self.lines.append(Line(self._aeron, self._books, channels, index))
+                del self._unopened[index]
+            except StorageSpaceError:
+                raise
+            except (RegistrationError, ConfigurationError) as error:
+                refusals[channels.channel] = error
+        for channel, error in refusals.items():
+            if not self.lines:
+                raise error
+            if not self._reopen_at:
+                log.warning("a publisher is left out until its channel opens", channel=channel, error=str(error))
+        now = time.monotonic()
+        self._reopen_at = now + max(REOPEN_S, REOPEN_FACTOR * (now - started_at))
 
     @property
     def requests_sent(self) -> int:
@@ -47,29 +68,13 @@ class ReceiverStreams:
 
     def do_work(self) -> bool:
         """Apply received packets and request missing ones. Return True if any arrived. Raises FeedChanged."""
-        for _ in range(POLLS_MAX):
-            if not self._messages.poll_batch(self._batch):
-                break
-            self._take_messages()
-        needs_snapshot = not self._books.is_all_current
-        for _ in range(POLLS_MAX):
-            if not self._snapshots.poll_batch(self._batch):  # always read, to avoid eviction
-                break
-            if needs_snapshot:
-                self._books.take(self._batch.data, self._batch.offsets, self._batch.lengths, CYCLE_SOURCE)
+        for line in self.lines:
+            line.poll_messages(self.lines)
+        needs_snapshots = not self._books.is_all_current
+        for line in self.lines:
+            line.poll_snapshots(are_needed=needs_snapshots)
         self._recovery.poll()
         return self._check_feed()
-
-    def _take_messages(self) -> None:
-        """Apply a batch. A publisher that is new to this receiver must prove that it continues the same history."""
-        batch, start = self._batch, 0
-        sessions = batch.session_ids.tolist()
-        for index in sorted(map(sessions.index, set(sessions) - self._publishers)):
-            self._books.take(batch.data, batch.offsets[start:index], batch.lengths[start:index])
-            self._books.native().require_proof()
-            self._publishers.add(sessions[index])
-            start = index
-        self._books.take(batch.data, batch.offsets[start:], batch.lengths[start:])
 
     def _check_feed(self) -> bool:
         received, foreign = self._books.heard
@@ -79,7 +84,8 @@ class ReceiverStreams:
             return True
         if foreign > self._foreign and now - self._received_at > SILENCE_S:
             raise FeedChanged(
-                f"the feed on {self._messages.channel} has ended: the venue was restored, or the channel now carries "
-                "another feed. Its last messages may be void; create a new receiver, which starts from a snapshot"
+                f"the feed on {' and '.join(each.channel for each in self._channels)} has ended: the venue was "
+                "restored, or the channel now carries another feed. Its last messages may be void; create a new "
+                "receiver, which starts from a snapshot"
             )
         return False

@@ -51,6 +51,7 @@ def command(*, instruments: tuple[int, ...], depth: int, once: bool, as_json: bo
     Examples:
       seriatim book my-journal
       seriatim book my-journal --instrument OAK --depth 10 --once
+      seriatim book --cluster cluster.toml
       seriatim book --json --channel 'aeron:udp?endpoint=127.0.0.1:9303'
     """
     with stop_signals() as stopped, market_view(**source) as market:

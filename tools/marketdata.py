@@ -8,11 +8,16 @@ from typing import Any
 import click
 
 from seriatim.auth.keys import read_key
+from seriatim.cluster.config import load_cluster
+from seriatim.errors import ConfigError
+from seriatim.journal import Meta
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.marketdata import Publisher, PublisherConfig
+from seriatim.marketdata.settings import NO_PUBLISHER
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
+from seriatim.tools.options.placement import is_given
 from seriatim.tools.options.retention import retention_options
-from seriatim.tools.options.shared import channels_option, driver_option, key_file_option, option
+from seriatim.tools.options.shared import FILE, channels_option, driver_option, key_file_option, option
 from seriatim.tools.output import progress
 from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
@@ -26,6 +31,12 @@ from seriatim.tools.runtime.systemd import notify_ready
     type=NonEmptyPath(file_okay=False),
     show_default="JOURNAL-public",
     help="Directory of the public log: the feed's history, kept for retransmissions. Created if missing.",
+)
+@option(
+    "--cluster",
+    type=FILE,
+    help="Cluster file, if JOURNAL is a member's: also use the channels that it names for this member, and give "
+    "messages the numbers that the other members' publishers give them.",
 )
 @driver_option("Media driver directory; the driver may start later or restart")
 @channels_option("--channel", "channels", description="Aeron channel to publish on")
@@ -79,6 +90,7 @@ def command(
     \b
     Examples:
       seriatim marketdata my-journal
+      seriatim marketdata member-2/journal --cluster cluster.toml --key-file operator.key --listen-beyond-loopback
       seriatim marketdata my-journal --listen-beyond-loopback \\
         --channel 'aeron:udp?endpoint=224.20.30.41:9303|interface=127.0.0.1'
       seriatim marketdata my-journal --json \\
@@ -86,6 +98,8 @@ def command(
         --requests 'aeron:udp?endpoint=127.0.0.1:9304'
     """
     journal = journal.resolve()  # "." has no name from which to derive the public log's
+    if settings["cluster"] is not None:
+        settings |= member_settings(journal, settings)
     config = PublisherConfig(
         journal=journal,
         log=log or journal.with_name(f"{journal.name}-public"),
@@ -111,3 +125,19 @@ def command(
                 notify_ready()
                 publisher.run(should_stop)
             return {**publisher.state.as_dict(), "messages_public": publisher.next_number - 1}
+
+
+def member_settings(journal: Path, settings: dict[str, Any]) -> dict[str, Any]:
+    """The settings that the cluster file adds for the journal's member. Raises ConfigError and `NotAJournal`."""
+    file, cluster = settings["cluster"], load_cluster(settings["cluster"])
+    with Meta(journal) as meta:
+        if meta.cluster_id != cluster.cluster_id or not meta.is_member:
+            raise ConfigError(f"the journal in {journal} is not that of a member of the cluster in {file}")
+        member = cluster.member(meta.node_id)
+    if member.market_channel is None:
+        raise ConfigError(f"{file} names no publisher for member {member.id}; {NO_PUBLISHER}")
+    return {
+        "channels": tuple(dict.fromkeys((*settings["channels"], member.market_channel))),
+        "requests": tuple(dict.fromkeys((*settings["requests"], member.market_requests))),
+        "aeron_dir": settings["aeron_dir"] if is_given("aeron_dir") else member.aeron_dir or settings["aeron_dir"],
+    }

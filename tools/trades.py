@@ -52,6 +52,7 @@ def command(
     Examples:
       seriatim trades my-journal
       seriatim trades my-journal --instrument OAK --last 100 --once
+      seriatim trades --cluster cluster.toml
       seriatim trades my-journal --json --once > trades.jsonl
     """
     if once and journal is None:

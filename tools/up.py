@@ -131,7 +131,7 @@ def command(
     instrument OAK. The gateways read http.toml and fix.toml in DIRECTORY, if present. An address option overrides the
     file, with a warning.
 
-    A cluster has a recorder beside each member, and the publisher beside the first. A process that exits is restarted.
+    A cluster has a recorder and a publisher beside each member. A process that exits is restarted.
     With --archive, each journal and log has its own subdirectory of DIR.
 
     \b
@@ -198,6 +198,7 @@ def print_locations(
     print_line(f"Trading page: {page}, API key {secret}")
     if cluster:
         print_line(f"`seriatim admin` needs the options --cluster {cluster.file} --key-file {cluster.key_file}")
+        print_line(f"`seriatim book` and `seriatim trades` need the option --cluster {cluster.file}")
     print_line(f"The key is stored in {directory / KEY_FILE}. Press Ctrl-C to stop the venue.")
 
 
@@ -278,8 +279,8 @@ def plan_components(
     published: Path | None = None,
     retention: RetentionPolicy = KEEP_ALL,
 ) -> Iterator[Component]:
-    """Yield all components in start order. `published` is the journal that the publisher reads, by default
-    the first. Raises ConfigError for invalid gateway settings.
+    """Yield all components in start order. Unless a cluster file names publishers, there is one, which reads the
+    journal `published`, by default the first. Raises ConfigError for invalid gateway settings.
     """
 
     def component(name: str, arguments: tuple[str, ...], ready: str, location: str) -> Component:
@@ -308,7 +309,11 @@ def plan_components(
         yield component("recorder", recorder, "recorder found the media driver", log)
     key = ("--key-file", str(cluster.key_file)) if cluster else ()
     publisher = ("marketdata", journal, *key, *retention_arguments(retention, "public"))
-    yield component("market data", publisher, "publisher found the media driver", f"{journal}-public")
+    if cluster and (publishers := cluster.publishers()):
+        for member in (member for member in cluster.members if member.id in publishers):
+            yield Component(f"market data {member.id}", publishers[member.id], str(member.public_log))
+    else:
+        yield component("market data", publisher, "publisher found the media driver", f"{journal}-public")
     yield component("http", ("gateway", "http", *http_arguments), "gateway started", "")
     yield component("fix", ("gateway", "fix", *fix_arguments), "gateway started", fix_location)
 

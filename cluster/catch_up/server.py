@@ -26,6 +26,7 @@ from seriatim.cluster.catch_up.protocol import (
     receive_message,
     send_message,
 )
+from seriatim.cluster.catch_up.publisher_state import publisher_snapshot_path, publisher_snapshots
 from seriatim.cluster.catch_up.service import MESSAGE_BYTES_MAX, ServerSettings
 from seriatim.cluster.certificates import tls_context
 from seriatim.journal import JournalError, Meta
@@ -132,7 +133,7 @@ class CopyServer:
                 latest = self._latest
                 return {"status": latest["status"], "age_ms": round(1e3 * (time.monotonic() - latest["at"]))}, b""
             case {"get": "inventory"}:
-                return self._inventory(), b""
+                return self._inventory() | {"publisher_snapshots": sorted(publisher_snapshots(self._journal))}, b""
             case {"get": "origin"}:
                 with Meta(self._journal) as meta:
                     schemas = meta.schemas()
@@ -144,7 +145,8 @@ class CopyServer:
             case {"get": "blocks", "first": int(first)} if 0 < first < 1 << 63:
                 return {}, join_values(read_stored(self._journal, first, BATCH_BYTES))
             case {"get": "snapshot", "index": int(index), "offset": int(offset)} if 0 <= offset < 1 << 63:
-                with snapshot_path(self._journal, index).open("rb") as file:
+                path_of = publisher_snapshot_path if request.get("publisher") else snapshot_path
+                with path_of(self._journal, index).open("rb") as file:
                     return {}, os.pread(file.fileno(), BATCH_BYTES, offset)
             case _:
                 return {"error": "unknown request"}, b""

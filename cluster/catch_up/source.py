@@ -79,10 +79,14 @@ class Source(Closeable):
         """The next blocks as they are stored, unchecked; none if the member's segments end before `first_index`."""
         return split_values(self._request(get="blocks", first=first_index)[1])
 
-    def snapshot(self, index: int) -> bytes:
-        """The unchecked snapshot taken after this block."""
+    def publisher_snapshots(self) -> list[int]:
+        """The blocks after which the member's publisher has snapshots, in ascending order."""
+        return self._request(get="inventory")[0]["publisher_snapshots"]
+
+    def snapshot(self, index: int, *, publisher: bool = False) -> bytes:
+        """The unchecked snapshot taken after this block: the journal's, or that of the `publisher`."""
         data = bytearray()
-        while part := self._request(get="snapshot", index=index, offset=len(data))[1]:
+        while part := self._request(get="snapshot", index=index, offset=len(data), publisher=publisher)[1]:
             data += part
         return bytes(data)
 

@@ -3,6 +3,9 @@
 //! Message numbers reveal gaps ([`Receiver::gap`]), and packets beyond a gap are buffered. The caller either requests a
 //! retransmission or skips the gap ([`Receiver::skip_gap`]). Skipping invalidates all books until each instrument
 //! receives a snapshot. Packets are kept meanwhile, so that a snapshot older than the stream can be caught up.
+//!
+//! Redundant publishers give each message the same number, so the first copy to arrive is applied
+//! ([`Receiver::enable_arbitration`]).
 
 mod continuity;
 mod snapshots;
@@ -45,6 +48,8 @@ pub struct Counts {
     pub foreign: u64,
     /// Messages that were inconsistent with the book, and invalidated it.
     pub wrong: u64,
+    /// Packets of a redundant publisher that another had overtaken.
+    pub late: u64,
 }
 
 /// Builds exact books from packets that may be lost, reordered or duplicated.
@@ -75,6 +80,8 @@ pub struct Receiver {
     decoded: Vec<(EventPosition, Message)>,
     /// If true, buffered packets wait for [`Receiver::step`] after a gap is filled.
     is_stepping: bool,
+    /// True if the packets come from several publishers, any of which may lag.
+    is_arbitrating: bool,
 }
 
 impl Receiver {
@@ -170,6 +177,12 @@ impl Receiver {
         self.is_stepping = true;
     }
 
+    /// Expects packets from several publishers. One that lags then proves nothing about the history, and the first feed
+    /// seen is kept, because publishers of different feeds would otherwise displace each other for ever.
+    pub fn enable_arbitration(&mut self) {
+        self.is_arbitrating = true;
+    }
+
     /// Applies the next buffered packet. Returns false if there is none, or if a gap precedes it.
     pub fn step(&mut self) -> bool {
         if self.continuity.needs_proof || self.continuity.is_broken {
@@ -211,15 +224,25 @@ impl Receiver {
     /// Returns true for the feed being followed, which is the first one seen. Another feed replaces it as long as
     /// nothing has been applied, because the first packets may have come from a venue that has since stopped.
     fn accepts_feed(&mut self, feed: u64) -> bool {
-        if self.feed != Some(feed) && self.counts.applied == 0 && self.counts.snapshots == 0 {
-            *self = Self { feed: Some(feed), counts: self.counts, is_stepping: self.is_stepping, ..Self::default() };
+        let may_change = !self.is_arbitrating && self.counts.applied == 0 && self.counts.snapshots == 0;
+        if self.feed != Some(feed) && (may_change || self.feed.is_none()) {
+            let Self { counts, is_stepping, is_arbitrating, .. } = *self;
+            *self = Self { feed: Some(feed), counts, is_stepping, is_arbitrating, ..Self::default() };
         }
         let is_own_feed = self.feed == Some(feed) && !self.continuity.is_broken;
         self.counts.foreign += u64::from(!is_own_feed);
         is_own_feed
     }
 
+    fn is_late(&self, packet: &Packet) -> bool {
+        packet.first_number < self.next_number && (packet.count == 0 || packet.next_number() <= self.first_missing())
+    }
+
     fn on_packet(&mut self, packet: &Packet) {
+        if self.is_arbitrating && self.is_late(packet) {
+            self.counts.late += 1;
+            return;
+        }
         let mut messages = std::mem::take(&mut self.decoded);
         if packet.first_number > 0 && decode_all(packet.count, packet.body, &mut messages) {
             self.on_decoded(packet, &messages);

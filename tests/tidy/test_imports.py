@@ -27,7 +27,7 @@ MAY_IMPORT = {
     "sequencer": SERVER,
     "cluster": SERVER | {"recorder"},
     "recorder": SERVER,
-    "marketdata": SERVER | {"recorder"},
+    "marketdata": SERVER | {"cluster", "recorder"},
     "simulator": SERVER | {"marketdata"},
     "sinks": SERVER | {"recorder"},
     "gateways": CLIENT | {"cluster", "marketdata", "metrics", "sequencer"},

@@ -14,11 +14,12 @@ from seriatim.errors import ConfigError, NoAnswer
 from seriatim.marketdata import Books, JournalBooks, Receiver
 from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, resolve_instrument
 from seriatim.tools.options.param_types import NonEmptyPath
-from seriatim.tools.options.shared import driver_option, key_file_option, option, stacked
+from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked
 from seriatim.tools.output import progress
 
 IDLE_S = 0.01
 HINT = "pass a JOURNAL to read it directly, or start `seriatim marketdata JOURNAL`"
+CLUSTER_HINT = "--cluster needs a media driver on this machine, and `seriatim marketdata --cluster` beside a member"
 
 market_source_options = stacked(
     click.argument("journal", type=NonEmptyPath(file_okay=False), required=False),
@@ -30,6 +31,7 @@ market_source_options = stacked(
         help="Show only this instrument (ID or symbol). Repeatable.",
     ),
     option("--channel", metavar="CHANNEL", default=IPC, help="Without JOURNAL: the Aeron channel to subscribe to."),
+    option("--cluster", type=FILE, help="Without JOURNAL: a cluster file, to subscribe to all of its publishers."),
     driver_option("Without JOURNAL: the media driver directory"),
     key_file_option("With JOURNAL: the operator's key, to authenticate `journal skip` overrides."),
 )
@@ -53,13 +55,17 @@ def market_view(
     aeron_dir: str,
     key_file: Path | None,
     on_updates: Callable[[Books, Any], None] = lambda _books, _updates: None,
+    *,
+    cluster: Path | None = None,
 ) -> Iterator[MarketView]:
     """Yield a view whose books are up to date. `on_updates` receives a journal's past updates; a feed has none.
 
     Raises ConfigError or NoAnswer if there is no market data, and any journal error.
     """
+    if cluster is not None and (journal is not None or channel != IPC):
+        raise click.UsageError("The cluster file names the publishers; omit JOURNAL and --channel.")
     if journal is None:
-        with _receiver(channel, aeron_dir) as receiver:
+        with _receiver(channel, aeron_dir, cluster) as receiver:
             yield MarketView(receiver.books, receiver.poll)
         return
     with JournalBooks(journal, key=read_key(key_file)) as market:
@@ -71,16 +77,17 @@ def market_view(
 
 
 @contextmanager
-def _receiver(channel: str, aeron_dir: str) -> Iterator[Receiver]:
+def _receiver(channel: str, aeron_dir: str, cluster: Path | None) -> Iterator[Receiver]:
+    hint = HINT if cluster is None else CLUSTER_HINT
     try:
-        receiver = Receiver(channel, aeron_dir=aeron_dir)
+        receiver = Receiver(channel, aeron_dir=aeron_dir, cluster=cluster)
     except ConfigError as error:
-        raise ConfigError(f"{error}; {HINT}") from None
+        raise ConfigError(f"{error}; {hint}") from None
     with receiver:
         try:
             receiver.wait_until_current()
         except NoAnswer as error:
-            raise NoAnswer(f"{error}; {HINT}") from None
+            raise NoAnswer(f"{error}; {hint}") from None
         yield receiver
 
 

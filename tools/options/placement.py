@@ -38,19 +38,20 @@ def place_node(
     from seriatim.cluster.config import load_cluster  # noqa: PLC0415
     from seriatim.cluster.member import ClusterMember  # noqa: PLC0415
 
-    if journal is not None or _is_given("ingress"):
+    if journal is not None or is_given("ingress"):
         raise click.UsageError("The cluster file names each member's journal and channels; omit JOURNAL and --ingress.")
-    if _is_given("durability"):
+    if is_given("durability"):
         raise click.UsageError("A cluster's durability is always quorum; omit --durability.")
     cluster = load_cluster(cluster_file)
     member = cluster.member(_local_member(cluster) if member_id is None else member_id)
-    if member.aeron_dir is not None and not _is_given("aeron_dir"):
+    if member.aeron_dir is not None and not is_given("aeron_dir"):
         aeron_dir = member.aeron_dir
     create = partial(ClusterMember, cluster=cluster, member_id=member.id)
     return Placement(member.journal, member.ingress, aeron_dir, create)
 
 
-def _is_given(parameter: str) -> bool:
+def is_given(parameter: str) -> bool:
+    """True if the current command's parameter is on the command line."""
     return click.get_current_context().get_parameter_source(parameter) is ParameterSource.COMMANDLINE
 
 

@@ -22,7 +22,7 @@ pub struct FeedReceiver {
     pub receiver: Receiver,
     /// The last request that the publisher ended.
     pub ended: EndedRequest,
-    /// Number of valid messages received from the followed feed.
+    /// Number of valid messages received from the followed feed, except those of a publisher that lags.
     pub received: u64,
 }
 
@@ -40,7 +40,8 @@ impl FeedReceiver {
         let before = self.receiver.counts();
         self.receiver.receive(source, message);
         let after = self.receiver.counts();
-        self.received += u64::from((before.malformed, before.foreign) == (after.malformed, after.foreign));
+        self.received +=
+            u64::from((before.malformed, before.foreign, before.late) == (after.malformed, after.foreign, after.late));
     }
 }
 

@@ -10,6 +10,7 @@ mod hostile;
 mod ledger;
 mod lost_pieces;
 mod rebuild;
+mod redundant;
 mod restores;
 mod sessions;
 mod venue;

@@ -49,12 +49,18 @@ class Books:
     def require_proof(self) -> None:
         """Count the last message as missing, so that a new publisher must repeat it before more is applied."""
 
+    def enable_arbitration(self) -> None:
+        """Expect packets from several publishers, any of which may lag or carry another feed."""
+
     def enable_stepping(self) -> None: ...
     def step(self) -> bool: ...
     def state(self) -> _State: ...
     @property
     def is_all_current(self) -> bool: ...
     def is_current(self, instrument: int) -> bool: ...
+    @property
+    def feed(self) -> int | None:
+        """The id of the feed being followed; None before the first packet."""
     @property
     def received(self) -> tuple[int, int]:
         """The numbers of packets from this feed and from others."""

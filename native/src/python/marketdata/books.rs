@@ -31,7 +31,7 @@ struct State {
     is_consistent: bool,
     listed: u32,
     orders: usize,
-    counts: [(&'static str, u64); 7],
+    counts: [(&'static str, u64); 8],
 }
 
 /// The fields of `Statistics`.
@@ -109,6 +109,10 @@ impl Books {
         self.with(py, |feed| feed.receiver.require_proof());
     }
 
+    fn enable_arbitration(&self, py: Python<'_>) {
+        self.with(py, |feed| feed.receiver.enable_arbitration());
+    }
+
     fn enable_stepping(&self, py: Python<'_>) {
         self.with(py, |feed| feed.receiver.enable_stepping());
     }
@@ -120,7 +124,7 @@ impl Books {
     fn state(&self, py: Python<'_>) -> State {
         self.with(py, |FeedReceiver { receiver, .. }| {
             let position = receiver.position();
-            let Counts { applied, gaps, skipped, snapshots, malformed, foreign, wrong } = receiver.counts();
+            let Counts { applied, gaps, skipped, snapshots, malformed, foreign, wrong, late } = receiver.counts();
             State {
                 next_number: receiver.next_number(),
                 seq: position.seq,
@@ -139,6 +143,7 @@ impl Books {
                     ("malformed", malformed),
                     ("foreign", foreign),
                     ("wrong", wrong),
+                    ("late", late),
                 ],
             }
         })
@@ -153,6 +158,11 @@ impl Books {
         self.with(py, |FeedReceiver { receiver, .. }| {
             receiver.book().listing(instrument).is_some() && receiver.is_current(instrument)
         })
+    }
+
+    #[getter]
+    fn feed(&self, py: Python<'_>) -> Option<u64> {
+        self.with(py, |feed| feed.receiver.feed())
     }
 
     #[getter]

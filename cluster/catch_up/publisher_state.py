@@ -1,0 +1,25 @@
+"""The snapshots of the publisher beside a member, which the copy service offers to the other members' publishers."""
+
+from contextlib import suppress
+from pathlib import Path
+
+from seriatim.journal import JournalError
+from seriatim.journal.format.layout import scan, snapshot_path
+from seriatim.journal.storage.claims import readers
+
+
+def publisher_snapshots(journal: Path) -> dict[int, Path]:
+    """The snapshots, by their last block, of a publisher that claims the journal; a running one comes first."""
+    with suppress(JournalError, OSError):
+        publishers = [reader for reader in readers(journal) if reader.claimed.who == "publisher"]
+        for publisher in sorted(publishers, key=lambda reader: not reader.is_alive):
+            if (folder := Path(publisher.claimed.log)).is_dir():
+                return {index: snapshot_path(folder, index) for index in scan(folder).snapshots}
+    return {}
+
+
+def publisher_snapshot_path(journal: Path, index: int) -> Path:
+    """The path of one of those snapshots. Raises FileNotFoundError."""
+    if (path := publisher_snapshots(journal).get(index)) is None:
+        raise FileNotFoundError(f"the publisher has no snapshot after block {index}")
+    return path

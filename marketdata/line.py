@@ -1,0 +1,143 @@
+"""A receiver's line to one publisher: its streams of public messages, snapshots, requests and responses."""
+
+import math
+import os
+import time
+from contextlib import ExitStack, closing, suppress
+
+from seriatim._core.route import response_channel
+from seriatim._transport.response_stream import subscribe_to_responses
+from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch
+from seriatim.marketdata.books import Books, Gap
+from seriatim.marketdata.settings import (
+    MARKET_STREAM,
+    PROTOCOL_VERSION,
+    REQUEST_STREAM,
+    SNAPSHOT_STREAM,
+    ReceiverChannels,
+)
+from seriatim.schemas import CodecError, MarketPacket, MarketRequest, MarketRequestEnd, MarketRequestKind, decode
+
+SILENCE_S = 2.0
+"""A publisher counts as gone after this much silence. By default it sends at least every tenth of a second."""
+POLLS_MAX = 16
+"""Maximum batches per stream and duty cycle, so that a receiver that lags still serves its other streams."""
+TERM_BYTES = 64 << 10
+"""The term length of the request stream. Requests are few and small."""
+REFUSALS = MarketRequestEnd.GONE, MarketRequestEnd.FAILED, MarketRequestEnd.UNSUPPORTED_VERSION
+
+
+def subscriber_channel(uri: str) -> Channel:
+    """Return a publisher's channel with a subscriber's defaults. It is untethered, so that a receiver that does not
+    read is evicted and delays no other.
+    """
+    channel = Channel.parse(uri).with_defaults(tether=False)
+    if "control" in channel.parameters and "endpoint" not in channel.parameters:
+        return channel.with_defaults(**Channel.parse(response_channel(uri)).parameters)
+    return channel
+
+
+class Line:
+    """The streams between a receiver and one publisher. `index` is unique among its lines. Raises Aeron's errors."""
+
+    def __init__(self, aeron: Aeron, books: Books, channels: ReceiverChannels, index: int) -> None:
+        self._books, self._batch = books, MessageBatch()
+        self._cycle_source, self._response_source = 2 * index, 2 * index + 1  # see `Books.take`
+        self.channel = subscriber_channel(channels.channel)
+        self._requests: ExclusivePublication | None = None
+        with ExitStack() as stack:
+            self._messages = stack.enter_context(closing(aeron.add_subscription(self.channel, MARKET_STREAM)))
+            self._snapshots = stack.enter_context(closing(aeron.add_subscription(self.channel, SNAPSHOT_STREAM)))
+            if channels.requests is not None:
+                responses, self._response_stream = subscribe_to_responses(aeron, channels.requests, channels.response)
+                self._responses = stack.enter_context(closing(responses))
+                self._response_channel = responses.resolved_channel or responses.channel
+                channel = Channel.parse(channels.requests).with_defaults(term_length_bytes=TERM_BYTES)
+                self._requests = aeron.add_exclusive_publication(channel, REQUEST_STREAM)
+            stack.pop_all()
+        self._sessions: set[int] = set()
+        """The Aeron session of each of the publisher's runs so far."""
+        self._correlation_id = 0
+        self._heard_at = -math.inf
+        self.next_number = 0
+        """The number after the last message that the publisher has sent or announced on the receiver's feed."""
+        self.has_refused = False
+        """True if the publisher cannot retransmit what was requested last."""
+
+    @property
+    def takes_requests(self) -> bool:
+        """True if the line has a request channel."""
+        return self._requests is not None
+
+    @property
+    def is_live(self) -> bool:
+        """True if the publisher has recently sent something on the receiver's feed."""
+        return time.monotonic() - self._heard_at <= SILENCE_S
+
+    def poll_messages(self, lines: list["Line"]) -> None:
+        """Apply public messages. A publisher that is new to this receiver must prove that it continues the same
+        history, unless another of the `lines` shows that the venue has kept running.
+        """
+        batch, books = self._batch, self._books
+        for _ in range(POLLS_MAX):
+            if not self._messages.poll_batch(batch):
+                return
+            sessions, start = batch.session_ids.tolist(), 0
+            for index in sorted(map(sessions.index, set(sessions) - self._sessions)):
+                books.take(batch.data, batch.offsets[start:index], batch.lengths[start:index])
+                if not any(line.is_live for line in lines if line is not self):
+                    books.native().require_proof()
+                self._sessions.add(sessions[index])
+                start = index
+            books.take(batch.data, batch.offsets[start:], batch.lengths[start:])
+            self._note_last_packet()
+
+    def _note_last_packet(self) -> None:
+        batch, feed = self._batch, self._books.native().feed
+        for offset, length in zip(batch.offsets[::-1], batch.lengths[::-1], strict=True):
+            with suppress(CodecError):
+                packet = decode(batch.data[offset : offset + length].data)
+                if isinstance(packet, MarketPacket) and packet.feed == feed:
+                    self.next_number, self._heard_at = packet.first_number + packet.count, time.monotonic()
+                    return
+
+    def poll_snapshots(self, *, are_needed: bool) -> None:
+        """Read the snapshot cycle, which avoids eviction even if no snapshot is needed."""
+        batch = self._batch
+        for _ in range(POLLS_MAX):
+            if not self._snapshots.poll_batch(batch):
+                return
+            if are_needed:
+                self._books.take(batch.data, batch.offsets, batch.lengths, self._cycle_source)
+
+    def poll_responses(self) -> bool:
+        """Apply responses. Return True if there were any."""
+        batch = self._batch
+        if self._requests is None or not self._responses.poll_batch(batch):
+            return False
+        self._books.take(batch.data, batch.offsets, batch.lengths, self._response_source)
+        self.has_refused |= self._books.ended(self._correlation_id) in REFUSALS
+        return True
+
+    def request(self, kind: MarketRequestKind, gap: Gap) -> bool:
+        """Send a request. Return False if no publisher is connected, or under back pressure."""
+        correlation_id = int.from_bytes(os.urandom(8), "little") >> 1
+        request = MarketRequest(
+            correlation_id=correlation_id,
+            from_number=gap.from_number,
+            count=gap.count,
+            instrument=None,
+            response_stream=self._response_stream,
+            protocol_version=PROTOCOL_VERSION,
+            kind=kind,
+            response_channel=self._response_channel,
+        )
+        if self._requests is None or self._requests.offer(request.encode()) < 0:
+            return False
+        if kind is MarketRequestKind.MESSAGES:
+            self._correlation_id = correlation_id
+        return True
+
+    def forget_requests(self) -> None:
+        """Keep a refusal, even a late one, from affecting the next gap."""
+        self._correlation_id, self.has_refused = 0, False

@@ -1,0 +1,106 @@
+"""Takes over the numbering of a cluster's feed from another member, for a publisher whose own journal begins too late.
+
+Message numbers follow from the whole log, and only a publisher's snapshots hold them. The other member's publisher
+claims the blocks after its oldest snapshot, so its copy service also has those between that and this journal.
+"""
+
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+from seriatim._common.throttled_log import ThrottledLog
+from seriatim.cluster.catch_up.install import check_values
+from seriatim.cluster.catch_up.protocol import CopyFailed
+from seriatim.cluster.catch_up.source import Source
+from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.config import ClusterConfig, load_cluster
+from seriatim.errors import RecorderFailed, SnapshotRefused
+from seriatim.journal import JournalReader
+from seriatim.journal.format.packing import restored
+from seriatim.marketdata.replica import MarketReplica
+from seriatim.marketdata.settings import feed_of
+from seriatim.sequencer.recovery.overrides import authenticated_skips
+
+TIMEOUT_S = 3.0
+RETRY_S = 0.5
+WAITING = (
+    "waiting for another member to supply the feed's numbers; start the other members and their publishers. To begin a "
+    "feed that differs from theirs, run this publisher with --once and without --cluster"
+)
+
+
+class StateTransfer:
+    """Copies a publisher's state from the other members in a cluster file, for the journal that `reader` reads."""
+
+    def __init__(self, cluster_file: Path, reader: JournalReader, key: bytes, stopped: Callable[[], bool]) -> None:
+        self._cluster_file, self._reader, self._stopped = cluster_file, reader, stopped
+        self._skips = authenticated_skips(reader.meta, key)
+        self._log = ThrottledLog("seriatim.publisher")
+
+    def run(self) -> MarketReplica | None:
+        """Return the state after a block from which this journal continues. Return None if no member has any, and this
+        publisher is the first in the file: it then begins the feed, while the others wait for it.
+
+        Raises RecorderFailed if it is stopped while it waits, and ConfigError.
+        """
+        own_id = self._reader.meta.node_id
+        while not self._stopped():
+            cluster, may_begin = load_cluster(self._cluster_file), True
+            peer_ids = [member.id for member in cluster.members if member.id != own_id and member.market_channel]
+            for peer_id in peer_ids:
+                try:
+                    if (market := self._copy_from(cluster, peer_id)) is not None:
+                        return market
+                    may_begin &= own_id < peer_id
+                except (CopyFailed, SnapshotRefused) as error:
+                    self._log.warning(f"cannot copy the publisher's state from member {peer_id}", error=str(error))
+                    may_begin = False
+            if may_begin:
+                return None
+            self._log.warning(WAITING)
+            time.sleep(RETRY_S)
+        raise RecorderFailed(f"stopped while {WAITING}")
+
+    def _copy_from(self, cluster: ClusterConfig, peer_id: int) -> MarketReplica | None:
+        own = cluster.member(self._reader.meta.node_id)
+        tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
+        with Source(cluster, peer_id, tls, TIMEOUT_S, threading.Event()) as source:
+            market = self._load(source)
+            if market is None:
+                return None
+            try:
+                market.begin_feed_per_generation()
+                self._replay(source, market)
+            except BaseException:
+                market.close()
+                raise
+        return market
+
+    def _load(self, source: Source) -> MarketReplica | None:
+        """The source's newest state that its blocks continue, and that is not ahead of this journal."""
+        first_index, cluster_id = source.inventory().first_index, self._reader.meta.cluster_id
+        indices = [index for index in source.publisher_snapshots() if index + 1 >= first_index]
+        for index in reversed(indices):
+            if self._has_reached(index):
+                return MarketReplica.load(source.snapshot(index, publisher=True), cluster_id, self._skips)
+        if indices:
+            raise CopyFailed("its snapshots are ahead of this journal, whose member must catch up first")
+        return MarketReplica(feed_of(cluster_id), self._skips) if first_index == 1 else None
+
+    def _has_reached(self, index: int) -> bool:
+        if index < self._reader.first_index:
+            return True
+        self._reader.seek(index)
+        return self._reader.step() is not None
+
+    def _replay(self, source: Source, market: MarketReplica) -> None:
+        """Execute the source's blocks that precede this journal."""
+        while (missing := self._reader.first_index - 1 - market.state.index) > 0:
+            next_index = market.state.index + 1
+            values = source.blocks(next_index)[:missing]
+            if not values or self._stopped():
+                raise CopyFailed(f"the copy has ended before block {next_index}")
+            check_values(values, next_index, None)
+            for value in values:
+                market.tell(restored(value))
