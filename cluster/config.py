@@ -4,7 +4,7 @@ import ipaddress
 import os
 import re
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -15,6 +15,9 @@ from seriatim.config import PORT_MAX, driver_folder
 from seriatim.errors import ConfigError
 
 CLUSTER_SIZES = (3, 5)
+"""The sizes of a new cluster."""
+MEMBERS_MAX = 7
+"""As in `journal/src/membership.rs`."""
 CLUSTER_ID_BYTES = 16
 MEMBER_ID_MAX = 65_535
 TIMEOUT_MS = Range(20, 60_000)
@@ -112,9 +115,10 @@ class ClusterConfig:
     Attributes:
         cluster_id: The cluster's id, which its journals and certificates also hold.
         ca: PEM file of the certificate authority that signed the members' certificates.
-        members: Three or five members, in the order of their ids.
+        members: The members, in the order of their ids. The cluster itself knows which of them vote.
         election_timeout_ns: Time without a leader after which a follower is willing to vote.
         stall_timeout_ns: Time for which a leader's disk may hang before it hands over.
+        file: The file that they were read from, which a running member reads again when it changes.
         standbys: The standbys, in the order of their ids.
     """
 
@@ -123,6 +127,7 @@ class ClusterConfig:
     members: tuple[MemberConfig, ...]
     election_timeout_ns: Annotated[int, TIMEOUT_NS] = 500_000_000
     stall_timeout_ns: Annotated[int, TIMEOUT_NS] = 1_000_000_000
+    file: Path | None = field(default=None, compare=False)
     standbys: tuple[StandbyConfig, ...] = ()
 
     def __post_init__(self) -> None:
@@ -131,7 +136,8 @@ class ClusterConfig:
         object.__setattr__(self, "standbys", tuple(sorted(self.standbys, key=lambda standby: standby.id)))
         if len(self.cluster_id) != CLUSTER_ID_BYTES:
             raise ConfigError(f"cluster_id has {len(self.cluster_id)} bytes; it must have {CLUSTER_ID_BYTES}")
-        check_size(len(self.members))
+        if not 1 <= len(self.members) <= MEMBERS_MAX:
+            raise ConfigError(f"a cluster has 1 to {MEMBERS_MAX} members, not {len(self.members)}")
         _check_distinct([f"the id {node.id}" for node in self.nodes])
         _check_distinct([resource for node in self.nodes for resource in _exclusive_resources(node)])
 
@@ -159,7 +165,7 @@ def certificate_name(cluster_id: bytes, member_id: int) -> str:
 
 
 def check_size(members: int) -> None:
-    """Raise ConfigError unless a cluster can have this many members."""
+    """Raise ConfigError unless a new cluster can have this many members."""
     if members not in CLUSTER_SIZES:
         raise ConfigError(f"a cluster has three or five members, not {members}")
 
@@ -184,7 +190,7 @@ def split_address(address: str, what: str) -> tuple[str, int]:
 def load_cluster(path: Path | str) -> ClusterConfig:
     """Read a cluster file. Relative paths in it start at its directory. Raises ConfigError, which names the file."""
     file = Path(path).expanduser()
-    return read_toml(file, lambda table: _read_cluster(table, file.absolute().parent))
+    return read_toml(file, lambda table: _read_cluster(table, file.absolute()))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -202,7 +208,8 @@ class _TopLevel:
             raise ConfigError(f"id is {self.id!r}; it must be the 32 hexadecimal digits that `cluster init` wrote")
 
 
-def _read_cluster(table: dict[str, Any], folder: Path) -> ClusterConfig:
+def _read_cluster(table: dict[str, Any], file: Path) -> ClusterConfig:
+    folder = file.parent
     top = from_table(_TopLevel, table, "the file", folder, tables=["member", "standby"])
     return ClusterConfig(
         cluster_id=bytes.fromhex(top.id),
@@ -210,6 +217,7 @@ def _read_cluster(table: dict[str, Any], folder: Path) -> ClusterConfig:
         members=tuple(_read_member(name, member, folder) for name, member in named_tables(table, "member")),
         election_timeout_ns=top.election_timeout_ms * 1_000_000,
         stall_timeout_ns=top.stall_timeout_ms * 1_000_000,
+        file=file,
         standbys=tuple(_read_standby(name, standby, folder) for name, standby in named_tables(table, "standby")),
     )
 

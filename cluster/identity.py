@@ -16,25 +16,22 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
     """
     try:
         with Meta(journal) as meta:
-            cluster_id, node_id, membership = meta.cluster_id, meta.node_id, meta.membership
+            cluster_id, node_id, is_member = meta.cluster_id, meta.node_id, meta.is_member
             unfit_reason, wal_bytes, is_standby = meta.unfit_reason, meta.wal_bytes, meta.is_standby
     except NotAJournal:
         raise MemberUnfit(
             f"member {member_id} has no journal in {journal}. For its first start, move the directory that `seriatim "
-            "cluster init` created there. If it has run before and lost its journal, keep it stopped: it has forgotten "
-            "its votes. The cluster continues while a majority runs"
+            "cluster init` or `add` created there. If it has run before and lost its journal, it has forgotten its "
+            "votes: keep it stopped, and run `seriatim cluster replace`"
         ) from None
-    member_ids = tuple(member.id for member in cluster.members)
     if cluster_id != cluster.cluster_id:
         problem = f"belongs to cluster {cluster_id.hex()}, not {cluster.cluster_id.hex()}"
     elif is_standby:
         problem = "is a standby's, which only `seriatim cluster recover` turns into a member's"
-    elif len(membership) == 1:
+    elif not is_member:
         problem = f"is a backup or a single node's journal, and cannot take the place of member {member_id}"
     elif node_id != member_id:
         problem = f"belongs to member {node_id}, not {member_id}"
-    elif membership != member_ids:
-        problem = f"has the members {list(membership)}, but the cluster file has {list(member_ids)}; they cannot change"
     elif unfit_reason is not None:
         raise MemberUnfit(f"an earlier run found the journal in {journal} unfit: {unfit_reason}")
     elif loss := missing_wal(journal, wal_bytes, is_member=True):

@@ -1,7 +1,8 @@
 """A member of a cluster: recovers its journal, takes part in Raft, and copies what it has missed when it falls behind.
 
 main thread          starts and stops everything, and otherwise sleeps
-supervisor thread    checkpoints, logs and reports five times a second; between two runs it catches up
+supervisor thread    checkpoints, reports and takes an operator's requests five times a second; between two runs it
+                     catches up
 agent thread         native: Raft, and as the leader also the node's duty cycle
 disk thread          native: writes the write-ahead log
 """
@@ -116,7 +117,7 @@ class ClusterMember(NodeLifecycle):
             run, self._run = self._run or self._wait_for_space(partial(self._reopen, None)), None
             while run is not None:
                 with run:
-                    through_index = run.run(self._stopping, self._service.set_status)
+                    through_index = run.run(self._stopping, partial(self._report, run))
                     self._state = run.state()
                     replica = run.release_replica()
                 if not through_index:
@@ -129,6 +130,12 @@ class ClusterMember(NodeLifecycle):
             log.error("node failed", error=str(error), kind=type(error).__name__)
         finally:
             self._ended.set()
+
+    def _report(self, run: MemberRun, status: dict[str, Any]) -> None:
+        self._service.set_status(status, run.operate)
+        if self._service.cluster is not self.cluster:
+            self.cluster = self._service.cluster
+            run.set_cluster(self.cluster)
 
     def _wait_for_space(self, step: Callable[[], T]) -> T | None:
         """Repeat `step` while the disk is full. Return None if the member is stopped meanwhile."""
@@ -163,6 +170,7 @@ class ClusterMember(NodeLifecycle):
         """Start another run, continuing from `replica` if possible. Return None if the member is stopping."""
         if self._stopping.is_set():
             return None
+        self.cluster = self._service.cluster
         try:
             return MemberRun(self.config, self.cluster, self.member_id, replica=replica)
         except JournalDamaged as damage:

@@ -60,7 +60,7 @@ class MemberRun(Closeable):
             self._resources = NodeResources(stack, config, cluster.cluster_id)
             retention = start_retention(stack, config, log)
             self._watchdog = self._resources.watchdog(self._writer, self._set_moved, retention)
-            self._reports = MemberReports(self._resources.aeron, cluster, member_id)
+            self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id)
             self._native = _create(self._resources, config, cluster, member_id, writer=self._writer, replica=replica)
             stack.callback(self.release_replica)
             self._stack = stack.pop_all()
@@ -96,6 +96,15 @@ class MemberRun(Closeable):
             raise agent.error
         self._checkpoint()
         return agent.result
+
+    def set_cluster(self, cluster: ClusterConfig) -> None:
+        """Use the members' addresses of a changed cluster file."""
+        self._native.set_members(_addresses(cluster))
+
+    def operate(self, operation: str, member_id: int) -> tuple[str, bool] | None:
+        """Pass on an operator's request. Return None if it is accepted, else the reason and whether that passes."""
+        operations = {"transfer": self._native.transfer, "add": self._native.add, "remove": self._native.remove}
+        return self._native.upgrade() if operation == "upgrade" else operations[operation](member_id)
 
     def state(self) -> State:
         """The state after the run."""
@@ -174,10 +183,12 @@ def _continue_replay(replica: Replica, config: NodeConfig, last_index: int) -> b
 
 def _check_logic_version(config: NodeConfig, replica: Replica) -> None:
     current = replica.state.logic_version
-    if config.logic_version is not None and current not in (0, config.logic_version):
-        raise ConfigError(
-            f"logic_version is {config.logic_version}, but a cluster keeps that of its log, {current}; leave it unset"
-        )
+    if config.logic_version is not None and current > config.logic_version:
+        raise ConfigError(f"logic_version is {config.logic_version}, but the log has reached {current}; leave it unset")
+
+
+def _addresses(cluster: ClusterConfig) -> list[tuple[int, str]]:
+    return [(member.id, member.peer) for member in cluster.members]
 
 
 def _settings_digest(config: NodeConfig) -> int:
@@ -204,7 +215,8 @@ def _create(
     fields = {
         "cluster": cluster.cluster_id,
         "id": member_id,
-        "members": [(member.id, member.peer) for member in cluster.members],
+        "members": _addresses(cluster),
+        "first_membership": (writer.meta.membership, writer.meta.learners),
         "journal": config.journal,
         "ca_pem": read_pem(cluster.ca),
         "certificate_pem": read_pem(own.certificate),

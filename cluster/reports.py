@@ -4,8 +4,7 @@ from typing import Any
 
 from seriatim._common.log import Log
 from seriatim._core.member import Member
-from seriatim.aeron import Aeron
-from seriatim.cluster.config import ClusterConfig
+from seriatim.aeron import Aeron, Counter
 from seriatim.metrics.counters import NODE, NODE_PARTS
 from seriatim.schemas import MemberRole
 
@@ -14,6 +13,7 @@ log = Log("seriatim.node")
 OWN_COUNTERS = (
     "member id",
     "cluster members",
+    "is voter",
     "term",
     "leader id",
     "is leader",
@@ -28,17 +28,22 @@ OWN_COUNTERS = (
 )
 PEER_COUNTERS = ("peer connected", "peer commit index")
 """Each exists once per peer, with the label `peer`."""
+OWN_FIELDS = ("term", "leader", "last_index", "commit", "checkpointed", "seq", "healthy", "logic_version_max")
+CLUSTER_FIELDS = (
+    "serving", "logic_version", "voters", "learners", "last_id", "membership_version", "membership_committed",
+)  # fmt: skip
+PEER_FIELDS = ("id", "connected", "healthy", "checkpointed", "logic_version_max")
 
 
 class MemberReports:
     """The counters of one run of a member."""
 
-    def __init__(self, aeron: Aeron, cluster: ClusterConfig, member_id: int) -> None:
-        self._member_id, self._member_count = member_id, len(cluster.members)
-        peer_ids = [member.id for member in cluster.members if member.id != member_id]
-        peer_labels = [f"{name}{{peer={peer_id}}}" for peer_id in peer_ids for name in PEER_COUNTERS]
-        self._own_counters = aeron.add_counters(NODE, list(OWN_COUNTERS), cluster.cluster_id)
-        self._peer_counters = aeron.add_counters(NODE_PARTS, peer_labels, cluster.cluster_id)
+    def __init__(self, aeron: Aeron, cluster_id: bytes, member_id: int) -> None:
+        self._aeron, self._cluster_id, self._member_id = aeron, cluster_id, member_id
+        self._own_counters = aeron.add_counters(NODE, list(OWN_COUNTERS), cluster_id)
+        self._peer_counters: dict[int, list[Counter]] = {}
+        self._membership: tuple[list[int], list[int]] = ([], [])
+        self._unlisted: list[int] = []
         self._leader_commit: int | None = None
         self.is_in_sync = False
         """True if, at the last `publish`, the member led or had reached a commit index that its leader reported."""
@@ -47,25 +52,56 @@ class MemberReports:
         """Log the member's events, update the counters, and return its status."""
         _log_events(native)
         progress = native.progress()
-        own, peers = progress["own"], progress["peers"]
-        self.is_in_sync = self._has_reached_leader(own, peers) or progress["serving"]
+        own, members = progress["own"], {*progress["voters"], *progress["learners"]}
+        peers = [peer for peer in progress["peers"] if peer["id"] in members]
+        role = self._role(progress)
+        self.is_in_sync = (self._has_reached_leader(own, peers) and role != "removed") or progress["serving"]
+        self._log_membership(progress, role, sorted(members - {self._member_id, *(peer["id"] for peer in peers)}))
+        self._set_counters(progress, peers)
+        status = {name: own[name] for name in OWN_FIELDS} | {name: progress[name] for name in CLUSTER_FIELDS}
+        return status | {
+            "id": self._member_id,
+            "role": role,
+            "state_hash": format(own["state_hash"], "016x"),
+            "state": "running",
+            "peers": [{name: peer[name] for name in PEER_FIELDS} for peer in peers],
+        }
+
+    def _role(self, progress: dict[str, Any]) -> str:
+        if self._member_id in progress["voters"]:
+            return MemberRole(progress["own"]["role"]).name.lower()
+        if self._member_id in progress["learners"]:
+            return "learner"
+        return "removed" if self._member_id <= progress["last_id"] else "joining"
+
+    def _log_membership(self, progress: dict[str, Any], role: str, unlisted: list[int]) -> None:
+        if (membership := (progress["voters"], progress["learners"])) != self._membership:
+            self._membership = membership
+            log.info("membership", voters=progress["voters"], learners=progress["learners"])
+            if role == "removed":
+                log.warning("this member has been removed from the cluster; stop it")
+        if unlisted and unlisted != self._unlisted:
+            log.warning("the cluster file lacks members; copy the current one to this machine", members=unlisted)
+        self._unlisted = unlisted
+
+    def _set_counters(self, progress: dict[str, Any], peers: list[dict[str, Any]]) -> None:
+        own, voters = progress["own"], progress["voters"]
         own_values = (
-            *(self._member_id, self._member_count, own["term"], own["leader"], progress["serving"]),
+            *(self._member_id, len(voters), self._member_id in voters, own["term"], own["leader"], progress["serving"]),
             *(own["last_index"], own["commit"], own["checkpointed"], progress["wal_used_percent"], own["healthy"]),
             *(progress["rejected"], progress["unsent"], progress["transfers"]),
         )
-        peer_values = [value for peer in peers for value in (peer["connected"], peer["commit"])]
-        # There are no peers before the agent's first report.
-        for counter, value in zip(self._own_counters + self._peer_counters, (*own_values, *peer_values), strict=False):
+        for counter, value in zip(self._own_counters, own_values, strict=True):
             counter.value = int(value)
-        status_fields = ("term", "leader", "last_index", "commit", "checkpointed", "seq", "healthy")
-        return {name: own[name] for name in status_fields} | {
-            "id": self._member_id,
-            "role": MemberRole(own["role"]).name.lower() if peers else "follower",
-            "state_hash": format(own["state_hash"], "016x"),
-            "state": "running",
-            "peers": [{name: peer[name] for name in ("id", "connected", "checkpointed")} for peer in peers],
-        }
+        for removed in self._peer_counters.keys() - {peer["id"] for peer in peers}:
+            for counter in self._peer_counters.pop(removed):
+                counter.close()
+        for peer in peers:
+            if peer["id"] not in self._peer_counters:
+                labels = [f"{name}{{peer={peer['id']}}}" for name in PEER_COUNTERS]
+                self._peer_counters[peer["id"]] = self._aeron.add_counters(NODE_PARTS, labels, self._cluster_id)
+            connected, commit = self._peer_counters[peer["id"]]
+            connected.value, commit.value = int(peer["connected"]), peer["commit"]
 
     def _has_reached_leader(self, own: dict[str, Any], peers: list[dict[str, Any]]) -> bool:
         """Compares with an earlier report, because under load a follower is always a little behind the latest."""

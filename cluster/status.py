@@ -10,7 +10,7 @@ from typing import Any
 from seriatim.cluster.catch_up.protocol import CopyFailed
 from seriatim.cluster.catch_up.source import Source
 from seriatim.cluster.certificates import tls_context
-from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig
 from seriatim.errors import ConfigError
 
 TIMEOUT_S = 2.0
@@ -19,6 +19,24 @@ STALE_MS = 2_000
 LEADER = "leader"
 
 Status = dict[str, Any]
+
+
+def local_tls(cluster: ClusterConfig, nodes: Sequence[MemberConfig | StandbyConfig]) -> ssl.SSLContext:
+    """A client's context with the first key of `nodes` that this user can read. Raises ConfigError if there is none."""
+    own = next((node for node in nodes if os.access(node.key, os.R_OK)), None)
+    if own is None:
+        raise ConfigError(
+            f"this needs a member's key, such as {cluster.members[0].key}, and none can be read; run it on a member's "
+            "machine, as that member's user"
+        )
+    return tls_context(own.certificate, own.key, cluster.ca, is_server=False)
+
+
+def serving_leader(members: Sequence[Status]) -> Status | None:
+    """The status of the member that serves clients in the highest term of these."""
+    term = max((member.get("term", 0) for member in members), default=0)
+    serving = (member for member in members if member.get("state") == "running" and member.get("serving"))
+    return next((member for member in serving if member["term"] == term), None)
 
 
 def query_members(cluster: ClusterConfig, ids: Sequence[int], tls: ssl.SSLContext, timeout_s: float) -> list[Status]:
@@ -44,13 +62,7 @@ def cluster_status(cluster: ClusterConfig, timeout_s: float = TIMEOUT_S) -> Stat
 
     Authenticates with the first member's or standby's key that this user can read. Raises ConfigError if there is none.
     """
-    own = next((node for node in cluster.nodes if os.access(node.key, os.R_OK)), None)
-    if own is None:
-        raise ConfigError(
-            f"a status query needs a member's key, such as {cluster.members[0].key}, and none can be read; run it on a "
-            "member's machine, as that member's user"
-        )
-    tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
+    tls = local_tls(cluster, cluster.nodes)
     nodes = query_members(cluster, [node.id for node in cluster.nodes], tls, timeout_s)
     members, standbys = nodes[: len(cluster.members)], nodes[len(cluster.members) :]
     reports = [member for member in members if "term" in member]
@@ -63,4 +75,7 @@ def cluster_status(cluster: ClusterConfig, timeout_s: float = TIMEOUT_S) -> Stat
     leaders = (report for report in reports if (report["role"], report["state"]) == (LEADER, "running"))
     leader = next((report["id"] for report in leaders if report["term"] == term), None)
     summary = {"cluster_id": cluster.cluster_id.hex(), "leader": leader, "term": term}
+    newest = max(reports, key=lambda report: report["membership_version"], default={"voters": [], "learners": []})
+    summary |= {"voters": newest["voters"], "learners": newest["learners"]}
+    summary["logic_version"] = max((report["logic_version"] for report in reports), default=None)
     return summary | {"members": members, "standbys": standbys}

@@ -2517,7 +2517,7 @@ class SessionCheckpoint(Message, schema=SCHEMA, template_id=116, block_length=24
         self._build(last_event, bytes_left, session, crc)
 
 
-class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=78):
+class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=90):
     """A message of Raft. An Append may be followed by one block, as a segment stores it."""
 
     __slots__ = ()
@@ -2532,9 +2532,11 @@ class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=78):
     reject_hint = Field(UINT64, at=56, id=10127)  # the last block that may match
     # the log's time at the sender, if it knows it
     time = Field(Optional(INT64, null=-9223372036854775808), at=64, id=60)
-    body_length = Field(UINT32, at=72, id=9)  # of the block
-    kind = Field(Enumeration(RaftKind, UINT8), at=76, id=10128)
-    reject = Field(Enumeration(Boolean, UINT8), at=77, id=10129)
+    membership_term = Field(UINT64, at=72, id=10140)  # of the sender's membership
+    membership_number = Field(UINT32, at=80, id=10141)  # of that membership; 0 if it knows none
+    body_length = Field(UINT32, at=84, id=9)  # of the block
+    kind = Field(Enumeration(RaftKind, UINT8), at=88, id=10128)
+    reject = Field(Enumeration(Boolean, UINT8), at=89, id=10129)
 
     def __init__(
         self,
@@ -2547,14 +2549,30 @@ class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=78):
         commit_term: int,
         reject_hint: int,
         time: int | None = None,
+        membership_term: int,
+        membership_number: int,
         body_length: int,
         kind: RaftKind,
         reject: Boolean,
     ) -> None:
-        self._build(cluster, term, index, log_term, commit, commit_term, reject_hint, time, body_length, kind, reject)
+        self._build(
+            cluster,
+            term,
+            index,
+            log_term,
+            commit,
+            commit_term,
+            reject_hint,
+            time,
+            membership_term,
+            membership_number,
+            body_length,
+            kind,
+            reject,
+        )
 
 
-class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=86):
+class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=164):
     """A member's periodic report of its progress and its state hash."""
 
     __slots__ = ()
@@ -2569,11 +2587,17 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=86):
     seq = Field(UINT64, at=56, id=10005)  # of the last frame of the last block that it has executed
     state_hash = Field(UINT64, at=64, id=10071)  # after that frame
     settings_digest = Field(UINT64, at=72, id=10133)  # of the settings that must be equal on all members
-    # the members that it knows to have taken part: one bit each, in the order of their ids
-    participants = Field(UINT32, at=80, id=10132)
-    role = Field(Enumeration(MemberRole, UINT8), at=84, id=10134)
+    membership_term = Field(UINT64, at=80, id=10140)  # of the membership on its disk
+    membership_number = Field(UINT32, at=88, id=10141)  # of that membership; 0 if it knows none
+    logic_version_max = Field(UINT32, at=92, id=10142)  # the highest that it supports
+    voters = Field(Bytes(16), at=96, id=10143)  # Member ids as uint16, ascending and padded with zeros.
+    learners = Field(Bytes(16), at=112, id=10144)  # Member ids as uint16, ascending and padded with zeros.
+    participants = Field(Bytes(16), at=128, id=10132)  # the members that it knows to have taken part
+    connected = Field(Bytes(16), at=144, id=10145)  # the members whose reports it receives
+    last_member = Field(UINT16, at=160, id=10146)  # the highest id that a member has had
+    role = Field(Enumeration(MemberRole, UINT8), at=162, id=10134)
     # false while it is stopping or its disk is full or stalled
-    healthy = Field(Enumeration(Boolean, UINT8), at=85, id=10135)
+    healthy = Field(Enumeration(Boolean, UINT8), at=163, id=10135)
 
     def __init__(
         self,
@@ -2587,7 +2611,14 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=86):
         seq: int,
         state_hash: int,
         settings_digest: int,
-        participants: int,
+        membership_term: int,
+        membership_number: int,
+        logic_version_max: int,
+        voters: bytes,
+        learners: bytes,
+        participants: bytes,
+        connected: bytes,
+        last_member: int,
         role: MemberRole,
         healthy: Boolean,
     ) -> None:
@@ -2601,7 +2632,14 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=86):
             seq,
             state_hash,
             settings_digest,
+            membership_term,
+            membership_number,
+            logic_version_max,
+            voters,
+            learners,
             participants,
+            connected,
+            last_member,
             role,
             healthy,
         )

@@ -756,6 +756,8 @@
         <field name="commitTerm" id="10126" type="uint64" description="term of the block at commit"/>
         <field name="rejectHint" id="10127" type="LogIndex" description="the last block that may match"/>
         <field name="time" id="60" type="OptionalTimeNs" description="the log's time at the sender, if it knows it"/>
+        <field name="membershipTerm" id="10140" type="uint64" description="of the sender's membership"/>
+        <field name="membershipNumber" id="10141" type="uint32" description="of that membership; 0 if it knows none"/>
         <field name="bodyLength" id="9" type="LengthBytes" description="of the block"/>
         <field name="kind" id="10128" type="RaftKind"/>
         <field name="reject" id="10129" type="Boolean"/>
@@ -770,7 +772,14 @@
         <field name="seq" id="10005" type="SequenceNumber" description="of the last frame of the last block that it has executed"/>
         <field name="stateHash" id="10071" type="uint64" description="after that frame"/>
         <field name="settingsDigest" id="10133" type="uint64" description="of the settings that must be equal on all members"/>
-        <field name="participants" id="10132" type="uint32" description="the members that it knows to have taken part: one bit each, in the order of their ids"/>
+        <field name="membershipTerm" id="10140" type="uint64" description="of the membership on its disk"/>
+        <field name="membershipNumber" id="10141" type="uint32" description="of that membership; 0 if it knows none"/>
+        <field name="logicVersionMax" id="10142" type="uint32" description="the highest that it supports"/>
+        <field name="voters" id="10143" type="MemberSet"/>
+        <field name="learners" id="10144" type="MemberSet"/>
+        <field name="participants" id="10132" type="MemberSet" description="the members that it knows to have taken part"/>
+        <field name="connected" id="10145" type="MemberSet" description="the members whose reports it receives"/>
+        <field name="lastMember" id="10146" type="uint16" description="the highest id that a member has had"/>
         <field name="role" id="10134" type="MemberRole"/>
         <field name="healthy" id="10135" type="Boolean" description="false while it is stopping or its disk is full or stalled"/>
     </sbe:message>

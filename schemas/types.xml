@@ -24,6 +24,7 @@
     <type name="EventNumber" primitiveType="uint64" description="Position of an event among its session's events, from 1."/>
     <type name="LogIndex" primitiveType="uint64" description="Position of a block in the log, from 1."/>
     <type name="MemberId" primitiveType="uint64" description="Id of a member of a cluster; 0 for none."/>
+    <type name="MemberSet" primitiveType="uint8" length="16" description="Member ids as uint16, ascending and padded with zeros."/>
     <type name="SessionId" primitiveType="uint32" description="Never reused; 0 is the sequencer itself."/>
     <type name="Epoch" primitiveType="uint32" description="Incremented at each restart (log epoch) or logon (session epoch)."/>
     <type name="TimeNs" primitiveType="int64" description="Nanoseconds since 1970-01-01T00:00:00Z."/>

@@ -92,8 +92,9 @@ POLL_S = 0.25
     "--logic-version",
     type=Integer(1),
     show_default="the newest",
-    help="Version of the matching logic from this start on. It cannot be older than the journal's, and a cluster "
-    "member cannot change it. Setting it also stops the node from upgrading the journal's format.",
+    help="Version of the matching logic from this start on. It cannot be older than the journal's. Setting it "
+    "also stops the node from upgrading the journal's format. For a cluster member, the highest version that it "
+    "agrees to in `seriatim cluster upgrade`.",
 )
 @retention_options("journal")
 @service("final state")

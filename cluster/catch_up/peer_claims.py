@@ -4,6 +4,7 @@ import threading
 import time
 from pathlib import Path
 
+from seriatim.journal.format.layout import claim_path
 from seriatim.journal.storage.claims import Claim
 
 STANDBY_SILENCE_S = 5.0
@@ -24,6 +25,15 @@ class PeerClaims:
     def __init__(self, journal: Path, kind: str = "member") -> None:
         self._journal, self._kind = journal, kind
         self._held: dict[int, Claim] = {}
+        self._released: set[int] = set()
+
+    def release_removed(self, members: set[int], last_id: int) -> None:
+        """Delete the claims of the ids through `last_id` that are not `members`. Raises OSError."""
+        removed = set(range(1, last_id + 1)) - members
+        for peer in removed - self._released:
+            self.update(peer, is_connected=False, checkpointed=0)
+            claim_path(self._journal, f"{self._kind}-{peer}").unlink(missing_ok=True)
+        self._released = removed
 
     def update(self, peer: int, *, is_connected: bool, checkpointed: int) -> None:
         """Record that a peer has the blocks through `checkpointed` in its segments. Raises OSError."""

@@ -27,6 +27,7 @@ from seriatim.cluster.catch_up.protocol import (
     send_message,
 )
 from seriatim.cluster.catch_up.publisher_state import publisher_snapshot_path, publisher_snapshots
+from seriatim.cluster.catch_up.requests import OPERATIONS, RequestRelay
 from seriatim.cluster.catch_up.service import MESSAGE_BYTES_MAX, ServerSettings
 from seriatim.cluster.certificates import tls_context
 from seriatim.journal import JournalError, Meta
@@ -44,38 +45,42 @@ NICENESS = 10
 class CopyServer:
     """Serves one member's journal and status."""
 
-    def __init__(self, settings: ServerSettings) -> None:
-        self._settings = settings
+    def __init__(self, settings: ServerSettings, parent: socket.socket) -> None:
+        self._parent, self._requests = parent, RequestRelay(parent)
         self._journal = Path(settings.journal)
         self._tls = tls_context(Path(settings.certificate), Path(settings.key), Path(settings.ca), is_server=True)
         self._claims = PeerClaims(self._journal)
         self._standby_claims = StandbyClaims(self._journal)
         self._log = ThrottledLog("seriatim.cluster")
-        self._latest: Fields = {"status": {"state": "starting"}, "at": time.monotonic()}
+        self._latest: Fields = {"status": {"state": "starting"}, "at": time.monotonic(), "names": settings.names}
         self._handshakes: list[socket.socket] = []
         self._lock = threading.Lock()
 
-    def run(self, listener: socket.socket, parent: socket.socket) -> None:
+    def run(self, listener: socket.socket) -> None:
         """Accept connections and follow the member's status, until the parent closes its socket."""
         listener.setblocking(False)
-        poller = select.poll()
+        parent, poller = self._parent, select.poll()
         poller.register(listener, select.POLLIN)
         poller.register(parent, select.POLLIN)
         while not (events := dict(poller.poll())).get(parent.fileno(), 0) & select.POLLHUP:
-            if parent.fileno() in events:
-                self._set_status(json.loads(parent.recv(MESSAGE_BYTES_MAX)))
-            else:
+            if parent.fileno() not in events:
                 self._accept(listener)
+            elif "response" in (message := json.loads(parent.recv(MESSAGE_BYTES_MAX))):
+                self._requests.deliver(message["response"], message["result"])
+            else:
+                self._set_status(message)
 
     def _set_status(self, latest: Fields) -> None:
         self._latest = latest
         self._standby_claims.unlock_silent()
-        for peer in latest["status"].get("peers", ()):
-            try:
+        status = latest["status"]
+        try:
+            if status.get("voters"):
+                self._claims.release_removed({*status["voters"], *status["learners"]}, status["last_id"])
+            for peer in status.get("peers", ()):
                 self._claims.update(peer["id"], is_connected=peer["connected"], checkpointed=peer["checkpointed"])
-            except OSError as error:
-                warning = "cannot record what another member needs, so truncation may remove it"
-                self._log.warning(warning, error=str(error))
+        except OSError as error:
+            self._log.warning("cannot record what another member needs, so truncation may remove it", error=str(error))
 
     def _accept(self, listener: socket.socket) -> None:
         try:
@@ -98,18 +103,20 @@ class CopyServer:
     def _serve(self, connection: ssl.SSLSocket, address: str) -> None:
         with connection:
             try:
-                self._authenticate(connection)
+                names = self._handshake(connection)
                 connection.settimeout(IDLE_TIMEOUT_S)
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                self._authorize(names)
                 while True:
                     request, _ = receive_message(connection.recv_into, REQUEST_BYTES_MAX)
-                    send_message(connection, *self._respond(request))
+                    send_message(connection, *self._respond(request, is_member=self._authorize(names)))
             except (ConnectionError, TimeoutError, ssl.SSLEOFError):
                 pass
             except (OSError, CopyFailed) as error:
                 self._log.warning("the copy service has refused a connection", address=address, error=str(error))
 
-    def _authenticate(self, connection: ssl.SSLSocket) -> None:
+    def _handshake(self, connection: ssl.SSLSocket) -> list[str]:
+        """Return the names in the client's certificate."""
         try:
             connection.settimeout(HANDSHAKE_TIMEOUT_S)
             connection.do_handshake()
@@ -117,10 +124,18 @@ class CopyServer:
             with self._lock, contextlib.suppress(ValueError):
                 self._handshakes.remove(connection)
         names: Any = (connection.getpeercert() or {}).get("subjectAltName", ())
-        if not any(kind == "DNS" and name in self._settings.names for kind, name in names):
-            raise CopyFailed("its certificate is not that of a member of this cluster")
+        return [name for kind, name in names if kind == "DNS"]
 
-    def _respond(self, request: Fields) -> tuple[Fields, bytes]:
+    def _authorize(self, names: list[str]) -> bool:
+        """Return True for a member, and False for a standby. Raises CopyFailed unless the cluster file lists it now."""
+        listed = self._latest["names"]
+        if not any(name in listed for name in names):
+            raise CopyFailed("its certificate is not that of a member of this cluster")
+        return any(map(listed.get, names))
+
+    def _respond(self, request: Fields, *, is_member: bool) -> tuple[Fields, bytes]:
+        if "do" in request and not is_member:
+            return {"refused": "this needs a member's key, not a standby's", "temporary": False}, b""
         try:
             return self._serve_request(request)
         except (JournalError, OSError, lmdb.Error) as error:
@@ -132,6 +147,8 @@ class CopyServer:
             case {"get": "status"}:
                 latest = self._latest
                 return {"status": latest["status"], "age_ms": round(1e3 * (time.monotonic() - latest["at"]))}, b""
+            case {"do": str(operation), "member": int(member)} if operation in OPERATIONS and 0 <= member < 1 << 63:
+                return self._requests.forward(operation, member), b""
             case {"get": "inventory"}:
                 return self._inventory() | {"publisher_snapshots": sorted(publisher_snapshots(self._journal))}, b""
             case {"get": "origin"}:
@@ -167,7 +184,7 @@ def main(settings: ServerSettings) -> None:
 
     Log.handler = staticmethod(forward)
     with contextlib.suppress(ConnectionError):
-        CopyServer(settings).run(socket.socket(fileno=settings.listener_fd), parent)
+        CopyServer(settings, parent).run(socket.socket(fileno=settings.listener_fd))
     os._exit(0)  # a thread may be reading a segment, which the interpreter's cleanup would unmap
 
 

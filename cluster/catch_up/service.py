@@ -9,13 +9,17 @@ import socket
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from dataclasses import asdict, dataclass
 from typing import Any
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
+from seriatim.cluster.catch_up.protocol import Fields
+from seriatim.cluster.catch_up.requests import NOT_RUNNING
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, certificate_name
+from seriatim.cluster.file_watch import ClusterFileWatch
 from seriatim.errors import ConfigError
 
 MESSAGE_BYTES_MAX = 1 << 16
@@ -23,6 +27,9 @@ MESSAGE_BYTES_MAX = 1 << 16
 BIND_TIMEOUT_S = 2.0
 """Time for which the child of a member that was killed may still hold the address."""
 RESTART_INTERVAL_S = 1.0
+
+Operate = Callable[[str, int], tuple[str, bool] | None]
+"""See `MemberRun.operate`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,8 +40,8 @@ class ServerSettings:
     ca: str
     certificate: str
     key: str
-    names: list[str]
-    """The certificate names of all members."""
+    names: dict[str, bool]
+    """The certificate names in the cluster file, each with True for a member's, which may also make requests."""
     listener_fd: int
     parent_fd: int
 
@@ -48,7 +55,7 @@ class CopyService(Closeable):
     """
 
     def __init__(self, cluster: ClusterConfig, member_id: int) -> None:
-        self._cluster = cluster
+        self._watch = ClusterFileWatch(cluster, member_id)
         self._member = cluster.node(member_id)
         self._log = Log("seriatim.cluster")
         tls_context(self._member.certificate, self._member.key, cluster.ca, is_server=True)
@@ -59,8 +66,17 @@ class CopyService(Closeable):
             self._listener.close()
             raise
 
+    @property
+    def cluster(self) -> ClusterConfig:
+        """The cluster file, as of the last `set_status`."""
+        return self._watch.cluster
+
+    def _names(self) -> dict[str, bool]:
+        cluster = self.cluster
+        return {certificate_name(cluster.cluster_id, node.id): node in cluster.members for node in cluster.nodes}
+
     def _start(self) -> None:
-        cluster, member = self._cluster, self._member
+        cluster, member = self.cluster, self._member
         self._channel, child_end = socket.socketpair(type=socket.SOCK_SEQPACKET)
         self._channel.setblocking(False)
         self._started_at = time.monotonic()
@@ -71,7 +87,7 @@ class CopyService(Closeable):
                 ca=str(cluster.ca),
                 certificate=str(member.certificate),
                 key=str(member.key),
-                names=[certificate_name(cluster.cluster_id, other.id) for other in cluster.nodes],
+                names=self._names(),
                 listener_fd=fds[0],
                 parent_fd=fds[1],
             )
@@ -82,23 +98,37 @@ class CopyService(Closeable):
                 command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, pass_fds=fds, process_group=0
             )
 
-    def set_status(self, status: dict[str, Any]) -> None:
-        """Publish the member's status. The progress of its `peers` advances their retention claims. Never blocks; call
-        it several times a second.
+    def set_status(self, status: dict[str, Any], operate: Operate | None = None) -> None:
+        """Publish the member's status. The progress of its `peers` advances their retention claims. Call it several
+        times a second; it never waits for the child.
 
-        It also forwards the child's log, and restarts a child that has died.
+        It also forwards the child's log, passes an operator's requests to `operate`, reads a changed cluster file, and
+        restarts a child that has died.
         """
+        self._watch.poll()
         with contextlib.suppress(OSError):
             while line := self._channel.recv(MESSAGE_BYTES_MAX):
                 details = json.loads(line)
-                self._log.warning(details.pop("event"), **details)
+                if "request" in details:
+                    self._respond(details, operate)
+                else:
+                    self._log.warning(details.pop("event"), **details)
         if self._child.poll() is not None and time.monotonic() - self._started_at > RESTART_INTERVAL_S:
             self._log.warning("the copy service has ended, and is restarted", exit_code=self._child.returncode)
             self._channel.close()
             with contextlib.suppress(OSError):  # tried again after the interval
                 self._start()
         with contextlib.suppress(OSError):  # the next status replaces one that is dropped
-            self._channel.send(json.dumps({"status": status, "at": time.monotonic()}).encode())
+            self._channel.send(json.dumps({"status": status, "at": time.monotonic(), "names": self._names()}).encode())
+
+    def _respond(self, request: Fields, operate: Operate | None) -> None:
+        result = NOT_RUNNING
+        if operate is not None and time.monotonic() < request["until"]:
+            reason, is_temporary = operate(request["do"], request["member"]) or (None, False)
+            result = {"refused": reason, "temporary": is_temporary}
+            if reason is None:
+                self._log.info("operator's request accepted", request=request["do"], member=request["member"])
+        self._channel.send(json.dumps({"response": request["request"], "result": result}).encode())
 
     def close(self) -> None:
         """Stop the child. It writes nothing that a kill could tear."""

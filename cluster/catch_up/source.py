@@ -71,6 +71,10 @@ class Source(Closeable):
         fields, payload = self._request(get="origin")
         return fields["created_ns"], dict(zip(fields["schemas"], split_values(payload), strict=True))
 
+    def operate(self, operation: str, member_id: int) -> Fields:
+        """Make an operator's request. In the result, `refused` is the reason or None, and `temporary` qualifies it."""
+        return self._request(do=operation, member=member_id)[0]
+
     def claim(self, standby_id: int, index: int) -> None:
         """Keep the blocks after `index` from truncation, for a standby."""
         self._request(claim=index, standby=standby_id)

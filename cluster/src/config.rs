@@ -1,5 +1,6 @@
 //! A member's configuration.
 
+use journal::membership::Membership;
 use sequencer::sequencer::SequencerConfig;
 use sequencer::session::users::{Assigned, UserName};
 
@@ -20,10 +21,12 @@ pub struct ClusterConfig {
     pub cluster: ClusterId,
     /// This member's id.
     pub id: MemberId,
-    /// All members, this one included, in the same order everywhere.
-    pub members: Vec<MemberId>,
-    /// Time without a leader after which a follower is willing to vote. The first of `members` campaigns after 1.1
-    /// times this, the second after 1.3 times, and so on. Fixed timeouts make a simulation repeatable.
+    /// The other members whose addresses are known at the start, whether or not the membership names them.
+    pub peers: Vec<MemberId>,
+    /// The membership with which the journal was created. It applies until the hard state has one.
+    pub first_membership: Membership,
+    /// Time without a leader after which a follower is willing to vote. The first voter campaigns after 1.1 times
+    /// this, the second after 1.3 times, and so on. Fixed timeouts make a simulation repeatable.
     pub election_timeout_ns: i64,
     /// Time for which a write may be outstanding before a leader hands over.
     pub stall_timeout_ns: i64,
@@ -34,21 +37,6 @@ pub struct ClusterConfig {
 }
 
 impl ClusterConfig {
-    /// Iterates over the other members.
-    pub fn peers(&self) -> impl Iterator<Item = MemberId> + Clone {
-        self.members.iter().copied().filter(|member| *member != self.id)
-    }
-
-    /// Returns the number of members that form a majority.
-    pub fn majority(&self) -> usize {
-        self.members.len() / 2 + 1
-    }
-
-    /// Returns the bit of a member in [`journal::record::HardState::participants`].
-    pub fn bit(&self, id: MemberId) -> u32 {
-        1 << self.members.iter().filter(|member| **member < id).count()
-    }
-
     /// Returns the interval of Raft's ticks.
     pub fn tick_ns(&self) -> i64 {
         self.election_timeout_ns / ELECTION_TICKS as i64
@@ -58,8 +46,8 @@ impl ClusterConfig {
 /// Settings with which a leader opens its epoch.
 #[derive(Clone, Debug)]
 pub struct EpochConfig {
-    /// Its durability is always `Quorum`. Its logic version is used only if the log is empty; otherwise a leader keeps
-    /// the log's version, because the other members may not know a newer one.
+    /// Its durability is always `Quorum`. Its logic version is the highest that this member supports; a leader keeps
+    /// the log's version until an upgrade, because the other members may not know a newer one.
     pub sequencer: SequencerConfig,
     /// Accounts and self-trade groups of users.
     pub assigned: Vec<Assigned>,

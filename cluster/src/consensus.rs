@@ -1,6 +1,7 @@
 //! Raft, connected to the write-ahead log and the peers. It orders blocks, and does not look inside them.
 
 mod log;
+mod membership;
 mod participants;
 mod persistence;
 mod ready;
@@ -11,6 +12,7 @@ use crate::config::{ClusterConfig, ELECTION_TICKS, HEARTBEAT_TICKS, MemberId};
 use crate::error::MemberError;
 use crate::ports::{Now, Peers, Storage};
 use crate::wire::{Rejection, Status};
+use journal::membership::{MemberSet, Membership};
 use journal::record::HardState;
 use journal::recovery::Recovered;
 use log::BlockLog;
@@ -25,6 +27,8 @@ const UNCOMMITTED_BLOCKS_MAX: u64 = 2;
 const UNACKNOWLEDGED_BLOCKS_MAX: usize = 256;
 /// Ticks without a write after which the commit index is written on its own.
 const COMMIT_RECORD_TICKS: i64 = 2;
+/// Ticks by which each voter campaigns later than the one with the next lower id, so that their votes do not split.
+const RANK_DELAY_TICKS: usize = 2;
 /// Ticks by which a member with an unhealthy disk delays its campaign, so that any other can win first. It must
 /// campaign in the end: if it has the longest log of the remaining majority, no other can win.
 const UNHEALTHY_DELAY_TICKS: usize = 3 * ELECTION_TICKS;
@@ -68,10 +72,11 @@ pub struct Consensus {
     /// Blocks that were received or proposed, until Raft has accepted or ignored their entries.
     offered: Vec<Box<[u8]>>,
     reports: Vec<PeerReport>,
+    membership: Membership,
     /// See [`HardState::participants`].
-    participants: u32,
-    /// This member's bit in that set.
-    own_bit: u32,
+    participants: MemberSet,
+    /// The commit index at the last ticks, oldest first.
+    recent_commits: [u64; HEARTBEAT_TICKS],
     started_ns: i64,
     now: Now,
     next_tick_ns: i64,
@@ -89,7 +94,9 @@ impl Consensus {
     /// Starts as a follower.
     pub(crate) fn new(config: ClusterConfig, stored: StoredLog, now: Now) -> Self {
         let StoredLog { checkpointed, file, wal } = stored;
-        let mut log = BlockLog::new(checkpointed, &config.members);
+        let membership =
+            if wal.state.membership.version.number == 0 { config.first_membership } else { wal.state.membership };
+        let mut log = BlockLog::new(checkpointed, &membership);
         // A block that does not continue the segments was replaced while this member copied them from another.
         for location in wal.blocks {
             if !log.push(file[location.offset as usize..][..location.length as usize].into(), Some(location)) {
@@ -110,9 +117,10 @@ impl Consensus {
             persistence,
             clock: LogClock::new(now),
             offered: Vec::new(),
-            reports: config.peers().map(|id| PeerReport { id, status: None }).collect(),
+            reports: config.peers.iter().map(|&id| PeerReport { id, status: None }).collect(),
+            membership,
             participants: wal.state.participants,
-            own_bit: config.bit(config.id),
+            recent_commits: [u64::MAX; HEARTBEAT_TICKS],
             started_ns: now.steady_ns,
             now,
             next_tick_ns: now.steady_ns + config.tick_ns(),
@@ -191,6 +199,35 @@ impl Consensus {
         report.status.filter(is_recent).map(|(status, _)| status)
     }
 
+    /// Replaces the set of other members whose addresses are known.
+    pub fn set_peers(&mut self, peers: &[MemberId]) {
+        let report = |&id| *self.report(id).unwrap_or(&PeerReport { id, status: None });
+        self.reports = peers.iter().map(report).collect();
+    }
+
+    fn report(&self, id: MemberId) -> Option<&PeerReport> {
+        self.reports.iter().find(|report| report.id == id)
+    }
+
+    fn last_status(&self, id: MemberId) -> Option<&Status> {
+        Some(&self.report(id)?.status.as_ref()?.0)
+    }
+
+    /// Like [`Consensus::recent`], by the peer's id.
+    pub(crate) fn recent_status(&self, id: MemberId) -> Option<Status> {
+        self.recent(self.report(id)?)
+    }
+
+    /// Returns true for this member, and for a peer that has reported recently.
+    pub(crate) fn is_connected(&self, id: MemberId) -> bool {
+        id == self.config.id || self.recent_status(id).is_some()
+    }
+
+    /// Returns true if a peer has acknowledged to this leader what was committed a heartbeat ago.
+    pub(crate) fn keeps_up(&self, id: MemberId) -> bool {
+        self.matched(id) >= self.recent_commits[0].max(1)
+    }
+
     /// Returns true unless the disk is full or stalled.
     pub fn is_disk_healthy(&self) -> bool {
         self.is_disk_healthy
@@ -257,6 +294,8 @@ impl Consensus {
     fn tick(&mut self) {
         self.next_tick_ns =
             (self.next_tick_ns + self.config.tick_ns()).max(self.now.steady_ns + self.config.tick_ns() / 2);
+        self.recent_commits.rotate_left(1);
+        self.recent_commits[HEARTBEAT_TICKS - 1] = self.commit();
         let is_leader = self.role() == MemberRole::Leader;
         // Abort a transfer if the successor has become unhealthy too, as happens when all disks stall.
         if self.raft.raft.lead_transferee.is_some_and(|successor| self.healthy_peers().all(|id| id != successor)) {
@@ -265,14 +304,24 @@ impl Consensus {
         // If a member may not campaign, its election timer halts one tick early. The leader's lease has expired by
         // then, so it still grants votes.
         let would_campaign = self.raft.raft.election_elapsed + 1 >= self.raft.raft.randomized_election_timeout();
-        let is_last_resort = self.delayed_ticks >= UNHEALTHY_DELAY_TICKS && !self.is_stopping;
-        let may_campaign = self.has_joined() && (self.is_eligible() || is_last_resort);
-        if is_leader || may_campaign || !would_campaign {
+        if is_leader || !would_campaign || self.may_campaign() {
             self.delayed_ticks = 0;
             self.raft.tick();
-        } else {
+            self.confirm_membership();
+        } else if self.membership.voters.contains(self.config.id) {
             self.delayed_ticks += 1;
+        } else {
+            self.raft.raft.become_follower(self.term(), 0); // it forgets a silent leader, as a candidate does
         }
+    }
+
+    fn may_campaign(&self) -> bool {
+        let voters = self.membership.voters;
+        let Some(rank) = voters.iter().position(|id| id == self.config.id) else { return false };
+        let delay_ticks = RANK_DELAY_TICKS * rank + if self.is_disk_healthy { 0 } else { UNHEALTHY_DELAY_TICKS };
+        // A sole voter wins without waiting for its disk, but raft-rs requires a new leader's log to be durable.
+        let is_durable = voters.count() > 1 || self.persistence.waiting_since_ns().is_none();
+        self.has_joined() && !self.is_stopping && self.delayed_ticks >= delay_ticks && is_durable
     }
 
     /// Returns true if the leader can take another block. Raft refuses one during a transfer.
@@ -294,19 +343,21 @@ impl Consensus {
 
     /// Iterates over the peers that could take over.
     pub(crate) fn healthy_peers(&self) -> impl Iterator<Item = MemberId> {
-        let is_healthy = |report: &&PeerReport| self.recent(report).is_some_and(|status| status.is_healthy);
-        self.reports.iter().filter(is_healthy).map(|report| report.id)
+        self.membership.voters.iter().filter(|id| self.recent_status(*id).is_some_and(|status| status.is_healthy))
     }
 
     /// Starts a transfer to the healthy follower with the longest log, and among equals to the one that has reported
     /// last, because another may have died since. Returns false if there is none.
     pub(crate) fn transfer_leadership(&mut self) -> bool {
-        let reported_ns = |id| Some(self.reports.iter().find(|report| report.id == id)?.status?.1);
+        let reported_ns = |id| Some(self.report(id)?.status?.1);
         let successor = self.healthy_peers().max_by_key(|id| (self.matched(*id), reported_ns(*id)));
-        let Some(successor) = successor else { return false };
+        successor.inspect(|successor| self.transfer_to(*successor)).is_some()
+    }
+
+    /// Starts a transfer to a voter.
+    pub(crate) fn transfer_to(&mut self, successor: MemberId) {
         self.counts.transfers += 1;
         self.raft.transfer_leader(successor);
-        true
     }
 
     /// Frees the memory of old blocks, but of none after `executed`.
@@ -325,19 +376,18 @@ impl Consensus {
             term: self.term(),
             vote: self.raft.raft.vote,
             commit: self.commit(),
+            membership: self.membership,
             participants: self.participants,
         }
     }
 }
 
 fn raft_config(config: &ClusterConfig, applied: u64) -> raft::Config {
-    let rank = config.members.iter().position(|member| *member == config.id).expect("the members include this one");
-    let election_ticks = ELECTION_TICKS + 1 + 2 * rank;
     raft::Config {
         election_tick: ELECTION_TICKS,
         heartbeat_tick: HEARTBEAT_TICKS,
-        min_election_tick: election_ticks,
-        max_election_tick: election_ticks + 1, // exclusive, so Raft's random choice has one outcome
+        min_election_tick: ELECTION_TICKS + 1,
+        max_election_tick: ELECTION_TICKS + 2, // exclusive, so Raft's random choice has one outcome
         applied,
         max_size_per_msg: 0, // one entry per message
         max_inflight_msgs: UNACKNOWLEDGED_BLOCKS_MAX,

@@ -41,6 +41,11 @@ pub enum MemberError {
         /// The first seq at which it is known to differ.
         seq: u64,
     },
+    /// The log has been upgraded to a logic version that this member does not agree to.
+    NewerLogic {
+        /// The log's version.
+        logic_version: u32,
+    },
     /// A committed block cannot be executed.
     Block {
         /// Index of the block.

@@ -3,6 +3,7 @@
 
 use crate::config::MemberId;
 use crate::error::MemberError;
+use journal::membership::MemberSet;
 use sequencer::replica::Replica;
 use std::collections::VecDeque;
 
@@ -15,6 +16,8 @@ struct PeerHash {
     pending: Option<(u64, u64)>,
     /// The first seq at which the hashes differed, unless they have agreed since.
     differs_at: Option<u64>,
+    /// True if they have agreed since the peer was last silent.
+    has_agreed: bool,
 }
 
 /// The recent state hashes of this member, and the results of comparing them.
@@ -26,9 +29,8 @@ pub struct StateHashes {
 }
 
 impl StateHashes {
-    pub fn new(peers: impl Iterator<Item = MemberId>, replica: &Replica) -> Self {
-        let peers = peers.map(|id| PeerHash { id, pending: None, differs_at: None }).collect();
-        let mut hashes = Self { history: VecDeque::with_capacity(HISTORY_MAX), peers, agreed_seq: 0 };
+    pub fn new(replica: &Replica) -> Self {
+        let mut hashes = Self { history: VecDeque::with_capacity(HISTORY_MAX), peers: Vec::new(), agreed_seq: 0 };
         hashes.record(replica);
         hashes
     }
@@ -49,15 +51,20 @@ impl StateHashes {
     /// Takes a peer's report, or `None` if it has gone silent: a member that has stopped must not count against the
     /// others. An older report that is still pending has priority, or a member that lags would never compare any.
     pub fn on_report(&mut self, id: MemberId, report: Option<(u64, u64)>) {
-        let Some(peer) = self.peers.iter_mut().find(|peer| peer.id == id) else { return };
-        match report {
-            Some(_) => peer.pending = peer.pending.or(report),
-            None => (peer.pending, peer.differs_at) = (None, None),
+        match self.peers.iter_mut().find(|peer| peer.id == id) {
+            _ if report.is_none() => self.peers.retain(|peer| peer.id != id),
+            Some(peer) => peer.pending = peer.pending.or(report),
+            None => self.peers.push(PeerHash { id, pending: report, differs_at: None, has_agreed: false }),
         }
     }
 
-    /// Compares the reports that this member has reached. Fails if `majority` peers differ from it.
-    pub fn compare(&mut self, majority: usize) -> Result<(), MemberError> {
+    /// Returns true if the last comparison with a peer found the same hash.
+    pub fn agrees_with(&self, id: MemberId) -> bool {
+        self.peers.iter().any(|peer| peer.id == id && peer.has_agreed && peer.differs_at.is_none())
+    }
+
+    /// Compares the reports that this member has reached. Fails if `majority` of the `voters` differ from it.
+    pub fn compare(&mut self, voters: MemberSet, majority: usize) -> Result<(), MemberError> {
         let (executed, _) = self.newest();
         for peer in &mut self.peers {
             let Some((seq, hash)) = peer.pending.take_if(|(seq, _)| *seq <= executed) else { continue };
@@ -65,12 +72,12 @@ impl StateHashes {
                 Ok(slot) if self.history[slot].1 != hash => peer.differs_at = peer.differs_at.or(Some(seq)),
                 // Agreement before the first difference proves nothing: the peer may be replaying its journal.
                 Ok(_) if peer.differs_at.is_none_or(|differs_at| seq >= differs_at) => {
-                    (peer.differs_at, self.agreed_seq) = (None, self.agreed_seq.max(seq));
+                    (peer.differs_at, peer.has_agreed, self.agreed_seq) = (None, true, self.agreed_seq.max(seq));
                 }
                 _ => {}
             }
         }
-        let differences = self.peers.iter().filter_map(|peer| peer.differs_at);
+        let differences = self.peers.iter().filter(|peer| voters.contains(peer.id)).filter_map(|peer| peer.differs_at);
         match differences.clone().min() {
             Some(seq) if differences.count() >= majority => Err(MemberError::Diverged {
                 agreed_seq: Some(self.agreed_seq).filter(|agreed| *agreed < seq).unwrap_or(0),

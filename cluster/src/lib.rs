@@ -11,4 +11,5 @@ pub mod error;
 mod hashes;
 pub mod member;
 pub mod ports;
+pub mod request;
 pub mod wire;

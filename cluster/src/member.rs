@@ -2,6 +2,7 @@
 //! as a single machine does, with the cluster as its journal. A failover is thus a restart on another machine.
 
 mod leader;
+mod operations;
 mod reports;
 
 use crate::config::{ClusterConfig, EpochConfig};
@@ -9,6 +10,7 @@ use crate::consensus::{Consensus, StoredLog};
 use crate::error::MemberError;
 use crate::hashes::StateHashes;
 use crate::ports::{Now, Peers, Storage};
+use journal::membership::MembershipVersion;
 use leader::Leader;
 use messages::member_role::MemberRole;
 use sequencer::limits::BLOCK_BODY_BYTES_MAX;
@@ -54,6 +56,10 @@ pub struct Member<A> {
     codec: BlockCodec,
     hashes: StateHashes,
     next_report_ns: i64,
+    /// Version of the membership in the last report. A newer one is reported at once.
+    reported_membership: MembershipVersion,
+    /// The logic version for the next epoch of this term; 0 to keep the log's.
+    upgrade_to: u32,
     /// Steady time before which no further leadership transfer starts.
     next_transfer_ns: i64,
     /// Steady time at which [`Member::stop`] was called.
@@ -74,12 +80,14 @@ impl<A: ResponseStreams> Member<A> {
     ) -> Self {
         assert_eq!(replica.log_position(), stored.checkpointed.position(), "the replica is at the end of the segments");
         Self {
-            hashes: StateHashes::new(config.peers(), &replica),
+            hashes: StateHashes::new(&replica),
             consensus: Consensus::new(config, stored, now),
             role: Role::Follower(Box::new(Follower { replica, redirector: Redirector::new(connections) })),
             epoch_config,
             codec: BlockCodec::default(),
             next_report_ns: now.steady_ns,
+            reported_membership: MembershipVersion::default(),
+            upgrade_to: 0,
             next_transfer_ns: now.steady_ns,
             stop_ns: None,
             is_polling_raft: false,
@@ -99,13 +107,20 @@ impl<A: ResponseStreams> Member<A> {
         if matches!(&self.role, Role::Leader(leader) if !self.consensus.leads(leader.term)) {
             self.demote(observer)?;
         }
+        if self.consensus.role() != MemberRole::Leader {
+            self.upgrade_to = 0;
+        }
         work += match self.role {
             Role::Leader(_) => self.lead(now, io, observer)?,
             _ => self.follow(now, io.ingress, observer)?,
         };
         self.hand_over_if_ineligible(now);
-        if now.steady_ns >= self.next_report_ns {
+        self.follow_plan(observer)?;
+        if now.steady_ns >= self.next_report_ns
+            || self.consensus.durable_membership().version != self.reported_membership
+        {
             self.exchange_reports(now, io.peers)?;
+            self.promote_learner();
         }
         self.consensus.compact(self.executed().index);
         Ok(work)
@@ -126,6 +141,9 @@ impl<A: ResponseStreams> Member<A> {
             let stored = self.consensus.block(index).expect("a block stays in memory until it is executed");
             let block = self.codec.unpack(stored).map_err(failed)?;
             work += 1 + replica.apply_block(block, |_, _, _| {}).map_err(failed)? as usize;
+            if replica.logic_version() > self.epoch_config.sequencer.logic_version {
+                return Err(MemberError::NewerLogic { logic_version: replica.logic_version() });
+            }
             applied_bytes += block.len();
             self.hashes.record(replica);
             observer.block_executed(replica);

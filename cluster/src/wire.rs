@@ -2,6 +2,7 @@
 
 use crate::config::{ClusterId, MemberId};
 use engine::message;
+use journal::membership::{MemberSet, Membership, MembershipVersion};
 use messages::boolean::Boolean;
 use messages::member_role::MemberRole;
 use messages::raft_kind::RaftKind;
@@ -54,8 +55,14 @@ pub struct Status {
     pub state_hash: u64,
     /// See [`crate::config::ClusterConfig::settings_digest`].
     pub settings_digest: u64,
+    /// The highest logic version that it supports.
+    pub logic_version_max: u32,
+    /// The membership on its disk.
+    pub membership: Membership,
     /// See [`journal::record::HardState::participants`].
-    pub participants: u32,
+    pub participants: MemberSet,
+    /// The members whose reports it receives, and itself.
+    pub connected: MemberSet,
     /// False while it is stopping, or its disk is full or stalled.
     pub is_healthy: bool,
 }
@@ -70,6 +77,8 @@ pub enum Received<'a> {
         block: &'a [u8],
         /// The log's time at the sender, if it knows it.
         time_ns: Option<i64>,
+        /// Version of the sender's membership.
+        membership: MembershipVersion,
     },
     /// A status report.
     Status(Status),
@@ -87,7 +96,13 @@ pub enum Rejection {
 }
 
 /// Encodes a Raft message without its block. `block_bytes` is the length of the block that the caller sends after it.
-pub fn encode_raft(cluster: &ClusterId, raft: &Message, time_ns: Option<i64>, block_bytes: usize) -> [u8; RAFT_BYTES] {
+pub fn encode_raft(
+    cluster: &ClusterId,
+    raft: &Message,
+    time_ns: Option<i64>,
+    membership: MembershipVersion,
+    block_bytes: usize,
+) -> [u8; RAFT_BYTES] {
     let listed = KINDS.iter().find(|(_, message_type)| *message_type == raft.msg_type);
     let (kind, _) = *listed.expect("members neither forward proposals nor read through Raft");
     let kind = if raft.context == CAMPAIGN_TRANSFER { RaftKind::TransferVote } else { kind };
@@ -99,6 +114,7 @@ pub fn encode_raft(cluster: &ClusterId, raft: &Message, time_ns: Option<i64>, bl
     message!(raft_message_codec::RaftMessageEncoder, bytes, |fields| {
         fields.cluster(cluster).term(raft.term).index(index).log_term(log_term).commit(raft.commit);
         fields.commit_term(raft.commit_term).reject_hint(raft.reject_hint).time_opt(time_ns);
+        fields.membership_term(membership.term).membership_number(membership.number);
         fields.body_length(block_bytes as u32).kind(kind).reject(boolean(raft.reject))
     });
     bytes
@@ -106,11 +122,14 @@ pub fn encode_raft(cluster: &ClusterId, raft: &Message, time_ns: Option<i64>, bl
 
 /// Encodes a status report.
 pub fn encode_status(cluster: &ClusterId, status: &Status) -> [u8; STATUS_BYTES] {
-    let mut bytes = [0; STATUS_BYTES];
+    let (mut bytes, Membership { version, voters, learners, last_id }) = ([0; STATUS_BYTES], status.membership);
     message!(member_status_codec::MemberStatusEncoder, bytes, |fields| {
         fields.cluster(cluster).term(status.term).leader(status.leader).index(status.last_index);
         fields.commit(status.commit).checkpointed(status.checkpointed).seq(status.seq).state_hash(status.state_hash);
-        fields.settings_digest(status.settings_digest).participants(status.participants);
+        fields.settings_digest(status.settings_digest).logic_version_max(status.logic_version_max);
+        fields.membership_term(version.term).membership_number(version.number).last_member(last_id);
+        fields.voters(&voters.to_bytes()).learners(&learners.to_bytes());
+        fields.participants(&status.participants.to_bytes()).connected(&status.connected.to_bytes());
         fields.role(status.role).healthy(boolean(status.is_healthy))
     });
     bytes
@@ -123,7 +142,7 @@ pub fn decode<'a>(cluster: &ClusterId, bytes: &'a [u8]) -> Result<Received<'a>, 
     let (root, block) = bytes.split_at_checked(root_bytes).ok_or(Rejection::Malformed)?;
     let (named_cluster, received) = match (header.template, root_bytes) {
         (raft_message_codec::SBE_TEMPLATE_ID, RAFT_BYTES..) => decode_raft(root, block).ok_or(Rejection::Malformed)?,
-        (member_status_codec::SBE_TEMPLATE_ID, STATUS_BYTES..) => decode_status(root),
+        (member_status_codec::SBE_TEMPLATE_ID, STATUS_BYTES..) => decode_status(root).ok_or(Rejection::Malformed)?,
         _ => return Err(Rejection::Malformed),
     };
     if named_cluster == *cluster { Ok(received) } else { Err(Rejection::WrongCluster) }
@@ -155,10 +174,11 @@ fn decode_raft<'a>(root: &[u8], block: &'a [u8]) -> Option<(ClusterId, Received<
     // append with `log_term` 0 would match at any index.
     let is_valid_log_term = kind != RaftKind::Append || (message.index == 0) == (message.log_term == 0);
     let is_valid = message.term != 0 && is_valid_log_term && block.len() == fields.body_length() as usize;
-    is_valid.then(|| (fields.cluster(), Received::Raft { message, block, time_ns: fields.time() }))
+    let membership = MembershipVersion { term: fields.membership_term(), number: fields.membership_number() };
+    is_valid.then(|| (fields.cluster(), Received::Raft { message, block, time_ns: fields.time(), membership }))
 }
 
-fn decode_status<'a>(root: &[u8]) -> (ClusterId, Received<'a>) {
+fn decode_status<'a>(root: &[u8]) -> Option<(ClusterId, Received<'a>)> {
     let buffer = ReadBuf::new(root);
     let fields = member_status_codec::MemberStatusDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
     let status = Status {
@@ -171,10 +191,18 @@ fn decode_status<'a>(root: &[u8]) -> (ClusterId, Received<'a>) {
         seq: fields.seq(),
         state_hash: fields.state_hash(),
         settings_digest: fields.settings_digest(),
-        participants: fields.participants(),
+        logic_version_max: fields.logic_version_max(),
+        membership: Membership {
+            version: MembershipVersion { term: fields.membership_term(), number: fields.membership_number() },
+            voters: MemberSet::from_bytes(fields.voters()),
+            learners: MemberSet::from_bytes(fields.learners()),
+            last_id: fields.last_member(),
+        },
+        participants: MemberSet::from_bytes(fields.participants()),
+        connected: MemberSet::from_bytes(fields.connected()),
         is_healthy: fields.healthy() == Boolean::True,
     };
-    (fields.cluster(), Received::Status(status))
+    status.membership.is_valid().then(|| (fields.cluster(), Received::Status(status)))
 }
 
 fn boolean(value: bool) -> Boolean {

@@ -11,7 +11,7 @@ const CLUSTER: ClusterId = [7; 16];
 fn append() -> Vec<u8> {
     let block = LogEnd::START.empty_block(2);
     let message = Message { msg_type: MessageType::MsgAppend, term: 2, ..Message::default() };
-    [wire::encode_raft(&CLUSTER, &message, Some(5), block.len()).as_slice(), &block].concat()
+    [wire::encode_raft(&CLUSTER, &message, Some(5), Default::default(), block.len()).as_slice(), &block].concat()
 }
 
 fn valid_messages() -> [Vec<u8>; 2] {
@@ -21,7 +21,7 @@ fn valid_messages() -> [Vec<u8>; 2] {
 #[test]
 fn an_append_carries_its_block_and_an_entry_for_it() {
     let bytes = append();
-    let Ok(Received::Raft { message, block, time_ns }) = wire::decode(&CLUSTER, &bytes) else { panic!("rejected") };
+    let Ok(Received::Raft { message, block, time_ns, .. }) = wire::decode(&CLUSTER, &bytes) else { panic!("rejected") };
     assert_eq!((message.entries[0].index, message.entries[0].term, time_ns), (1, 2, Some(5)));
     assert_eq!(block, &bytes[RAFT_BYTES..]);
 }
@@ -57,6 +57,9 @@ proptest! {
         if let Ok(Received::Raft { message, .. }) = wire::decode(&CLUSTER, &bytes) {
             prop_assert_ne!(message.term, 0);
             prop_assert!(message.entries.iter().all(|entry| entry.index == message.index + 1));
+        }
+        if let Ok(Received::Status(Status { membership, .. })) = wire::decode(&CLUSTER, &bytes) {
+            prop_assert!(membership.voters.count() > 0 || membership.version == Default::default());
         }
     }
 }

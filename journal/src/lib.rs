@@ -5,6 +5,7 @@
 //! format. Read in this order: [`record`], [`ring`], [`recovery`].
 #![forbid(unsafe_code)]
 
+pub mod membership;
 pub mod record;
 pub mod recovery;
 pub mod ring;

@@ -1,28 +1,33 @@
 //! The file header and the records of the write-ahead log.
 
+use crate::membership::{MEMBERSHIP_BYTES, MemberSet, Membership, field};
 use std::ops::Range;
 
 /// Records start at page boundaries and fill whole pages, so a torn write cannot damage an earlier record.
 pub const PAGE_BYTES: usize = 4096;
 /// Length of a record's header.
-pub const HEADER_BYTES: usize = 64;
+pub const HEADER_BYTES: usize = 128;
 /// Length of the size field before each block.
 pub const PREFIX_BYTES: usize = size_of::<u32>();
 
 const MAGIC: &[u8; 16] = b"seriatim wal 1\0\0";
 const FILE_HEADER_BYTES: usize = 36;
+const MEMBERSHIP_OFFSET: usize = 64;
+const PARTICIPANTS_OFFSET: usize = MEMBERSHIP_OFFSET + MEMBERSHIP_BYTES;
 
 /// The state that Raft requires on disk before a member responds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HardState {
     /// The newest term seen.
     pub term: u64,
-    /// The member voted for in that term; 0 for none. It is stored in 32 bits.
+    /// The member voted for in that term; 0 for none.
     pub vote: u64,
     /// Index of the last block known to be committed. It may lag.
     pub commit: u64,
-    /// The members known to have taken part in the cluster: one bit each, in the order of their ids.
-    pub participants: u32,
+    /// The newest membership known.
+    pub membership: Membership,
+    /// The members known to have taken part in the cluster.
+    pub participants: MemberSet,
 }
 
 /// The header of a record.
@@ -51,13 +56,13 @@ impl RecordHeader {
 
     /// Encodes the header at the start of `record`.
     pub fn write(&self, salt: u64, record: &mut [u8]) {
-        let HardState { term, vote, commit, participants } = self.state;
-        let vote = u32::try_from(vote).expect("a member's id has 16 bits");
-        let vote_and_participants = u64::from(vote) | u64::from(participants) << u32::BITS;
-        let (short, long) = record[size_of::<u32>()..HEADER_BYTES].split_at_mut(3 * size_of::<u32>());
+        let HardState { term, vote, commit, membership, participants } = self.state;
+        let (short, long) = record[size_of::<u32>()..MEMBERSHIP_OFFSET].split_at_mut(3 * size_of::<u32>());
         short.copy_from_slice([self.body_crc, self.body_bytes, self.count].map(u32::to_le_bytes).as_flattened());
-        let fields = [salt, self.sequence, term, vote_and_participants, commit, self.first_index];
+        let fields = [salt, self.sequence, term, vote, commit, self.first_index];
         long.copy_from_slice(fields.map(u64::to_le_bytes).as_flattened());
+        membership.write(record[MEMBERSHIP_OFFSET..].first_chunk_mut().expect("the record has a header"));
+        record[PARTICIPANTS_OFFSET..HEADER_BYTES].copy_from_slice(&participants.to_bytes());
         let crc = crc32c::crc32c(&record[size_of::<u32>()..HEADER_BYTES]);
         record[..size_of::<u32>()].copy_from_slice(&crc.to_le_bytes());
     }
@@ -65,7 +70,9 @@ impl RecordHeader {
     /// Decodes the header at the start of a page. Clients choose most bytes of a block, but do not know `salt`, so
     /// their data cannot pass for a header.
     pub fn read(salt: u64, page: &[u8]) -> Option<Self> {
-        let is_valid = u64_at(page, 16) == salt && u32_at(page, 0) == crc32c::crc32c(&page[4..HEADER_BYTES]);
+        if u64_at(page, 16) != salt || u32_at(page, 0) != crc32c::crc32c(&page[4..HEADER_BYTES]) {
+            return None;
+        }
         let header = Self {
             body_crc: u32_at(page, 4),
             body_bytes: u32_at(page, 8),
@@ -73,13 +80,14 @@ impl RecordHeader {
             sequence: u64_at(page, 24),
             state: HardState {
                 term: u64_at(page, 32),
-                vote: u32_at(page, 40).into(),
-                participants: u32_at(page, 44),
+                vote: u64_at(page, 40),
                 commit: u64_at(page, 48),
+                membership: Membership::read(&field(page, MEMBERSHIP_OFFSET)),
+                participants: MemberSet::from_bytes(field(page, PARTICIPANTS_OFFSET)),
             },
             first_index: u64_at(page, 56),
         };
-        (is_valid && header.first_index > 0).then_some(header)
+        (header.first_index > 0).then_some(header)
     }
 
     /// Returns the positions in `file` of the blocks of the record at `offset`, or `None` if its body is corrupt.
@@ -119,9 +127,9 @@ pub(crate) fn read_file_header(file: &[u8]) -> Option<(u64, u64)> {
 }
 
 fn u32_at(bytes: &[u8], offset: usize) -> u32 {
-    u32::from_le_bytes(*bytes[offset..].first_chunk().expect("the field lies within the header"))
+    u32::from_le_bytes(field(bytes, offset))
 }
 
 fn u64_at(bytes: &[u8], offset: usize) -> u64 {
-    u64::from_le_bytes(*bytes[offset..].first_chunk().expect("the field lies within the header"))
+    u64::from_le_bytes(field(bytes, offset))
 }

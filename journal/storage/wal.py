@@ -28,8 +28,8 @@ INDEX_BYTES = 16 + 16 * (1 << 14)
 OVERWRITTEN = b"\0"
 """Stands for a published block whose bytes have changed. It is not a valid block."""
 CANNOT_REJOIN = (
-    "This member may have forgotten votes and blocks, so it cannot rejoin: keep it stopped, and do not restore its "
-    "files from a copy. The cluster continues while a majority runs"
+    "This member may have forgotten votes and blocks, so it cannot rejoin: keep it stopped, do not restore its "
+    "files from a copy, and run `seriatim cluster replace`"
 )
 """The advice for a cluster member whose WAL is lost or damaged."""
 _NOT_DAMAGE = (errno.ENOTDIR, errno.EMFILE, errno.ENFILE, errno.ENOMEM)

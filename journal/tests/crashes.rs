@@ -1,5 +1,6 @@
 //! The write-ahead log against a model, under torn writes and bit flips.
 
+use journal::membership::{Membership, MembershipVersion};
 use journal::record::{HardState, PAGE_BYTES};
 use journal::recovery::{Damage, recover};
 use journal::ring::{Record, Ring};
@@ -38,7 +39,11 @@ impl Wal {
             term: next.state.term + 1,
             vote: replaced,
             commit: self.checkpointed,
-            participants: !(replaced as u32),
+            membership: Membership {
+                version: MembershipVersion { term: !(replaced as u64), number: 3 },
+                ..Membership::first([1, 2].into_iter().collect(), [replaced as u64 + 3].into_iter().collect())
+            },
+            participants: [replaced as u64, 65_535].into_iter().collect(),
         };
         next.log.truncate(kept as usize);
         next.log.extend(lengths.iter().map(|length| vec![next.state.term as u8 | 1; *length]));

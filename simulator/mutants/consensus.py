@@ -29,7 +29,7 @@ def _send_early(name: str, message_type: str) -> Mutant:
     return _before(name, READY, "immediate.extend(held.extract_if(.., is_safe));", "true", addition)
 
 
-STEP = "self.raft.step(message).expect("
+STEP = "self.raft.step(message).ok();"
 IS_VOTE_REQUEST = "matches!(message.msg_type, MessageType::MsgRequestVote | MessageType::MsgRequestPreVote)"
 
 CONSENSUS_MUTANTS = (
@@ -122,8 +122,8 @@ CONSENSUS_MUTANTS = (
     _swap(
         "stop when one peer's hash differs",
         "cluster/src/member/reports.rs",
-        "compare(config.majority())",
-        "config.majority()",
+        "membership.voters, membership.majority())",
+        "membership.majority()",
         "1",
     ),
     _replace(
@@ -145,7 +145,7 @@ CONSENSUS_MUTANTS = (
         CONSENSUS,
         "participants: wal.state.participants,",
         "wal.state.participants",
-        "wal.state.participants & config.bit(config.id)",
+        "wal.state.participants.iter().filter(|id| *id == config.id).collect()",
     ),
     _replace(
         "accept another cluster's messages",

@@ -56,6 +56,10 @@ class MemberUnfit(NodeFailed):
     """A cluster member's journal has lost acknowledged blocks, or has a different history. It must not rejoin."""
 
 
+class OperationRefused(SeriatimError):
+    """A cluster cannot carry out an operator's request, such as the removal of a member. Nothing has changed."""
+
+
 class MemberDiverged(NodeFailed):
     """A cluster member executed the same log as the others, and reached a different state hash than the majority."""
 

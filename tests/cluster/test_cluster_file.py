@@ -54,7 +54,7 @@ def test_paths_start_at_the_file_and_members_are_sorted(tmp_path: Path, data: by
         ("member.2", "member.01", "the id 1 is used twice"),
         ("member.2", "member.0", "from 1 to 65535"),
         ("member.2", "member.two", "named by the member's id"),
-        (TEXT[TEXT.index("[member.2]") :], "", "three or five members, not 2"),
+        (TEXT[TEXT.index("[member.") :], "", "1 to 7 members, not 0"),
         ("10.0.0.2:9401", "10.0.0.1:9401", "the address 10.0.0.1:9401 is used twice"),
         ("10.0.0.2:9301", "10.0.0.2:9401", "the address 10.0.0.2:9401 is used twice"),
         ("10.0.0.2:9401", "10.0.0.1:9402", "the journal .* on 10.0.0.1 is used twice"),

@@ -58,7 +58,7 @@ def test_a_member_can_report_before_its_agent_has_run(tmp_path: Path):
     member = cluster.members[0]
     config = NodeConfig(journal=member.journal, aeron_dir=member.aeron_dir, segment_bytes=2 << 20)
     with start_driver(member.aeron_dir), MemberRun(config, cluster.config, member.id) as run:
-        assert run._reports.publish(run._native)["role"] == "follower"
+        assert run._reports.publish(run._native)["role"] == "joining"
 
 
 def test_a_stop_waits_for_the_agent_after_an_interrupted_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):

@@ -72,9 +72,23 @@ def show_status(status: Status) -> None:
                 )
             if absent := [str(peer["id"]) for peer in member["peers"] if not peer["connected"]]:
                 print_line(f"{name} has no connection to {', '.join(absent)}.")
+    _show_membership(status)
     _show_standbys(status["standbys"])
     leader = status["leader"]
     print_line("There is no leader." if leader is None else f"Member {leader} leads in term {status['term']}.")
+
+
+def _show_membership(status: Status) -> None:
+    members, listed = {*status["voters"], *status["learners"]}, {member["id"] for member in status["members"]}
+    for member_id in sorted(members - listed):
+        print_line(f"Member {member_id} is not in this cluster file; get the current one.")
+    for member_id in sorted(listed - members) if members else ():
+        print_line(f"Member {member_id} is not in the cluster any more; stop it, and get the current cluster file.")
+    for member_id in status["learners"]:
+        print_line(f"Member {member_id} does not vote until it has caught up, and reaches all running voters.")
+    supported = [member.get("logic_version_max", 0) for member in status["members"] if member["id"] in members]
+    if min(supported, default=0) > (status["logic_version"] or 0) > 0:
+        print_line(f"All members support logic version {min(supported)}; `seriatim cluster upgrade` switches to it.")
 
 
 def _show_standbys(standbys: list[Status]) -> None:

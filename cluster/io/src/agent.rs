@@ -145,7 +145,7 @@ impl Agent {
         if control.is_stopping() {
             self.member.stop(now);
         }
-        let mut work = self.peers.maintain(now.steady_ns);
+        let mut work = self.read_inbox(control)? + self.peers.maintain(now.steady_ns);
         if let Some(connections) = self.member.connections() {
             work += connections.maintain(&mut self.ingress, now.steady_ns)?;
         }
@@ -154,5 +154,18 @@ impl Agent {
         }
         self.reporter.report(&mut self.member, &mut self.peers, control, now.steady_ns);
         Ok(work)
+    }
+
+    fn read_inbox(&mut self, control: &Control) -> Result<usize, Error> {
+        let Ok(mut inbox) = control.inbox.try_lock() else { return Ok(0) };
+        if let Some(endpoints) = inbox.endpoints.take() {
+            self.peers.set_endpoints(&endpoints)?;
+            let own = self.member.consensus.config().id;
+            let peers: Vec<_> = endpoints.iter().map(|(id, _)| *id).filter(|id| *id != own).collect();
+            self.member.consensus.set_peers(&peers);
+        }
+        let Some((request, result)) = inbox.request.take() else { return Ok(0) };
+        result.try_send(self.member.request(request)).ok(); // the supervisor may have given up
+        Ok(1)
     }
 }

@@ -4,14 +4,29 @@ use crate::disk::DiskState;
 use aeron_io::parking::Unparker;
 use cluster::config::MemberId;
 use cluster::consensus::ConsensusCounts;
+use cluster::request::{Refusal, Request};
 use cluster::wire::Status;
 use sequencer_io::node::notices::Notices;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, SyncSender};
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 /// Events kept for a supervisor that does not read them. Further ones are dropped.
 const EVENTS_MAX: usize = 1024;
+
+/// Time that a supervisor waits for the agent to take a request. It takes one each millisecond, unless it has ended.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Work for the agent's next housekeeping.
+#[derive(Default)]
+pub(crate) struct Inbox {
+    /// New addresses of the members.
+    pub endpoints: Option<Vec<(MemberId, String)>>,
+    /// An operator's request, and the channel for its result.
+    pub request: Option<(Request, SyncSender<Result<(), Refusal>>)>,
+}
 
 /// A line for the member's log.
 pub struct LogEvent {
@@ -45,6 +60,10 @@ pub struct Progress {
     pub status: Status,
     /// True while it serves clients.
     pub is_serving: bool,
+    /// True if it leads, and a majority has its membership.
+    pub is_membership_committed: bool,
+    /// The logic version of the log, as far as it has executed that.
+    pub logic_version: u32,
     /// Percentage of the write-ahead log that is in use.
     pub wal_used_percent: u64,
     /// Raft's counters since the member started.
@@ -61,6 +80,7 @@ pub struct Control {
     pub notices: Notices,
     pub(crate) agent: Unparker,
     pub(crate) progress: Mutex<Progress>,
+    pub(crate) inbox: Mutex<Inbox>,
     events: Mutex<VecDeque<LogEvent>>,
     is_stopping: AtomicBool,
 }
@@ -68,15 +88,35 @@ pub struct Control {
 impl Control {
     /// `agent` wakes the agent's thread, and the segments end with block `checkpointed`.
     pub fn new(agent: Unparker, checkpointed: u64) -> Self {
-        let (disk, notices, progress, events, is_stopping): (DiskState, _, _, _, _) = Default::default();
+        let (disk, notices, progress, inbox, events, is_stopping): (DiskState, _, _, _, _, _) = Default::default();
         disk.checkpointed.store(checkpointed, Ordering::Relaxed);
-        Self { disk, notices, agent, progress, events, is_stopping }
+        Self { disk, notices, agent, progress, inbox, events, is_stopping }
     }
 
     /// Asks the agent to hand over and end.
     pub fn stop(&self) {
         self.is_stopping.store(true, Ordering::Relaxed);
         self.agent.unpark_local();
+    }
+
+    /// Gives the agent new addresses of the members.
+    pub fn set_endpoints(&self, endpoints: Vec<(MemberId, String)>) {
+        self.inbox().endpoints = Some(endpoints);
+    }
+
+    /// Passes an operator's request to the agent, and waits for the result.
+    pub fn request(&self, request: Request) -> Result<(), Refusal> {
+        let (sender, result) = mpsc::sync_channel(1);
+        self.inbox().request = Some((request, sender));
+        self.agent.unpark_local();
+        result.recv_timeout(REQUEST_TIMEOUT).unwrap_or_else(|_| {
+            self.inbox().request = None;
+            result.try_recv().unwrap_or(Err(Refusal::NotLeader))
+        })
+    }
+
+    fn inbox(&self) -> MutexGuard<'_, Inbox> {
+        self.inbox.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns true after [`Control::stop`].

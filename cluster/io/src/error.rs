@@ -5,8 +5,8 @@ use journal::recovery::Damage;
 use sequencer::replica::Replica;
 use sequencer_io::error::{Code, Error};
 
-const KEEP_STOPPED: &str = "Its vote could lose committed commands, so retire it: keep it stopped. \
-    The cluster continues while a majority runs";
+const KEEP_STOPPED: &str = "Its vote could lose committed commands, so keep it stopped, and run \
+    `seriatim cluster replace`";
 
 /// Describes the failure of a duty cycle.
 pub fn member_error(error: MemberError, replica: Option<&Replica>) -> Error {
@@ -36,6 +36,12 @@ pub fn member_error(error: MemberError, replica: Option<&Replica>) -> Error {
             );
             Error { seq, ..Error::new(Code::MemberDiverged, text) }
         }
+        MemberError::NewerLogic { logic_version } => Error::new(
+            Code::InvalidArgument,
+            format!(
+                "the cluster has been upgraded to logic version {logic_version}; start this member without --logic-version"
+            ),
+        ),
         MemberError::Block { error, .. } => Error::bad_block(replica.expect("a follower has a replica"), error),
         MemberError::Node(error) => error.into(),
     }

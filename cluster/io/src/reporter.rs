@@ -56,6 +56,8 @@ impl Reporter {
         let Ok(mut progress) = control.progress.try_lock() else { return };
         let consensus = &member.consensus;
         (progress.status, progress.is_serving, progress.counts) = (member.status(), self.is_serving, consensus.counts);
+        progress.is_membership_committed = consensus.is_membership_committed();
+        progress.logic_version = member.replica().map_or(0, Replica::logic_version);
         progress.wal_used_percent = consensus.wal_used_percent();
         progress.peers.clear();
         progress.peers.extend(consensus.reports().iter().map(|report| PeerProgress {

@@ -1,7 +1,7 @@
 //! The recent blocks of the log, in memory. Raft's entries hold only an index and a term; the blocks stay here, and are
 //! attached to a message when it is sent.
 
-use crate::config::MemberId;
+use journal::membership::Membership;
 use journal::ring::Location;
 use raft::eraftpb::{ConfState, Entry, HardState, Snapshot};
 use raft::{GetEntriesContext, RaftState, StorageError};
@@ -34,8 +34,9 @@ pub struct BlockLog {
 }
 
 impl BlockLog {
-    pub fn new(base: LogEnd, members: &[MemberId]) -> Self {
-        let initial_state = RaftState::new(HardState::default(), ConfState::from((members.to_vec(), [])));
+    pub fn new(base: LogEnd, membership: &Membership) -> Self {
+        let members = ConfState::from((membership.voters.iter(), membership.learners.iter()));
+        let initial_state = RaftState::new(HardState::default(), members);
         Self { base, blocks: VecDeque::new(), memory_bytes: 0, initial_state }
     }
 

@@ -7,38 +7,52 @@
 use super::Consensus;
 use crate::config::MemberId;
 use crate::error::MemberError;
+use journal::membership::MemberSet;
 
 impl Consensus {
     /// Returns true once this member's disk shows that it takes part.
     pub(super) fn has_joined(&self) -> bool {
-        self.persistence.durable_state.participants & self.own_bit != 0
+        self.persistence.durable_state.participants.contains(self.config.id)
     }
 
     /// Returns the set to send to peers. It names this member only once that is durable, or a crash would make it look
     /// wiped.
-    pub(crate) fn reported_participants(&self) -> u32 {
-        self.participants & !self.own_bit | self.persistence.durable_state.participants
+    pub(crate) fn reported_participants(&self) -> MemberSet {
+        if self.has_joined() { self.participants } else { self.participants.without(self.config.id) }
+    }
+
+    /// Returns true if the set may name this id. A removed member is forgotten, because its id never returns.
+    pub(super) fn is_remembered(&self, id: MemberId) -> bool {
+        id == self.config.id || self.membership.contains(id)
+    }
+
+    /// Records that another member takes part.
+    pub(super) fn add_participant(&mut self, id: MemberId) {
+        if !self.participants.contains(id) && self.is_remembered(id) {
+            self.participants = self.participants.with(id);
+        }
     }
 
     /// Adds the set that a peer has reported.
-    pub(super) fn merge_participants(&mut self, peer: MemberId, participants: u32) -> Result<(), MemberError> {
-        if participants & !self.participants & self.own_bit != 0 {
+    pub(super) fn merge_participants(&mut self, peer: MemberId, participants: MemberSet) -> Result<(), MemberError> {
+        if participants.contains(self.config.id) && !self.participants.contains(self.config.id) {
             return Err(MemberError::Wiped { witness: peer });
         }
-        self.participants |= participants;
+        participants.iter().for_each(|id| self.add_participant(id));
         Ok(())
     }
 
-    /// Joins once all peers have reported. A cluster must be able to start without a minority, so after an election
-    /// timeout the peers that form a majority with this member are enough.
+    /// Joins once the membership names it and all other voters have reported. A cluster must be able to start without
+    /// a minority, so after an election timeout a majority of the voters, this member included, is enough.
     pub(super) fn join_if_new(&mut self) {
-        if self.participants & self.own_bit != 0 {
+        let (own, voters) = (self.config.id, self.membership.voters);
+        if self.participants.contains(own) || !self.membership.contains(own) {
             return;
         }
         let has_waited = self.now.steady_ns - self.started_ns >= self.config.election_timeout_ns;
-        let needed = if has_waited { self.config.majority() - 1 } else { self.reports.len() };
-        if self.reports.iter().filter(|report| report.status.is_some()).count() >= needed {
-            self.participants |= self.own_bit;
+        let needed = if has_waited { self.membership.majority() } else { voters.count() };
+        if voters.iter().filter(|id| *id == own || self.last_status(*id).is_some()).count() >= needed {
+            self.participants = self.participants.with(own);
         }
     }
 }

@@ -88,8 +88,8 @@ impl Consensus {
                 _ => return, // this member has been deposed since, and the block was replaced
             },
         };
-        let header =
-            wire::encode_raft(&self.config.cluster, message, self.clock.known(self.now.steady_ns), block.len());
+        let (time_ns, version) = (self.clock.known(self.now.steady_ns), self.membership.version);
+        let header = wire::encode_raft(&self.config.cluster, message, time_ns, version, block.len());
         let lane = if message.msg_type == MessageType::MsgAppend { Lane::Blocks } else { Lane::Control };
         let is_sent = peers.send(message.to, lane, &header, block);
         self.counts.unsent += u64::from(!is_sent);

@@ -29,12 +29,19 @@ impl Consensus {
             (_, Err(rejection)) => self.reject(sender, rejection),
             (Some(report), Ok(Received::Status(status))) => {
                 report.status = Some((status, self.now.steady_ns));
+                self.merge_membership(&status);
                 return self.merge_participants(sender, status.participants);
             }
-            (_, Ok(Received::Raft { message, block, time_ns })) => {
+            (_, Ok(Received::Raft { message, block, time_ns, membership })) => {
                 let message = Message { from: sender, to: self.config.id, ..message };
                 time_ns.inspect(|time_ns| self.on_time(&message, *time_ns));
-                self.participants |= self.config.bit(sender);
+                self.add_participant(sender);
+                let asks_for_vote =
+                    matches!(message.msg_type, MessageType::MsgRequestVote | MessageType::MsgRequestPreVote);
+                // The candidate gets the newer membership with this member's next report.
+                if asks_for_vote && membership < self.membership.version {
+                    return Ok(());
+                }
                 if self.has_joined() {
                     return self.step(message, block);
                 }
@@ -103,7 +110,9 @@ impl Consensus {
             }
             _ => {}
         }
-        self.raft.step(message).expect("the message is of a remote kind, and its sender is a member");
+        // Raft refuses only a response whose sender has been removed since.
+        self.raft.step(message).ok();
+        self.confirm_membership();
         Ok(())
     }
 

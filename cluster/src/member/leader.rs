@@ -1,5 +1,6 @@
 //! The leader's side of a member: promotion, the node's duty cycle, handing over and demotion.
 
+use super::operations::Plan;
 use super::{Follower, Io, Member, Role};
 use crate::consensus::Consensus;
 use crate::error::MemberError;
@@ -30,6 +31,8 @@ pub(super) struct Leader<A> {
     pub term: u64,
     /// The last block that was committed while this member led. Later commits may be of another leader's blocks.
     pub released: LogPosition,
+    /// Set while the node drains for an operator's request.
+    pub plan: Option<Plan>,
 }
 
 impl<A: ResponseStreams> Member<A> {
@@ -39,15 +42,23 @@ impl<A: ResponseStreams> Member<A> {
         let Follower { replica, redirector } = *follower;
         let (term, released, epoch) = (self.consensus.term(), replica.log_position(), &self.epoch_config);
         self.consensus.clock.lead(now.steady_ns, replica.position().time_ns, term);
-        let logic_version = Some(replica.logic_version()).filter(|version| *version != 0);
-        let logic_version = logic_version.unwrap_or(epoch.sequencer.logic_version);
+        let logic_version = match replica.logic_version().max(self.upgrade_to) {
+            0 => self.first_logic_version(),
+            version => version,
+        };
         let config = SequencerConfig { durability: Durability::Quorum, logic_version, ..epoch.sequencer };
         let mut sequencer = Sequencer::in_term(config, replica, self.consensus.clock.at(now.steady_ns), term);
         epoch.assigned.iter().for_each(|assigned| sequencer.assign(assigned));
         sequencer.list_users(epoch.users.iter().copied(), epoch.listed_users_only);
         let mut node = redirector.promote(sequencer);
         node.heartbeat_interval_ns = CLIENT_HEARTBEAT_INTERVAL_NS;
-        self.role = Role::Leader(Box::new(Leader { node, term, released }));
+        self.role = Role::Leader(Box::new(Leader { node, term, released, plan: None }));
+    }
+
+    /// Returns the logic version of an empty log: the highest that all members which have reported support.
+    fn first_logic_version(&self) -> u32 {
+        let statuses = self.consensus.reports().iter().filter_map(|report| report.status);
+        statuses.map(|(status, _)| status.logic_version_max).fold(self.epoch_config.sequencer.logic_version, u32::min)
     }
 
     pub(super) fn lead(

@@ -21,7 +21,10 @@ impl<A: ResponseStreams> Member<A> {
             seq,
             state_hash,
             settings_digest: consensus.config().settings_digest,
+            logic_version_max: self.epoch_config.sequencer.logic_version,
+            membership: *consensus.durable_membership(),
             participants: consensus.reported_participants(),
+            connected: consensus.membership().members().filter(|id| consensus.is_connected(*id)).collect(),
             is_healthy: consensus.is_eligible(),
         }
     }
@@ -30,12 +33,14 @@ impl<A: ResponseStreams> Member<A> {
     pub(super) fn exchange_reports(&mut self, now: Now, peers: &mut impl Peers) -> Result<(), MemberError> {
         let config = self.consensus.config();
         self.next_report_ns = now.steady_ns + HEARTBEAT_TICKS as i64 * config.tick_ns();
+        self.reported_membership = self.consensus.durable_membership().version;
         let message = wire::encode_status(&config.cluster, &self.status());
         for report in self.consensus.reports() {
             peers.send(report.id, Lane::Control, &message, &[]);
             let reported = self.consensus.recent(report).map(|status| (status.seq, status.state_hash));
             self.hashes.on_report(report.id, reported);
         }
-        self.hashes.compare(config.majority())
+        let membership = self.consensus.membership();
+        self.hashes.compare(membership.voters, membership.majority())
     }
 }

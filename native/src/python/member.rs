@@ -9,11 +9,13 @@ use super::replica::ReplicaHandle;
 use crate::sequencer::replica::State;
 use cluster::config::{ClusterConfig, ClusterId, EpochConfig, MemberId};
 use cluster::consensus::StoredLog;
+use cluster::request::Request;
 use cluster::wire::Status;
 use cluster_io::agent::{Agent, Ended, now};
 use cluster_io::control::Control;
 use cluster_io::error::{damage_error, wal_error};
 use cluster_io::peers::{AeronPeers, PeersConfig};
+use journal::membership::Membership;
 use journal::recovery::recover;
 use journal_io::WalFiles;
 use pyo3::prelude::*;
@@ -30,8 +32,10 @@ use std::sync::atomic::Ordering;
 struct MemberConfig {
     cluster: ClusterId,
     id: MemberId,
-    /// Id and `host:port` of each member, this one included, in the same order everywhere.
+    /// Id and `host:port` of each member, this one included.
     members: Vec<(MemberId, String)>,
+    /// The voters and the learners with which the journal was created.
+    first_membership: (Vec<u16>, Vec<u16>),
     journal: PathBuf,
     ca_pem: Vec<u8>,
     certificate_pem: Vec<u8>,
@@ -63,13 +67,27 @@ struct MemberStatus {
     role: u8,
     healthy: bool,
     connected: bool,
+    logic_version_max: u32,
 }
 
 impl MemberStatus {
     fn of(id: u64, status: Status, connected: bool) -> Self {
-        let Status { term, leader, last_index, commit, checkpointed, seq, state_hash, .. } = status;
+        let Status { term, leader, last_index, commit, checkpointed, seq, state_hash, logic_version_max, .. } = status;
         let (role, healthy) = (status.role.into(), status.is_healthy);
-        Self { id, term, leader, last_index, commit, checkpointed, seq, state_hash, role, healthy, connected }
+        Self {
+            id,
+            term,
+            leader,
+            last_index,
+            commit,
+            checkpointed,
+            seq,
+            state_hash,
+            role,
+            healthy,
+            connected,
+            logic_version_max,
+        }
     }
 }
 
@@ -83,10 +101,19 @@ struct Progress {
     unsent: u64,
     transfers: u64,
     serving: bool,
+    logic_version: u32,
+    voters: Vec<MemberId>,
+    learners: Vec<MemberId>,
+    last_id: u16,
+    membership_version: (u64, u32),
+    membership_committed: bool,
 }
 
 /// Whether it is a warning, text, detail, term and leader of a line for the member's log.
 type EventFields = (bool, &'static str, String, u64, MemberId);
+
+/// The reason for which a request was refused, and whether it is temporary; `None` if it was accepted.
+type RefusalFields = Option<(String, bool)>;
 
 // SAFETY: the agent's pointers are to Aeron objects and counters, which any one thread at a time may use. It holds
 // every clone of its reference-counted frames, so they change threads together.
@@ -113,6 +140,11 @@ impl MemberHandle {
     fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&Member) -> Result<T, Error> + Send) -> PyResult<T> {
         let member = self.0.get(py)?;
         detached(py, || call(&member))
+    }
+
+    fn request(&self, py: Python<'_>, request: Request) -> PyResult<RefusalFields> {
+        let refusal = self.call(py, |member| Ok(member.control.request(request).err()))?;
+        Ok(refusal.map(|refusal| (refusal.to_string(), refusal.is_temporary())))
     }
 }
 
@@ -143,10 +175,31 @@ impl MemberHandle {
         self.0.get(py).map(|member| member.control.disk.is_checkpoint_blocked.store(is_blocked, Ordering::Relaxed))
     }
 
+    fn set_members(&self, py: Python<'_>, members: Vec<(MemberId, String)>) -> PyResult<()> {
+        self.0.get(py).map(|member| member.control.set_endpoints(members))
+    }
+
+    fn transfer(&self, py: Python<'_>, member_id: MemberId) -> PyResult<RefusalFields> {
+        self.request(py, Request::Transfer(member_id))
+    }
+
+    fn add(&self, py: Python<'_>, member_id: MemberId) -> PyResult<RefusalFields> {
+        self.request(py, Request::Add(member_id))
+    }
+
+    fn remove(&self, py: Python<'_>, member_id: MemberId) -> PyResult<RefusalFields> {
+        self.request(py, Request::Remove(member_id))
+    }
+
+    fn upgrade(&self, py: Python<'_>) -> PyResult<RefusalFields> {
+        self.request(py, Request::Upgrade)
+    }
+
     fn progress(&self, py: Python<'_>) -> PyResult<Progress> {
         self.call(py, |member| {
             let progress = member.control.progress();
             let peers = progress.peers.iter().map(|peer| MemberStatus::of(peer.id, peer.status, peer.is_connected));
+            let Membership { version, voters, learners, last_id } = progress.status.membership;
             Ok(Progress {
                 own: MemberStatus::of(0, progress.status, true),
                 peers: peers.collect(),
@@ -155,6 +208,12 @@ impl MemberHandle {
                 unsent: progress.counts.unsent,
                 transfers: progress.counts.transfers,
                 serving: progress.is_serving,
+                logic_version: progress.logic_version,
+                voters: voters.iter().collect(),
+                learners: learners.iter().collect(),
+                last_id,
+                membership_version: (version.term, version.number),
+                membership_committed: progress.is_membership_committed,
             })
         })
     }
@@ -191,15 +250,26 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     let stored =
         StoredLog { checkpointed, file: &file, wal: recover(&file, checkpointed.index).map_err(damage_error)? };
 
-    let members = config.members.iter().map(|&(id, _)| id).collect();
+    let peer_ids = config.members.iter().map(|&(id, _)| id).filter(|peer| *peer != id).collect();
+    let (voters, learners) = config.first_membership;
+    let [voters, learners] = [voters, learners].map(|ids| ids.into_iter().map(u64::from).collect());
+    let first_membership = Membership::first(voters, learners);
     let peers_config = PeersConfig { cluster, id, endpoints: config.members, ca_pem, certificate_pem, key_pem };
     // SAFETY: Python keeps the Aeron client open until the member is closed.
     let peers = unsafe { AeronPeers::new(node_config.client as _, peers_config)? };
 
     let Parts { sequencer, assigned, users, connections, ingress, counters, idle, unparker, .. } =
         node_config.parts(&mut replica)?;
-    let cluster_config =
-        ClusterConfig { cluster, id, members, election_timeout_ns, stall_timeout_ns, retained_bytes, settings_digest };
+    let cluster_config = ClusterConfig {
+        cluster,
+        id,
+        peers: peer_ids,
+        first_membership,
+        election_timeout_ns,
+        stall_timeout_ns,
+        retained_bytes,
+        settings_digest,
+    };
     let epoch_config = EpochConfig { sequencer, assigned, users, listed_users_only: node_config.listed_users_only };
     let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
     let agent = Exclusive::new(Agent::new(member, ingress, peers, counters, idle));

@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 86;
+pub const SBE_BLOCK_LENGTH: u16 = 164;
 pub const SBE_TEMPLATE_ID: u16 = 121;
 
 pub mod encoder {
@@ -258,26 +258,334 @@ pub mod encoder {
             self
         }
 
-        /// primitive field 'participants'
+        /// primitive field 'membershipTerm'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 80
+        /// - encodedLength: 8
+        /// - version: 0
+        #[inline]
+        pub fn membership_term(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 80;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'membershipNumber'
         /// - min value: 0
         /// - max value: 4294967294
         /// - null value: 0xffffffff_u32
         /// - characterEncoding: null
         /// - semanticType: null
-        /// - encodedOffset: 80
+        /// - encodedOffset: 88
         /// - encodedLength: 4
         /// - version: 0
         #[inline]
-        pub fn participants(&mut self, value: u32) -> &mut Self {
-            let offset = self.offset + 80;
+        pub fn membership_number(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 88;
             self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
+
+        /// primitive field 'logicVersionMax'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 92
+        /// - encodedLength: 4
+        /// - version: 0
+        #[inline]
+        pub fn logic_version_max(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 92;
+            self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
+
+        #[inline]
+        pub fn voters_at(&mut self, index: usize, value: u8) -> &mut Self {
+            let offset = self.offset + 96;
+            let buf = self.get_buf_mut();
+            buf.put_u8_at(offset + index, value);
+            self
+        }
+
+        /// primitive array field 'voters'
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 96
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn voters(&mut self, value: &[u8]) -> &mut Self {
+            debug_assert_eq!(16, value.len());
+            let offset = self.offset + 96;
+            let buf = self.get_buf_mut();
+            buf.put_slice_at(offset, value);
+            self
+        }
+
+        /// primitive array field 'voters' from an Iterator
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 96
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn voters_from_iter(&mut self, iter: impl Iterator<Item = u8>) -> &mut Self {
+            let offset = self.offset + 96;
+            let buf = self.get_buf_mut();
+            for (i, v) in iter.enumerate() {
+                buf.put_u8_at(offset + i, v);
+            }
+            self
+        }
+
+        /// primitive array field 'voters' with zero padding
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 96
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn voters_zero_padded(&mut self, value: &[u8]) -> &mut Self {
+            let iter = value
+                .iter()
+                .copied()
+                .chain(std::iter::repeat(0_u8))
+                .take(16);
+            self.voters_from_iter(iter);
+            self
+        }
+
+        #[inline]
+        pub fn learners_at(&mut self, index: usize, value: u8) -> &mut Self {
+            let offset = self.offset + 112;
+            let buf = self.get_buf_mut();
+            buf.put_u8_at(offset + index, value);
+            self
+        }
+
+        /// primitive array field 'learners'
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 112
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn learners(&mut self, value: &[u8]) -> &mut Self {
+            debug_assert_eq!(16, value.len());
+            let offset = self.offset + 112;
+            let buf = self.get_buf_mut();
+            buf.put_slice_at(offset, value);
+            self
+        }
+
+        /// primitive array field 'learners' from an Iterator
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 112
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn learners_from_iter(&mut self, iter: impl Iterator<Item = u8>) -> &mut Self {
+            let offset = self.offset + 112;
+            let buf = self.get_buf_mut();
+            for (i, v) in iter.enumerate() {
+                buf.put_u8_at(offset + i, v);
+            }
+            self
+        }
+
+        /// primitive array field 'learners' with zero padding
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 112
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn learners_zero_padded(&mut self, value: &[u8]) -> &mut Self {
+            let iter = value
+                .iter()
+                .copied()
+                .chain(std::iter::repeat(0_u8))
+                .take(16);
+            self.learners_from_iter(iter);
+            self
+        }
+
+        #[inline]
+        pub fn participants_at(&mut self, index: usize, value: u8) -> &mut Self {
+            let offset = self.offset + 128;
+            let buf = self.get_buf_mut();
+            buf.put_u8_at(offset + index, value);
+            self
+        }
+
+        /// primitive array field 'participants'
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 128
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn participants(&mut self, value: &[u8]) -> &mut Self {
+            debug_assert_eq!(16, value.len());
+            let offset = self.offset + 128;
+            let buf = self.get_buf_mut();
+            buf.put_slice_at(offset, value);
+            self
+        }
+
+        /// primitive array field 'participants' from an Iterator
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 128
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn participants_from_iter(&mut self, iter: impl Iterator<Item = u8>) -> &mut Self {
+            let offset = self.offset + 128;
+            let buf = self.get_buf_mut();
+            for (i, v) in iter.enumerate() {
+                buf.put_u8_at(offset + i, v);
+            }
+            self
+        }
+
+        /// primitive array field 'participants' with zero padding
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 128
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn participants_zero_padded(&mut self, value: &[u8]) -> &mut Self {
+            let iter = value
+                .iter()
+                .copied()
+                .chain(std::iter::repeat(0_u8))
+                .take(16);
+            self.participants_from_iter(iter);
+            self
+        }
+
+        #[inline]
+        pub fn connected_at(&mut self, index: usize, value: u8) -> &mut Self {
+            let offset = self.offset + 144;
+            let buf = self.get_buf_mut();
+            buf.put_u8_at(offset + index, value);
+            self
+        }
+
+        /// primitive array field 'connected'
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 144
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn connected(&mut self, value: &[u8]) -> &mut Self {
+            debug_assert_eq!(16, value.len());
+            let offset = self.offset + 144;
+            let buf = self.get_buf_mut();
+            buf.put_slice_at(offset, value);
+            self
+        }
+
+        /// primitive array field 'connected' from an Iterator
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 144
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn connected_from_iter(&mut self, iter: impl Iterator<Item = u8>) -> &mut Self {
+            let offset = self.offset + 144;
+            let buf = self.get_buf_mut();
+            for (i, v) in iter.enumerate() {
+                buf.put_u8_at(offset + i, v);
+            }
+            self
+        }
+
+        /// primitive array field 'connected' with zero padding
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 144
+        /// - encodedLength: 16
+        /// - version: 0
+        #[inline]
+        pub fn connected_zero_padded(&mut self, value: &[u8]) -> &mut Self {
+            let iter = value
+                .iter()
+                .copied()
+                .chain(std::iter::repeat(0_u8))
+                .take(16);
+            self.connected_from_iter(iter);
+            self
+        }
+
+        /// primitive field 'lastMember'
+        /// - min value: 0
+        /// - max value: 65534
+        /// - null value: 0xffff_u16
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 160
+        /// - encodedLength: 2
+        /// - version: 0
+        #[inline]
+        pub fn last_member(&mut self, value: u16) -> &mut Self {
+            let offset = self.offset + 160;
+            self.get_buf_mut().put_u16_at(offset, value);
             self
         }
 
         /// REQUIRED enum
         #[inline]
         pub fn role(&mut self, value: member_role::MemberRole) -> &mut Self {
-            let offset = self.offset + 84;
+            let offset = self.offset + 162;
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
@@ -285,7 +593,7 @@ pub mod encoder {
         /// REQUIRED enum
         #[inline]
         pub fn healthy(&mut self, value: boolean::Boolean) -> &mut Self {
-            let offset = self.offset + 85;
+            let offset = self.offset + 163;
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
@@ -424,20 +732,62 @@ pub mod decoder {
 
         /// primitive field - 'REQUIRED'
         #[inline]
-        pub fn participants(&self) -> u32 {
-            self.get_buf().get_u32_at(self.offset + 80)
+        pub fn membership_term(&self) -> u64 {
+            self.get_buf().get_u64_at(self.offset + 80)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn membership_number(&self) -> u32 {
+            self.get_buf().get_u32_at(self.offset + 88)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn logic_version_max(&self) -> u32 {
+            self.get_buf().get_u32_at(self.offset + 92)
+        }
+
+        #[inline]
+        pub fn voters(&self) -> [u8; 16] {
+            let buf = self.get_buf();
+            ReadBuf::get_bytes_at(buf.data, self.offset + 96)
+        }
+
+        #[inline]
+        pub fn learners(&self) -> [u8; 16] {
+            let buf = self.get_buf();
+            ReadBuf::get_bytes_at(buf.data, self.offset + 112)
+        }
+
+        #[inline]
+        pub fn participants(&self) -> [u8; 16] {
+            let buf = self.get_buf();
+            ReadBuf::get_bytes_at(buf.data, self.offset + 128)
+        }
+
+        #[inline]
+        pub fn connected(&self) -> [u8; 16] {
+            let buf = self.get_buf();
+            ReadBuf::get_bytes_at(buf.data, self.offset + 144)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn last_member(&self) -> u16 {
+            self.get_buf().get_u16_at(self.offset + 160)
         }
 
         /// REQUIRED enum
         #[inline]
         pub fn role(&self) -> member_role::MemberRole {
-            self.get_buf().get_u8_at(self.offset + 84).into()
+            self.get_buf().get_u8_at(self.offset + 162).into()
         }
 
         /// REQUIRED enum
         #[inline]
         pub fn healthy(&self) -> boolean::Boolean {
-            self.get_buf().get_u8_at(self.offset + 85).into()
+            self.get_buf().get_u8_at(self.offset + 163).into()
         }
     }
 } // end decoder

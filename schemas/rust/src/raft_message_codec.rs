@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 78;
+pub const SBE_BLOCK_LENGTH: u16 = 90;
 pub const SBE_TEMPLATE_ID: u16 = 120;
 
 pub mod encoder {
@@ -268,18 +268,50 @@ pub mod encoder {
             self
         }
 
+        /// primitive field 'membershipTerm'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 72
+        /// - encodedLength: 8
+        /// - version: 0
+        #[inline]
+        pub fn membership_term(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 72;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'membershipNumber'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 80
+        /// - encodedLength: 4
+        /// - version: 0
+        #[inline]
+        pub fn membership_number(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 80;
+            self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
+
         /// primitive field 'bodyLength'
         /// - min value: 0
         /// - max value: 4294967294
         /// - null value: 0xffffffff_u32
         /// - characterEncoding: null
         /// - semanticType: null
-        /// - encodedOffset: 72
+        /// - encodedOffset: 84
         /// - encodedLength: 4
         /// - version: 0
         #[inline]
         pub fn body_length(&mut self, value: u32) -> &mut Self {
-            let offset = self.offset + 72;
+            let offset = self.offset + 84;
             self.get_buf_mut().put_u32_at(offset, value);
             self
         }
@@ -287,7 +319,7 @@ pub mod encoder {
         /// REQUIRED enum
         #[inline]
         pub fn kind(&mut self, value: raft_kind::RaftKind) -> &mut Self {
-            let offset = self.offset + 76;
+            let offset = self.offset + 88;
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
@@ -295,7 +327,7 @@ pub mod encoder {
         /// REQUIRED enum
         #[inline]
         pub fn reject(&mut self, value: boolean::Boolean) -> &mut Self {
-            let offset = self.offset + 77;
+            let offset = self.offset + 89;
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
@@ -433,20 +465,32 @@ pub mod decoder {
 
         /// primitive field - 'REQUIRED'
         #[inline]
+        pub fn membership_term(&self) -> u64 {
+            self.get_buf().get_u64_at(self.offset + 72)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn membership_number(&self) -> u32 {
+            self.get_buf().get_u32_at(self.offset + 80)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
         pub fn body_length(&self) -> u32 {
-            self.get_buf().get_u32_at(self.offset + 72)
+            self.get_buf().get_u32_at(self.offset + 84)
         }
 
         /// REQUIRED enum
         #[inline]
         pub fn kind(&self) -> raft_kind::RaftKind {
-            self.get_buf().get_u8_at(self.offset + 76).into()
+            self.get_buf().get_u8_at(self.offset + 88).into()
         }
 
         /// REQUIRED enum
         #[inline]
         pub fn reject(&self) -> boolean::Boolean {
-            self.get_buf().get_u8_at(self.offset + 77).into()
+            self.get_buf().get_u8_at(self.offset + 89).into()
         }
     }
 } // end decoder

@@ -39,7 +39,7 @@ impl DurabilityChecker {
         Self { members: vec![DurableLog::default(); members] }
     }
 
-    /// Recovers a disk that has changed, and checks that its term, vote and participants have not gone back.
+    /// Recovers a disk that has changed, and checks that its hard state has not gone back.
     pub fn on_disk(&mut self, member: usize, image: &DiskImage, report: &mut RunReport) -> Result<(), String> {
         let id = member + 1;
         let wal = image.recover().map_err(|damage| format!("member {id}'s intact log is refused: {damage}"))?;
@@ -54,7 +54,13 @@ impl DurabilityChecker {
         }
         let (before, after) = (old.state, new.state);
         let has_other_vote = after.term == before.term && before.vote != 0 && after.vote != before.vote;
-        if after.term < before.term || has_other_vote || before.participants & !after.participants != 0 {
+        let is_forgotten = |id| after.membership.contains(id) && !after.participants.contains(id);
+        let has_older_membership = after.membership.version < before.membership.version;
+        if after.term < before.term
+            || has_other_vote
+            || has_older_membership
+            || before.participants.iter().any(is_forgotten)
+        {
             return Err(format!("member {id}'s disk has {after:?} after {before:?}"));
         }
         self.members[member] = new;

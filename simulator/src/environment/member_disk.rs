@@ -2,6 +2,7 @@
 
 use crate::environment::random::Random;
 use cluster::ports::Storage;
+use journal::membership::MemberSet;
 use journal::record::HardState;
 use journal::recovery::{Damage, Recovered, recover};
 use journal::ring::{Location, Record, Ring};
@@ -23,7 +24,7 @@ pub struct DiskImage {
 
 impl DiskImage {
     /// Returns the contents of a disk without blocks. A new member's has no `participants`.
-    pub fn empty(wal_bytes: usize, salt: u64, participants: u32) -> Self {
+    pub fn empty(wal_bytes: usize, salt: u64, participants: MemberSet) -> Self {
         let (_, mut file) = Ring::create(wal_bytes, salt, HardState { participants, ..HardState::default() }, 0);
         file.resize(wal_bytes, 0);
         Self { file, checkpointed: 0 }

@@ -17,6 +17,7 @@ use crate::report::{Count, RunReport};
 use crate::servers::profile::Profile;
 use cluster::member::Member;
 use cluster::ports::Now;
+use journal::membership::MemberSet;
 use journal::record::PAGE_BYTES;
 use sequencer::node::Node;
 use sequencer::sequencer::SequencerConfig;
@@ -124,7 +125,7 @@ impl Cluster {
     /// Creates members that are about to start on empty disks.
     pub fn new(members: usize, profile: Profile, sequencer: SequencerConfig, random: &mut Random) -> Self {
         let mut host = |_| {
-            let image = DiskImage::empty(profile.wal_bytes, random.next_u64(), 0);
+            let image = DiskImage::empty(profile.wal_bytes, random.next_u64(), MemberSet::default());
             Host {
                 process: Process::Down { until_ns: START_NS },
                 condition: Condition::Intact,

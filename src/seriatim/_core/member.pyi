@@ -1,3 +1,4 @@
+from collections.abc import Sequence
 from typing import Any, Self, final
 
 from seriatim._core.replica import Replica, State
@@ -28,6 +29,17 @@ class Member:
     def set_blocked(self, is_blocked: bool) -> None:
         """Set whether checkpoints are blocked, in which case the member does not lead."""
 
+    def set_members(self, members: Sequence[tuple[int, str]]) -> None:
+        """Replace the ids and addresses of the members."""
+
+    def transfer(self, member_id: int) -> tuple[str, bool] | None:
+        """Like the next three, an operator's request. Return None if it was accepted, and otherwise the reason and
+        whether that is temporary.
+        """
+
+    def add(self, member_id: int) -> tuple[str, bool] | None: ...
+    def remove(self, member_id: int) -> tuple[str, bool] | None: ...
+    def upgrade(self) -> tuple[str, bool] | None: ...
     def progress(self) -> dict[str, Any]: ...
     def take_events(self) -> list[tuple[bool, str, str, int, int]]: ...
     def take_notices(self) -> list[tuple[bool, bytes, bytes, int]]: ...

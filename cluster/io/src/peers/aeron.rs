@@ -27,6 +27,8 @@ const SUBSCRIPTION_PARAMETERS: &str =
 
 /// A member's connections to its peers, over Aeron UDP.
 pub struct AeronPeers {
+    client: *mut aeron_t,
+    id: MemberId,
     mesh: Mesh,
     publications: Vec<Publication>,
     /// The control lane comes first.
@@ -39,19 +41,31 @@ impl AeronPeers {
     /// # Safety
     /// `client` is a started Aeron client with a conductor thread, and stays allocated until the result is dropped.
     pub unsafe fn new(client: *mut aeron_t, config: PeersConfig) -> Result<Self, Error> {
-        let mut peers =
-            Self { mesh: Mesh::new(&config, secret())?, publications: Vec::new(), subscriptions: Vec::new() };
-        for (member, endpoint) in &config.endpoints {
+        let (mesh, publications, subscriptions) = (Mesh::new(&config, secret())?, Vec::new(), Vec::new());
+        let mut peers = Self { client, id: config.id, mesh, publications, subscriptions };
+        for (_, endpoint) in config.endpoints.iter().filter(|(member, _)| *member == config.id) {
             for lane in LANES {
-                // SAFETY: the client has a conductor thread, and outlives `peers`, which owns the results.
-                if *member == config.id {
-                    peers.subscriptions.push(unsafe { Subscription::add(client, endpoint, lane) }?);
-                } else {
-                    peers.publications.push(unsafe { Publication::new(client, *member, endpoint, lane) }?);
+                // SAFETY: the client has a conductor thread, and outlives `peers`, which owns the result.
+                peers.subscriptions.push(unsafe { Subscription::add(client, endpoint, lane) }?);
+            }
+        }
+        peers.set_endpoints(&config.endpoints).map(|()| peers)
+    }
+
+    /// Replaces the other members' addresses. The connections to those that stay the same are kept.
+    pub fn set_endpoints(&mut self, endpoints: &[(MemberId, String)]) -> Result<(), Error> {
+        self.mesh.set_endpoints(endpoints);
+        self.publications
+            .retain(|old| endpoints.iter().any(|(id, endpoint)| (*id, endpoint) == (old.to, &old.endpoint)));
+        for (member, endpoint) in endpoints {
+            if *member != self.id && self.publications.iter().all(|publication| publication.to != *member) {
+                for lane in LANES {
+                    // SAFETY: the client outlives `self`, as `new` requires, and `self` owns the result.
+                    self.publications.push(unsafe { Publication::new(self.client, *member, endpoint, lane) }?);
                 }
             }
         }
-        Ok(peers)
+        Ok(())
     }
 
     /// Connects, sends keepalives and handles timeouts; call it about once per millisecond. Returns the work done.

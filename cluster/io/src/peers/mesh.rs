@@ -50,6 +50,8 @@ impl Peer {
 pub struct Mesh {
     cluster: ClusterId,
     id: MemberId,
+    credentials: Credentials,
+    incarnation: u64,
     peers: Vec<Peer>,
     notices: Notices,
     /// The connections' clock: the time for which this member has been running, without its pauses.
@@ -66,19 +68,31 @@ impl Mesh {
             let text = format!("the members must include member {}, and have ids up to {}", config.id, u16::MAX);
             return Err(Error::new(Code::InvalidArgument, text));
         }
-        let credentials = Credentials::new(config)?;
-        let (cluster, from, connection) = (config.cluster, config.id, ConnectionId { incarnation, attempt: 0 });
-        let peers = config.endpoints.iter().filter(|(id, _)| *id != from).map(|(to, endpoint)| {
+        let (cluster, id, credentials) = (config.cluster, config.id, Credentials::new(config)?);
+        let (peers, notices) = Default::default();
+        let mut mesh = Self { cluster, id, credentials, incarnation, peers, notices, now_ns: 0, steady_ns: None };
+        mesh.set_endpoints(&config.endpoints);
+        Ok(mesh)
+    }
+
+    /// Replaces the members' addresses. The connections to those that stay the same are kept.
+    pub fn set_endpoints(&mut self, endpoints: &[(MemberId, String)]) {
+        self.peers.retain(|peer| endpoints.iter().any(|(id, endpoint)| (*id, endpoint) == (peer.id, &peer.endpoint)));
+        let (cluster, from) = (self.cluster, self.id);
+        let connection = ConnectionId { incarnation: self.incarnation, attempt: 0 };
+        for (to, endpoint) in endpoints {
+            if *to == from || self.peers.iter().any(|peer| peer.id == *to) {
+                continue;
+            }
             let envelope = |lane| Envelope { cluster, from, to: *to, lane, is_reply: false, connection, sequence: 0 };
-            Peer {
+            self.peers.push(Peer {
                 id: *to,
                 endpoint: endpoint.clone(),
-                dialers: LANES.map(|lane| Dialer::new(credentials.client.clone(), envelope(lane))),
-                acceptors: LANES.map(|_| Acceptor::new(credentials.server.clone())),
-                connected_ns: Some(0),
-            }
-        });
-        Ok(Self { cluster, id: from, peers: peers.collect(), notices: Notices::default(), now_ns: 0, steady_ns: None })
+                dialers: LANES.map(|lane| Dialer::new(self.credentials.client.clone(), envelope(lane))),
+                acceptors: LANES.map(|_| Acceptor::new(self.credentials.server.clone())),
+                connected_ns: Some(self.now_ns),
+            });
+        }
     }
 
     /// Returns true if both lanes to and from this member are authenticated and alive.

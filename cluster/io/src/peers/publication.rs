@@ -44,6 +44,7 @@ enum State {
 pub struct Publication {
     client: *mut aeron_t,
     pub to: MemberId,
+    pub endpoint: String,
     lane: Lane,
     channel: CString,
     state: State,
@@ -57,7 +58,7 @@ impl Publication {
     pub unsafe fn new(client: *mut aeron_t, to: MemberId, endpoint: &str, lane: Lane) -> Result<Self, Error> {
         // Aeron's term buffers can be small, because a message is cut into frames and the rest waits in its connection.
         let channel = channel(endpoint, if lane == Lane::Control { "term-length=64k" } else { "term-length=512k" })?;
-        Ok(Self { client, to, lane, channel, state: State::Absent { retry_ns: i64::MIN } })
+        Ok(Self { client, to, endpoint: endpoint.into(), lane, channel, state: State::Absent { retry_ns: i64::MIN } })
     }
 
     /// Takes the next step in adding the publication. After an error it starts again later.

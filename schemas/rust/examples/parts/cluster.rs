@@ -7,11 +7,14 @@ pub fn cluster() -> Vec<Vector> {
     vec![
         vector!(raft_message_codec::RaftMessage, RaftMessageEncoder, RaftMessageDecoder, {
             cluster: &CLUSTER, term: 9, index: 4711, log_term: 8, commit: 4709, commit_term: 7, reject_hint: 4700,
-            time (time_opt): Some(TIME_NS), body_length: 88, kind: RaftKind::AppendResponse, reject: Boolean::True,
+            time (time_opt): Some(TIME_NS), membership_term: 6, membership_number: 3,
+            body_length: 88, kind: RaftKind::AppendResponse, reject: Boolean::True,
         }),
         vector!(member_status_codec::MemberStatus, MemberStatusEncoder, MemberStatusDecoder, {
             cluster: &CLUSTER, term: 9, leader: 2, index: 4711, commit: 4709, checkpointed: 4600, seq: 1_000_001,
-            state_hash: 77, settings_digest: 78, participants: 5, role: MemberRole::Leader, healthy: Boolean::True,
+            state_hash: 77, settings_digest: 78, membership_term: 6, membership_number: 3, logic_version_max: 7,
+            voters: &[1; 16], learners: &[2; 16], participants: &[3; 16], connected: &[4; 16], last_member: 5,
+            role: MemberRole::Leader, healthy: Boolean::True,
         }),
     ]
 }

@@ -8,6 +8,7 @@ use crate::environment::member_disk::{DiskImage, Interrupted};
 use crate::environment::peer_network::PeerPort;
 use crate::report::Count;
 use cluster::member::Member;
+use journal::membership::MemberSet;
 use journal::record::{HEADER_BYTES, HardState, PAGE_BYTES};
 use journal::recovery::Recovered;
 use sequencer::log::block::SealedBlock;
@@ -72,7 +73,11 @@ impl Cluster {
             return;
         }
         let (heartbeat, host) = (self.checker.heartbeats[index], &mut self.hosts[index]);
-        let empty = DiskImage::empty(self.profile.wal_bytes, context.random.next_u64(), 1 << index);
+        let empty = DiskImage::empty(
+            self.profile.wal_bytes,
+            context.random.next_u64(),
+            MemberSet::default().with(index as u64 + 1),
+        );
         let old = host.backup.take().unwrap_or(empty);
         self.back_up(index);
         if !old.recover().is_ok_and(|wal| old.checkpointed + (wal.blocks.len() as u64) < heartbeat.commit) {
@@ -105,7 +110,7 @@ impl Cluster {
     /// have never heard of it cannot tell it from a new member.
     pub(super) fn wipe(&mut self, index: usize, until_ns: i64, context: &mut Context) {
         let remembers =
-            |host: &Host| host.disk.image.recover().is_ok_and(|wal| wal.state.participants & 1 << index != 0);
+            |host: &Host| host.disk.image.recover().is_ok_and(|wal| wal.state.participants.contains(index as u64 + 1));
         let mut intact = self.hosts.iter().filter(|host| matches!(host.condition, Condition::Intact));
         if !self.may_damage(index) || !intact.all(remembers) {
             return;
@@ -113,7 +118,7 @@ impl Cluster {
         self.crash(index, until_ns, context);
         self.network.discard(index, i64::MAX);
         let host = &mut self.hosts[index];
-        host.disk.image = DiskImage::empty(self.profile.wal_bytes, context.random.next_u64(), 0);
+        host.disk.image = DiskImage::empty(self.profile.wal_bytes, context.random.next_u64(), MemberSet::default());
         host.condition = Condition::Wiped;
     }
 

@@ -14,6 +14,7 @@ use cluster::config::{ClusterConfig, EpochConfig};
 use cluster::consensus::StoredLog;
 use cluster::error::MemberError;
 use cluster::member::Member;
+use journal::membership::{MemberSet, Membership};
 use sequencer::replica::Replica;
 
 /// The stall timeout, in election timeouts, as by default in production.
@@ -60,7 +61,8 @@ impl Cluster {
         let config = ClusterConfig {
             cluster: CLUSTER_ID,
             id: index as u64 + 1,
-            members: (1..=self.hosts.len() as u64).collect(),
+            peers: (1..=self.hosts.len() as u64).filter(|id| *id != index as u64 + 1).collect(),
+            first_membership: Membership::first((1..=self.hosts.len() as u64).collect(), MemberSet::default()),
             election_timeout_ns: self.profile.election_timeout_ns,
             stall_timeout_ns: STALL_TIMEOUTS * self.profile.election_timeout_ns,
             retained_bytes: self.profile.retained_bytes,

@@ -1,0 +1,102 @@
+"""Operations on a running cluster. Each asks the leader, and waits until the change has taken effect.
+
+They authenticate with a member's key, and raise `OperationRefused` if the cluster cannot carry them out, or `NoAnswer`
+if their outcome is unknown. After either, or an interruption, they can be repeated.
+"""
+
+import threading
+import time
+from collections.abc import Callable
+
+from seriatim.cluster.catch_up import requests
+from seriatim.cluster.catch_up.protocol import CopyFailed
+from seriatim.cluster.catch_up.source import Source
+from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.status import Status, local_tls, query_members, serving_leader
+from seriatim.errors import NoAnswer, OperationRefused
+
+TIMEOUT_S = 20.0
+QUERY_TIMEOUT_S = 1.0
+POLL_S = 0.05
+REPEAT_S = 2.0
+"""Time after which a request that the same leader has accepted is made again."""
+
+
+class LeaderClient:
+    """Makes requests of whichever member leads. Each call may take `timeout_s`."""
+
+    def __init__(self, cluster: ClusterConfig, timeout_s: float = TIMEOUT_S) -> None:
+        self._cluster, self._timeout_s = cluster, timeout_s
+        self._tls = local_tls(cluster, cluster.members)
+        self._leader_ids: list[int] = []
+
+    def status(self) -> Status:
+        """The leader's status."""
+        return self._status(time.monotonic() + self._timeout_s)
+
+    def _status(self, deadline: float) -> Status:
+        while True:
+            ids = self._leader_ids or [member.id for member in self._cluster.members]
+            leader = serving_leader(query_members(self._cluster, ids, self._tls, QUERY_TIMEOUT_S))
+            was_search, self._leader_ids = not self._leader_ids, [leader["id"]] if leader else []
+            if leader:
+                return leader
+            if was_search and time.monotonic() > deadline:
+                raise NoAnswer(f"no leader was found in {self._timeout_s:g} s; see `seriatim cluster status`")
+            time.sleep(POLL_S)
+
+    def carry_out(self, operation: str, member_id: int, is_done: Callable[[Status], bool]) -> Status:
+        """Make a request until a leader has accepted it and shows a status for which `is_done`. Return that status."""
+        deadline, accepted_term, repeat_at = time.monotonic() + self._timeout_s, 0, 0.0
+        refusal = None
+        while time.monotonic() < deadline:
+            leader = self._status(deadline)
+            if accepted_term and is_done(leader):
+                return leader
+            if leader["term"] != accepted_term or time.monotonic() > repeat_at:
+                refusal = self._request(leader["id"], operation, member_id)
+                if refusal is None:
+                    accepted_term, repeat_at = leader["term"], time.monotonic() + REPEAT_S
+            time.sleep(POLL_S)
+        if refusal is not None and not accepted_term:
+            raise OperationRefused(refusal)
+        raise NoAnswer(
+            f"the request has not taken effect in {self._timeout_s:g} s, but still may; see `seriatim cluster status`, "
+            "and repeat it"
+        )
+
+    def _request(self, leader_id: int, operation: str, member_id: int) -> str | None:
+        """Return None if the request was accepted or may have been, and the reason if it may succeed later."""
+        try:
+            with Source(self._cluster, leader_id, self._tls, 2 * requests.TIMEOUT_S, threading.Event()) as source:
+                result = source.operate(operation, member_id)
+        except CopyFailed:
+            return None
+        if result["refused"] and not result["temporary"]:
+            raise OperationRefused(result["refused"])
+        return result["refused"]
+
+
+def transfer(cluster: ClusterConfig, to: int | None = None, *, timeout_s: float = TIMEOUT_S) -> Status:
+    """Move the leadership to a voter, by default the most advanced healthy one. Return the new leader's status."""
+    client = LeaderClient(cluster, timeout_s)
+    successor = _best_successor(client.status()) if to is None else cluster.member(to).id
+    return client.carry_out("transfer", successor, lambda leader: leader["id"] == successor)
+
+
+def _best_successor(leader: Status) -> int:
+    candidates = [peer for peer in leader["peers"] if peer["id"] in leader["voters"]]
+    if not candidates:
+        raise OperationRefused(f"member {leader['id']} is the only voter; add another member first")
+    return max(candidates, key=lambda peer: (peer["connected"], peer["healthy"], peer["checkpointed"]))["id"]
+
+
+def upgrade(cluster: ClusterConfig, *, timeout_s: float = TIMEOUT_S) -> tuple[int, int]:
+    """Raise the log's logic version to the highest that all members support. Return the versions before and after."""
+
+    def is_done(leader: Status) -> bool:
+        return leader["logic_version"] >= min(member["logic_version_max"] for member in (leader, *leader["peers"]))
+
+    client = LeaderClient(cluster, timeout_s)
+    before = client.status()["logic_version"]
+    return before, client.carry_out("upgrade", 0, is_done)["logic_version"]

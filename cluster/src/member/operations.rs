@@ -1,0 +1,133 @@
+//! The leader's handling of an operator's requests, and its promotion of learners.
+
+use super::{Member, Role};
+use crate::config::MemberId;
+use crate::error::MemberError;
+use crate::request::{Refusal, Request};
+use crate::wire::Status;
+use journal::membership::{MEMBERS_MAX, Membership};
+use sequencer::node::NodeObserver;
+use sequencer::node::responses::ResponseStreams;
+
+/// The step that a leader takes once it has finished the commands that it has accepted.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Plan {
+    /// Hand over to this voter.
+    Transfer(MemberId),
+    /// Open a new epoch: for an upgrade, or because a transfer has failed.
+    Reopen,
+}
+
+impl<A: ResponseStreams> Member<A> {
+    /// Begins to carry out a request. The status shows its result; after a change of leader it may have to be repeated.
+    pub fn request(&mut self, request: Request) -> Result<(), Refusal> {
+        let Role::Leader(leader) = &self.role else { return Err(Refusal::NotLeader) };
+        if leader.plan.is_some() || !self.may_change() {
+            return Err(Refusal::Busy);
+        }
+        match request {
+            Request::Transfer(id) => self.begin_transfer(id),
+            Request::Add(id) => self.add_learner(id),
+            Request::Remove(id) => self.remove(id),
+            Request::Upgrade => self.begin_upgrade(leader.node.sequencer.replica().logic_version()),
+        }
+    }
+
+    fn may_change(&self) -> bool {
+        self.consensus.is_membership_committed() && self.consensus.is_eligible() && !self.consensus.is_transferring()
+    }
+
+    fn begin_transfer(&mut self, id: MemberId) -> Result<(), Refusal> {
+        if !self.consensus.membership().voters.contains(id) {
+            return Err(Refusal::NotAVoter(id));
+        }
+        if id != self.consensus.config().id {
+            self.ready_status(id)?;
+            self.drain_for(Plan::Transfer(id));
+        }
+        Ok(())
+    }
+
+    fn add_learner(&mut self, id: MemberId) -> Result<(), Refusal> {
+        let membership @ Membership { voters, learners, last_id, .. } = *self.consensus.membership();
+        match id {
+            _ if membership.contains(id) => {}
+            _ if id <= last_id.into() || id > u16::MAX.into() => return Err(Refusal::InvalidId(last_id.into())),
+            _ if membership.members().count() >= MEMBERS_MAX => return Err(Refusal::Full),
+            _ => self.consensus.change_membership(voters, learners.with(id)),
+        }
+        Ok(())
+    }
+
+    fn remove(&mut self, id: MemberId) -> Result<(), Refusal> {
+        let old = *self.consensus.membership();
+        let new = Membership { voters: old.voters.without(id), learners: old.learners.without(id), ..old };
+        let running = 1 + new.voters.iter().filter(|voter| self.ready_status(*voter).is_ok()).count();
+        match id {
+            _ if !old.contains(id) => {}
+            _ if id == self.consensus.config().id => return Err(Refusal::IsLeader),
+            _ if running < new.majority() => return Err(Refusal::Needed(id)),
+            _ => self.consensus.change_membership(new.voters, new.learners),
+        }
+        Ok(())
+    }
+
+    fn begin_upgrade(&mut self, current: u32) -> Result<(), Refusal> {
+        let own = (self.epoch_config.sequencer.logic_version, self.consensus.config().id);
+        let (mut lowest, mut highest) = (own, own);
+        for id in self.consensus.membership().members().filter(|id| *id != own.1) {
+            let supported = (self.consensus.recent_status(id).ok_or(Refusal::Silent(id))?.logic_version_max, id);
+            (lowest, highest) = (lowest.min(supported), highest.max(supported));
+        }
+        let (logic_version, id) = lowest;
+        if logic_version > current {
+            self.upgrade_to = logic_version;
+            self.drain_for(Plan::Reopen);
+        } else if highest.0 > current {
+            return Err(Refusal::OlderRelease { id, logic_version });
+        }
+        Ok(())
+    }
+
+    /// Returns the status of a peer that is healthy and keeps up with the log.
+    fn ready_status(&self, id: MemberId) -> Result<Status, Refusal> {
+        let status = self.consensus.recent_status(id).ok_or(Refusal::Silent(id))?;
+        if status.is_healthy && self.consensus.keeps_up(id) { Ok(status) } else { Err(Refusal::NotReady(id)) }
+    }
+
+    fn drain_for(&mut self, plan: Plan) {
+        if let Role::Leader(leader) = &mut self.role {
+            leader.node.drain();
+            leader.plan = Some(plan);
+        }
+    }
+
+    /// Takes the planned step, once the node has drained. A leader that may not lead hands over instead.
+    pub(super) fn follow_plan(&mut self, observer: &mut impl NodeObserver) -> Result<(), MemberError> {
+        let Role::Leader(leader) = &mut self.role else { return Ok(()) };
+        let Some(plan) = leader.plan else { return Ok(()) };
+        match plan {
+            _ if !leader.node.is_finished() || self.consensus.is_transferring() || !self.consensus.is_eligible() => {}
+            Plan::Transfer(id) => {
+                self.consensus.transfer_to(id);
+                leader.plan = Some(Plan::Reopen);
+            }
+            Plan::Reopen => self.demote(observer)?,
+        }
+        Ok(())
+    }
+
+    /// Gives a vote to a learner that keeps up, has the leader's state, and is connected to all running voters. One
+    /// of those may lack the learner's address.
+    pub(super) fn promote_learner(&mut self) {
+        let Role::Leader(leader) = &self.role else { return };
+        let Membership { voters, learners, .. } = *self.consensus.membership();
+        let is_reached = |status: Status| {
+            voters.iter().all(|voter| status.connected.contains(voter) || !self.consensus.is_connected(voter))
+        };
+        let is_ready = |id: &MemberId| self.hashes.agrees_with(*id) && self.ready_status(*id).is_ok_and(is_reached);
+        if let Some(id) = learners.iter().find(is_ready).filter(|_| leader.plan.is_none() && self.may_change()) {
+            self.consensus.change_membership(voters.with(id), learners.without(id));
+        }
+    }
+}
