@@ -5,6 +5,7 @@ from seriatim.simulator.mutants import Edit, Mutant
 CONSENSUS, READY, RECEIVE = (f"cluster/src/consensus{name}.rs" for name in ("", "/ready", "/receive"))
 PERSISTENCE, LEADER = "cluster/src/consensus/persistence.rs", "cluster/src/member/leader.rs"
 PARTICIPANTS = "cluster/src/consensus/participants.rs"
+MEMBERSHIP, OPERATIONS = "cluster/src/consensus/membership.rs", "cluster/src/member/operations.rs"
 HELD = "sequencer/src/node/held_refusals.rs"
 
 
@@ -146,6 +147,53 @@ CONSENSUS_MUTANTS = (
         "participants: wal.state.participants,",
         "wal.state.participants",
         "wal.state.participants.iter().filter(|id| *id == config.id).collect()",
+    ),
+    _swap(
+        "change the membership before a majority has stored the last change",
+        MEMBERSHIP,
+        "voters.iter().filter(has_stored).count() >= self.membership.majority()",
+        "self.membership.majority()",
+        "0",
+    ),
+    _swap(
+        "change the membership before its majority has the committed blocks",
+        MEMBERSHIP,
+        "voters.iter().filter(has_blocks).count() >= self.membership.majority()",
+        "self.membership.majority()",
+        "0",
+    ),
+    _replace(
+        "vote for a candidate with an older membership",
+        RECEIVE,
+        "membership < self.membership.version",
+        "membership < self.membership.version && !PLANTED",
+    ),
+    _swap(
+        "count a learner as a voter",
+        MEMBERSHIP,
+        "(id, ConfChangeType::AddLearnerNode)",
+        "ConfChangeType::AddLearnerNode",
+        "ConfChangeType::AddNode",
+    ),
+    _replace(
+        "accept no commands after a transfer has failed",
+        OPERATIONS,
+        "leader.plan = Some(Plan::Reopen);",
+        "leader.plan = Some(Plan::Reopen).filter(|_| !PLANTED);",
+    ),
+    _swap(
+        "let each leader take its own newest logic version",
+        LEADER,
+        "replica.logic_version().max(self.upgrade_to)",
+        "self.upgrade_to",
+        "epoch.sequencer.logic_version",
+    ),
+    _swap(
+        "upgrade as soon as one member can",
+        OPERATIONS,
+        "let (logic_version, id) = lowest;",
+        "lowest",
+        "highest",
     ),
     _replace(
         "accept another cluster's messages",

@@ -11,6 +11,7 @@ pub mod event_stream;
 pub mod idempotency;
 pub mod in_flight;
 pub mod log_time;
+pub mod membership;
 pub mod node;
 pub mod refusals;
 pub mod responses;

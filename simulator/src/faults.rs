@@ -64,10 +64,17 @@ pub enum Fault {
     Diverge,
     /// A member restarts from a new member's disk; it must stop without having taken part.
     Wipe,
+    /// An operator moves the leadership.
+    Transfer,
+    /// An operator removes a member, or adds one on a machine with an empty disk.
+    Reconfigure,
+    /// The members may start with the previous logic version. An operator restarts one with the newest, and asks for an
+    /// upgrade.
+    Upgrade,
 }
 
 /// All kinds, in the order of their numbers.
-pub const FAULTS: [Fault; 30] = [
+pub const FAULTS: [Fault; 33] = [
     Fault::Crash,
     Fault::Restart,
     Fault::Cut,
@@ -98,6 +105,9 @@ pub const FAULTS: [Fault; 30] = [
     Fault::ClockSkew,
     Fault::Diverge,
     Fault::Wipe,
+    Fault::Transfer,
+    Fault::Reconfigure,
+    Fault::Upgrade,
 ];
 
 impl Fault {
@@ -134,13 +144,16 @@ impl Fault {
             Self::ClockSkew => "clock-skew",
             Self::Diverge => "diverge",
             Self::Wipe => "wipe",
+            Self::Transfer => "transfer",
+            Self::Reconfigure => "reconfigure",
+            Self::Upgrade => "upgrade",
         }
     }
 }
 
 /// A set of faults; bit n stands for the fault with number n.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Faults(pub u32);
+pub struct Faults(pub u64);
 
 impl Faults {
     /// Returns all faults of a world with this number of nodes.

@@ -183,6 +183,16 @@ pub enum Count {
     DivergencesFound,
     /// Wiped members that stopped.
     WipesFound,
+    /// Operator's requests that a member refused.
+    RequestsRefused,
+    /// Machines that were given an empty disk and a new id.
+    NewMembers,
+    /// Learners that became voters.
+    LearnersPromoted,
+    /// Voters that were removed.
+    VotersRemoved,
+    /// Upgrades of the log's logic version.
+    Upgrades,
     /// Changes from UDP to the fallback.
     Fallbacks,
     /// Changes from the fallback to UDP.
@@ -198,7 +208,7 @@ pub enum Count {
 }
 
 /// Names, in the order of [`Count`].
-pub const COUNT_NAMES: [&str; 95] = [
+pub const COUNT_NAMES: [&str; 100] = [
     "commands",
     "executed",
     "fills",
@@ -288,6 +298,11 @@ pub const COUNT_NAMES: [&str; 95] = [
     "clock_skews",
     "divergences_found",
     "wipes_found",
+    "requests_refused",
+    "new_members",
+    "learners_promoted",
+    "voters_removed",
+    "upgrades",
     "fallbacks",
     "returns_to_udp",
     "leaders_followed",

@@ -42,16 +42,18 @@ impl Consensus {
         Ok(())
     }
 
-    /// Joins once the membership names it and all other voters have reported. A cluster must be able to start without
+    /// Joins once the membership names it and all other members have reported. A cluster must be able to start without
     /// a minority, so after an election timeout a majority of the voters, this member included, is enough.
     pub(super) fn join_if_new(&mut self) {
-        let (own, voters) = (self.config.id, self.membership.voters);
+        let own = self.config.id;
         if self.participants.contains(own) || !self.membership.contains(own) {
             return;
         }
         let has_waited = self.now.steady_ns - self.started_ns >= self.config.election_timeout_ns;
-        let needed = if has_waited { self.membership.majority() } else { voters.count() };
-        if voters.iter().filter(|id| *id == own || self.last_status(*id).is_some()).count() >= needed {
+        let has_reported = |id: &MemberId| *id == own || self.last_status(*id).is_some();
+        let needed = if has_waited { self.membership.majority() } else { usize::MAX };
+        let have_all_reported = self.membership.members().all(|id| has_reported(&id));
+        if have_all_reported || self.membership.voters.iter().filter(has_reported).count() >= needed {
             self.participants = self.participants.with(own);
         }
     }

@@ -22,7 +22,7 @@ impl<A: ResponseStreams> Member<A> {
     /// Begins to carry out a request. The status shows its result; after a change of leader it may have to be repeated.
     pub fn request(&mut self, request: Request) -> Result<(), Refusal> {
         let Role::Leader(leader) = &self.role else { return Err(Refusal::NotLeader) };
-        if leader.plan.is_some() || !self.may_change() {
+        if !self.may_change() {
             return Err(Refusal::Busy);
         }
         match request {
@@ -33,8 +33,14 @@ impl<A: ResponseStreams> Member<A> {
         }
     }
 
+    /// Returns true while the leader accepts no commands because of a request.
+    pub fn has_plan(&self) -> bool {
+        matches!(&self.role, Role::Leader(leader) if leader.plan.is_some())
+    }
+
     fn may_change(&self) -> bool {
-        self.consensus.is_membership_committed() && self.consensus.is_eligible() && !self.consensus.is_transferring()
+        let is_free = self.node().is_some() && !self.has_plan() && !self.consensus.is_transferring();
+        is_free && self.consensus.is_eligible() && self.consensus.is_membership_committed()
     }
 
     fn begin_transfer(&mut self, id: MemberId) -> Result<(), Refusal> {
@@ -120,13 +126,12 @@ impl<A: ResponseStreams> Member<A> {
     /// Gives a vote to a learner that keeps up, has the leader's state, and is connected to all running voters. One
     /// of those may lack the learner's address.
     pub(super) fn promote_learner(&mut self) {
-        let Role::Leader(leader) = &self.role else { return };
         let Membership { voters, learners, .. } = *self.consensus.membership();
         let is_reached = |status: Status| {
             voters.iter().all(|voter| status.connected.contains(voter) || !self.consensus.is_connected(voter))
         };
         let is_ready = |id: &MemberId| self.hashes.agrees_with(*id) && self.ready_status(*id).is_ok_and(is_reached);
-        if let Some(id) = learners.iter().find(is_ready).filter(|_| leader.plan.is_none() && self.may_change()) {
+        if let Some(id) = learners.iter().find(is_ready).filter(|_| self.may_change()) {
             self.consensus.change_membership(voters.with(id), learners.without(id));
         }
     }

@@ -9,6 +9,7 @@ use crate::environment::member_disk::MemberDisk;
 use crate::environment::network::NetworkIngress;
 use crate::environment::peer_network::PeerPort;
 use crate::report::Count;
+use cluster::config::MemberId;
 use cluster::error::MemberError;
 use cluster::member::{Io, Member};
 use cluster::ports::Now;
@@ -17,6 +18,10 @@ use cluster::ports::Now;
 pub struct SimulatedMember {
     /// The production code.
     pub core: Member<Outbound>,
+    /// Index of its machine.
+    index: usize,
+    /// The peers in its cluster file.
+    pub peers: Vec<MemberId>,
     /// Present while it serves clients as the leader.
     leadership: Option<NodeChecker>,
     /// Limit on the size of the open block, so that blocks fit a small disk. Client messages beyond it are delayed.
@@ -29,12 +34,9 @@ pub struct SimulatedMember {
 
 impl SimulatedMember {
     /// Wraps a member that has just been created.
-    pub fn new(core: Member<Outbound>, block_bytes: usize, has_valid_hash: bool) -> Self {
-        Self { core, leadership: None, block_bytes, has_valid_hash, is_idle: false }
-    }
-
-    fn index(&self) -> usize {
-        self.core.consensus.config().id as usize - 1
+    pub fn new(core: Member<Outbound>, index: usize, block_bytes: usize, has_valid_hash: bool) -> Self {
+        let peers = core.consensus.config().peers.clone();
+        Self { core, index, peers, leadership: None, block_bytes, has_valid_hash, is_idle: false }
     }
 
     /// Returns true if it serves clients although a later leader has committed a block.
@@ -62,7 +64,7 @@ impl SimulatedMember {
         cluster: &mut ConsensusChecker,
         context: &mut Context,
     ) -> Result<(), MemberError> {
-        let (member, published) = (self.index(), disk.published.len());
+        let (member, published) = (self.index, disk.published.len());
         let (term, counts) = (self.core.consensus.term(), self.core.consensus.counts);
         let result = self.duty_cycle(now, port, disk, context);
         context.report.add(Count::Transfers, self.core.consensus.counts.transfers - counts.transfers);
@@ -85,7 +87,7 @@ impl SimulatedMember {
         if let Some(outbound) = self.core.connections() {
             deliver(outbound, self.leadership.as_mut(), context);
         }
-        self.track_role(cluster, context);
+        self.track_role(now, cluster, context);
         result.map(|work| self.is_idle = work == 0)
     }
 
@@ -96,7 +98,7 @@ impl SimulatedMember {
         storage: &mut MemberDisk,
         context: &mut Context,
     ) -> Result<usize, MemberError> {
-        let (member, Context { now_ns, network, checker, report, .. }) = (self.index(), context);
+        let (member, Context { now_ns, network, checker, report, .. }) = (self.index, context);
         if let Some(outbound) = self.core.connections() {
             outbound.advance(*now_ns);
         }
@@ -116,7 +118,7 @@ impl SimulatedMember {
     /// Checks that it has executed only committed frames, with the right result.
     fn check_execution(&self, context: &mut Context) {
         let Some(replica) = self.core.replica() else { return };
-        let (id, seq) = (self.index() + 1, replica.position().seq);
+        let (id, seq) = (self.core.consensus.config().id, replica.position().seq);
         let committed = context.checker.follower().position().seq;
         context.checker.require(seq <= committed, || format!("member {id} executed seq {seq} before its commit"));
         if self.has_valid_hash {
@@ -125,14 +127,14 @@ impl SimulatedMember {
     }
 
     /// Starts or ends the checks of a leader. A promoted member's node first runs in the next duty cycle.
-    fn track_role(&mut self, cluster: &mut ConsensusChecker, context: &mut Context) {
+    fn track_role(&mut self, now: Now, cluster: &mut ConsensusChecker, context: &mut Context) {
         // The node sends heartbeats to its clients once per election timeout, so that short runs have some.
-        let (member, heartbeat_interval_ns) = (self.index(), self.core.consensus.config().election_timeout_ns);
+        let (member, heartbeat_interval_ns) = (self.index, self.core.consensus.config().election_timeout_ns);
         match (self.core.node_mut(), &self.leadership) {
             (Some(node), None) => {
                 scale_down(node, heartbeat_interval_ns);
                 self.leadership = Some(NodeChecker::new(node.sequencer.replica(), &context.checker));
-                cluster.time.promoted(member);
+                cluster.time.promoted(member, self.core.consensus.time_ns(now), context.now_ns);
                 context.report.count(Count::Promotions);
             }
             (None, Some(_)) => {

@@ -31,7 +31,7 @@ impl MemberList {
     /// Returns the node for a new connection. Without a hint it retries the last one half of the time.
     pub fn choose(&mut self, random: &mut Random) -> usize {
         if self.count > 1 {
-            self.current = self.hint.take().unwrap_or_else(|| (self.current + random.below(2) as usize) % self.count);
+            self.current = self.hint.take().unwrap_or_else(|| self.current + random.below(2) as usize) % self.count;
         }
         self.current
     }

@@ -3,13 +3,15 @@
 
 use crate::checkers::durability::DurabilityChecker;
 use crate::checkers::log_time::LogTimeChecker;
+use crate::checkers::membership::MembershipChecker;
 use crate::context::Context;
 use crate::environment::member_disk::DiskImage;
-use crate::environment::peer_network::PeerMessage;
+use crate::environment::peer_network::{PeerMessage, machine_of};
 use crate::report::Count;
 use cluster::config::{ClusterId, MemberId};
 use cluster::consensus::Consensus;
 use cluster::wire::{self, Received};
+use journal::membership::{MemberSet, Membership};
 use journal::ring::Location;
 use messages::member_role::MemberRole;
 use raft::eraftpb::{Message, MessageType};
@@ -33,8 +35,14 @@ pub struct Heartbeat {
 
 /// The committed log of a cluster, and its leaders.
 pub struct ConsensusChecker {
-    /// The leader of each term.
-    leaders: BTreeMap<u64, MemberId>,
+    /// The leader of each term, and its last membership.
+    leaders: BTreeMap<u64, (MemberId, Membership)>,
+    /// The voters of which a majority must hold the committed log.
+    holders: MemberSet,
+    /// The members at the time of an upgrade.
+    upgraded: MemberSet,
+    /// The checker of the membership.
+    pub membership: MembershipChecker,
     /// Each committed block as stored, and the end of the log after it.
     stored: Vec<(Vec<u8>, LogEnd)>,
     unpacked: Vec<Vec<u8>>,
@@ -48,8 +56,11 @@ pub struct ConsensusChecker {
 
 impl ConsensusChecker {
     /// Creates a checker for an empty log.
-    pub fn new(members: usize) -> Self {
+    pub fn new(members: usize, first: Membership) -> Self {
         Self {
+            holders: first.voters,
+            upgraded: MemberSet::default(),
+            membership: MembershipChecker::new(first),
             leaders: BTreeMap::new(),
             stored: Vec::new(),
             unpacked: Vec::new(),
@@ -58,6 +69,17 @@ impl ConsensusChecker {
             time: LogTimeChecker::new(members),
             heartbeats: vec![Heartbeat::default(); members],
         }
+    }
+
+    /// Returns true if a member belonged to the cluster when its logic version was raised, and so must support that.
+    pub fn was_upgraded_with(&self, id: MemberId) -> bool {
+        self.upgraded.contains(id)
+    }
+
+    /// Records that a machine has an empty disk for a new member.
+    pub fn provisioned(&mut self, member: usize, id: MemberId) {
+        self.durability.provisioned(member, id);
+        self.heartbeats[member] = Heartbeat::default();
     }
 
     /// Returns the committed blocks, unpacked; the first has index 1.
@@ -78,6 +100,8 @@ impl ConsensusChecker {
     /// Checks a member's Raft after a duty cycle that it began in `term_before`.
     pub fn check(&mut self, consensus: &Consensus, term_before: u64, context: &mut Context) -> Result<(), String> {
         let (id, commit) = (consensus.config().id, consensus.commit());
+        // The leader's membership may have changed in this cycle, after the commit.
+        let earlier = self.leaders.get(&term_before).filter(|(leader, _)| *leader == id).map(|(_, it)| it.voters);
         if consensus.role() == MemberRole::Leader {
             self.check_leader(consensus, context)?;
         }
@@ -88,25 +112,40 @@ impl ConsensusChecker {
         if commit > known {
             // A block of an earlier term can still be replaced although a majority has it: figure 8 of the Raft paper.
             let term = consensus.end_at(commit).map_or(0, |end| end.term);
-            if self.leaders.get(&term) != Some(&id) || term < term_before {
+            if self.leaders.get(&term).is_none_or(|(leader, _)| *leader != id) || term < term_before {
                 return Err(format!("member {id} in term {term_before} committed block {commit} of term {term}"));
             }
             (known + 1..=commit).try_for_each(|index| self.commit(consensus, index, context))?;
+            self.set_holders(consensus.membership().voters).or_else(|error| self.set_holders(earlier.ok_or(error)?))?;
+        }
+        if consensus.is_membership_committed() && consensus.membership().version > self.membership.committed().version {
+            self.membership.on_committed(*consensus.membership(), &self.durability)?;
+            if consensus.term() >= self.end().term {
+                self.set_holders(consensus.membership().voters)?;
+            }
         }
         Ok(())
     }
 
+    /// Checks that a majority of `voters` holds the committed log, as it must from now on.
+    fn set_holders(&mut self, voters: MemberSet) -> Result<(), String> {
+        self.holders = voters;
+        self.stored.last().map_or(Ok(()), |(block, end)| self.durability.check_majority(voters, end.index, block))
+    }
+
     fn check_leader(&mut self, consensus: &Consensus, context: &mut Context) -> Result<(), String> {
         let (id, term, committed) = (consensus.config().id, consensus.term(), self.end());
-        match self.leaders.insert(term, id) {
-            Some(other) if other != id => Err(format!("members {other} and {id} both lead term {term}")),
-            Some(_) => Ok(()),
+        let membership = *consensus.membership();
+        match self.leaders.insert(term, (id, membership)) {
+            Some((other, _)) if other != id => Err(format!("members {other} and {id} both lead term {term}")),
+            Some((_, old)) if old == membership => Ok(()),
+            Some((_, old)) => self.membership.changed((old, membership), &self.durability, &mut context.report),
             None if term > committed.term && consensus.end_at(committed.index) != Some(committed) => {
                 Err(format!("member {id} leads term {term} without committed block {}", committed.index))
             }
             None => {
                 context.report.count(Count::Elections);
-                Ok(())
+                self.membership.elected(id, term, membership)
             }
         }
     }
@@ -114,10 +153,15 @@ impl ConsensusChecker {
     fn commit(&mut self, consensus: &Consensus, index: u64, context: &mut Context) -> Result<(), String> {
         let missing = || format!("committed block {index} is not in its leader's memory");
         let (stored, end) = consensus.block(index).zip(consensus.end_at(index)).ok_or_else(missing)?;
-        self.durability.check_majority(index, stored)?;
         let block = self.codec.unpack(stored).map_err(|error| format!("block {index} is invalid: {error:?}"))?;
         context.report.add(Count::PackedBlocks, u64::from(stored.len() < block.len()));
+        let logic_version = context.checker.follower().logic_version();
         context.checker.committed(block, &mut context.report);
+        let is_upgraded = logic_version != 0 && context.checker.follower().logic_version() > logic_version;
+        if is_upgraded {
+            context.report.count(Count::Upgrades);
+            self.upgraded = self.leaders.get(&end.term).into_iter().flat_map(|(_, it)| it.members()).collect();
+        }
         self.unpacked.push(block.to_vec());
         self.stored.push((stored.to_vec(), end));
         if end.next_seq == 1 { Ok(()) } else { self.time.check(end.time_ns, context.now_ns) }
@@ -126,9 +170,7 @@ impl ConsensusChecker {
     /// Checks a disk that has changed: the committed log must still be on a majority.
     pub fn on_disk(&mut self, member: usize, image: &DiskImage, context: &mut Context) {
         context.checker.record(self.durability.on_disk(member, image, &mut context.report));
-        if let Some((block, end)) = self.stored.last() {
-            context.checker.record(self.durability.check_majority(end.index, block));
-        }
+        context.checker.record(self.set_holders(self.holders));
     }
 
     /// Checks a block that a reader or a checkpoint finds at a published location.
@@ -152,16 +194,16 @@ impl ConsensusChecker {
     /// leader.
     pub fn on_sent(&mut self, sent: &PeerMessage, last_stamp_ns: Option<i64>, context: &mut Context) {
         let Some((message, time_ns)) = decode(sent) else { return };
-        let (member, checker) = (sent.from as usize - 1, &mut context.checker);
-        checker.record(self.durability.on_sent(member, &message));
+        let (receiver, checker) = (machine_of(sent.to, self.heartbeats.len()), &mut context.checker);
+        checker.record(self.durability.on_sent(&message));
         if let Some(time_ns) = time_ns {
-            checker.record(self.time.on_sent(member, time_ns, context.now_ns));
+            checker.record(self.time.check(time_ns, context.now_ns));
             checker.require(Some(time_ns) >= last_stamp_ns, || format!("leader {}'s timestamps are frozen", sent.from));
         }
         match message.msg_type {
             MessageType::MsgHeartbeat => {
                 let heartbeat = Heartbeat { leader: sent.from, term: message.term, commit: message.commit };
-                self.heartbeats[sent.to as usize - 1] = heartbeat;
+                self.heartbeats[receiver] = heartbeat;
             }
             MessageType::MsgRequestVoteResponse if !message.reject => context.report.count(Count::Votes),
             _ => {}

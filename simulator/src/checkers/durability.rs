@@ -1,7 +1,10 @@
 //! Checks the members' votes and acknowledgements against what each would recover from its disk after a crash.
 
 use crate::environment::member_disk::DiskImage;
+use crate::environment::peer_network::machine_of;
 use crate::report::{Count, RunReport};
+use cluster::config::MemberId;
+use journal::membership::{MemberSet, Membership};
 use journal::record::HardState;
 use raft::eraftpb::{Message, MessageType};
 use sequencer::limits::BLOCK_HEADER_BYTES;
@@ -12,6 +15,8 @@ type Header = [u8; BLOCK_HEADER_BYTES];
 /// The log and the hard state that a disk holds.
 #[derive(Clone, Default)]
 struct DurableLog {
+    /// The member whose disk it is.
+    id: MemberId,
     state: HardState,
     checkpointed: u64,
     /// The header and the offset of each block after the checkpoint.
@@ -36,16 +41,34 @@ pub struct DurabilityChecker {
 impl DurabilityChecker {
     /// Creates a checker for empty disks.
     pub fn new(members: usize) -> Self {
-        Self { members: vec![DurableLog::default(); members] }
+        Self { members: (1..=members as u64).map(|id| DurableLog { id, ..DurableLog::default() }).collect() }
+    }
+
+    /// Records that a machine has an empty disk for a new member.
+    pub fn provisioned(&mut self, member: usize, id: MemberId) {
+        self.members[member] = DurableLog { id, ..DurableLog::default() };
+    }
+
+    /// Returns true if the disks of a majority of `voters` meet a condition.
+    fn is_majority(&self, voters: MemberSet, holds: impl Fn(&DurableLog) -> bool) -> bool {
+        self.members.iter().filter(|log| voters.contains(log.id) && holds(log)).count() > voters.count() / 2
+    }
+
+    /// Checks that a majority of a membership's voters has stored it, or a newer one.
+    pub fn check_membership(&self, membership: &Membership) -> Result<(), String> {
+        let is_stored = self.is_majority(membership.voters, |log| log.state.membership.version >= membership.version);
+        is_stored
+            .then_some(())
+            .ok_or_else(|| format!("{membership:?} counts as committed, but no majority has stored it"))
     }
 
     /// Recovers a disk that has changed, and checks that its hard state has not gone back.
     pub fn on_disk(&mut self, member: usize, image: &DiskImage, report: &mut RunReport) -> Result<(), String> {
-        let id = member + 1;
+        let id = self.members[member].id;
         let wal = image.recover().map_err(|damage| format!("member {id}'s intact log is refused: {damage}"))?;
         let header = |location| *image.read(location).first_chunk().expect("a block has a header");
         let blocks = wal.blocks.iter().map(|location| (header(*location), location.offset)).collect();
-        let new = DurableLog { state: wal.state, checkpointed: image.checkpointed, blocks };
+        let new = DurableLog { id, state: wal.state, checkpointed: image.checkpointed, blocks };
         let old = &self.members[member];
         let mut overlapping =
             (new.checkpointed + 1..).zip(&new.blocks).filter_map(|(index, new)| Some((old.get(index)?, new)));
@@ -68,8 +91,8 @@ impl DurabilityChecker {
     }
 
     /// Checks that a vote or an acknowledgement is durable when it is sent. A later term on the disk voids it.
-    pub fn on_sent(&self, member: usize, message: &Message) -> Result<(), String> {
-        let (id, durable) = (member as u64 + 1, &self.members[member]);
+    pub fn on_sent(&self, message: &Message) -> Result<(), String> {
+        let (id, durable) = (message.from, &self.members[machine_of(message.from, self.members.len())]);
         let (what, is_durable) = match message.msg_type {
             _ if message.reject || durable.state.term > message.term => return Ok(()),
             MessageType::MsgRequestVote => ("asked for votes", durable.state.vote == id),
@@ -83,14 +106,12 @@ impl DurabilityChecker {
         Err(format!("member {id} {what} in term {} before that was on its disk", message.term))
     }
 
-    /// Checks that a majority of the disks holds a committed block, and so all blocks before it.
-    pub fn check_majority(&self, index: u64, block: &[u8]) -> Result<(), String> {
-        let holds = |log: &&DurableLog| {
+    /// Checks that a majority of the `voters` holds a committed block, and so all blocks before it.
+    pub fn check_majority(&self, voters: MemberSet, index: u64, block: &[u8]) -> Result<(), String> {
+        let holds = |log: &DurableLog| {
             index <= log.checkpointed || log.get(index).is_some_and(|(header, _)| block.starts_with(header))
         };
-        match self.members.iter().filter(holds).count() {
-            count if count > self.members.len() / 2 => Ok(()),
-            count => Err(format!("committed block {index} is on only {count} disks")),
-        }
+        let missing = || format!("committed block {index} is not on a majority of the disks of {voters:?}");
+        self.is_majority(voters, holds).then_some(()).ok_or_else(missing)
     }
 }

@@ -4,18 +4,9 @@
 use crate::context::START_NS;
 use sequencer::limits::SLEW_DIVISOR;
 
-/// A member's knowledge of the log's time.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Knowledge {
-    Missing,
-    /// It leads without having been sent the time, and has not sent its own yet.
-    Origin,
-    Known,
-}
-
 /// The origins of the log's time, and the members that know it.
 pub struct LogTimeChecker {
-    members: Vec<Knowledge>,
+    knows_time: Vec<bool>,
     /// For each leader that began from its wall clock, the offset of its time from virtual time.
     origins_ns: Vec<i64>,
 }
@@ -23,37 +14,29 @@ pub struct LogTimeChecker {
 impl LogTimeChecker {
     /// Creates a checker for members that have not started.
     pub fn new(members: usize) -> Self {
-        Self { members: vec![Knowledge::Missing; members], origins_ns: Vec::new() }
+        Self { knows_time: vec![false; members], origins_ns: Vec::new() }
     }
 
     /// Records that a member has started.
     pub fn started(&mut self, member: usize) {
-        self.members[member] = Knowledge::Missing;
+        self.knows_time[member] = false;
     }
 
     /// Returns true if a member has neither been sent the time nor led since it started.
     pub fn is_missing(&self, member: usize) -> bool {
-        self.members[member] == Knowledge::Missing
+        !self.knows_time[member]
     }
 
     /// Records that a member which lacked the time has been sent it.
     pub fn received(&mut self, member: usize) {
-        self.members[member] = Knowledge::Known;
+        self.knows_time[member] = true;
     }
 
-    /// Records that a member has begun to serve clients.
-    pub fn promoted(&mut self, member: usize) {
-        if self.is_missing(member) {
-            self.members[member] = Knowledge::Origin;
-        }
-    }
-
-    /// Checks the time in a member's message.
-    pub fn on_sent(&mut self, member: usize, time_ns: i64, now_ns: i64) -> Result<(), String> {
-        if std::mem::replace(&mut self.members[member], Knowledge::Known) == Knowledge::Origin {
+    /// Records that a member has begun to serve clients, with the log's time `time_ns`.
+    pub fn promoted(&mut self, member: usize, time_ns: i64, now_ns: i64) {
+        if !std::mem::replace(&mut self.knows_time[member], true) {
             self.origins_ns.push(time_ns - now_ns);
         }
-        self.check(time_ns, now_ns)
     }
 
     /// Checks that a time derives from an origin. Slewing may have moved it either way, and message delays only back.

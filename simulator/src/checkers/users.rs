@@ -4,6 +4,7 @@
 use crate::checkers::delivery::{open_session_name, open_session_user};
 use engine::command::{Command, Side, UserAction};
 use engine::event::Event;
+use engine::logic::PERSISTENT_SESSIONS;
 use engine::{LOGIC_VERSION, UserName};
 use messages::session_end::SessionEnd;
 use messages::set_user_status_codec;
@@ -27,15 +28,21 @@ pub struct UserChecker {
 impl UserChecker {
     /// Checks an executed frame.
     pub fn executed(&mut self, frame: &SequencedFrame, applied: Applied, replica: &Replica) -> Result<(), String> {
+        let is_persistent = replica.logic_version() >= PERSISTENT_SESSIONS;
         match applied {
             Applied::SessionOpened { session, epoch: 1, .. } => {
                 self.owners.insert(session, open_session_user(frame.command.body).name);
                 self.named_sessions.extend((open_session_name(frame.command.body)[0] != 0).then_some(session));
             }
-            Applied::SessionClosed { session, end: SessionEnd::Expired, .. } => self.check_expiry(session)?,
+            Applied::SessionClosed { session, end: SessionEnd::Expired, .. } if is_persistent => {
+                self.check_expiry(session)?
+            }
             _ => {}
         }
         replica.events().iter().try_for_each(|event| self.apply_event(event, frame))?;
+        if !is_persistent {
+            self.positions.clear(); // earlier trades do not keep a session
+        }
         if self.killed.is_empty() || replica.engine().next_due() == Some(i64::MIN) {
             return Ok(());
         }

@@ -10,6 +10,12 @@ const LATENCY_NS: (i64, i64) = (5_000, 150_000);
 /// Messages that a member reads per duty cycle, as in production.
 const MESSAGES_PER_POLL: usize = 96;
 
+/// Returns the index of a member's machine. Its first member has the id index + 1, and a successor's id is higher by a
+/// multiple of the number of machines.
+pub fn machine_of(id: MemberId, machines: usize) -> usize {
+    (id as usize - 1) % machines
+}
+
 /// One direction between two members. Each fault lasts until its time.
 #[derive(Clone, Copy, Default)]
 pub struct Link {
@@ -44,7 +50,7 @@ pub struct PeerMessage {
     pub is_garbage: bool,
 }
 
-/// The links between members, and the messages in transit. The member with index n has id n + 1.
+/// The links between members, and the messages in transit.
 pub struct PeerNetwork {
     /// The links by sender and receiver.
     pub links: Vec<Vec<Link>>,
@@ -73,16 +79,24 @@ impl PeerNetwork {
         self.links[first][second].blocked_until_ns.max(self.links[second][first].blocked_until_ns) <= now_ns
     }
 
-    /// Returns a member's port for a duty cycle at `now_ns`, with the messages that have arrived.
-    pub fn port(&mut self, member: usize, now_ns: i64) -> PeerPort {
+    fn machine(&self, id: MemberId) -> usize {
+        machine_of(id, self.links.len())
+    }
+
+    /// Returns a member's port for a duty cycle at `now_ns`, with the messages that have arrived. As in production, it
+    /// has connections only to `peers`.
+    pub fn port(&mut self, id: MemberId, peers: &[MemberId], now_ns: i64) -> PeerPort {
+        let member = self.machine(id);
+        let is_connected =
+            |message: &PeerMessage| message.to == id && (message.is_garbage || peers.contains(&message.from));
         let inbox = &mut self.inboxes[member];
         let arrived =
             std::iter::from_fn(|| Some(inbox.first_entry().filter(|first| first.key().0 <= now_ns)?.remove()));
         let is_refusing = |link: &Link| link.has_back_pressure && now_ns < link.blocked_until_ns;
         PeerPort {
-            id: member as MemberId + 1,
+            id,
             refusing: self.links[member].iter().map(is_refusing).collect(),
-            received: arrived.take(MESSAGES_PER_POLL).collect(),
+            received: arrived.filter(is_connected).take(MESSAGES_PER_POLL).collect(),
             sent: Vec::new(),
         }
     }
@@ -94,7 +108,8 @@ impl PeerNetwork {
 
     /// Sends a message through the faults of its link.
     pub fn transmit(&mut self, message: PeerMessage, now_ns: i64, random: &mut Random, report: &mut RunReport) {
-        let link = &mut self.links[message.from as usize - 1][message.to as usize - 1];
+        let (from, to) = (self.machine(message.from), self.machine(message.to));
+        let link = &mut self.links[from][to];
         let mut strikes = |until_ns| now_ns < until_ns && random.one_in(3);
         if now_ns < link.blocked_until_ns || strikes(link.lossy_until_ns) {
             return report.count(Count::PeerMessagesLost);
@@ -120,7 +135,8 @@ impl PeerNetwork {
     /// Lets a message arrive at `due_ns`, whatever the faults.
     pub fn deliver(&mut self, message: PeerMessage, due_ns: i64) {
         self.serial += 1;
-        self.inboxes[message.to as usize - 1].insert((due_ns, self.serial), message);
+        let machine = self.machine(message.to);
+        self.inboxes[machine].insert((due_ns, self.serial), message);
     }
 
     /// Returns the last message in transit to a member.
@@ -143,7 +159,7 @@ pub struct PeerPort {
 impl Peers for PeerPort {
     fn send(&mut self, to: MemberId, lane: Lane, header: &[u8], block: &[u8]) -> bool {
         self.sent.push(PeerMessage { from: self.id, to, lane, bytes: [header, block].concat(), is_garbage: false });
-        !self.refusing[to as usize - 1]
+        !self.refusing[machine_of(to, self.refusing.len())]
     }
 
     fn receive(&mut self, take: &mut dyn FnMut(MemberId, &[u8])) -> usize {

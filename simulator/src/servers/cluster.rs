@@ -1,9 +1,10 @@
-//! The machines of a cluster, and the network between them. The member with index n has id n + 1.
+//! The machines of a cluster, and the network between them. Machine n begins with the member of id n + 1.
 
 mod damage;
 pub mod hold;
 mod inject;
 mod lifecycle;
+mod operator;
 
 use crate::actors::member::SimulatedMember;
 use crate::actors::outbound::Outbound;
@@ -15,15 +16,16 @@ use crate::environment::random::Random;
 use crate::faults::Fault;
 use crate::report::{Count, RunReport};
 use crate::servers::profile::Profile;
+use cluster::config::MemberId;
 use cluster::member::Member;
 use cluster::ports::Now;
-use journal::membership::MemberSet;
+use journal::membership::{MemberSet, Membership};
 use journal::record::PAGE_BYTES;
 use sequencer::node::Node;
 use sequencer::sequencer::SequencerConfig;
 
 /// The counters that mark a critical moment of a member.
-const TRANSITIONS: [Count; 8] = [
+const TRANSITIONS: [Count; 10] = [
     Count::Votes,
     Count::Elections,
     Count::Promotions,
@@ -32,9 +34,11 @@ const TRANSITIONS: [Count; 8] = [
     Count::Truncations,
     Count::RingRewrites,
     Count::CatchUps,
+    Count::LearnersPromoted,
+    Count::VotersRemoved,
 ];
 /// The faults that are aimed at a member at such a moment.
-const AIMED: [Fault; 9] = [
+const AIMED: [Fault; 11] = [
     Fault::Crash,
     Fault::Crash,
     Fault::TornWrite,
@@ -44,9 +48,13 @@ const AIMED: [Fault; 9] = [
     Fault::Partition,
     Fault::OneWay,
     Fault::StalledDisk,
+    Fault::Reconfigure,
+    Fault::Reconfigure,
 ];
-/// The faults that lead clients to a superseded leader.
-const AIMED_AT_STALE_LEADER: [Fault; 2] = [Fault::Ghost, Fault::Rival];
+/// The faults that lead clients, or an operator, to a superseded leader.
+const AIMED_AT_STALE_LEADER: [Fault; 3] = [Fault::Ghost, Fault::Rival, Fault::Reconfigure];
+/// A running member reads a changed cluster file in one of so many duty cycles.
+const READS_FILE_ONE_IN: u64 = 32;
 
 enum Process {
     Down {
@@ -81,6 +89,11 @@ enum Condition {
 
 /// One member's machine.
 struct Host {
+    id: MemberId,
+    /// The membership with which its journal was created.
+    first_membership: Membership,
+    /// The highest logic version that its member supports from the next start on.
+    release: u32,
     process: Process,
     condition: Condition,
     disk: MemberDisk,
@@ -124,9 +137,15 @@ pub struct Cluster {
 impl Cluster {
     /// Creates members that are about to start on empty disks.
     pub fn new(members: usize, profile: Profile, sequencer: SequencerConfig, random: &mut Random) -> Self {
-        let mut host = |_| {
+        let (ids, voters) = (1..=members as u64, if profile.begins_with_one_voter { 1 } else { members });
+        let first_membership =
+            Membership::first(ids.clone().take(voters).collect(), ids.clone().skip(voters).collect());
+        let mut host = |id| {
             let image = DiskImage::empty(profile.wal_bytes, random.next_u64(), MemberSet::default());
             Host {
+                id,
+                first_membership,
+                release: profile.first_release,
                 process: Process::Down { until_ns: START_NS },
                 condition: Condition::Intact,
                 disk: MemberDisk::new(image, profile.checkpoint_lag_ns, Random::new(random.next_u64())),
@@ -138,9 +157,9 @@ impl Cluster {
             }
         };
         Self {
-            hosts: (0..members).map(&mut host).collect(),
+            hosts: ids.map(&mut host).collect(),
             network: PeerNetwork::new(members, profile.fault_duration_ns.1 / 2),
-            checker: ConsensusChecker::new(members),
+            checker: ConsensusChecker::new(members, first_membership),
             sequencer: SequencerConfig { tick_interval_ns: profile.tick_interval_ns, ..sequencer },
             profile,
         }
@@ -172,24 +191,26 @@ impl Cluster {
         (0..self.hosts.len()).filter_map(|index| Some((term(index)?, index))).max().map(|(_, index)| index)
     }
 
-    /// Returns the leader's node, if each member is out or has executed and published the whole log.
+    /// Returns the leader's node, if each member is out, or votes and has executed and published the whole log.
     pub fn converged_node(&self) -> Option<&Node<Outbound>> {
         let Process::Running(running) = &self.hosts[self.leader()?].process else { return None };
         let (leader, end) = (&running.core, self.checker.end());
+        let membership = leader.consensus.membership();
         let has_converged = |host: &Host| match (&host.condition, host.member()) {
-            (Condition::Intact, Some(member)) => {
+            _ if !membership.contains(host.id) => true,
+            (Condition::Intact, Some(member)) if member.consensus.membership().voters.contains(host.id) => {
                 let published = host.disk.image.checkpointed + host.disk.published.len() as u64;
                 let is_current = member.consensus.term() == leader.consensus.term() && member.status().is_healthy;
                 is_current && member.consensus.end() == end && [member.executed().index, published] == [end.index; 2]
             }
             (condition, _) => matches!(condition, Condition::Out),
         };
-        leader.node().filter(|_| running.is_idle && self.hosts.iter().all(has_converged))
+        leader.node().filter(|_| running.is_idle && !leader.has_plan() && self.hosts.iter().all(has_converged))
     }
 
     /// Describes each member's state.
     pub fn describe(&self) -> String {
-        let describe = |(id, host): (u64, &Host)| match (&host.condition, &host.process) {
+        let describe = |host @ Host { id, .. }: &Host| match (&host.condition, &host.process) {
             (Condition::Out, _) => format!("member {id} is out"),
             (Condition::Diverged(_) | Condition::RolledBack { .. } | Condition::Wiped, _) => {
                 format!("damaged member {id} has not stopped")
@@ -199,10 +220,11 @@ impl Cluster {
             (_, Process::Running(member)) => {
                 let status = member.core.status();
                 let (role, term, commit, last) = (status.role, status.term, status.commit, status.last_index);
-                format!("member {id} is {role:?} in term {term} with {commit} of {last} blocks committed")
+                let voters = status.membership.voters;
+                format!("member {id} is {role:?} of {voters:?} in term {term} with {commit} of {last} blocks committed")
             }
         };
-        (1..).zip(&self.hosts).map(describe).collect::<Vec<_>>().join(", ")
+        self.hosts.iter().map(describe).collect::<Vec<_>>().join(", ")
     }
 
     /// Runs one step of a machine. Returns a fault to aim at it, if it has reached a critical moment.
@@ -254,10 +276,15 @@ impl Cluster {
 
     /// Runs a member's duty cycle, and sends its messages.
     fn run(&mut self, index: usize, context: &mut Context) {
+        let peers = context.random.one_in(READS_FILE_ONE_IN).then(|| self.peers_of(index));
         let host = &mut self.hosts[index];
         let (now, has_own_disk) = (host.now(context.now_ns), host.has_own_disk());
         let Process::Running(member) = &mut host.process else { return };
-        let mut port = self.network.port(index, context.now_ns);
+        if let Some(peers) = peers {
+            member.core.consensus.set_peers(&peers);
+            member.peers = peers;
+        }
+        let mut port = self.network.port(host.id, &member.peers, context.now_ns);
         damage::confine(&host.condition, &member.core, &mut port, context);
         let was_serving = member.core.node().is_some();
         let result = member.step(now, &mut port, &mut host.disk, &mut self.checker, context);

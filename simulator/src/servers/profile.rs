@@ -33,6 +33,10 @@ pub struct Profile {
     pub commands_one_in: u64,
     /// Range of the duration of a lasting fault.
     pub fault_duration_ns: (i64, i64),
+    /// True if the cluster begins with one voter, and the other members as learners.
+    pub begins_with_one_voter: bool,
+    /// The highest logic version that the members support at first.
+    pub first_release: u32,
     /// The faults that may be injected.
     pub faults: Faults,
     /// The seed's faults, each as often as its weight. It is independent of `faults`, so that removing one kind from a
@@ -56,7 +60,11 @@ impl Profile {
         for fault in Faults::all(nodes).injectable() {
             mix.extend(vec![fault; weight(fault) * choose(&mut random, [0, 0, 1, 1, 4])]);
         }
+        let mut begins_with = |fault| random.one_in(3) && mix.contains(&fault) && faults.has(fault);
+        let (begins_with_one_voter, is_older) = (begins_with(Fault::Reconfigure), begins_with(Fault::Upgrade));
         Self {
+            begins_with_one_voter,
+            first_release: engine::LOGIC_VERSION - u32::from(is_older),
             election_timeout_ns,
             tick_interval_ns: choose(&mut random, [10_000_000, 1_000_000_000]),
             wal_bytes: (1 + pages) * PAGE_BYTES,
@@ -102,7 +110,8 @@ fn weight(fault: Fault) -> usize {
     match fault {
         Fault::PowerCut | Fault::Diverge | Fault::Rollback | Fault::Wipe => 1,
         Fault::BitRot | Fault::Deaf => 2,
-        Fault::Crash | Fault::Partition | Fault::Pause => 8,
+        Fault::Crash | Fault::Partition | Fault::Pause | Fault::Upgrade => 8,
+        Fault::Reconfigure => 16,
         _ => 4,
     }
 }

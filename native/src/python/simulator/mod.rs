@@ -54,7 +54,7 @@ impl Simulation {
             (name, nodes) => return Err(PyValueError::new_err(format!("{name} is not simulated on {nodes} nodes"))),
         };
         let named = FAULTS.into_iter().filter(|fault| self.faults.iter().any(|name| name == fault.name()));
-        let faults = Faults(named.map(|fault| 1 << fault as u8).sum::<u32>() & Faults::all(self.nodes).0);
+        let faults = Faults(named.map(|fault| 1 << fault as u8).sum::<u64>() & Faults::all(self.nodes).0);
         let (clients, real_clients) = (self.clients.into(), self.real_clients);
         Ok(WorldConfig { durability, clients, real_clients, faults, ..WorldConfig::standard(self.nodes, self.seed) })
     }

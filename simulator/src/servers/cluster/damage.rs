@@ -20,8 +20,17 @@ use sequencer::sequencer::{Sequencer, SequencerConfig};
 const ROLLBACK_TIMEOUTS: i64 = 3;
 
 impl Cluster {
-    /// Returns true if a majority would stay intact without this member.
+    /// Returns true if a majority would stay intact without this member. All machines must be voters, without a change
+    /// under way.
     fn may_damage(&self, index: usize) -> bool {
+        let (committed, newest) = (self.checker.membership.committed(), self.checker.membership.newest());
+        let mut running = self.hosts.iter().filter_map(Host::member);
+        if committed.voters.count() < self.hosts.len()
+            || newest.version.number != committed.version.number
+            || running.any(|member| member.consensus.membership().version.number != committed.version.number)
+        {
+            return false;
+        }
         let is_intact = |index: &usize| matches!(self.hosts[*index].condition, Condition::Intact);
         is_intact(&index) && (0..self.hosts.len()).filter(is_intact).count() - 1 > self.hosts.len() / 2
     }
@@ -73,14 +82,15 @@ impl Cluster {
             return;
         }
         let (heartbeat, host) = (self.checker.heartbeats[index], &mut self.hosts[index]);
-        let empty = DiskImage::empty(
-            self.profile.wal_bytes,
-            context.random.next_u64(),
-            MemberSet::default().with(index as u64 + 1),
-        );
+        let empty =
+            DiskImage::empty(self.profile.wal_bytes, context.random.next_u64(), MemberSet::default().with(host.id));
         let old = host.backup.take().unwrap_or(empty);
         self.back_up(index);
-        if !old.recover().is_ok_and(|wal| old.checkpointed + (wal.blocks.len() as u64) < heartbeat.commit) {
+        // With an older membership it could form a majority that no longer exists.
+        let number = self.checker.membership.committed().version.number;
+        let is_current = |wal: &Recovered| wal.state.membership.version.number.max(1) == number;
+        let lacks_blocks = |wal: &Recovered| old.checkpointed + (wal.blocks.len() as u64) < heartbeat.commit;
+        if !old.recover().is_ok_and(|wal| is_current(&wal) && lacks_blocks(&wal)) {
             return;
         }
         self.crash(index, context.now_ns, context);
@@ -107,12 +117,13 @@ impl Cluster {
     }
 
     /// Restarts a member from a new member's disk, if all intact members have stored that it has taken part. Peers that
-    /// have never heard of it cannot tell it from a new member.
+    /// have never heard of it cannot tell it from a new member, and a cluster's sole first voter waits for no peer.
     pub(super) fn wipe(&mut self, index: usize, until_ns: i64, context: &mut Context) {
-        let remembers =
-            |host: &Host| host.disk.image.recover().is_ok_and(|wal| wal.state.participants.contains(index as u64 + 1));
+        let id = self.hosts[index].id;
+        let remembers = |host: &Host| host.disk.image.recover().is_ok_and(|wal| wal.state.participants.contains(id));
         let mut intact = self.hosts.iter().filter(|host| matches!(host.condition, Condition::Intact));
-        if !self.may_damage(index) || !intact.all(remembers) {
+        let began_alone = self.profile.begins_with_one_voter && id == 1;
+        if !self.may_damage(index) || began_alone || !intact.all(remembers) {
             return;
         }
         self.crash(index, until_ns, context);

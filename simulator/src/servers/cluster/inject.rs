@@ -47,6 +47,9 @@ impl Cluster {
             Fault::Partition | Fault::OneWay | Fault::Partial => {
                 self.partition(fault, index, is_aimed, end_ns, context)
             }
+            Fault::Transfer => self.transfer(context),
+            Fault::Reconfigure => self.reconfigure(context),
+            Fault::Upgrade => self.upgrade(end_ns, context),
             other => unreachable!("{other:?} is not a fault of a cluster's machines"),
         }
     }
@@ -70,7 +73,7 @@ impl Cluster {
         }
     }
 
-    fn stop(&mut self, index: usize, end_ns: i64, context: &mut Context) {
+    pub(super) fn stop(&mut self, index: usize, end_ns: i64, context: &mut Context) {
         let host = &mut self.hosts[index];
         let now = host.now(context.now_ns);
         if let Process::Running(member) = &mut host.process {
@@ -137,16 +140,17 @@ impl Cluster {
     /// Sends random bytes, or a copy of a message in transit that is truncated, names another cluster, or has an
     /// unknown sender. Bit flips are left out, because TLS detects them.
     fn send_garbage(&mut self, index: usize, context: &mut Context) {
-        let (random, to, count) = (&mut context.random, index as u64 + 1, self.hosts.len() as u64);
+        let (random, to, count) = (&mut context.random, self.hosts[index].id, self.hosts.len());
         let bytes = (0..1 + random.below(200)).map(|_| random.next_u64() as u8).collect();
-        let noise = PeerMessage { from: to % count + 1, to, lane: Lane::Control, bytes, is_garbage: true };
+        let noise =
+            PeerMessage { from: self.hosts[(index + 1) % count].id, to, lane: Lane::Control, bytes, is_garbage: true };
         let mut message = self.network.last_for(index).filter(|_| !random.one_in(4)).cloned().unwrap_or(noise);
         let cluster_offset = message.bytes.windows(CLUSTER_ID.len()).position(|window| window == CLUSTER_ID);
         match (random.below(3), cluster_offset) {
             (_, None) => {}
             (0, Some(offset)) => message.bytes[offset] ^= 1,
             (1, _) => message.bytes.truncate(random.below(message.bytes.len() as u64) as usize),
-            _ => message.from = if random.one_in(2) { to } else { count + 1 },
+            _ => message.from = if random.one_in(2) { to } else { u16::MAX.into() },
         }
         self.network.deliver(PeerMessage { is_garbage: true, ..message }, context.now_ns);
     }

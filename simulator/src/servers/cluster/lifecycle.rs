@@ -14,8 +14,8 @@ use cluster::config::{ClusterConfig, EpochConfig};
 use cluster::consensus::StoredLog;
 use cluster::error::MemberError;
 use cluster::member::Member;
-use journal::membership::{MemberSet, Membership};
 use sequencer::replica::Replica;
+use sequencer::sequencer::SequencerConfig;
 
 /// The stall timeout, in election timeouts, as by default in production.
 const STALL_TIMEOUTS: i64 = 2;
@@ -53,22 +53,24 @@ impl Cluster {
         host.booted_ns = context.now_ns - context.random.between(0, 1_000_000_000_000);
         let outbound = Outbound::new(Random::new(context.random.next_u64()));
         let core = Member::new(config, epoch_config, stored, replica, outbound, host.now(context.now_ns));
-        host.process = Process::Running(SimulatedMember::new(core, self.profile.block_bytes, has_valid_hash).into());
+        host.process =
+            Process::Running(SimulatedMember::new(core, index, self.profile.block_bytes, has_valid_hash).into());
         self.checker.time.started(index);
     }
 
     fn configs(&self, index: usize) -> (ClusterConfig, EpochConfig) {
         let config = ClusterConfig {
             cluster: CLUSTER_ID,
-            id: index as u64 + 1,
-            peers: (1..=self.hosts.len() as u64).filter(|id| *id != index as u64 + 1).collect(),
-            first_membership: Membership::first((1..=self.hosts.len() as u64).collect(), MemberSet::default()),
+            id: self.hosts[index].id,
+            peers: self.peers_of(index),
+            first_membership: self.hosts[index].first_membership,
             election_timeout_ns: self.profile.election_timeout_ns,
             stall_timeout_ns: STALL_TIMEOUTS * self.profile.election_timeout_ns,
             retained_bytes: self.profile.retained_bytes,
             settings_digest: 0,
         };
-        let (sequencer, assigned) = (self.sequencer, assignments().to_vec());
+        let sequencer = SequencerConfig { logic_version: self.hosts[index].release, ..self.sequencer };
+        let assigned = assignments().to_vec();
         (config, EpochConfig { sequencer, assigned, users: Vec::new(), listed_users_only: false })
     }
 
@@ -149,6 +151,11 @@ impl Cluster {
                 return self.end_process(index, Interrupted::Kept, next, context);
             }
             (MemberError::Behind { .. }, Condition::RolledBack { .. }) => return self.end_rollback(index, context),
+            // Nobody has asked a learner that joins after an upgrade. It is started again with the new release.
+            (MemberError::NewerLogic { logic_version }, _) if !self.checker.was_upgraded_with(self.hosts[index].id) => {
+                self.hosts[index].release = *logic_version;
+                return self.end_process(index, Interrupted::Kept, Process::Down { until_ns: 0 }, context);
+            }
             (MemberError::LostBlocks { .. }, Condition::RolledBack { .. }) => Count::RollbacksFound,
             (MemberError::Wiped { .. }, Condition::Wiped) => Count::WipesFound,
             (MemberError::Diverged { agreed_seq, seq }, Condition::Diverged(first))
@@ -156,7 +163,11 @@ impl Cluster {
             {
                 Count::DivergencesFound
             }
-            _ => return context.checker.report_violation(|| format!("member {} failed: {error:?}", index + 1)),
+            _ => {
+                return context
+                    .checker
+                    .report_violation(|| format!("member {} failed: {error:?}", self.hosts[index].id));
+            }
         };
         context.report.count(counter);
         self.end_process(index, Interrupted::Kept, Process::Down { until_ns: 0 }, context);

@@ -1,0 +1,73 @@
+//! Checks the changes of a cluster's membership against the members' disks.
+
+use crate::checkers::durability::DurabilityChecker;
+use crate::report::{Count, RunReport};
+use cluster::config::MemberId;
+use journal::membership::Membership;
+
+/// The memberships that leaders have had.
+pub struct MembershipChecker {
+    committed: Membership,
+    newest: Membership,
+}
+
+impl MembershipChecker {
+    /// Creates a checker for a cluster with this first membership.
+    pub fn new(first: Membership) -> Self {
+        Self { committed: first, newest: first }
+    }
+
+    /// Returns the newest membership that no later leader can be without.
+    pub fn committed(&self) -> Membership {
+        self.committed
+    }
+
+    /// Returns the newest membership that a leader has had.
+    pub fn newest(&self) -> Membership {
+        self.newest
+    }
+
+    /// Checks the membership with which a member has won an election.
+    pub fn elected(&mut self, id: MemberId, term: u64, membership: Membership) -> Result<(), String> {
+        if term > self.committed.version.term && membership.version.number < self.committed.version.number {
+            return Err(format!("member {id} leads term {term} with {membership:?}, after {:?}", self.committed));
+        }
+        self.note(membership);
+        Ok(())
+    }
+
+    /// Checks a leader's change, which it may make only once the previous membership is on a majority of its disks.
+    pub fn changed(
+        &mut self,
+        (old, new): (Membership, Membership),
+        disks: &DurabilityChecker,
+        report: &mut RunReport,
+    ) -> Result<(), String> {
+        let count_missing =
+            |from: Membership, to: Membership| from.voters.iter().filter(|id| !to.voters.contains(*id)).count();
+        let (removed, added) = (count_missing(old, new), count_missing(new, old));
+        report.add(Count::VotersRemoved, removed as u64);
+        report.add(Count::LearnersPromoted, added as u64);
+        if removed + added > 1 {
+            return Err(format!("the voters have changed from {:?} to {:?} in one step", old.voters, new.voters));
+        }
+        if new.members().any(|id| !old.contains(id) && id <= old.last_id.into()) {
+            return Err(format!("{new:?} uses an id again"));
+        }
+        self.note(new);
+        self.on_committed(old, disks)
+    }
+
+    /// Checks a membership that its leader takes for committed.
+    pub fn on_committed(&mut self, membership: Membership, disks: &DurabilityChecker) -> Result<(), String> {
+        if membership.version > self.committed.version {
+            disks.check_membership(&membership)?;
+            self.committed = membership;
+        }
+        Ok(())
+    }
+
+    fn note(&mut self, membership: Membership) {
+        self.newest = std::cmp::max_by_key(self.newest, membership, |membership| membership.version);
+    }
+}
