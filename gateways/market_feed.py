@@ -2,7 +2,7 @@
 
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Protocol
 
 import numpy as np
@@ -10,7 +10,7 @@ import numpy as np
 from seriatim._common.log import Log
 from seriatim._core import marketdata as core
 from seriatim.errors import FeedChanged, SeriatimError, SnapshotRefused
-from seriatim.marketdata import Books
+from seriatim.marketdata import Books, PublisherChannels
 from seriatim.marketdata.price_history import HistoryReceiver
 from seriatim.marketdata.rows import UPDATE
 
@@ -52,19 +52,19 @@ class SharedBooks(Books):
 
 
 class MarketFeed:
-    """Follows a publisher from `start` until `close`. `share` and `changed` are passed to `SharedBooks`, and `bars` is
+    """Follows publishers from `start` until `close`. `share` and `changed` are passed to `SharedBooks`, and `bars` is
     given the price history whenever it needs that.
     """
 
     def __init__(
         self,
-        channel: str,
+        publishers: Sequence[PublisherChannels],
         aeron_dir: str,
         share: Callable[[core.Books], None],
         changed: Callable[[], None],
         bars: HistoryConsumer | None = None,
     ) -> None:
-        self._channel, self._aeron_dir, self._share, self._changed = channel, aeron_dir, share, changed
+        self._publishers, self._aeron_dir, self._share, self._changed = publishers, aeron_dir, share, changed
         self._bars, self._needs_history, self._history_check_at = bars, False, 0.0
         self.has_subscribers = False
         """True if a subscriber needs each change at once. Otherwise the feed is polled less often."""
@@ -87,7 +87,7 @@ class MarketFeed:
         books, last_error = SharedBooks(self._share, self._changed), ""
         while not self._stopped.is_set():
             try:
-                with HistoryReceiver(self._channel, aeron_dir=self._aeron_dir, books=books) as receiver:
+                with HistoryReceiver(publishers=self._publishers, aeron_dir=self._aeron_dir, books=books) as receiver:
                     last_error = ""
                     self._follow(receiver, books)
             except FeedChanged as error:

@@ -6,16 +6,23 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from ipaddress import ip_address
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
-from seriatim._common.validation import check_keys, check_types, from_table, path_in
+from seriatim._common.validation import Range, check_keys, check_types, from_table, path_in
 from seriatim.auth.keys import check_channel
 from seriatim.cluster.clients import venue_config
-from seriatim.config import ClientConfig
+from seriatim.config import IPC, ClientConfig
 from seriatim.errors import ConfigError
+from seriatim.marketdata.settings import PublisherChannels, check_fixed_port_channel, publishers_of
 
 VENUE_FIELDS = {"user", "aeron-dir", "ingress", "egress", "recorder", "members", "recorders"}
 BACKLOG = 1_024
+CLUSTER_OUTAGE_TIMEOUT_S = 10
+"""Default time without a leader after which a gateway sends its clients away. It outlasts several elections, so the
+gateway is then more likely to be cut off than the cluster to be down.
+"""
+
+OutageTimeout = Annotated[int, Range(1, 86_400)] | None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,6 +81,11 @@ def check_user(venue: ClientConfig, user: str, subject: str) -> None:
         )
 
 
+def outage_timeout(setting_s: int | None, venue: ClientConfig) -> int | None:
+    """Return the `outage-timeout-s` that applies. A single node has no default."""
+    return CLUSTER_OUTAGE_TIMEOUT_S if setting_s is None and venue.members else setting_s
+
+
 def open_listening_socket(text: str) -> socket.socket:
     """Open a listening socket. Raises ConfigError."""
     host, port = address_of(text)
@@ -102,6 +114,24 @@ def read_venue(path: Path, settings: Mapping[str, Any], aeron_dir: str) -> Clien
         return venue
     except ConfigError as error:
         raise ConfigError(f"[venue]: {error}") from None
+
+
+def read_publishers(path: Path, settings: Mapping[str, Any]) -> tuple[PublisherChannels, ...]:
+    """Return the publishers of the cluster that [venue] names, unless the file has a `market-channel`. Call it after
+    `read_venue`. Raises ConfigError.
+    """
+    table = settings.get("venue", {})
+    if "cluster" not in table or "market-channel" in settings:
+        return ()
+    return publishers_of(path_in(path.parent, "cluster", table["cluster"]))
+
+
+def check_market_source(channel: str, publishers: tuple[PublisherChannels, ...]) -> None:
+    """Raise ConfigError unless exactly one of the two settings names valid channels."""
+    if publishers and channel != IPC:
+        raise ConfigError("both market_channel and publishers are set; name all publishers in publishers")
+    for each in publishers or (PublisherChannels(channel),):
+        check_fixed_port_channel("market-channel", each.channel)
 
 
 def read_tls(path: Path, settings: Mapping[str, Any]) -> Tls | None:

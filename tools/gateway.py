@@ -22,6 +22,7 @@ from seriatim.gateways.http.keys import ApiKey, Scope, hash_of, new_secret, toml
 from seriatim.gateways.http.settings import LISTEN as HTTP_LISTEN
 from seriatim.gateways.http.settings import MARKET_LISTEN, HttpConfig
 from seriatim.gateways.http.settings import read_config as read_http_config
+from seriatim.marketdata import publishers_of
 from seriatim.tools.options.gateway_settings import SettingsFile
 from seriatim.tools.options.shared import FILE, client_options, driver_option, option
 from seriatim.tools.runtime.service import service
@@ -96,7 +97,8 @@ def fix(
         refuse_venue_options(cluster_file, key_file, user)
         config = read_config(config_file, aeron_dir)
     else:
-        config = FixConfig(venue=venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user))
+        venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user)
+        config = FixConfig(venue=venue, publishers=publishers_of(cluster_file) if cluster_file else ())
     file = checked_settings_file(config_file, config.venue, aeron_dir)
     warn(*file.overrides("listen", "--listen", listen), *file.overrides("market-data", "--market-data", market_data))
     config = replace(config, listen=listen or config.listen, market_data=market_data or config.market_data)
@@ -144,7 +146,9 @@ def http(
         click.echo(f"API key for this run: {secret}")
         venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user)
         api_key = ApiKey(name="first", hash=hash_of(secret), scopes=frozenset((Scope.TRADE, Scope.OPERATE)))
-        config = HttpConfig(venue=venue, keys=(api_key,))
+        config = HttpConfig(
+            venue=venue, keys=(api_key,), publishers=publishers_of(cluster_file) if cluster_file else ()
+        )
     file = checked_settings_file(config_file, config.venue, aeron_dir)
     warn(*file.overrides("listen", "--listen", listen), *file.overrides("market-listen", "--market-data", market_data))
     config = replace(

@@ -8,6 +8,7 @@ Every order entry message is in the log before it is sent. A gateway therefore h
 take over.
 """
 
+import math
 import os
 import secrets
 import threading
@@ -35,7 +36,8 @@ from seriatim.gateways.fix.session_queries import SessionQueries
 from seriatim.gateways.fix.settings import FixConfig
 from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REFUSED, Entry, Status, now
 from seriatim.gateways.market_feed import MarketFeed
-from seriatim.gateways.settings import address_of, check_user
+from seriatim.gateways.settings import address_of, check_user, outage_timeout
+from seriatim.marketdata import PublisherChannels
 from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.fix")
@@ -48,6 +50,11 @@ LOGON_STATUS_DELAY_S = 0.1
 """Time after which `gateway status` shows a logon. A burst of logons shares one write."""
 RECONNECT_WAIT_S = 2.0
 """Time that a logon waits for the same client's previous connection to be detected as closed."""
+TAKEOVER_WAIT_NS = 8_000_000_000
+"""Time that a logon waits for the venue to notice that the session's previous gateway is dead, which takes it five to
+six seconds. FIX engines give up on a logon after ten.
+"""
+OUTAGE = "the venue has been unreachable for outage-timeout-s; the client should try another gateway"
 VENUE_REFUSES = "the venue refuses the session: "
 LOGON_REFUSED = "the logon was refused: "
 MARKET_RESTART_DELAY_S = 1.0
@@ -88,6 +95,11 @@ class FixGateway:
         self._recorder_pool = RecorderConnectionPool()
         self._pending_logons: dict[int, tuple[float, Logon]] = {}
         self._has_started = False
+        self._outage_timeout_s = outage_timeout(config.outage_timeout_s, config.venue) or math.inf
+        self._lost_at: float | None = time.monotonic()
+        """Start of the current outage; None while the gateway is connected."""
+        self._is_refusing = False
+        """True once that outage has timed out."""
         self._next_status_at = 0.0
         self._stack = ExitStack()
 
@@ -109,7 +121,7 @@ class FixGateway:
             self._queries = SessionQueries(self._recorder_config, self._recorder_pool, self._gateway)
             self._failure = ""
             self._market = MarketFeed(
-                self.config.market_channel,
+                self.config.publishers or (PublisherChannels(self.config.market_channel),),
                 self.config.venue.aeron_dir,
                 self._gateway.set_books,
                 self._gateway.books_changed,
@@ -161,6 +173,7 @@ class FixGateway:
             self._lookup.poll()
             self._queries.poll()
             self._admit_pending()
+            self._check_outage()
             if time.monotonic() >= self._next_status_at:
                 self._next_status_at = time.monotonic() + STATUS_INTERVAL_S
                 self._end_day()
@@ -194,6 +207,9 @@ class FixGateway:
             case Request.VenueConnected(connection, member):
                 self._on_connected(connection, self.config.venue.ingress_channels[member])
             case Request.VenueLost():
+                self._lost_at = time.monotonic()
+                if self.config.venue.members:
+                    self._lookup.suspend()
                 log.warning("the venue is gone; clients stay while it comes back")
             case Request.VenueUnreachable(reason):
                 self._status.venue = f"not reached: {reason}"
@@ -206,24 +222,42 @@ class FixGateway:
         if not (self._has_started and self.config.venue.members):
             self._load_instruments()
         self._gateway.serve(connection)
+        self._lookup.resume()
+        self._lost_at, self._is_refusing = None, False
+        deadline = time.monotonic() + RECONNECT_WAIT_S
+        self._pending_logons = {client: (deadline, logon) for client, (_, logon) in self._pending_logons.items()}
         event = "the venue is back" if self._has_started else "gateway started"
         log.info(event, ports=self.ports, venue=channel)
         self._status.venue, self._has_started = CONNECTED, True
         self._status.write()
 
+    def _check_outage(self) -> None:
+        """Close the order entry connections once an outage has timed out. Keep-alives would hold their clients here,
+        although another gateway may reach the venue.
+        """
+        if self._lost_at is None or self._is_refusing or time.monotonic() - self._lost_at < self._outage_timeout_s:
+            return
+        self._is_refusing = True
+        log.warning("the outage has timed out; clients are refused until the venue is back")
+        for client in self._clients.keys() - self._subscribers:
+            self._gateway.refuse(client, OUTAGE)
+
     def _admit_pending(self) -> None:
-        """Admit the pending logons whose previous connection has closed, or whose wait is over."""
+        """Admit the pending logons whose previous connection has closed, or whose wait is over. No wait ends during an
+        outage: the previous connection may have commands to complete, and a new leader would accept either.
+        """
         if not self._pending_logons:
             return
         connected = {admitted.name: client for client, admitted in self._clients.items()}
         for client, (deadline, logon) in list(self._pending_logons.items()):
-            if connected.get(logon.name, client) == client or time.monotonic() >= deadline:
+            is_duplicate = logon.name in connected
+            if not is_duplicate or self._is_refusing or (self._lost_at is None and time.monotonic() >= deadline):
                 del self._pending_logons[client]
-                self._admit_trader(client, logon)
+                self._admit_trader(client, logon, 0 if is_duplicate else TAKEOVER_WAIT_NS)
 
-    def _admit_trader(self, client: int, logon: Logon) -> None:
+    def _admit_trader(self, client: int, logon: Logon, takeover_wait_ns: int) -> None:
         if claim := self._authenticate(client, logon, logon.name):
-            self._gateway.log_on(client, self._admission(client, logon.comp_id), claim)
+            self._gateway.log_on(client, self._admission(client, logon.comp_id, takeover_wait_ns), claim)
 
     def _admit_subscriber(self, client: int, logon: Logon) -> None:
         """Admit a market data client, which needs no session on the node."""
@@ -241,6 +275,8 @@ class FixGateway:
         try:
             if hours is not None and day is None:
                 raise NotAdmitted("the venue is closed: see [hours]")
+            if self._is_refusing and not logon.wants_market_data:
+                raise NotAdmitted(OUTAGE)
             user = self._admit(logon)
             check_user(self.config.venue, user, f"client {logon.comp_id!r}")
             instance = secrets.randbits(63) | 1
@@ -256,7 +292,7 @@ class FixGateway:
         self._clients[client] = _Client(name, logon.address, day)
         return claim
 
-    def _admission(self, client: int, comp_id: str) -> Admission:
+    def _admission(self, client: int, comp_id: str, takeover_wait_ns: int = 0) -> Admission:
         """Return an admitted client's settings for the native loop."""
         counterparty, day = self._counterparties.get(comp_id), self._clients[client].day
         resets = day is not None and self.config.hours is not None and self.config.hours.reset
@@ -266,6 +302,7 @@ class FixGateway:
             cancel_after_ns=0 if counterparty is None else counterparty.cancel_after_ns,
             messages_per_s=0 if counterparty is None else counterparty.messages_per_second,
             dictionary=custom_comp_ids.index(comp_id) if comp_id in custom_comp_ids else None,
+            takeover_wait_ns=takeover_wait_ns,
         )
 
     def _record_logon(self, client: int, session: int, *, is_accepted: bool) -> None:

@@ -38,14 +38,14 @@ class InstrumentLookup:
         self._query: RecorderQuery | None = None
         self._chunks: list[np.ndarray] = []
         self._rows: np.ndarray | None = None
-        self._is_requested = self._is_unavailable = False
+        self._is_requested = self._is_unavailable = self._is_suspended = False
         self._next_query_at = 0.0
         self._deadline = math.inf
 
     @property
     def is_pending(self) -> bool:
-        """True while a request is pending."""
-        return self._is_requested
+        """True while a request is being served."""
+        return self._is_requested and not self._is_suspended
 
     def request(self) -> None:
         """Request the current instruments."""
@@ -53,8 +53,22 @@ class InstrumentLookup:
             self._is_requested = True
             self._deadline = time.monotonic() + (PAUSE_S if self._is_unavailable else TIMEOUT_S)
 
+    def suspend(self) -> None:
+        """Hold requests during a failover, in which no recorder may respond, so that no order is rejected for that."""
+        self.close()
+        self._is_suspended = True
+
+    def resume(self) -> None:
+        """Continue after `suspend`, with the recorder that is preferred now and a new timeout."""
+        if self._is_suspended:
+            self._is_suspended = self._is_unavailable = False
+            self._next_query_at = 0.0
+            self._deadline = time.monotonic() + TIMEOUT_S if self._is_requested else math.inf
+
     def poll(self) -> None:
         """Advance the lookup without blocking."""
+        if self._is_suspended:
+            return
         now = time.monotonic()
         if self._query is None and (self._is_requested or self._is_unavailable) and now >= self._next_query_at:
             self._query = RecorderQuery(

@@ -26,6 +26,8 @@ class Admission(NamedTuple):
     """Rate limit, beyond which input waits; 0 for no limit."""
     dictionary: int | None
     """Index among the configured dictionaries; None for the standard one of its FIX version."""
+    takeover_wait_ns: int
+    """Time for which its logon may wait while the venue counts another client as logged on to the session."""
 
 
 def create_gateway(config: FixConfig) -> tuple[Gateway, list[int], list[int]]:

@@ -13,8 +13,18 @@ from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.engine.state.limits import GRACE_MAX_NS
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.hours import Hours, read_hours
-from seriatim.gateways.settings import Tls, address_of, check_distinct, is_beyond_loopback, read_tls, read_venue
-from seriatim.marketdata.settings import check_fixed_port_channel
+from seriatim.gateways.settings import (
+    OutageTimeout,
+    Tls,
+    address_of,
+    check_distinct,
+    check_market_source,
+    is_beyond_loopback,
+    read_publishers,
+    read_tls,
+    read_venue,
+)
+from seriatim.marketdata.settings import PublisherChannels
 
 LISTEN = "127.0.0.1:9878"
 MARKET_DATA = "127.0.0.1:9978"
@@ -81,24 +91,30 @@ class FixConfig:
     market_data: Market data addresses. None means local port 9978 if that is free and `listen` has its default, and
         otherwise no address.
     market_channel: The market data feed, as a channel of `seriatim.marketdata.Receiver`.
+    publishers: In place of `market_channel`: a cluster's publishers, any one of which is enough. A settings file takes
+        them from its cluster file.
     comp_id: The venue's CompID, which clients send as `TargetCompID` (56).
     counterparties: Firms that may log on. If there are none, any client may, but only over loopback.
     listen_beyond_loopback: Allow addresses other than loopback.
     tls: Require TLS from all clients.
     hours: The session schedule; by default clients may always be logged on.
     messages: The message log: a file with one line per message, without passwords and market data.
+    outage_timeout_s: Time without the venue after which order entry connections are closed, so that clients try
+        another gateway. By default 10 for a cluster, and no limit for a single node.
     """
 
     venue: ClientConfig = field(default_factory=ClientConfig)
     listen: tuple[str, ...] = (LISTEN,)
     market_data: tuple[str, ...] | None = None
     market_channel: str = IPC
+    publishers: tuple[PublisherChannels, ...] = ()
     comp_id: str = "SERIATIM"
     counterparties: tuple[Counterparty, ...] = ()
     listen_beyond_loopback: bool = False
     tls: Tls | None = None
     hours: Hours | None = None
     messages: Path | None = None
+    outage_timeout_s: OutageTimeout = None
 
     def open_messages(self) -> BinaryIO | None:
         """Open the message log for appending. Raises ConfigError."""
@@ -113,7 +129,7 @@ class FixConfig:
         check_settings(self.venue, ClientConfig)
         check_comp_id(self.comp_id)
         check_types(self, "")
-        check_fixed_port_channel("market-channel", self.market_channel)
+        check_market_source(self.market_channel, self.publishers)
         if not self.listen:
             raise ConfigError(f"listen is empty; name an address for clients, such as {LISTEN}")
         names = [counterparty.comp_id for counterparty in self.counterparties]
@@ -155,6 +171,7 @@ def read_config(path: Path, aeron_dir: str) -> FixConfig:
             path.parent,
             tables=("venue", "client", "tls", "hours"),
             venue=read_venue(path, table, aeron_dir),
+            publishers=read_publishers(path, table),
             hours=read_hours(table["hours"]) if "hours" in table else None,
             tls=read_tls(path, table),
             counterparties=counterparties,

@@ -16,7 +16,7 @@ from seriatim.gateways.http import schema
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.connection import FastPath
-from seriatim.gateways.http.errors import HttpError, venue_unreachable
+from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.page import PageRoutes
 from seriatim.gateways.http.responses import MODEL, error_response
@@ -96,9 +96,10 @@ def _input_check(bodies: BodyReader) -> Callable[[Request], Awaitable[None]]:
 
 def _ready(venue: VenueLink) -> Callable[[], Awaitable[schema.Ready]]:
     async def ready() -> schema.Ready:
-        """Report whether the venue is reachable. Intended for load balancers, so it needs no key."""
-        if venue.is_unreachable:
-            raise venue_unreachable()
+        """Report whether the venue is reachable. Intended for load balancers, so it needs no key. During a failover
+        it waits, like other requests.
+        """
+        await venue.ensure_reachable()
         return schema.Ready(ready=True)
 
     return ready

@@ -9,6 +9,7 @@
 import asyncio
 import functools
 import http
+import select
 import time
 from collections.abc import Callable
 from typing import Any
@@ -71,8 +72,9 @@ class Connection(HttpToolsProtocol):
         self._idle_timer: asyncio.TimerHandle | None = None
 
     def connection_made(self, transport: asyncio.Transport) -> None:
-        """Start the idle timeout."""
+        """Start the idle timeout, and let handlers ask whether their client is still there."""
         super().connection_made(transport)
+        self.app_state = {**self.app_state, "has_hung_up": functools.partial(has_hung_up, transport)}
         self._idle_timer = self.loop.call_later(self.timeout_keep_alive, self._check_idle_timeout)
 
     def data_received(self, data: bytes) -> None:
@@ -202,6 +204,15 @@ class Connection(HttpToolsProtocol):
             self.transport.close()
         if self.pipeline:
             self.on_response_complete()
+
+
+def has_hung_up(transport: asyncio.Transport) -> bool:
+    """Return True if the client has closed the connection, even if the event loop has not read that far."""
+    if transport.is_closing():
+        return True
+    poller = select.poll()
+    poller.register(transport.get_extra_info("socket").fileno(), select.POLLRDHUP)
+    return bool(poller.poll(0))
 
 
 @functools.lru_cache(HEADS_CACHED)

@@ -45,11 +45,11 @@ def history_changed(advice: str) -> HttpError:
     )
 
 
-def outcome_unknown(number: int) -> HttpError:
-    """Return the error for a command that got no response in time."""
+def outcome_unknown(number: int, logon: int) -> HttpError:
+    """Return the error for a command that got no response in time. `logon` is the session's epoch."""
     return HttpError(
         504,
         "outcome_unknown",
-        f"the venue did not respond in time, so the request may or may not have been executed. GET /outcomes/{number} "
-        "settles it; so does a retry, if the request had an Idempotency-Key",
+        "the venue did not respond in time, so the request may or may not have been executed. "
+        f"GET /outcomes/{number}?logon={logon} settles it; so does a retry, if the request had an Idempotency-Key",
     )

@@ -25,6 +25,7 @@ from seriatim.gateways.http.settings import LISTEN, MARKET_LISTEN, HttpConfig
 from seriatim.gateways.market_feed import MarketFeed
 from seriatim.gateways.settings import address_of
 from seriatim.gateways.sockets import nonblocking_listener, raise_open_file_limit, tls_pems
+from seriatim.marketdata import PublisherChannels
 
 log = Log("seriatim.http")
 
@@ -63,7 +64,7 @@ class MarketDataServer:
         descriptor = None if listener is None else listener.detach()
         self._gateway = MarketGateway(descriptor, tls, key_hashes, config.market_per_second)
         self._feed = MarketFeed(
-            config.market_channel,
+            config.publishers or (PublisherChannels(config.market_channel),),
             config.venue.aeron_dir,
             self._gateway.set_books,
             self._gateway.books_changed,

@@ -2,6 +2,8 @@
 
 import re
 
+from starlette.requests import HTTPConnection
+
 from seriatim.gateways.http.errors import HttpError, history_changed
 from seriatim.gateways.http.native_orders import NUMBER_MAX
 from seriatim.gateways.http.trading_session import TradingSession
@@ -24,12 +26,12 @@ def point_of(after: int, cursor: str) -> Point:
     return int(parts[1]), min(int(parts[2]), TIME_MAX_NS)
 
 
-async def trader_at(venue: VenueLink, owner: Owner, point: Point) -> TradingSession:
+async def trader_at(venue: VenueLink, owner: Owner, point: Point, request: HTTPConnection) -> TradingSession:
     """Return the owner's session. Raises HttpError, also if the point is on another history."""
-    trader = await venue.trader(owner)
+    trader = await venue.trader(owner, request)
     if trader.orders.is_on_history(point) is False:
         await venue.catch_up()  # the client may have the point from a gateway that took the session over
-        trader = await venue.trader(owner)
+        trader = await venue.trader(owner, request)
         if trader.orders.is_on_history(point) is False:
             raise history_changed("Read your orders, executions and positions again, without `after` and `cursor`")
     return trader

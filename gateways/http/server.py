@@ -21,7 +21,7 @@ from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.metrics import RequestMetrics
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
-from seriatim.gateways.settings import address_of, open_listening_socket
+from seriatim.gateways.settings import address_of, open_listening_socket, outage_timeout
 from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.http")
@@ -77,7 +77,7 @@ async def _serve(
     counts: Counts,
 ) -> None:
     logging.getLogger("uvicorn.error").setLevel(logging.ERROR)  # do not log malformed requests
-    venue, bodies = VenueLink(config.venue), BodyReader()
+    venue, bodies = VenueLink(config.venue, outage_timeout(config.outage_timeout_s, config.venue)), BodyReader()
     await venue.start()
     try:
         await venue.find_key_sessions(config.keys)

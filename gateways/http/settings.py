@@ -9,8 +9,18 @@ from seriatim._common.validation import Range, check_types, from_table, named_ta
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.keys import ApiKey, Scope
-from seriatim.gateways.settings import Tls, check_distinct, check_user, is_beyond_loopback, read_tls, read_venue
-from seriatim.marketdata.settings import check_fixed_port_channel
+from seriatim.gateways.settings import (
+    OutageTimeout,
+    Tls,
+    check_distinct,
+    check_market_source,
+    check_user,
+    is_beyond_loopback,
+    read_publishers,
+    read_tls,
+    read_venue,
+)
+from seriatim.marketdata.settings import PublisherChannels
 
 LISTEN, MARKET_LISTEN = "127.0.0.1:8080", "127.0.0.1:8081"
 PER_SECOND, PER_SECOND_MAX = 10, 50
@@ -33,11 +43,16 @@ class HttpConfig:
         that is free and `listen` has its default too, otherwise no WebSocket.
     market_url: The WebSocket's public URL, if a proxy gives it a different one.
     market_channel: The Aeron channel of the market data feed, as for `seriatim.marketdata.Receiver`.
+    publishers: In place of `market_channel`: a cluster's publishers, any one of which is enough. A settings file takes
+        them from its cluster file.
     market_per_second: The default conflation rate: maximum messages per second and instrument.
     listen_beyond_loopback: Allow addresses other than loopback. Requires `tls`.
     silence_s: A connection is closed if it is idle, or takes over one request, for this long.
     tls: Certificate and key. Without them the gateway uses plain HTTP.
     origins: The origins, such as `https://app.example`, whose web pages may use the gateway (CORS).
+    outage_timeout_s: Time without the venue for which requests wait. After it they are refused and order streams are
+        closed, so that clients try another gateway. By default 10 for a cluster; with a single node, requests are
+        refused at once and streams stay open.
     """
 
     venue: ClientConfig = field(default_factory=ClientConfig)
@@ -46,11 +61,13 @@ class HttpConfig:
     market_listen: str | None = None
     market_url: str | None = None
     market_channel: str = IPC
+    publishers: tuple[PublisherChannels, ...] = ()
     market_per_second: Annotated[int, Range(1, PER_SECOND_MAX)] = PER_SECOND
     silence_s: Annotated[int, Range(1, 86_400)] = SILENCE_S
     listen_beyond_loopback: bool = False
     tls: Tls | None = None
     origins: tuple[str, ...] = ()
+    outage_timeout_s: OutageTimeout = None
 
     def __post_init__(self) -> None:
         check_settings(self.venue, ClientConfig)
@@ -70,7 +87,7 @@ class HttpConfig:
             raise ConfigError(
                 f'market-url is {self.market_url!r}; write it as "wss://prices.example/", without a query'
             )
-        check_fixed_port_channel("market-channel", self.market_channel)
+        check_market_source(self.market_channel, self.publishers)
 
 
 def _check_unique(keys: tuple[ApiKey, ...]) -> None:
@@ -109,6 +126,7 @@ def read_config(path: Path, aeron_dir: str) -> HttpConfig:
             path.parent,
             tables=("venue", "key", "tls"),
             venue=read_venue(path, table, aeron_dir),
+            publishers=read_publishers(path, table),
             tls=read_tls(path, table),
             keys=[_read_key(path, name, key) for name, key in named_tables(table, "key")],
         )

@@ -61,6 +61,7 @@ class TradingSession:
         self.generation = session.generation
         self._outcome_base = 0 if self.generation == FIRST_GENERATION else self.generation * IDS_PER_GENERATION
         """Added to a command number for GET /outcomes, because a restore makes the venue use the same numbers again."""
+        self._first_logon, self._first_number = session.epoch, session.next_number
         self.is_logged_off = False
         self._buffered: list[np.ndarray] | None = []
         """Events buffered while the history is replayed; None afterwards."""
@@ -106,10 +107,25 @@ class TradingSession:
         """Send a command, and call `on_result` once with its result or HttpError."""
         self._enqueue(PendingCommand(self, message, key, on_result, key_life_s))
 
-    async def outcome(self, outcome_number: int) -> CommandResult:
-        """Return the final result of a command that timed out, by the number in its error. Raises HttpError."""
+    async def outcome(self, outcome_number: int, logon: int) -> CommandResult | None:
+        """Return the final result of a command that timed out, by the numbers in its error; `logon` is 0 if unknown.
+        None means that the command never reached the log. Raises HttpError.
+
+        A gateway that takes the session over continues after the last command in the log, and so reuses the numbers of
+        those that were lost.
+        """
         if (number := outcome_number - self._outcome_base) <= 0:
             raise history_changed("Retry the request if it had an Idempotency-Key; otherwise check GET /orders")
+        if 0 < logon < self._first_logon:
+            if number >= self._first_number:
+                return None
+            if logon + 1 < self._first_logon:
+                raise HttpError(
+                    410,
+                    "too_long_ago",
+                    "the session has logged on several times since, so this number may be another request's. Retry "
+                    "the request if it had an Idempotency-Key; otherwise check GET /orders",
+                )
         result = self._timed_out.get(number) or await self.submit(number)
         if isinstance(result, HttpError):
             raise result
@@ -137,7 +153,7 @@ class TradingSession:
         cutoff = time.monotonic() - COMMAND_TIMEOUT_S
         timed_out = list(takewhile(lambda item: item[1].submitted_at < cutoff, self._in_flight.items()))
         for number, pending in timed_out:
-            pending.on_result(outcome_unknown(self._outcome_base + number))
+            pending.on_result(outcome_unknown(self._outcome_base + number, self.session.epoch))
             del self._in_flight[number]
             self._timed_out[number] = None
             if len(self._timed_out) > TIMED_OUT_MAX:
@@ -147,7 +163,7 @@ class TradingSession:
         """Mark the session as logged off, and fail its pending commands."""
         self.is_logged_off = True
         for number, pending in self._in_flight.items():
-            pending.on_result(outcome_unknown(self._outcome_base + number))
+            pending.on_result(outcome_unknown(self._outcome_base + number, self.session.epoch))
         self._in_flight.clear()
         self._wake()
 

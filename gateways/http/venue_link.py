@@ -2,6 +2,9 @@
 
 Nothing here blocks the event loop. A blocking operation, such as a logon or a reconnect, gets exclusive use of the link
 in a worker thread, and commands queue meanwhile.
+
+With an outage timeout, requests wait for a lost venue that long. The gateway then drops its sessions, because their
+owners may continue at another gateway, and refuses requests until the venue is back.
 """
 
 import asyncio
@@ -9,6 +12,8 @@ import contextlib
 import time
 from collections.abc import Callable
 from typing import NamedTuple, TypeVar
+
+from starlette.requests import HTTPConnection
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
@@ -34,7 +39,7 @@ QUEUED_MAX = 10_000
 """Maximum number of commands queued for the link."""
 TIMEOUT_CHECK_S = 0.5
 """Interval between checks for timed-out requests."""
-RECONNECT_TIMEOUT_S, RECONNECT_PAUSE_S = 2.0, 0.25
+RECONNECT_TIMEOUT_S, RECONNECT_PAUSE_S = 1.0, 0.01
 """Timeout of one reconnect attempt, which also delays a shutdown, and the pause between attempts."""
 INSTRUMENTS_PAUSE_S = 1.0
 """Minimum interval between instrument queries, which any request with an unknown symbol triggers."""
@@ -57,13 +62,18 @@ class Owner(NamedTuple):
 
 
 class VenueLink:
-    """The link and its sessions. Call `start` in the event loop that uses it."""
+    """The link and its sessions. Call `start` in the event loop that uses it.
 
-    def __init__(self, config: ClientConfig) -> None:
+    Without `outage_timeout_s`, commands are refused as soon as the venue is lost, and the sessions stay.
+    """
+
+    def __init__(self, config: ClientConfig, outage_timeout_s: float | None = None) -> None:
         self.codec = OrderCodec()
         self.instruments: dict[str, Instrument] = {}
         """By symbol. In old journals several may share a symbol; the lowest id wins."""
-        self._config = config
+        self._config, self._outage_timeout_s = config, outage_timeout_s
+        self._outage_end: asyncio.Future[None] | None = None
+        """Set while requests wait for the venue; done when it is back, or the outage has timed out."""
         self._link = Link(config, waits=False)
         self._logons: dict[Owner, asyncio.Future[TradingSession]] = {}
         self._key_sessions: dict[str, KeySession] = {}
@@ -128,10 +138,12 @@ class VenueLink:
     def _check_timeouts(self) -> None:
         for trader in self._by_session.values():
             trader.expire_pending()
-        cutoff = time.monotonic() - COMMAND_TIMEOUT_S
+        cutoff = time.monotonic() - COMMAND_TIMEOUT_S - (self._outage_timeout_s or 0.0)
         while self._queue and self._queue[0].submitted_at < cutoff:  # a stalled logon holds the link
             self._queue.pop(0).on_result(venue_unreachable())
-        self._poll()  # a killed node sends nothing, so only polling detects it
+        if self._has_lost_connection():  # also while a logon holds the link
+            self._on_disconnect()
+        self._poll()
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
 
     @property
@@ -139,13 +151,22 @@ class VenueLink:
         """True while no node is reachable."""
         return self._reconnecting is not None
 
+    async def ensure_reachable(self) -> None:
+        """Wait for the venue, as long as the outage timeout allows. Raises HttpError if it is unreachable."""
+        await self._wait_out_outage()
+        if self.is_unreachable:
+            raise venue_unreachable()
+
+    async def _wait_out_outage(self) -> None:
+        while self._outage_end is not None:
+            await asyncio.shield(self._outage_end)
+
     async def catch_up(self) -> None:
         """Apply all that the node has sent, such as a session's takeover. Raises HttpError if it is unreachable."""
         async with self._link_lock:
             pass
         self._poll()
-        if self.is_unreachable:
-            raise venue_unreachable()
+        await self.ensure_reachable()
 
     async def refresh_instruments(self) -> None:
         """Fetch the current instruments. Concurrent callers share one query."""
@@ -186,29 +207,35 @@ class VenueLink:
         trader = logon.result()
         return None if trader.is_logged_off else trader
 
-    async def trader(self, owner: Owner) -> TradingSession:
+    async def trader(self, owner: Owner, request: HTTPConnection) -> TradingSession:
         """Return the owner's session, logging on if necessary. Raises HttpError."""
+        await self._wait_out_outage()
         if (trader := self.logged_on(owner)) is not None:
             return trader
+        if request.state.has_hung_up():  # a logon would take the session from the gateway that the client has moved to
+            raise venue_unreachable()
         logon = self._logons.get(owner)
         if logon is None or logon.done():
             logon = self._logons[owner] = asyncio.ensure_future(self._log_on(owner))
         return await asyncio.shield(logon)
 
     async def _log_on(self, owner: Owner) -> TradingSession:
-        if self.is_unreachable:
-            raise venue_unreachable()
         check_session_name(owner.session)
         if owner in self._refused_at:
             await asyncio.sleep(self._refused_at.pop(owner) + REFUSED_PAUSE_S - time.monotonic())
         try:
-            session = await self._run_blocking(lambda: self._open(owner))
+            session = None
+            while session is None:  # an outage may begin while other logons hold the link
+                await self.ensure_reachable()
+                session = await self._run_blocking(lambda: None if self.is_unreachable else self._open(owner))
             try:
                 trader = await self._load_history(session)
             except SeriatimError:
                 self._by_session.pop(session, None)
                 await self._run_blocking(session.close)
                 raise
+        except HttpError:
+            raise
         except SeriatimError as error:
             if isinstance(error, LogonRefused) and error.reason in FORBIDDEN:
                 self._refused_at[owner] = time.monotonic()
@@ -242,9 +269,9 @@ class VenueLink:
 
     def _enqueue(self, pending: PendingCommand) -> None:
         """Send a command at once if possible, so that the venue persists it while the next request is read."""
-        if self.is_unreachable:
+        if self.is_unreachable and self._outage_end is None:
             pending.on_result(venue_unreachable())
-        elif not (self._queue or self._link_lock.locked()):
+        elif not (self._queue or self._link_lock.locked() or self.is_unreachable):
             self._send(pending)
         elif len(self._queue) >= QUEUED_MAX:
             pending.on_result(venue_busy())
@@ -259,8 +286,9 @@ class VenueLink:
             self._check_connection()
             queued, self._queue = self._queue, []
             for pending in queued:
-                self._send(pending)
-            while ready_sessions := self._link.ready():
+                pending.submitted_at = time.monotonic()
+                self._enqueue(pending)
+            while not self.is_unreachable and (ready_sessions := self._link.ready()):
                 self._check_connection()
                 for session in ready_sessions:
                     self._receive(session)
@@ -272,12 +300,22 @@ class VenueLink:
         if self._link.connections != self._checked_connection:
             raise Disconnected("the link has reconnected")
 
+    def _has_lost_connection(self) -> bool:
+        """Return True if the checked connection has ended, even if the link has another by now."""
+        return not self._link.is_connected or self._link.connections != self._checked_connection
+
     def _send(self, pending: PendingCommand) -> None:
+        if pending.trader.is_logged_off:
+            pending.on_result(venue_unreachable())
+            return
         try:
             pending.trader.send(pending)
         except SeriatimError as error:
-            pending.on_result(venue_unreachable())
-            if self._link.is_connected:
+            if self._has_lost_connection():
+                self._on_disconnect()
+                self._enqueue(pending)
+            else:
+                pending.on_result(venue_unreachable())
                 self._drop_session(pending.trader, str(error))
 
     def _receive(self, session: LinkSession) -> None:
@@ -287,7 +325,7 @@ class VenueLink:
         try:
             events = session.poll()
         except SeriatimError as error:
-            if isinstance(error, Disconnected) and not self._link.is_connected:
+            if isinstance(error, Disconnected) and self._has_lost_connection():
                 raise
             self._drop_session(
                 trader, "the venue has ended its logon" if isinstance(error, Disconnected) else str(error)
@@ -306,24 +344,50 @@ class VenueLink:
 
     def _on_disconnect(self) -> None:
         """Start reconnecting to the node. Unacknowledged commands are resent once it is back."""
-        log.warning("the venue is gone; requests are refused while it comes back")
+        if self.is_unreachable:
+            return
         self._watch(False)
-        for pending in self._queue:
-            pending.on_result(venue_unreachable())
-        self._queue.clear()
         self._reconnecting = self._loop.create_task(self._reconnect())
+        if self._outage_timeout_s is None:
+            log.warning("the venue is gone; requests are refused while it comes back")
+            self._refuse_queued()
+        else:
+            log.warning("the venue is gone; requests wait while it comes back")
+            self._outage_end = self._loop.create_future()
+
+    def _refuse_queued(self) -> None:
+        queued, self._queue = self._queue, []
+        for pending in queued:
+            pending.on_result(venue_unreachable())
+
+    def _end_waiting(self) -> None:
+        if self._outage_end is not None:
+            self._outage_end.set_result(None)
+            self._outage_end = None
+
+    async def _time_out(self) -> None:
+        log.warning("the outage has timed out; requests are refused until the venue is back")
+        async with self._link_lock:
+            for trader in list(self._by_session.values()):
+                self._drop_session(trader, "the venue has been unreachable for outage-timeout-s")
+        self._end_waiting()
+        self._refuse_queued()
 
     async def _reconnect(self) -> None:
+        deadline = time.monotonic() + (self._outage_timeout_s or 0.0)
         while not self._is_stopping:
             try:
                 failed = await self._run_blocking(lambda: self._link.come_back(RECONNECT_TIMEOUT_S))
                 break
             except SeriatimError as error:
                 log.warning("no venue yet", error=str(error))
+                if self._outage_end is not None and time.monotonic() >= deadline:
+                    await self._time_out()
                 await asyncio.sleep(RECONNECT_PAUSE_S)
         else:
             return
         self._reconnecting = None
+        self._end_waiting()
         log.info("the venue is back")
         self._checked_connection = self._link.connections
         self._drop_lost_history(failed)

@@ -41,7 +41,7 @@ class Firm(ABC):
         store_dir.mkdir(parents=True, exist_ok=True)
         default = {"ConnectionType": "initiator", "SocketConnectHost": "127.0.0.1", "SocketConnectPort": port}
         default |= {"FileStorePath": store_dir / "store", "FileLogPath": store_dir / "log", "ReconnectInterval": 1}
-        default |= {"LogonTimeout": 5, "LogoutTimeout": 5, **self.dictionary(version), **overrides}
+        default |= {"LogoutTimeout": 5, **self.dictionary(version), **overrides}
         session = {"BeginString": version, "SenderCompID": sender, "TargetCompID": "SERIATIM", **VERSIONS[version]}
         self.configuration = store_dir / "initiator.cfg"
         self.configuration.write_text(settings(default, [session]))

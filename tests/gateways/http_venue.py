@@ -30,10 +30,12 @@ class Response:
 class HttpClient:
     """A client of the HTTP gateway; over HTTPS if `tls` is given."""
 
-    def __init__(self, port: int, host: str = "127.0.0.1", tls: ssl.SSLContext | None = None) -> None:
+    def __init__(
+        self, port: int, host: str = "127.0.0.1", tls: ssl.SSLContext | None = None, timeout_s: float = 30
+    ) -> None:
         self.port = port
         connection_class = HTTPConnection if tls is None else partial(HTTPSConnection, context=tls)
-        self._connection = partial(connection_class, host, port, timeout=30)
+        self._connection = partial(connection_class, host, port, timeout=timeout_s)
 
     def request(
         self, method: str, path: str, body: Any = None, *, who: str = "alice", headers: dict[str, str] | None = None

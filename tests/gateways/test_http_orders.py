@@ -334,7 +334,7 @@ def test_the_outcome_of_a_timed_out_request_can_be_queried(crashing: tuple[Deplo
     assert (late.status, late.body["error"]) == (504, "outcome_unknown")
     deployment.node.kill()
     deployment.node.start()
-    (path,) = re.findall(r"GET (/outcomes/\d+)", late.body["message"])
+    (path,) = re.findall(r"GET (/outcomes/\S+)", late.body["message"])
     deadline = time.monotonic() + 30
     while (settled := web.request("GET", path)).status in (503, 504) and time.monotonic() < deadline:
         time.sleep(0.1)

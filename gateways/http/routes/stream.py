@@ -2,9 +2,11 @@
 
 import asyncio
 import json
+from contextlib import suppress
 
 from fastapi import APIRouter, WebSocket, WebSocketDisconnect
 
+from seriatim.errors import SeriatimError
 from seriatim.gateways.http import resume
 from seriatim.gateways.http.auth import Authenticator, KeyHolder
 from seriatim.gateways.http.errors import HttpError
@@ -41,7 +43,7 @@ class StreamRoutes:
         try:
             caller = await self._authorize(socket)
             start = resume.point_of(after or 0, cursor or "")
-            trader = await resume.trader_at(self._venue, caller.owner, start)
+            trader = await resume.trader_at(self._venue, caller.owner, start, socket)
         except HttpError as error:
             code = TRY_AGAIN_LATER if error.retry_after_s else POLICY_VIOLATION
             await socket.close(code, error.code)
@@ -49,7 +51,7 @@ class StreamRoutes:
         except (WebSocketDisconnect, TimeoutError, ValueError, KeyError, TypeError):
             await _close(socket, POLICY_VIOLATION, "no_key")
             return
-        sender = asyncio.create_task(self._send_updates(socket, trader, start if socket.query_params else None))
+        sender = asyncio.create_task(self._serve(socket, trader, start if socket.query_params else None))
         try:
             while (await socket.receive())["type"] != "websocket.disconnect":
                 pass  # messages from the client are ignored
@@ -66,9 +68,15 @@ class StreamRoutes:
             raise HttpError(422, "invalid_request", "the first message must contain only the key")
         return caller
 
+    async def _serve(self, socket: WebSocket, trader: TradingSession, start: resume.Point | None) -> None:
+        """Send updates for as long as there is no gap in them, and then ask the client to reconnect."""
+        with suppress(SeriatimError):  # no recorder has supplied an instrument
+            await self._send_updates(socket, trader, start)
+        await _close(socket, TRY_AGAIN_LATER, "come_again")
+
     async def _send_updates(self, socket: WebSocket, trader: TradingSession, start: resume.Point | None) -> None:
-        """Send a snapshot, then updates. Order updates are conflated for a slow client; executions never are. A client
-        that falls behind the retained history is asked to reconnect.
+        """Send a snapshot, then updates. Order updates are conflated for a slow client; executions never are. Returns
+        when the logon ends, or the client falls behind the retained history.
         """
         snapshot = await self._venue.with_instruments(lambda: trader.orders.snapshot(start))
         last_sent = trader.orders.last_event
@@ -84,7 +92,6 @@ class StreamRoutes:
             last_sent = last_covered
             if not message.endswith(EMPTY_UPDATE):
                 await socket.send_text(message.decode())
-        await _close(socket, TRY_AGAIN_LATER, "come_again")
 
 
 async def _close(socket: WebSocket, code: int, reason: str) -> None:

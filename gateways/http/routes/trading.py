@@ -14,7 +14,7 @@ from seriatim.engine import Instrument, MassCancel
 from seriatim.gateways.http import idempotency, resume, schema
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
-from seriatim.gateways.http.errors import HttpError, venue_unreachable
+from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.idempotency import Result, accepted, key_of, reject_reason
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.native_orders import NUMBER_MAX, OrderHeaders, Received
@@ -26,6 +26,7 @@ from seriatim.schemas import OutcomeKind
 log = Log("seriatim.http")
 
 CommandNumber = Annotated[int, Path(ge=1, lt=1 << 63)]
+LogonNumber = Annotated[int, Query(ge=0)]
 CursorText = Annotated[str, Query(pattern=f"^({resume.CURSOR.pattern})?$")]
 OrderList = Annotated[list[schema.NewOrder], Field(min_length=1, max_length=schema.ORDERS_MAX)]
 
@@ -56,7 +57,7 @@ class TradingRoutes:
         router.patch(order_path, **change)(self.change_order)
         router.get("/instruments", **documented(list[schema.Instrument]))(self.instruments)
         router.get("/executions", **documented(list[schema.Execution], problems=(409, 410)))(self.executions)
-        settled = documented(schema.Settled, problems=(404, 409, 504))
+        settled = documented(schema.Settled, problems=(404, 409, 410, 504))
         router.get("/outcomes/{number}", **settled)(self.settle)
         router.get("/positions", **documented(list[schema.Position], problems=(410,)))(self.positions)
 
@@ -67,7 +68,7 @@ class TradingRoutes:
         gateway and after any crash.
         """
         caller = self._auth.authorize(request, Scope.TRADE)
-        trader = await self._venue.trader(caller.owner)
+        trader = await self._venue.trader(caller.owner, request)
         body, raw_key = await self._bodies.read(request), idempotency_key(request)
         key = key_of(raw_key)
         digest, orders = trader.orders.new_orders(body, raw_key)
@@ -76,8 +77,7 @@ class TradingRoutes:
             digest, orders = trader.orders.new_orders(body, raw_key)
         if not digest and isinstance(orders[0], HttpError):
             raise orders[0]
-        if self._venue.is_unreachable:
-            raise venue_unreachable()
+        await self._venue.ensure_reachable()
         caller.take_orders(len(orders))
         results = await idempotency.place_all(trader, orders, digest, key)
         if not digest:
@@ -117,7 +117,7 @@ class TradingRoutes:
 
     async def cancel_order(self, request: Request, order_id: int) -> Response:
         """Cancel the open quantity of an order. No rate limit applies."""
-        trader = await self._venue.trader(self._auth.authorize_cancel(request).owner)
+        trader = await self._venue.trader(self._auth.authorize_cancel(request).owner, request)
         return await self._change(request, trader, order_id, None)
 
     async def change_order(self, request: Request, order_id: int) -> Response:
@@ -125,14 +125,14 @@ class TradingRoutes:
         and the quantity does not rise.
         """
         caller = self._auth.authorize(request, Scope.TRADE)
-        trader = await self._venue.trader(caller.owner)
+        trader = await self._venue.trader(caller.owner, request)
         body = await self._bodies.read(request)
         caller.take_orders(1)
         return await self._change(request, trader, order_id, body)
 
     async def cancel_orders(self, request: Request, instrument: str | None = None) -> Response:
         """Cancel all your orders, or those in one instrument. No rate limit applies."""
-        trader = await self._venue.trader(self._auth.authorize_cancel(request).owner)
+        trader = await self._venue.trader(self._auth.authorize_cancel(request).owner, request)
         key = key_of(idempotency_key(request))
         instrument_id = None if instrument is None else (await self._instrument(instrument)).id
         result = await idempotency.change(
@@ -153,19 +153,21 @@ class TradingRoutes:
         """
         owner = self._auth.authorize(request, Scope.READ).owner
         start = resume.point_of(after, cursor)
-        trader = await resume.trader_at(self._venue, owner, start)
+        trader = await resume.trader_at(self._venue, owner, start, request)
         if text := await self._venue.with_instruments(lambda: trader.orders.executions(start)):
             return JsonResponse(text)
         raise HttpError(
             410, "too_long_ago", "the gateway no longer has the history since then; omit `after` and `cursor`"
         )
 
-    async def settle(self, request: Request, number: CommandNumber) -> Response:
-        """Get the outcome of a request that timed out with status 504, by the number in that response. The outcome is
+    async def settle(self, request: Request, number: CommandNumber, logon: LogonNumber = 0) -> Response:
+        """Get the outcome of a request that timed out with status 504, at the URL in that response. The outcome is
         final: a command that has not been executed never will be.
         """
         trader = await self._trader(request, Scope.TRADE)
-        result = await trader.outcome(number)
+        result = await trader.outcome(number, logon)
+        if result is None:
+            return JsonResponse({"executed": False})
         settled: dict[str, Any] = {"executed": result.outcome != OutcomeKind.NOT_EXECUTED}
         if result.order_id:
             settled["order_id"] = result.order_id
@@ -181,7 +183,7 @@ class TradingRoutes:
         raise HttpError(410, "too_long_ago", "the venue no longer has this key's first trades; keep your own positions")
 
     async def _trader(self, request: Request, scope: Scope) -> TradingSession:
-        return await self._venue.trader(self._auth.authorize(request, scope).owner)
+        return await self._venue.trader(self._auth.authorize(request, scope).owner, request)
 
     async def _instrument(self, symbol: str) -> Instrument:
         by_symbol = self._venue.instruments

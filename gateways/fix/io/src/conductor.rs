@@ -30,6 +30,8 @@ pub struct Admission {
     pub cancel_after_ns: i64,
     /// See [`Profile`].
     pub day_began_ns: i64,
+    /// Time from the client's `Logon` for which it may wait while the venue counts another as logged on.
+    pub takeover_wait_ns: i64,
 }
 
 impl Admission {

@@ -30,6 +30,8 @@ use std::sync::mpsc::Sender;
 
 /// Time allowed for sending a `Logon`, and for reading the remaining output of a closing connection.
 const TIMEOUT_NS: i64 = 10_000_000_000;
+/// Interval at which a logon is repeated while its session is in use. Each refusal costs a cluster a commit.
+const TAKEOVER_RETRY_NS: i64 = 200_000_000;
 /// Events that are read for one client before the other clients are served.
 const EVENTS_PER_CYCLE: usize = 8 * EVENTS_PER_BATCH;
 /// Events that are read before they are converted to messages.
@@ -94,8 +96,9 @@ enum Phase {
     New,
     /// The conductor is authenticating the `Logon`.
     Authenticating { comp_ids: CompIds, version: Version },
-    /// The link is logging the session on.
-    LoggingOn { slot: Slot, profile: Profile },
+    /// The link is logging the session on. While the session is in use, it tries again at `retry_ns`, for `wait_ns` in
+    /// all.
+    LoggingOn { slot: Slot, profile: Profile, wait_ns: i64, retry_ns: Option<i64> },
     /// The session is open.
     Active(Box<ActiveSession>),
 }
@@ -252,7 +255,7 @@ impl OrderConnection {
         let Phase::Authenticating { comp_ids, version } = &self.phase else { return None };
         let profile = admission.profile(comp_ids, *version, &shared.dictionaries, shared.market_port);
         let slot = shared.venue.link.add_session_without_catch_up(claim);
-        self.phase = Phase::LoggingOn { slot, profile };
+        self.phase = Phase::LoggingOn { slot, profile, wait_ns: admission.takeover_wait_ns, retry_ns: None };
         if let Err(error) = shared.venue.link.log_on(slot, now_ns) {
             self.close_with(describe(error));
         }
@@ -261,10 +264,18 @@ impl OrderConnection {
 
     /// Returns true if the venue has opened the session. An error is the reason for closing.
     fn complete_logon(&mut self, shared: &mut SharedState, now_ns: i64) -> Result<bool, Box<str>> {
-        let Phase::LoggingOn { slot, ref profile } = self.phase else { return Ok(false) };
+        let Phase::LoggingOn { slot, ref profile, wait_ns, ref mut retry_ns } = self.phase else { return Ok(false) };
+        if self.transport.close_reason().is_none() && retry_ns.take_if(|retry_ns| now_ns >= *retry_ns).is_some() {
+            shared.venue.link.log_on(slot, now_ns).map_err(describe)?;
+        }
         // Checking a session that has not failed would limit the time for which it waits for the venue.
         if shared.venue.link.session(slot).has_failed() {
-            shared.venue.link.check_session(slot, now_ns).map_err(describe)?;
+            match shared.venue.link.check_session(slot, now_ns) {
+                Err(Error::LogonRefused(RefusalReason::SessionInUse)) if now_ns - self.progress_ns < wait_ns => {
+                    *retry_ns = Some(now_ns + TAKEOVER_RETRY_NS);
+                }
+                result => result.map_err(describe)?,
+            }
         }
         let Some((logon, _)) = shared.take_logon(slot)? else { return Ok(false) };
         let saved = shared.saved_states.remove(&logon.session);

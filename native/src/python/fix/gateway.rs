@@ -61,12 +61,14 @@ struct AdmissionFields {
     cancel_after_ns: i64,
     messages_per_s: u32,
     dictionary: Option<u32>,
+    takeover_wait_ns: i64,
 }
 
 impl From<AdmissionFields> for Admission {
-    fn from(AdmissionFields { day_began_ns, cancel_after_ns, messages_per_s, dictionary }: AdmissionFields) -> Self {
+    fn from(fields: AdmissionFields) -> Self {
+        let AdmissionFields { day_began_ns, cancel_after_ns, messages_per_s, dictionary, takeover_wait_ns } = fields;
         let dictionary = dictionary.map(|own| SHIPPED.len() + own as usize);
-        Self { dictionary, messages_per_s, cancel_after_ns, day_began_ns }
+        Self { dictionary, messages_per_s, cancel_after_ns, day_began_ns, takeover_wait_ns }
     }
 }
 

@@ -1,0 +1,106 @@
+"""A cluster with two sets of gateways that have the same settings, each on a media driver of its own."""
+
+import shutil
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+import numpy as np
+
+from seriatim.client import Client, administer
+from seriatim.cluster.clients import client_config
+from seriatim.config import ClientConfig
+from seriatim.recorder.follow import follow
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.tools.supervisor.driver import fresh_aeron_dir
+from seriatim.tools.supervisor.helpers import free_port
+from seriatim.tools.supervisor.process import SupervisedProcess, start_together
+from seriatim.tools.supervisor.services import GatewayProcess
+from tests.bus.bus_help import instrument, wait_for
+from tests.cluster.cluster_help import BOUND_S, new_cluster
+from tests.gateways.http_venue import HttpClient, write_http_config
+
+VENUE = '[venue]\ncluster = "cluster/cluster.toml"\nkey-file = "cluster/operator.key"\n'
+
+
+class Site:
+    """The gateways of one machine, and their media driver."""
+
+    def __init__(self, folder: Path) -> None:
+        self.aeron_dir = fresh_aeron_dir()
+        self.driver = SupervisedProcess(("driver", "--aeron-dir", self.aeron_dir), "driver started")
+        self.fix_market_port, self.http_market_port = free_port(), free_port()
+        self.fix = self._gateway("fix", folder, self.fix_market_port)
+        self.http = self._gateway("http", folder, self.http_market_port)
+        self.processes = self.driver, self.fix, self.http
+
+    def _gateway(self, protocol: str, folder: Path, market_port: int) -> GatewayProcess:
+        options = "--config", str(folder / f"{protocol}.toml"), "--market-data", f"127.0.0.1:{market_port}"
+        return GatewayProcess(self.aeron_dir, *options, protocol=protocol)
+
+    def close(self) -> None:
+        for process in self.processes:
+            process.close()
+        shutil.rmtree(self.aeron_dir, ignore_errors=True)
+
+
+@dataclass
+class GatewayVenue:
+    cluster: SupervisedCluster
+    recorders: dict[int, SupervisedProcess]
+    publishers: dict[int, SupervisedProcess]
+    sites: tuple[Site, Site]
+    config: ClientConfig
+    """For a client on the second site, which no test disturbs."""
+
+    def start(self) -> None:
+        """Start whatever does not run, and wait until both sites reach the venue."""
+        drivers, gateways = [site.driver for site in self.sites], [p for s in self.sites for p in (s.fix, s.http)]
+        services = [*self.recorders.values(), *self.publishers.values(), *gateways]
+        for processes in ([*self.cluster.members, *drivers], services):
+            start_together(process for process in processes if not process.is_running)
+            self.cluster.leader()
+        for site in self.sites:
+            wait_for(lambda site=site: HttpClient(site.http.port).request("GET", "/ready").status == 200, BOUND_S)
+
+    def kill_machine(self, member: SupervisedMember) -> None:
+        """Kill a member, the processes beside it and the first site, and clear their shared memory."""
+        for process in (member, *self.sites[0].processes, self.recorders[member.id], self.publishers[member.id]):
+            process.kill()
+        for aeron_dir in (member.aeron_dir, self.sites[0].aeron_dir):
+            shutil.rmtree(aeron_dir)
+
+    def journal_events(self, first_seq: int, last_seq: int) -> np.ndarray:
+        """Replay a member's journal, and return the events of these commands."""
+        batches = []
+        with follow(first_seq, "events", journal=self.cluster.leader().journal, key=self.cluster.key) as follower:
+
+            def has_all() -> bool:
+                while (events := follower.poll()) is not None:
+                    batches.append(events.rows.copy())
+                return follower.next_seq > last_seq
+
+            wait_for(has_all, BOUND_S)
+        rows = np.concatenate(batches)
+        return rows[rows["seq"] <= last_seq]
+
+
+@contextmanager
+def gateway_venue(folder: Path, fix_clients: str) -> Iterator[GatewayVenue]:
+    """Start a venue that trades OAK. `fix_clients` holds the `[client.NAME]` tables."""
+    with ExitStack() as stack:
+        cluster = new_cluster(folder, recorder_ports=[free_port() for _ in range(3)], with_publishers=True)
+        stack.callback(cluster.close)
+        write_http_config(folder, VENUE)
+        (folder / "fix.toml").write_text(VENUE + fix_clients)
+        recorders, publishers = cluster.recorders(), cluster.publishers()
+        sites = Site(folder), Site(folder)
+        for part in (*recorders.values(), *publishers.values(), *sites):
+            stack.callback(part.close)
+        config = client_config(cluster.config, aeron_dir=sites[1].aeron_dir, key=cluster.key, timeout_s=BOUND_S)
+        venue = GatewayVenue(cluster, recorders, publishers, sites, config)
+        venue.start()
+        with Client(config) as operator:
+            administer(operator, instrument())
+        yield venue

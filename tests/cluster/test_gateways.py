@@ -1,0 +1,198 @@
+"""Stock QuickFIX and a plain HTTP client of a cluster, while its leader, their gateway or a whole machine fails."""
+
+import json
+import re
+import shutil
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+from websockets.exceptions import ConnectionClosed
+
+pytest.importorskip("quickfix")
+
+from seriatim.client import Client, administer
+from seriatim.engine import EventKind
+from seriatim.errors import Disconnected
+from seriatim.gateways.fix.client import FixClient
+from seriatim.schemas import Side
+from tests.bus.bus_help import has_logged, instrument, suspended, wait_for
+from tests.bus.bus_help import order as bus_order
+from tests.cluster.cluster_help import BOUND_S, followers
+from tests.cluster.gateway_clients import FixBuyer, FixSubscriber, HttpBuyer, WebSubscriber, trading
+from tests.cluster.gateway_venue import GatewayVenue, Site, gateway_venue
+from tests.gateways.deployment import order
+from tests.gateways.http_venue import HttpClient
+from tests.gateways.market_venue import open_socket
+
+FIX_CLIENTS = """
+[client.STAYS]
+cancel-on-disconnect = "30s"
+[client.LEADER]
+cancel-on-disconnect = "5min"
+[client.FOLLOWER]
+[client.PAUSED]
+[client.LATE]
+[client.CUT]
+[client.TWICE]
+[client.WATCHER]
+"""
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[GatewayVenue]:
+    with gateway_venue(tmp_path_factory.mktemp("gateways"), FIX_CLIENTS) as venue:
+        yield venue
+
+
+@pytest.fixture
+def venue(running: GatewayVenue) -> GatewayVenue:
+    """The shared venue, all of whose processes run."""
+    running.start()
+    for site in running.sites:
+        site.fix.log.clear()
+        site.http.log.clear()
+    return running
+
+
+def buyers(venue: GatewayVenue, folder: Path, sender: str, timeout_s: int = 30) -> tuple[FixBuyer, HttpBuyer]:
+    """Clients that begin at the first site. `timeout_s` is the FIX heartbeat interval, and the HTTP timeout."""
+    fix = FixBuyer(folder, [site.fix.port for site in venue.sites], sender, timeout_s)
+    return fix, HttpBuyer([site.http.port for site in venue.sites], timeout_s)
+
+
+def fix_client(site: Site, sender: str) -> FixClient:
+    return FixClient("127.0.0.1", site.fix.port, sender=sender, target="SERIATIM", timeout_s=BOUND_S)
+
+
+def test_clients_notice_nothing_but_a_pause_when_the_leader_fails(venue: GatewayVenue, tmp_path: Path):
+    fix, http = buyers(venue, tmp_path, "STAYS")
+    with trading(venue, fix, http) as state:
+        for fault in ("kill", "pause", "stop"):
+            leader = venue.cluster.leader()
+            term = leader.counters()["term"]
+            getattr(leader, fault)()
+            venue.cluster.leader(after_term=term)
+            state.await_new_orders()
+            if fault == "pause":
+                leader.resume()
+            venue.cluster.start()
+            venue.cluster.await_caught_up()
+    assert (fix.logons(), http.streams, http.failures) == (1, 1, {})
+    numbers = [message.number for message in fix.firm.inbound if message.kind != "4"]  # without keep-alives
+    assert numbers == list(range(1, len(numbers) + 1))
+
+
+def test_logons_and_orders_for_a_new_instrument_wait_for_the_next_leader(venue: GatewayVenue):
+    site, web = venue.sites[0], HttpClient(venue.sites[0].http.port)
+    with Client(venue.config) as operator:
+        administer(operator, instrument(2))
+    with ExitStack() as stack, ThreadPoolExecutor() as pool:
+        early, late = stack.enter_context(fix_client(site, "TWICE")), fix_client(site, "LATE")
+        with ExitStack() as outage:
+            outage.enter_context(suspended(followers(venue.cluster)[0]))
+            venue.cluster.leader().kill()
+            for process in venue.recorders.values():
+                outage.enter_context(suspended(process))
+            wait_for(lambda: all(has_logged(p, "the venue is gone") for p in (site.fix, site.http)), BOUND_S)
+            early.send("D", order("new symbol", 1, 1, "1", "OAK2"))
+            logon, duplicate = pool.submit(late.log_on), pool.submit(fix_client(site, "TWICE").log_on)
+            requests = [
+                pool.submit(web.order, "buy", 1, "1", who="few", instrument="OAK2"),
+                pool.submit(web.request, "GET", "/orders"),
+                pool.submit(web.request, "GET", "/ready"),
+            ]
+            wait_for(lambda: sum("no venue yet" in line for line in list(site.fix.log)) >= 3, BOUND_S)
+        assert [request.result().status for request in requests] == [201, 200, 200]
+        logon.result()
+        late.log_out()
+        assert isinstance(duplicate.exception(), Disconnected)
+        assert early.receive(BOUND_S)[150] == "0"
+
+
+def test_market_data_continues_without_a_gap_while_any_publisher_runs(venue: GatewayVenue):
+    first, second = venue.sites
+    with Client(venue.config) as trader, ExitStack() as stack:
+        administer(trader, instrument(3))
+        first_seq = int(trader.call(bus_order(1, quantity=10**6, instrument=3))["seq"][0])
+        subscribers = [stack.enter_context(kind(first, "OAK3")) for kind in (FixSubscriber, WebSubscriber)]
+        stack.enter_context(WebSubscriber(second, "OAK3"))
+
+        def trade() -> int:
+            number = trader.next_number
+            return int(trader.call(bus_order(number, Side.SELL, quantity=number, instrument=3))["seq"][0])
+
+        for publisher in (venue.publishers[1], venue.publishers[3]):
+            trade()
+            publisher.kill()
+            last_seq = trade()
+            for subscriber in subscribers:
+                subscriber.read_until(trader.next_number - 1)
+        moved = stack.enter_context(WebSubscriber(second, "OAK3", after=subscribers[1].numbers[0]))
+        moved.read_until(trader.next_number - 1)
+    events = venue.journal_events(first_seq, last_seq)
+    quantities = events["quantity"][events["kind"] == EventKind.FILLED].tolist()
+    assert [subscriber.trades for subscriber in (*subscribers, moved)] == [quantities, quantities, quantities[1:]]
+
+
+@pytest.mark.parametrize("role", ["LEADER", "FOLLOWER"])
+def test_clients_continue_at_another_gateway_when_a_machine_dies(venue: GatewayVenue, tmp_path: Path, role: str):
+    fix, http = buyers(venue, tmp_path, role)
+    with trading(venue, fix, http):
+        venue.kill_machine(venue.cluster.leader() if role == "LEADER" else followers(venue.cluster)[0])
+    assert fix.logons() == 2, "the logon must wait until the venue has noticed the death of the first gateway"
+    assert http.port == venue.sites[1].http.port
+
+
+def test_gateways_that_were_paused_disturb_nobody_when_they_continue(venue: GatewayVenue, tmp_path: Path):
+    first = venue.sites[0]
+    with trading(venue, *buyers(venue, tmp_path, "PAUSED", timeout_s=2)) as state:
+        with suspended(first.fix), suspended(first.http):
+            state.await_new_orders()
+        wait_for(lambda: has_logged(first.fix, "client is gone", "PAUSED"), BOUND_S)
+
+
+def test_a_request_that_its_client_gave_up_does_not_take_the_session_back(venue: GatewayVenue):
+    first, second = venue.sites
+    web, request = HttpClient(second.http.port), {"who": "bob", "headers": {"Idempotency-Key": "moved"}}
+    with ExitStack() as stack:
+        with suspended(first.http):
+            with pytest.raises(TimeoutError):
+                HttpClient(first.http.port, timeout_s=0.2).order("buy", 1, "1", **request)
+            assert web.order("buy", 1, "1", **request).status == 201
+            stream = stack.enter_context(open_socket(second.http.port, "/stream", "bob"))
+            stream.recv(BOUND_S)
+        # Logons take turns, so that of the stale request would precede this one.
+        assert HttpClient(first.http.port).request("GET", "/orders", who="viewer").status == 200
+        assert web.request("DELETE", "/orders", who="bob").body == {"orders": 1}
+        assert json.loads(stream.recv(BOUND_S))["orders"][0]["status"] == "cancelled"
+
+
+def test_gateways_that_are_cut_off_send_their_clients_away(venue: GatewayVenue, tmp_path: Path):
+    """Without its media driver a gateway reaches its clients, but no member."""
+    first, second = (HttpClient(site.http.port) for site in venue.sites)
+    assert first.order("buy", 1, "1", who="bob").status == 201
+    fix, http = buyers(venue, tmp_path, "CUT")
+    with trading(venue, fix, http) as state, open_socket(first.port, "/stream", "bob") as stream:
+        stream.recv(BOUND_S)
+        with suspended(venue.sites[0].driver):
+            lost = first.order("buy", 2, "1", who="bob")
+            state.await_new_orders()
+            with pytest.raises(ConnectionClosed, match="1013"):
+                stream.recv(BOUND_S)
+            assert [first.request("GET", path, who="bob").status for path in ("/ready", "/orders")] == [503, 503]
+            with pytest.raises(Disconnected):
+                fix_client(venue.sites[0], "LATE").log_on()
+            venue.sites[0].driver.kill()
+            shutil.rmtree(venue.sites[0].aeron_dir)
+        venue.start()
+    assert lost.status == 504
+    (path,) = re.findall(r"GET (/outcomes/\S+)", lost.body["message"])
+    assert second.order("buy", 3, "1", who="bob").status == 201  # it has the lost command's number
+    assert second.request("GET", path, who="bob").body == {"executed": False}
+    assert first.request("GET", path, who="bob").status == 410
+    assert [entry["quantity"] for entry in first.request("GET", "/orders", who="bob").body] == ["1", "3"]
+    with fix_client(venue.sites[0], "LATE"):
+        first.request("DELETE", "/orders", who="bob")
