@@ -5,7 +5,15 @@ import threading
 import time
 from collections.abc import Callable
 
-from seriatim.cluster.catch_up.install import begin_at, copy_snapshot, invalid_block, log, store_skips, write_segment
+from seriatim.cluster.catch_up.install import (
+    begin_at,
+    check_values,
+    copy_snapshot,
+    invalid_block,
+    log,
+    store_skips,
+    write_segment,
+)
 from seriatim.cluster.catch_up.protocol import BATCH_BYTES
 from seriatim.cluster.catch_up.source import Inventory, Source, Stopped
 from seriatim.cluster.catch_up.sources import Sources
@@ -76,30 +84,46 @@ class Copier:
     def copy_from(self, source: Source) -> bool:
         """Copy what this source has. Return True if the journal has caught up."""
         inventory = source.inventory()
-        if self.next_index() == 1:
-            self._writer.meta.adopt_origin(*source.origin())
         if inventory.first_index > self.next_index():
             if self.next_index() > self._through_index:
                 return True
+            self._adopt_origin(source)
             self._skip_gap(source, inventory)
+        store_skips(self._writer.meta, inventory.skips, self._config.key, self._writer.position.next_seq)
         # Under load a source never runs out, but short batches show that its end is near. Several are required, because
         # a single one may only be the end of a segment.
         short_batches = 0
         while True:
-            store_skips(self._writer.meta, inventory.skips, self._config.key, self._writer.position.next_seq)
             is_far_enough = self.report_next_index() > self._through_index
             if (is_far_enough and short_batches >= SHORT_BATCHES) or not (values := source.blocks(self.next_index())):
                 return is_far_enough
+            self._prepare_for(source, values)
             try:
                 self._writer.append_stored(values)
             except (JournalDamaged, OutOfOrder) as error:
                 raise invalid_block(error) from None
             short_batches = short_batches + 1 if sum(map(len, values)) < BATCH_BYTES // 2 else 0
 
+    def _prepare_for(self, source: Source, values: list[bytes]) -> None:
+        """Store what these blocks need, before them. It is requested after them, because the source may be copying too.
+        So no journal ever has a block without its skip.
+        """
+        self._adopt_origin(source)
+        meta, skips = self._writer.meta, source.inventory().skips
+        if skips.keys() - meta.skips().keys():
+            end = check_values(values, self.next_index(), self._writer.position)
+            store_skips(meta, skips, self._config.key, end.next_seq)
+
+    def _adopt_origin(self, source: Source) -> None:
+        if self.next_index() == 1:
+            self._writer.meta.adopt_origin(*source.origin())
+
     def _skip_gap(self, source: Source, inventory: Inventory) -> None:
         """Continue from a snapshot of a source that has truncated the next block."""
         folder = self._config.journal
         first_index, values = copy_snapshot(source, inventory, self._writer.meta, self.next_index())
+        end = Position.after_stored(values[-1])
+        store_skips(self._writer.meta, source.inventory().skips, self._config.key, end.next_seq)
         self._writer.close()
         with contextlib.closing(WriterLock(folder)), preventing_truncation(folder), Meta(folder) as meta:
             write_segment(folder, first_index, values)

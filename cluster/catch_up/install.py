@@ -136,7 +136,7 @@ def store_skips(meta: Meta, skips: dict[int, bytes], key: bytes, next_seq: int) 
     """Store the source's skips of the commands before `next_seq`. Raises CopyFailed if one is not signed with `key`."""
     for seq in sorted(skips.keys() - meta.skips().keys()):
         if seq >= next_seq:
-            return  # a journal with a skip beyond its end does not open
+            return
         if skips[seq] != seal(key, meta.cluster_id, seq, int.from_bytes(skips[seq][:4], "little")):
             raise CopyFailed(f"its override for seq {seq} is not signed with this member's key (--key-file)")
         meta.put_skip(seq, skips[seq])

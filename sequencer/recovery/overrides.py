@@ -50,8 +50,10 @@ def authenticated_skips(meta: Meta, key: bytes) -> list[Skip]:
 
 
 def check_overrides_reached(reader: JournalReader, replica: Replica) -> None:
-    """After a replay, raise `OverrideRefused` if an override refers to a seq beyond the end of the journal."""
-    for override in read_overrides(reader.meta):
+    """After a replay, raise `OverrideRefused` if an override refers to a seq beyond the end of a single node's
+    journal. A cluster member stores a copied override before its block.
+    """
+    for override in () if reader.meta.is_member else read_overrides(reader.meta):
         if override.seq > replica.state.seq:
             raise OverrideRefused(
                 f"the override for seq {override.seq} in {reader.meta.path} is ahead of the journal, which ends with "

@@ -26,14 +26,14 @@ from seriatim.cluster.init import init_cluster
 from seriatim.cluster.status import cluster_status
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.errors import ConfigError
-from seriatim.journal import Block, JournalDamaged, JournalReader, Meta, verify
+from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter, Meta, verify
 from seriatim.journal.format.layout import NEWEST_FORMAT, scan, segment_path, snapshot_path
 from seriatim.journal.format.packing import stored_value
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN, read_stored
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.preallocation import discard
 from seriatim.sequencer.node import Node
-from seriatim.sequencer.node.conductor import open_writer
+from seriatim.sequencer.node.conductor import open_writer, recover_replica
 from seriatim.sequencer.recovery.overrides import seal
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
@@ -84,7 +84,8 @@ class Members:
 
     def serve(self, member: int, role: str = "follower", **status: Any) -> CopyService:
         service = self._stack.enter_context(CopyService(self.cluster, member))
-        numbers = {"term": 2, "commit": 9, "seq": 90, "healthy": True, "peers": []}
+        numbers = {"term": 2, "commit": 9, "seq": 90, "healthy": True, "peers": [], "logic_version": 7}
+        numbers |= {"voters": [1, 2, 3], "learners": [], "membership_version": [0, 0]}
         service.set_status({"id": member, "role": role, "state": "running", **numbers, **status})
         return service
 
@@ -168,6 +169,31 @@ def test_packed_blocks_and_signed_skips_are_copied_from_a_follower(members: Memb
     assert sum(map(len, copied)) < sum(map(len, members.log[20:30])) / 2
     with Meta(members.own) as meta:
         assert meta.skips() == {50: skips[50]}
+
+
+def test_a_block_is_never_stored_without_its_skip_even_if_the_source_is_copying_too(
+    members: Members, monkeypatch: pytest.MonkeyPatch
+):
+    skip, read_blocks = seal(KEY, members.cluster.cluster_id, 50, 7), Source.blocks
+
+    def blocks_that_have_just_arrived(source: Source, first_index: int) -> list[bytes]:
+        with Meta(members.journal(3)) as meta:
+            meta.put_skip(50, skip)
+            meta.adopt_origin(4711, {})
+        return read_blocks(source, first_index)
+
+    def crash(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    members.store(3, BLOCKS)
+    members.serve(3)
+    monkeypatch.setattr(Source, "blocks", blocks_that_have_just_arrived)
+    monkeypatch.setattr(JournalWriter, "append_stored", crash)
+    with pytest.raises(KeyboardInterrupt):
+        members.catch_up()
+    with Meta(members.own) as meta:
+        assert (meta.skips(), meta.created_ns) == ({50: skip}, 4711)
+    recover_replica(members.config(1), None)[0].close()
 
 
 @pytest.mark.parametrize("fault", ["corrupt", "behind", "stalled", "truncated"])

@@ -32,6 +32,9 @@ from tests.cluster.cluster_help import BOUND_S, header_hashes, new_cluster, stan
 from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log  # noqa: F401 - a fixture
 from tests.command_line import error_of
 
+FOLLOWER = {"role": "follower", "state": "running", "term": 2, "leader": 1, "peers": [], "logic_version": 7}
+FOLLOWER |= {"voters": [1, 2, 3], "learners": [], "membership_version": [0, 0]}
+
 
 def standby_status(file: Path) -> dict[str, Any]:
     return cluster_status(load_cluster(file))["standbys"][0]
@@ -100,7 +103,7 @@ def running_standby(members: Members, *services: tuple[CopyService, dict[str, An
 
     def should_stop() -> bool:
         for service, status in services:
-            service.set_status({"role": "follower", "state": "running", "term": 2, "leader": 1, "peers": []} | status)
+            service.set_status(FOLLOWER | status)
         return stop.is_set()
 
     with Standby(config, members.file, 101) as standby, ThreadPoolExecutor(1) as pool:
