@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from typing import TypeVar
 
 from seriatim._common.ports import LOOPBACK, free_ports
-from seriatim.cluster.config import check_size
 from seriatim.errors import ConfigError
 
 T = TypeVar("T")
@@ -42,7 +41,6 @@ class AddressPlan:
         """
         if mistakes := [host for host in self.hosts if not host or host.count(":") == 1]:
             raise ConfigError(f"the hosts include {mistakes[0]!r}; give names or addresses, and the ports separately")
-        check_size(self.nodes)
         hosts = [host.strip("[]") for host in _per_member(self.hosts or [LOOPBACK], self.nodes, "hosts")]
         taken = {*self.peer_ports, *self.ingress_ports, *self.recorder_ports, *(port for _, port in retired)}
         taken |= {port + offset for port in self.publisher_ports for offset in (0, 1)}

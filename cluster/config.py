@@ -4,6 +4,7 @@ import ipaddress
 import os
 import re
 from collections import Counter
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any
@@ -146,6 +147,10 @@ class ClusterConfig:
         """The members, and then the standbys."""
         return *self.members, *self.standbys
 
+    def addresses(self) -> set[tuple[str, int]]:
+        """The host and port of everything that listens."""
+        return {address for node in self.nodes for address in _addresses(node)}
+
     def node(self, node_id: int) -> MemberConfig | StandbyConfig:
         """Return the member or standby with this id. Raises ConfigError if there is none."""
         return next((standby for standby in self.standbys if standby.id == node_id), None) or self.member(node_id)
@@ -239,17 +244,19 @@ def _read_standby(name: str, table: dict[str, Any], folder: Path) -> StandbyConf
 
 def _exclusive_resources(member: MemberConfig | StandbyConfig) -> list[str]:
     """Descriptions of what no two members, and no two channels of one member, can share."""
-    host, port = member.address
-    resources = [f"the address {host}:{port}", f"the journal {os.path.normpath(member.journal)} on {host}"]
+    journal = f"the journal {os.path.normpath(member.journal)} on {member.address[0]}"
+    return [*(f"the address {host}:{port}" for host, port in _addresses(member)), journal]
+
+
+def _addresses(member: MemberConfig | StandbyConfig) -> Iterator[tuple[str, int]]:
+    yield member.address
     if isinstance(member, StandbyConfig):
-        return resources
+        return
     for channel in filter(None, (*member.ingress, member.recorder, member.market_channel, member.market_requests)):
         parameters = Channel.parse(channel).parameters
-        endpoint = parameters.get("control", parameters.get("endpoint", ""))
-        ingress_host, _, ingress_port = endpoint.rpartition(":")
-        if ingress_host not in ("", "0.0.0.0", "[::]"):
-            resources.append(f"the address {ingress_host.strip('[]').lower()}:{ingress_port}")
-    return resources
+        host, _, port = parameters.get("control", parameters.get("endpoint", "")).rpartition(":")
+        if host not in ("", "0.0.0.0", "[::]") and port.isdecimal():
+            yield host.strip("[]").lower(), int(port)
 
 
 def _check_distinct(resources: list[str]) -> None:

@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.init import STAGING_NAME
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import NotAJournal
 from seriatim.journal.maintenance.inventory import missing_wal
@@ -43,4 +44,6 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
         )
     else:
         return
+    if cluster.file is not None and cluster.file.with_name(STAGING_NAME).exists():
+        problem += "; if `seriatim cluster recover` was interrupted, run it again"
     raise ConfigError(f"the journal in {journal} {problem}")

@@ -11,7 +11,7 @@ from seriatim.auth.keys import KEY_BYTES
 from seriatim.cluster.addresses import AddressPlan, Settings
 from seriatim.cluster.catch_up.peer_claims import claim_for
 from seriatim.cluster.certificates import Identity, generate
-from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, MemberConfig, StandbyConfig
+from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, MemberConfig, StandbyConfig, check_size
 from seriatim.cluster.file_edit import load_draft, table_text
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
@@ -25,6 +25,8 @@ OPERATOR_KEY_FILE = "operator.key"
 """The logon key, which members need because they receive commands over UDP."""
 CA_FILE = "ca.pem"
 CA_KEY_FILE = "ca.key"
+STAGING_NAME = "cluster.new"
+"""The directory with the files of a cluster that is to continue a journal, until that journal has been changed."""
 ELECTION_TIMEOUT_MS, STALL_TIMEOUT_MS = 500, 1_000
 
 
@@ -55,6 +57,7 @@ def init_cluster(
         raise ConfigError(str(error)) from None
     folder, ids = Path(folder).expanduser().absolute(), range(1, nodes + 1)
     check_absent(folder, [CLUSTER_FILE, CA_FILE, CA_KEY_FILE, OPERATOR_KEY_FILE, *map(member_folder, ids)])
+    check_size(nodes)
     plan = AddressPlan(
         nodes=nodes,
         hosts=hosts,

@@ -31,6 +31,7 @@ from seriatim.cluster.catch_up.requests import OPERATIONS, RequestRelay
 from seriatim.cluster.catch_up.service import MESSAGE_BYTES_MAX, ServerSettings
 from seriatim.cluster.certificates import tls_context
 from seriatim.journal import JournalError, Meta
+from seriatim.journal.conversion import whole_log_end
 from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.journal.member import read_stored
 
@@ -151,6 +152,9 @@ class CopyServer:
                 return self._requests.forward(operation, member), b""
             case {"get": "inventory"}:
                 return self._inventory() | {"publisher_snapshots": sorted(publisher_snapshots(self._journal))}, b""
+            case {"get": "end"}:
+                end = whole_log_end(self._journal)
+                return {"index": end.index, "term": end.term, "next_seq": end.next_seq, "time_ns": end.time_ns}, b""
             case {"get": "origin"}:
                 with Meta(self._journal) as meta:
                     schemas = meta.schemas()

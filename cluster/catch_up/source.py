@@ -17,6 +17,7 @@ from seriatim.cluster.catch_up.protocol import (
     split_values,
 )
 from seriatim.cluster.config import ClusterConfig, certificate_name
+from seriatim.journal.format.position import Position
 
 POLL_S = 0.05
 """Interval at which a wait for a response checks for a stop."""
@@ -74,6 +75,10 @@ class Source(Closeable):
     def operate(self, operation: str, member_id: int) -> Fields:
         """Make an operator's request. In the result, `refused` is the reason or None, and `temporary` qualifies it."""
         return self._request(do=operation, member=member_id)[0]
+
+    def log_end(self) -> Position:
+        """The end of the member's log, with the blocks that it does not know to be committed. It has no hash."""
+        return Position(**self._request(get="end")[0])
 
     def claim(self, standby_id: int, index: int) -> None:
         """Keep the blocks after `index` from truncation, for a standby."""

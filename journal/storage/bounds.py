@@ -12,7 +12,7 @@ from seriatim.journal.storage.segment import Segment
 
 def journal_end(folder: Path) -> int:
     """The last seq that a journal holds; 0 if it is empty. Raises `NotAJournal`."""
-    last = _last_block(folder)
+    last = last_block(folder)
     return 0 if last is None else last.next_seq - 1
 
 
@@ -27,7 +27,7 @@ def journal_start(folder: Path) -> int:
 
 def first_after_epoch(folder: Path, epoch: int) -> int | None:
     """The first seq of the first epoch after `epoch`; None if there is none yet. Each epoch begins a block."""
-    last, segments = _last_block(folder), scan(folder).segments
+    last, segments = last_block(folder), scan(folder).segments
     if last is None or not segments:
         return None
 
@@ -53,7 +53,7 @@ def _scan_journal(folder: Path) -> Contents:
     return contents
 
 
-def _last_block(folder: Path) -> Block | None:
+def last_block(folder: Path) -> Block | None:
     _scan_journal(folder)
     recent = last_recent_block(folder)  # read first: a checkpoint may move the block into a segment
     for first, end in reversed(scan(folder).ranges()):

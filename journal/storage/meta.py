@@ -18,6 +18,7 @@
     tail_bytes          u64: the size of that tail; 0 or absent if unknown
     created             u64: time of creation in ns since 1970; absent if a cluster or an older release began it
     backup              u64: a start opens a generation if the log ends at or before this index; only in copies
+    conversion          JSON: the progress of the last `cluster init --from` or `cluster recover`; usually absent
     unfit               UTF-8: the reason for which this member must never rejoin; usually absent
     schema/NNNNN        the IR of that schema version, as written by sbe-tool
     skip/N              an operator's override for that seq (20 digits): u32 CRC-32C of its command frame, 32 bytes HMAC
@@ -57,7 +58,8 @@ MAP_BYTES = 4 << 20
 _U32, _U64, _VOTE = struct.Struct("<I"), struct.Struct("<Q"), struct.Struct("<QQ")
 _ANY_INDEX = (1 << 64) - 1
 _DEFAULT_CREATED_NS = 1_767_225_600 * 10**9  # 2026-01-01, before the first release
-_NOT_COPIED = (b"member", b"standby", b"learners", b"unfit", b"wal_bytes")
+_MEMBER_KEYS = (b"member", b"standby", b"learners", b"unfit", b"wal_bytes")
+_NOT_COPIED = (*_MEMBER_KEYS, b"conversion")
 
 
 @dataclass(frozen=True, slots=True)
@@ -165,6 +167,28 @@ class Meta:
 
     def mark_unfit(self, reason: str) -> None:
         self._put(b"unfit", reason.encode())
+
+    @property
+    def conversion_note(self) -> bytes | None:
+        """The note of the last `become_member` or `become_backup`."""
+        with self._reading() as transaction:
+            return transaction.get(b"conversion")
+
+    def become_member(
+        self, member_id: int, learners: Collection[int], wal_bytes: int, skips: Mapping[int, bytes], note: bytes
+    ) -> None:
+        """Turn a single node into a cluster's only voter, whose write-ahead log exists."""
+        entries = {b"member": _U64.pack(1), b"learners": _pack_nodes(learners), b"wal_bytes": _U64.pack(wal_bytes)}
+        entries |= {b"format": _U32.pack(max(self.format_version, WAL_FORMAT)), b"conversion": note}
+        entries |= {_skip_key(seq): override for seq, override in skips.items()}
+        self._put_all(entries | _identity(member_id, [member_id]), removing=[b"backup"])
+
+    def become_backup(self, last_seq: int, note: bytes) -> None:
+        """Turn a journal whose blocks are all in segments into a backup, as `copy_meta` describes it."""
+        node_id = _random_node_id(os.urandom)
+        lost_skips = [_skip_key(seq) for seq in self.skips() if seq > last_seq]
+        entries = {b"backup": _U64.pack(_ANY_INDEX), b"conversion": note}
+        self._put_all(entries | _identity(node_id, [node_id]), removing=[*_MEMBER_KEYS, *lost_skips])
 
     @property
     def created_ns(self) -> int:
@@ -302,12 +326,14 @@ class Meta:
     def _put(self, key: bytes, value: bytes) -> None:
         self._put_all({key: value})
 
-    def _put_all(self, entries: dict[bytes, bytes]) -> None:
+    def _put_all(self, entries: dict[bytes, bytes], removing: Collection[bytes] = ()) -> None:
         name = next(iter(entries)).decode()
         try:
             with self._environment.writing(sum(map(len, entries.values()))) as transaction:
                 for key, value in entries.items():
                     transaction.put(key, value)
+                for key in removing:
+                    transaction.delete(key)
         except OSError as error:
             problem = f"no space for {name!r} in {self.path}: {error.strerror}"
             raise JournalFull(f"{problem}; {remedy(error.errno or 0)}") from error

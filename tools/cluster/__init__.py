@@ -3,6 +3,7 @@
 import click
 
 from seriatim.tools.cluster.init import init_command
+from seriatim.tools.cluster.recover import recover_command
 from seriatim.tools.cluster.standby import standby_command
 from seriatim.tools.cluster.status import status_command
 
@@ -19,5 +20,6 @@ def command() -> None:
 
 
 command.add_command(init_command)
+command.add_command(recover_command)
 command.add_command(standby_command)
 command.add_command(status_command)

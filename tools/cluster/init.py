@@ -1,106 +1,66 @@
 """`seriatim cluster init`: create a cluster."""
 
-import shlex
+from dataclasses import asdict
 from pathlib import Path
+from typing import Any
 
 import click
 
-from seriatim.cluster.addresses import INGRESS_PORT, PEER_PORT
-from seriatim.cluster.config import CLUSTER_SIZES, load_cluster
+from seriatim.cluster.from_journal import init_from_journal
 from seriatim.cluster.init import CA_KEY_FILE, OPERATOR_KEY_FILE, init_cluster
-from seriatim.config import PORT_MAX
-from seriatim.tools.options.param_types import IntegerList, NonEmptyPath
+from seriatim.tools.cluster.addresses import address_options, address_plan, cluster_fields, print_start_commands
+from seriatim.tools.options.param_types import NonEmptyPath
+from seriatim.tools.options.shared import json_option, key_file_option, option
 from seriatim.tools.output import emit
+from seriatim.tools.output.logs import set_up_logs
 
 
-@click.command("init", short_help="Write a cluster file, certificates and empty journals.")
+@click.command("init", short_help="Write a cluster file, certificates and journals.")
 @click.argument("folder", metavar="DIR", type=NonEmptyPath(file_okay=False))
-@click.option(
-    "--nodes",
-    type=click.Choice(CLUSTER_SIZES),
-    show_default="the number of hosts, or 3",
-    help="Number of members.",
+@address_options
+@option(
+    "--from",
+    "journal",
+    type=NonEmptyPath(file_okay=False),
+    metavar="JOURNAL",
+    help="Continue this stopped single node's journal. It stays where it is, and becomes member 1's.",
 )
-@click.option(
-    "--hosts",
-    metavar="HOST,...",
-    show_default="127.0.0.1, on free ports",
-    help="Name or address of each member's machine, or of one machine for all.",
+@key_file_option(
+    f"With --from: the node's operator's key, which the cluster keeps. [default: DIR/{OPERATOR_KEY_FILE}, or a new key]"
 )
-@click.option(
-    "--peer-ports",
-    type=IntegerList(1, PORT_MAX),
-    metavar="PORT,...",
-    show_default=f"{PEER_PORT} with --hosts",
-    help="Port, UDP and TCP, at which each member is reached by the others. Given one port, members that share a "
-    "host count up from it.",
-)
-@click.option(
-    "--ingress-ports",
-    type=IntegerList(1, PORT_MAX),
-    metavar="PORT,...",
-    show_default=f"{INGRESS_PORT} with --hosts",
-    help="UDP port on which each member receives commands, or one port as above.",
-)
-@click.option(
-    "--recorder-ports",
-    type=IntegerList(1, PORT_MAX),
-    metavar="PORT,...",
-    show_default="no recorders",
-    help="UDP port on which the recorder beside each member serves clients, or one port as above. Gateways need "
-    "recorders.",
-)
-@click.option(
-    "--publisher-ports",
-    type=IntegerList(1, PORT_MAX - 1),
-    metavar="PORT,...",
-    show_default="no publishers",
-    help="UDP port from which the publisher beside each member sends market data, or one port as above. It receives "
-    "requests on the next port.",
-)
-@click.option("--json", "as_json", is_flag=True, help="Print the result as JSON.")
-def init_command(
-    folder: Path,
-    *,
-    nodes: int | None,
-    hosts: str | None,
-    peer_ports: list[int] | None,
-    ingress_ports: list[int] | None,
-    recorder_ports: list[int] | None,
-    publisher_ports: list[int] | None,
-    as_json: bool,
-) -> None:
+@json_option
+def init_command(folder: Path, *, journal: Path | None, key_file: Path | None, as_json: bool, **addresses: Any) -> None:
     """Create a cluster in directory DIR: cluster.toml, a logon key, and a certificate and empty journal per member.
 
     Nothing is overwritten. Each machine needs cluster.toml, ca.pem, operator.key and its own member-N directory, which
     must then exist nowhere else.
+
+    With --from, member 1 trades alone at first. The others copy its log, and each becomes a voter when it has caught
+    up. No single node can run on JOURNAL afterwards. If the command is interrupted, run it again.
 
     \b
     Examples:
       seriatim cluster init my-cluster
       seriatim cluster init my-cluster --nodes 5 --peer-ports 9401
       seriatim cluster init my-cluster --hosts 10.0.0.1,10.0.0.2,10.0.0.3
+      seriatim cluster init my-cluster --from my-journal --key-file venue.key
     """
-    host_list = [] if hosts is None else [host.strip() for host in hosts.split(",")]
-    nodes = nodes or (len(host_list) if len(host_list) > 1 else CLUSTER_SIZES[0])
-    file = init_cluster(
-        folder,
-        nodes,
-        hosts=host_list,
-        peer_ports=peer_ports or (),
-        ingress_ports=ingress_ports or (),
-        recorder_ports=recorder_ports or (),
-        publisher_ports=publisher_ports or (),
-    )
-    cluster, key_file = load_cluster(file), file.with_name(OPERATOR_KEY_FILE)
+    plan = address_plan(**addresses)
+    had_key = key_file is not None or (folder / OPERATOR_KEY_FILE).exists()
+    if journal is not None:
+        set_up_logs(as_json)
+        file = init_from_journal(folder, journal, plan, key_file=key_file)
+    elif key_file is not None:
+        raise click.UsageError("--key-file needs --from; an empty cluster gets a new key.")
+    else:
+        file = init_cluster(folder, **asdict(plan))
+    fields = cluster_fields(file)
     if as_json:
-        members = [{"id": member.id, "peer": member.peer, "ingress": member.ingress} for member in cluster.members]
-        result = {"cluster_file": str(file), "cluster_id": cluster.cluster_id.hex(), "key_file": str(key_file)}
-        emit(result | {"members": members}, as_json)
+        emit(fields, as_json)
         return
-    print(f"Created cluster {cluster.cluster_id.hex()}. No member needs {CA_KEY_FILE}: store it safely.")
-    print("Start the members with:")
-    for member in cluster.members:
-        argv = ["seriatim", "node", "--cluster", str(file), "--member", str(member.id), "--key-file", str(key_file)]
-        is_local = member.address[0].startswith(("127.", "::1", "localhost"))
-        print(" ", shlex.join(argv if is_local else [*argv, "--listen-beyond-loopback"]))
+    print(f"Created cluster {fields['cluster_id']}. No member needs {CA_KEY_FILE}: store it safely.")
+    if journal is not None:
+        print(f"Member 1 continues {journal}, and must run on this machine.")
+        if not had_key:
+            print(f"Every process that used no key now needs the new {fields['key_file']}.")
+    print_start_commands(file)

@@ -56,7 +56,7 @@ def is_given(parameter: str) -> bool:
 
 
 def _local_member(cluster: "ClusterConfig") -> int:
-    local_ids = [member.id for member in cluster.members if member.journal.is_dir()]
+    local_ids = [member.id for member in cluster.members if member.journal.is_dir() and member.key.exists()]
     if len(local_ids) != 1:
         raise click.UsageError(f"This machine has the journals of {len(local_ids)} members; choose one with --member.")
     return local_ids[0]

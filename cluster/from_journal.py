@@ -1,0 +1,233 @@
+"""Creates a cluster that continues a journal. Its first member is the only voter, and uses that journal where it is;
+the others are learners with empty journals.
+
+1. The cluster's files are written to a staging directory, from which nothing can start.
+2. One transaction turns the journal into the first member's, and notes the digest of the staged cluster file.
+3. The files are moved into place, the cluster file last.
+
+After a crash before step 2 the next attempt begins anew. After a later one it finds the note, and completes step 3.
+"""
+
+import fcntl
+import hashlib
+import itertools
+import json
+import os
+import pwd
+import secrets
+import shutil
+from collections.abc import Collection, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+from seriatim.auth.keys import read_key
+from seriatim.cluster import init
+from seriatim.cluster.addresses import AddressPlan
+from seriatim.cluster.catch_up.peer_claims import claim_for
+from seriatim.cluster.config import check_size
+from seriatim.cluster.file_edit import load_draft
+from seriatim.cluster.generation import open_generation
+from seriatim.errors import ConfigError
+from seriatim.journal import Meta
+from seriatim.journal.conversion import convert_to_member, whole_log_end
+from seriatim.journal.format.layout import sync_folder
+from seriatim.journal.maintenance.inventory import check_complete
+from seriatim.journal.member import MEMBER_WAL_BYTES
+from seriatim.journal.storage.claims import readers
+from seriatim.journal.storage.lock import check_unlocked
+from seriatim.sequencer.recovery.overrides import authenticated_skips, seal
+
+PEER_CLAIMS = "member-", "standby-"
+SKIPPED_TERMS = 1_000_000
+"""A cluster that continues another's log begins this many terms later, so that no term has a leader in both."""
+
+
+def init_from_journal(
+    folder: Path | str,
+    journal: Path | str,
+    plan: AddressPlan,
+    *,
+    key_file: Path | None = None,
+    timeouts_ms: tuple[int, int] = (init.ELECTION_TIMEOUT_MS, init.STALL_TIMEOUT_MS),
+    wal_bytes: int = MEMBER_WAL_BYTES,
+) -> Path:
+    """Create a cluster in `folder` whose member 1 continues a stopped single node's journal, and return the path of its
+    file. `key_file` has the node's key, by default `operator.key` in `folder`; a node without one gets a new key.
+
+    A backup opens a generation, as under a single node. Raises ConfigError and `JournalError`; repeat the call then.
+    """
+    file = Path(folder).expanduser().absolute() / init.CLUSTER_FILE
+    with Conversion.open(file, Path(journal).expanduser(), plan, key_file) as conversion:
+        if conversion.resume() is not None:
+            return file
+        with Meta(conversion.journal) as meta:
+            if meta.is_member:
+                raise ConfigError(
+                    f"{journal} is already a journal of a cluster; continue that with `seriatim cluster recover`"
+                )
+            is_backup = meta.is_backup(whole_log_end(conversion.journal).index)
+        init.check_absent(file.parent, [file.name, init.CA_FILE, init.CA_KEY_FILE])
+        conversion.stage(1, timeouts_ms, wal_bytes)
+        if is_backup:
+            open_generation(conversion.journal, conversion.old_key, conversion.driver_folder, halt=False)
+        conversion.commit({}, skips_terms=is_backup)
+    return file
+
+
+class Conversion:
+    """The steps by which `journal` becomes that of the first member of the cluster in `file`."""
+
+    def __init__(self, file: Path, journal: Path, plan: AddressPlan, key_file: Path | None) -> None:
+        self.journal = Path(os.path.abspath(journal))
+        self._file, self._plan = file, plan
+        self._staging = file.with_name(init.STAGING_NAME)
+        self._draft = self._staging / file.name
+        self._own_key_file = file.with_name(init.OPERATOR_KEY_FILE)
+        self._key_file = key_file or (self._own_key_file if self._own_key_file.exists() else None)
+        self.old_key = read_key(self._key_file)
+        """The operator's key so far; empty if there was none."""
+        self.driver_folder = self._staging / "aeron"
+
+    @classmethod
+    @contextmanager
+    def open(cls, file: Path, journal: Path, plan: AddressPlan, key_file: Path | None) -> "Iterator[Conversion]":
+        """Check that the journal is not in use, and exclude other conversions. After an error the staged files are
+        removed, unless the journal needs them.
+        """
+        conversion = cls(file, journal, plan, key_file)
+        conversion._check_journal()
+        with ExitStack() as undo:
+            init.make_folders(file.parent, undo)
+            with _excluding_others(file.parent):
+                try:
+                    yield conversion
+                finally:
+                    if not conversion._is_committed():
+                        shutil.rmtree(conversion._staging, ignore_errors=True)
+            undo.pop_all()
+
+    def _check_journal(self) -> None:
+        with Meta(self.journal) as meta:
+            owner = meta.path.stat().st_uid
+        if self._file.resolve().is_relative_to(self.journal.resolve()):
+            raise ConfigError(f"the cluster's directory is inside the journal {self.journal}; choose another")
+        if owner != os.geteuid():
+            name = next((user.pw_name for user in pwd.getpwall() if user.pw_uid == owner), owner)
+            raise ConfigError(f"{self.journal} belongs to the user {name}; run this command as that user")
+        check_unlocked(self.journal)
+        claims = (claim for claim in readers(self.journal) if not claim.name.startswith(PEER_CLAIMS))
+        if running := [claim.claimed.who for claim in claims if claim.is_alive]:
+            raise ConfigError(f"{self.journal} is in use; first stop its {' and '.join(running)}")
+
+    def note(self) -> dict[str, Any]:
+        """The note that the journal's last change of role has left."""
+        with Meta(self.journal) as meta:
+            return json.loads(meta.conversion_note or b"{}")
+
+    def _is_committed(self) -> bool:
+        return self._draft.exists() and self.note().get("file_sha256") == _sha256(self._draft)
+
+    def resume(self) -> dict[str, Any] | None:
+        """Complete an attempt that was interrupted after its `commit` had changed the journal, and return its result.
+        None if there is none.
+        """
+        if not self._is_committed():
+            return None
+        note = self.note()
+        if note["plan"] != json.loads(json.dumps(asdict(self._plan))):
+            raise ConfigError(
+                f"an interrupted attempt has already chosen the addresses in {self._draft}; repeat it with its options"
+            )
+        self._publish()
+        return note["result"]
+
+    def stage(
+        self, first_id: int, timeouts_ms: tuple[int, int], wal_bytes: int, retired: Collection[tuple[str, int]] = ()
+    ) -> None:
+        """Check the journal and the key, and write the cluster's files. The journal is not changed."""
+        check_size(self._plan.nodes)
+        folder, members = self._file.parent, dict(enumerate(self._plan.settings(retired), first_id))
+        init.check_absent(folder, map(init.member_folder, members))
+        if self._own_key_file.exists() and read_key(self._own_key_file) != self.old_key:
+            raise ConfigError(f"{self._own_key_file} has another key than {self._key_file}; remove the wrong one")
+        check_complete(self.journal)
+        with Meta(self.journal) as meta:
+            cluster_id, segment_bytes = meta.cluster_id, meta.segment_bytes
+            authenticated_skips(meta, self.old_key)
+        is_inside = self.journal.is_relative_to(folder)
+        members[first_id]["journal"] = str(self.journal.relative_to(folder) if is_inside else self.journal)
+        text = init.cluster_text(cluster_id, members, timeouts_ms)
+        shutil.rmtree(self._staging, ignore_errors=True)
+        self._staging.mkdir()
+        undo = ExitStack()  # never run: `open` removes the whole directory
+        init.write_new_file(self._draft, f"{text}\n# Continues a journal; attempt {secrets.token_hex(8)}.\n", undo)
+        cluster = load_draft(self._draft)
+        init.write_certificates(cluster, undo)
+        if not self._own_key_file.exists():
+            key = init.new_operator_key() if self._key_file is None else self._key_file.read_bytes()
+            init.write_new_file(self._staging / init.OPERATOR_KEY_FILE, key, undo, 0o600)
+        for learner in cluster.members[1:]:
+            init.create_journal(cluster, learner, [first_id], segment_bytes=segment_bytes, wal_bytes=wal_bytes)
+        sync_folder(self._staging)
+        sync_folder(folder)
+
+    def commit(self, result: dict[str, Any], *, skips_terms: bool) -> None:
+        """Change the journal, which must be a single node's by now, and move the staged files into place."""
+        shutil.rmtree(self.driver_folder, ignore_errors=True)
+        first, *learners = load_draft(self._draft).members
+        key = self.old_key or read_key(self._staging / init.OPERATOR_KEY_FILE)
+        with Meta(self.journal) as meta, Meta(learners[0].journal) as learner_meta:
+            skips = authenticated_skips(meta, self.old_key)
+            sealed = {skip.seq: seal(key, meta.cluster_id, skip.seq, skip.crc) for skip in skips}
+            wal_bytes = learner_meta.wal_bytes
+        note = {"file_sha256": _sha256(self._draft), "plan": asdict(self._plan), "result": result}
+        convert_to_member(
+            self.journal,
+            member_id=first.id,
+            learners=[learner.id for learner in learners],
+            wal_bytes=wal_bytes,
+            skipped_terms=SKIPPED_TERMS * skips_terms,
+            skips=sealed,
+            note=json.dumps(note).encode(),
+        )
+        self._publish()
+
+    def _publish(self) -> None:
+        folder = self._file.parent
+        for claim in readers(self.journal):
+            if claim.name.startswith(PEER_CLAIMS):
+                claim.path.unlink()
+        for learner in load_draft(self._draft).members[1:]:  # so that truncation waits for them
+            claim_for(self.journal, learner.id).close()
+        for path in sorted(self._staging.iterdir(), key=lambda path: (path == self._draft, path)):
+            sync_folder(folder)
+            _keep_replaced(folder / path.name)
+            path.replace(folder / path.name)
+        sync_folder(folder)
+        self._staging.rmdir()
+
+
+def _keep_replaced(path: Path) -> None:
+    """Give a file that is about to be replaced a second name."""
+    if path.is_file():
+        names = (path.with_name(f"{path.name}.replaced-{number}") for number in itertools.count(1))
+        os.link(path, next(name for name in names if not name.exists()))
+
+
+def _sha256(path: Path) -> str:
+    return hashlib.sha256(path.read_bytes()).hexdigest()
+
+
+@contextmanager
+def _excluding_others(folder: Path) -> Iterator[None]:
+    fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        try:
+            fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise ConfigError(f"another command is creating a cluster in {folder}; wait for it") from None
+        yield
+    finally:
+        os.close(fd)

@@ -1,0 +1,51 @@
+"""Opens a generation in a journal before a cluster continues it, so that no election or crash can come in between."""
+
+from pathlib import Path
+
+from seriatim.client import Client, administer
+from seriatim.config import ClientConfig, NodeConfig
+from seriatim.engine import SetHalt
+from seriatim.engine.settings import InstrumentSettings
+from seriatim.journal import Meta
+from seriatim.sequencer.node import Node
+from seriatim.sequencer.node.conductor import recover_replica
+from seriatim.sequencer.recovery.generation import GENERATIONS
+from seriatim.sequencer.replica import State
+from seriatim.sequencer.settings import venue_settings
+
+TIMEOUT_S = 60.0
+
+
+def replayed_instruments(journal: Path, key: bytes) -> tuple[State, tuple[InstrumentSettings, ...]]:
+    """The state and the instruments at a journal's end. Raises as a node's recovery."""
+    replica, _ = recover_replica(NodeConfig(journal=journal, key=key), None)
+    with replica:
+        return replica.state, tuple(venue_settings(replica).engine.instruments)
+
+
+def open_generation(journal: Path, key: bytes, aeron_dir: Path, *, halt: bool) -> State:
+    """Run a single node on a backup for a moment, with a media driver of its own that no client knows. With `halt` it
+    halts every instrument. The logic version stays, unless it has no generations. Raises as `Node`.
+    """
+    state, instruments = replayed_instruments(journal, key)
+    with Meta(journal) as meta:
+        segment_bytes = meta.segment_bytes
+    config = NodeConfig(
+        journal=journal,
+        aeron_dir=str(aeron_dir),
+        key=key,
+        segment_bytes=segment_bytes,
+        session_expiry_ns=0,
+        logic_version=max(state.logic_version, GENERATIONS) if state.logic_version else None,
+    )
+    node = Node(config)
+    node.start()
+    try:
+        with Client(ClientConfig(aeron_dir=config.aeron_dir, key=key, timeout_s=TIMEOUT_S)) as operator:
+            # One by one, because a halt of all instruments may still be in progress after its response.
+            for instrument in instruments if halt else ():
+                if instrument.under_halt is None:
+                    administer(operator, SetHalt(instrument.terms.id, on=True))
+    finally:
+        state = node.stop()
+    return state

@@ -1,0 +1,203 @@
+"""Continues a cluster that has lost its majority, from the journal of one surviving member or standby.
+
+That journal becomes a backup with its whole write-ahead log. A single node opens a generation in it and halts trading.
+Then a new cluster continues it, whose certificate authority, member ids and addresses all differ from the old one's.
+"""
+
+import json
+import ssl
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any
+
+from seriatim.cluster.addresses import AddressPlan
+from seriatim.cluster.catch_up.protocol import CopyFailed
+from seriatim.cluster.catch_up.source import Source
+from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, load_cluster
+from seriatim.cluster.from_journal import Conversion
+from seriatim.cluster.generation import open_generation, replayed_instruments
+from seriatim.cluster.init import OPERATOR_KEY_FILE
+from seriatim.config import NodeConfig
+from seriatim.errors import ConfigError, SeriatimError
+from seriatim.journal import Meta
+from seriatim.journal.conversion import commit_whole_log, convert_to_backup, whole_log_end
+from seriatim.journal.format.position import Position
+from seriatim.journal.member import MEMBER_WAL_BYTES
+from seriatim.sequencer.node.conductor import open_writer
+
+TIMEOUT_S = 5.0
+INTERRUPTED = "`seriatim cluster recover` was interrupted; run it again"
+
+
+class RecoveryRefused(SeriatimError):
+    """The old cluster may still be able to run, or another survivor has a longer log."""
+
+
+@dataclass(frozen=True, slots=True)
+class Survivor:
+    """Another member or standby that runs."""
+
+    name: str
+    id: int
+    status: dict[str, Any]
+    end: Position | None
+    """The end of its log, with the uncommitted blocks; None after an `error`."""
+    error: str = ""
+
+
+def recover_cluster(
+    file: Path | str,
+    plan: AddressPlan,
+    *,
+    survivor_id: int | None = None,
+    key_file: Path | None = None,
+    force: bool = False,
+    dry_run: bool = False,
+    timeout_s: float = TIMEOUT_S,
+    wal_bytes: int = MEMBER_WAL_BYTES,
+) -> dict[str, Any]:
+    """Replace the cluster in `file` by one whose first member continues the journal of the stopped member or standby
+    `survivor_id`, by default the one on this machine. Return what is kept and what the others have.
+
+    The new cluster has recorders and publishers if the old one had. `force` overrides the objections; `dry_run` only
+    returns them. Raises RecoveryRefused, ConfigError, `JournalError` and the errors of `Node`; repeat the call then.
+    """
+    file = Path(file).expanduser().absolute()
+    old = load_cluster(file)
+    own = _local_node(old) if survivor_id is None else old.node(survivor_id)
+    plan = replace(
+        plan,
+        with_recorders=any(member.recorder for member in old.members),
+        with_publishers=any(member.market_channel for member in old.members),
+    )
+    with Conversion.open(file, own.journal, plan, key_file or file.with_name(OPERATOR_KEY_FILE)) as conversion:
+        if not dry_run and (result := conversion.resume()) is not None:
+            return result
+        is_member, can_vote = _check_survivor(old, own)
+        kept = None if is_member else conversion.note().get("kept")
+        end = Position(**kept["end"]) if kept else whole_log_end(own.journal)
+        result = _survey(old, own, end, can_vote=can_vote, timeout_s=timeout_s)
+        if dry_run:
+            plan.settings(old.addresses())
+            return result
+        if result["objections"] and not force:
+            raise RecoveryRefused(f"{'; '.join(result['objections'])}. Nothing was changed; --force overrides this")
+        timeouts_ms = old.election_timeout_ns // 1_000_000, old.stall_timeout_ns // 1_000_000
+        conversion.stage(_first_id(old, plan.nodes), timeouts_ms, wal_bytes, old.addresses())
+        kept = kept or _become_backup(own.journal, conversion.old_key, is_member=is_member)
+        state = open_generation(own.journal, conversion.old_key, conversion.driver_folder, halt=True)
+        result |= _end_fields(Position(**kept["end"]))
+        result |= {"generation": state.generation, "halted_before": kept["halted"]}
+        conversion.commit(result, skips_terms=True)
+    return result
+
+
+def _local_node(cluster: ClusterConfig) -> MemberConfig | StandbyConfig:
+    local = [node for node in cluster.nodes if node.journal.is_dir() and node.key.exists()]
+    if len(local) != 1:
+        raise ConfigError(f"this machine has the journals of {len(local)} members or standbys; choose one with --from")
+    return local[0]
+
+
+def _check_survivor(cluster: ClusterConfig, own: MemberConfig | StandbyConfig) -> tuple[bool, bool]:
+    """Return whether the journal is still a member's or standby's, and whether it could still vote."""
+    with Meta(own.journal) as meta:
+        if meta.cluster_id != cluster.cluster_id or (meta.is_member and meta.node_id != own.id):
+            raise ConfigError(f"the journal in {own.journal} is not that of this cluster's {_name(own)}")
+        return meta.is_member, meta.is_member and not meta.is_standby and meta.unfit_reason is None
+
+
+def _survey(
+    cluster: ClusterConfig, own: MemberConfig | StandbyConfig, end: Position, *, can_vote: bool, timeout_s: float
+) -> dict[str, Any]:
+    """Compare the log that ends at `end` with those of the others that run."""
+    tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
+    others = [node for node in cluster.nodes if node is not own]
+    with ThreadPoolExecutor(len(cluster.nodes)) as pool:
+        responses = list(pool.map(lambda node: _query(cluster, node, tls, timeout_s), others))
+    survivors = [survivor for survivor in responses if survivor is not None]
+    objections = _liveness_objections(cluster, survivors, {own.id} if can_vote else set())
+    return {
+        "survivor": _name(own),
+        **_end_fields(end),
+        "others": [{"name": each.name} | _end_fields(each.end) for each in survivors if each.end is not None],
+        "unreachable": [_name(node) for node, response in zip(others, responses, strict=True) if response is None],
+        "objections": objections or list(_log_objections(survivors, end)),
+    }
+
+
+def _query(
+    cluster: ClusterConfig, node: MemberConfig | StandbyConfig, tls: ssl.SSLContext, timeout_s: float
+) -> Survivor | None:
+    try:
+        source = Source(cluster, node.id, tls, timeout_s, threading.Event())
+    except CopyFailed:
+        return None
+    status: dict[str, Any] = {}
+    with source:
+        try:
+            status = source.status()
+            return Survivor(_name(node), node.id, status, source.log_end())
+        except CopyFailed as error:
+            return Survivor(_name(node), node.id, status, None, str(error))
+
+
+def _liveness_objections(cluster: ClusterConfig, survivors: list[Survivor], own_vote: set[int]) -> list[str]:
+    statuses = [survivor.status for survivor in survivors]
+    if leader := next((status["leader"] for status in statuses if status.get("leader")), None):
+        return [f"the cluster still has a leader, member {leader}"]
+    newest = max(statuses, key=lambda status: status.get("commit", -1), default={})
+    voters = set(newest.get("voters") or (member.id for member in cluster.members))
+    available = sorted(voters & {*own_vote, *(survivor.id for survivor in survivors)})
+    if 2 * len(available) > len(voters):
+        return [f"members {', '.join(map(str, available))} are a majority, which loses nothing: run them instead"]
+    return []
+
+
+def _log_objections(survivors: list[Survivor], end: Position) -> Iterator[str]:
+    """Logs are compared as in an election: by their last term, and then by their length."""
+    for survivor in survivors:
+        if survivor.end is None:
+            yield f"{survivor.name} runs, but its log cannot be compared: {survivor.error}"
+        elif (survivor.end.term, survivor.end.index) > (end.term, end.index):
+            yield f"{survivor.name} has a newer log, through seq {survivor.end.next_seq - 1}: recover on its machine"
+
+
+def _become_backup(journal: Path, key: bytes, *, is_member: bool) -> dict[str, Any]:
+    """Return the end of the old history and the instruments that were halted there. The journal notes both, because a
+    later attempt finds the first one's commands after that end.
+    """
+    with Meta(journal) as meta:
+        config = NodeConfig(journal=journal, key=key, segment_bytes=meta.segment_bytes)
+    with open_writer(config) as writer:
+        if is_member:
+            commit_whole_log(writer, INTERRUPTED)
+        end = writer.position
+    instruments = replayed_instruments(journal, key)[1]
+    kept = {
+        "end": {"index": end.index, "next_seq": end.next_seq, "term": end.term, "time_ns": end.time_ns},
+        "halted": [instrument.terms.symbol for instrument in instruments if instrument.under_halt is not None],
+    }
+    convert_to_backup(journal, json.dumps({"kept": kept}).encode())
+    return kept
+
+
+def _first_id(cluster: ClusterConfig, count: int) -> int:
+    """The first of `count` consecutive ids above the old members', which no standby has either."""
+    first_id = cluster.members[-1].id + 1
+    for standby in cluster.standbys:
+        if first_id <= standby.id < first_id + count:
+            first_id = standby.id + 1
+    return first_id
+
+
+def _end_fields(end: Position) -> dict[str, int]:
+    return {"last_seq": end.next_seq - 1, "last_time_ns": end.time_ns}
+
+
+def _name(node: MemberConfig | StandbyConfig) -> str:
+    return f"{'standby' if isinstance(node, StandbyConfig) else 'member'} {node.id}"

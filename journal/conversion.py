@@ -1,0 +1,81 @@
+"""Changes a journal's role in place: from a single node's to a cluster member's, and from a member's to a backup.
+
+Each change is one transaction of `meta`, and can be repeated after a crash.
+"""
+
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from pathlib import Path
+
+import lmdb
+
+from seriatim.journal.errors import JournalError
+from seriatim.journal.format.position import START, Position
+from seriatim.journal.maintenance.recovery import recover
+from seriatim.journal.storage.bounds import last_block
+from seriatim.journal.storage.lock import WriterLock
+from seriatim.journal.storage.meta import Meta
+from seriatim.journal.storage.tail import remove_tail
+from seriatim.journal.storage.wal import Appender, logged_blocks, remove_wal
+from seriatim.journal.writer import JournalWriter, journal_error
+
+
+def whole_log_end(folder: Path) -> Position:
+    """The end of a journal, with the uncommitted blocks of a member's. It changes nothing. Raises `JournalError`."""
+    with Meta(folder) as meta:
+        end = START if (last := last_block(folder)) is None else Position.after(last)
+        tail = logged_blocks(folder, end) if meta.is_member else []
+    return Position.after_stored(tail[-1]) if tail else end
+
+
+def commit_whole_log(writer: JournalWriter, reason: str) -> None:
+    """Move all blocks of a member's write-ahead log to its segments, also the uncommitted ones. That member can never
+    rejoin its cluster, and gives `reason` if it is started. Raises `JournalError`.
+    """
+    tail = logged_blocks(writer.folder, writer.position)
+    writer.meta.mark_unfit(reason)
+    writer.append_stored(tail)
+
+
+def convert_to_backup(folder: Path, note: bytes) -> None:
+    """Make a journal that of a single node which opens a generation. Raises `JournalError`."""
+    with _locked(folder) as meta:
+        meta.become_backup(recover(folder, meta).position.next_seq - 1, note)
+        remove_wal(folder)
+
+
+def convert_to_member(
+    folder: Path,
+    *,
+    member_id: int,
+    learners: Collection[int],
+    wal_bytes: int,
+    skipped_terms: int,
+    skips: Mapping[int, bytes],
+    note: bytes,
+) -> None:
+    """Make a single node's journal that of a cluster's only voter, whose first term is more than `skipped_terms` after
+    the last block's. `skips` replace the stored ones. Raises `JournalError`; a single node can then still use it.
+    """
+    with _locked(folder) as meta:
+        if meta.is_member:
+            raise JournalError(f"{folder} has become the journal of cluster member {meta.node_id} meanwhile")
+        end = recover(folder, meta).position
+        meta.set_wal_bytes(0)
+        meta.release_tail()
+        remove_wal(folder)
+        remove_tail(folder)
+        Appender(folder, wal_bytes, replace(end, term=end.term + skipped_terms)).close()
+        meta.become_member(member_id, learners, wal_bytes, skips, note)
+
+
+@contextmanager
+def _locked(folder: Path) -> Iterator[Meta]:
+    try:
+        with closing(WriterLock(folder)), Meta(folder) as meta:
+            yield meta
+    except lmdb.Error as error:
+        raise journal_error(OSError(error.code, str(error)), folder) from error
+    except OSError as error:
+        raise journal_error(error, folder) from error

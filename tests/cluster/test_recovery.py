@@ -1,0 +1,187 @@
+"""`seriatim cluster recover` on the journals that real clusters have left."""
+
+import json
+import shutil
+from contextlib import closing, suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+import pytest
+
+from seriatim.client import administer
+from seriatim.cluster.addresses import AddressPlan
+from seriatim.cluster.catch_up import CopyService
+from seriatim.cluster.config import load_cluster
+from seriatim.cluster.generation import replayed_instruments
+from seriatim.cluster.recovery import RecoveryRefused, recover_cluster
+from seriatim.cluster.status import cluster_status
+from seriatim.engine import EventKind, RejectReason, SetHalt
+from seriatim.errors import ConfigError, OutcomeUnknown
+from seriatim.journal import Block
+from seriatim.journal.conversion import whole_log_end
+from seriatim.journal.format.packing import restored
+from seriatim.journal.format.position import Position
+from seriatim.journal.storage.bounds import journal_end, last_block
+from seriatim.journal.storage.wal import logged_blocks
+from seriatim.tools.supervisor.cluster import SupervisedCluster
+from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, instrument, order, wait_for
+from tests.cluster.cluster_help import (
+    BOUND_S,
+    WAL_BYTES,
+    client_of,
+    followers,
+    new_cluster,
+    standby_process,
+    trade,
+    wait_executed,
+)
+from tests.cluster.test_from_journal import crash_at_each_step, wait_all_vote
+from tests.command_line import error_of, output_of, run_main
+
+
+@dataclass(frozen=True)
+class Remains:
+    """The files of a killed cluster. Only its leader has the last order, which is not committed."""
+
+    file: Path
+    leader: int
+    follower: int
+    last_order_id: int
+
+    def journal(self, node: int) -> Path:
+        return load_cluster(self.file).node(node).journal
+
+    def copy_to(self, folder: Path) -> "Remains":
+        file = shutil.copytree(self.file.parent, folder) / self.file.name
+        return Remains(file, self.leader, self.follower, self.last_order_id)
+
+    def keep_only(self, survivor: int) -> None:
+        for node in load_cluster(self.file).nodes:
+            if node.id != survivor:
+                shutil.rmtree(node.key.parent)
+
+
+@pytest.fixture(scope="module")
+def original(tmp_path_factory: pytest.TempPathFactory) -> Remains:
+    cluster = new_cluster(tmp_path_factory.mktemp("lost"), election_timeout_ms=3_000)
+    with standby_process(cluster) as standby, cluster:
+        seq = trade(cluster, 1, 200)
+        wait_for(lambda: journal_end(cluster.file.parent / "standby-101/journal") >= seq, BOUND_S)
+        standby.stop()
+        leader, others = cluster.leader(), followers(cluster)
+        with suppress(OutcomeUnknown), client_of(cluster, leader, reconnect_s=0) as client:
+            client.call(instrument(2, "ELM"))
+            event = client.call(order(1_000))[0]
+            for member in others:
+                wait_executed(member, int(event["seq"]))
+                member.pause()
+            end = whole_log_end(leader.journal)
+            client.submit(order(1_001))
+            client.poll()
+            wait_for(lambda: has_order(leader.journal, end.index), BOUND_S)
+            cluster.close()
+    return Remains(cluster.file, leader.id, others[0].id, int(event["order_id"]) + 1)
+
+
+def has_order(journal: Path, after_index: int) -> bool:
+    """True if the write-ahead log has a later block with a session's command."""
+    blocks = map(Block, map(restored, logged_blocks(journal, Position.after(last_block(journal)))))
+    frames = (frame for block in blocks if block.index > after_index for frame in block.frames())
+    return any(COMMAND_HEADER.unpack_from(frame.body)[1] for frame in frames)
+
+
+@pytest.fixture
+def remains(original: Remains, tmp_path: Path) -> Remains:
+    return original.copy_to(tmp_path / "cluster")
+
+
+def recover(remains: Remains, survivor: int, **options: bool) -> dict:
+    return recover_cluster(remains.file, AddressPlan(), survivor_id=survivor, wal_bytes=WAL_BYTES, **options)
+
+
+def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_members_out(
+    remains: Remains, tmp_path: Path
+):
+    old = SupervisedCluster(remains.copy_to(tmp_path / "old").file, SMALL_SEGMENTS)
+    del old.members[remains.leader - 1]
+    journal = remains.journal(remains.leader)
+    end, committed_seq = whole_log_end(journal), journal_end(journal)
+    remains.keep_only(remains.leader)
+    output = output_of("cluster", "recover", remains.file)
+    assert end.next_seq - 1 > committed_seq
+    assert f"Any command after seq {end.next_seq - 1} is lost" in output
+    assert (remains.file.parent / "ca.key.replaced-1").read_bytes() == old.file.with_name("ca.key").read_bytes()
+
+    new = SupervisedCluster(remains.file, SMALL_SEGMENTS)
+    assert [member.id for member in new.members] == [4, 5, 6]
+    assert not new.config.addresses() & old.config.addresses()
+    with old, new:  # the lost majority returns
+        wait_all_vote(new)
+        new.leader().kill()
+        with client_of(new, new.leader()) as client:
+            assert client.call(order(1))["reason"][0] == RejectReason.HALTED
+            administer(client, SetHalt(1, on=False))
+            event = client.call(order(2))[0]
+        assert event["kind"] == EventKind.ACCEPTED
+        assert event["order_id"] > remains.last_order_id + 1_000_000
+        assert cluster_status(new.config)["term"] > cluster_status(old.config)["term"] + 1_000
+        assert {state["generation"] for state in old.stop().values()} == {1}
+    assert replayed_instruments(journal, new.key)[0].generation > 1
+
+
+def test_a_recovery_refuses_while_the_old_cluster_has_a_leader_or_a_majority(remains: Remains):
+    cluster = SupervisedCluster(remains.file, SMALL_SEGMENTS)
+    before = remains.file.read_text()
+    with closing(cluster):
+        cluster.members[1].start()
+        for survivor, refusal in ((1, "members 1, 2 are a majority"), (101, "member 2 has a newer log")):
+            assert refusal in error_of("cluster", "recover", remains.file, "--from", survivor)
+        assert "stop it first" in error_of("cluster", "recover", remains.file, "--from", 2)
+        assert "choose one with --from" in error_of("cluster", "recover", remains.file)
+        cluster.members[2].start()
+        wait_for(lambda: cluster_status(cluster.config)["leader"], BOUND_S)
+        dry_run = run_main("cluster", "recover", remains.file, "--from", 101, "--dry-run")
+        assert dry_run.returncode == 3
+        assert "Objection: the cluster still has a leader" in dry_run.stdout
+        cluster.start()
+        cluster.await_caught_up()
+    assert remains.file.read_text() == before
+
+
+def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(remains: Remains):
+    cluster = load_cluster(remains.file)
+    own_seq = journal_end(remains.journal(101))
+    other_seq = whole_log_end(remains.journal(remains.leader)).next_seq - 1
+    with CopyService(cluster, remains.leader):
+        with pytest.raises(RecoveryRefused, match=f"member {remains.leader} has a newer log, through seq {other_seq}"):
+            recover(remains, 101)
+        result = json.loads(output_of("cluster", "recover", remains.file, "--from", 101, "--force", "--json"))
+    assert (result["last_seq"], [other["last_seq"] for other in result["others"]]) == (own_seq, [other_seq])
+    assert len(result["unreachable"]) == 2
+    new = load_cluster(remains.file)
+    assert (new.members[0].journal, new.standbys) == (cluster.node(101).journal, ())
+    assert "has no standby" in error_of("cluster", "standby", "run", remains.file, code=2)
+
+
+def test_a_member_that_runs_but_refuses_the_query_does_not_pass_for_lost(remains: Remains):
+    cluster = load_cluster(remains.file)
+    without_standby = remains.file.with_name("earlier.toml")
+    without_standby.write_text(remains.file.read_text().partition("[standby.")[0])
+    with CopyService(load_cluster(without_standby), 1), pytest.raises(RecoveryRefused, match="member 1 runs, but"):
+        recover(remains, 101)
+    assert load_cluster(remains.file) == cluster
+
+
+def test_a_recovered_cluster_takes_no_address_of_the_old_one():
+    retired = {("10.0.0.2", port) for port in (9301, 9401, 9501, 9601, 9602)}
+    hosts = ["10.0.0.2", "10.0.0.2", "10.0.0.4"]
+    tables = AddressPlan(hosts=hosts, with_recorders=True, with_publishers=True).settings(retired)
+    assert [table["peer"] for table in tables] == ["10.0.0.2:9402", "10.0.0.2:9403", "10.0.0.4:9401"]
+    assert [str(table["market-requests"])[-4:] for table in tables] == ["9604", "9606", "9602"]
+    with pytest.raises(ConfigError, match=r"the old cluster has the address 10\.0\.0\.2:9301"):
+        AddressPlan(hosts=hosts, ingress_ports=[9301, 9302, 9301]).settings(retired)
+
+
+def test_a_recovery_completes_after_a_crash_at_any_step(remains: Remains):
+    remains.keep_only(remains.leader)
+    assert crash_at_each_step("recover", remains.file.parent, every=17) >= 5

@@ -1,0 +1,109 @@
+"""`seriatim cluster recover`: continue after a lost majority, or promote a standby."""
+
+import sys
+from pathlib import Path
+from typing import Any
+
+import click
+
+from seriatim.cluster.config import load_cluster
+from seriatim.cluster.init import OPERATOR_KEY_FILE
+from seriatim.cluster.recovery import TIMEOUT_S, recover_cluster
+from seriatim.tools.cluster.addresses import address_options, address_plan, cluster_fields, print_start_commands
+from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
+from seriatim.tools.options.shared import json_option, key_file_option, option
+from seriatim.tools.output import emit
+from seriatim.tools.output.labels import utc
+from seriatim.tools.output.logs import set_up_logs
+
+WOULD_REFUSE = 3
+"""Exit code of a dry run that has found an objection; other errors use 1 and 2."""
+
+
+@click.command("recover", short_help="Continue after a lost majority, or promote a standby.")
+@click.argument("file", type=NonEmptyPath(dir_okay=False))
+@option(
+    "--from",
+    "survivor_id",
+    type=Integer(1),
+    show_default="the one on this machine",
+    metavar="ID",
+    help="The stopped member or standby whose journal the new cluster continues.",
+)
+@address_options
+@key_file_option(f"Operator's key, which the new cluster keeps. [default: {OPERATOR_KEY_FILE} beside FILE]")
+@option("--dry-run", is_flag=True, help="Only report what would be kept. Exits with 3 if the command would refuse.")
+@option("--force", is_flag=True, help="Recover although the old cluster could run, or another survivor has more.")
+@option(
+    "--timeout",
+    "timeout_s",
+    type=Number(0, 3_600, min_open=True),
+    default=TIMEOUT_S,
+    metavar="SECONDS",
+    help="Time to wait for another member's or standby's response.",
+)
+@json_option
+def recover_command(
+    file: Path,
+    *,
+    survivor_id: int | None,
+    key_file: Path | None,
+    dry_run: bool,
+    force: bool,
+    timeout_s: float,
+    as_json: bool,
+    **addresses: Any,
+) -> None:
+    """Replace the cluster in FILE, whose majority is lost for good, by one that continues a survivor's journal.
+
+    Commands that only the lost members had are lost, even if they were acknowledged. The new cluster opens a
+    generation, with every instrument halted. It has new certificates, member ids and addresses: a port that the old
+    cluster has on a host is skipped. The first of --hosts is this machine. If the command is interrupted, run it again.
+
+    \b
+    Examples:
+      seriatim cluster recover cluster.toml --hosts 10.0.0.2,10.0.0.4,10.0.0.5 --dry-run
+      seriatim cluster recover cluster.toml --hosts 10.0.0.2,10.0.0.4,10.0.0.5
+    """
+    plan = address_plan(**addresses)
+    if not plan.hosts and not all(node.address[0].startswith("127.") for node in load_cluster(file).nodes):
+        raise click.UsageError("Name the new members' machines with --hosts, this one first.")
+    set_up_logs(as_json)
+    result = recover_cluster(
+        file, plan, survivor_id=survivor_id, key_file=key_file, force=force, dry_run=dry_run, timeout_s=timeout_s
+    )
+    if as_json:
+        emit(result if dry_run else result | cluster_fields(file.absolute()), as_json)
+    else:
+        print_loss(result)
+        if not dry_run:
+            print_next_steps(result, file)
+    if dry_run and result["objections"] and not force:
+        sys.exit(WOULD_REFUSE)
+
+
+def print_loss(result: dict[str, Any]) -> None:
+    """Print where the kept log ends, and what the others have."""
+    print(f"The log of {result['survivor']} ends {_end_text(result)}.")
+    for other in result["others"]:
+        print(f"The log of {other['name']} ends {_end_text(other)}.")
+    if result["unreachable"]:
+        print(f"No response from {', '.join(result['unreachable'])}. Make sure that none of them runs, now or later.")
+    print(f"Any command after seq {result['last_seq']} is lost in a recovery, even if it was acknowledged.")
+    for objection in result["objections"]:
+        print(f"Objection: {objection}.")
+
+
+def print_next_steps(result: dict[str, Any], file: Path) -> None:
+    """Print what the recovery has done, and how to continue."""
+    print(f"Opened generation {result['generation']}. Every instrument is halted until `seriatim admin halt --resume`.")
+    if result["halted_before"]:
+        print(f"Halted already before the recovery: {', '.join(result['halted_before'])}.")
+    print(f"Give the new {file.name} to all members, gateways and clients, and the new ca.pem to the members.")
+    print_start_commands(file)
+
+
+def _end_text(fields: dict[str, Any]) -> str:
+    if not fields["last_seq"]:
+        return "before the first command"
+    return f"with seq {fields['last_seq']}, at {utc(fields['last_time_ns'])} UTC"
