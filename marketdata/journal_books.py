@@ -44,6 +44,7 @@ class JournalBooks(Closeable):
         except BaseException:
             self._market.close()
             raise
+        self._source.continue_after(self._market.state.index)
         if self._market.listed:
             self._take(self._market.heartbeat())
         for index in range(self._market.listed):

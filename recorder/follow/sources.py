@@ -120,6 +120,11 @@ class JournalSource:
         self._next_index = reader.next_index
         return replica
 
+    def continue_after(self, index: int) -> None:
+        """Continue after this block. A replica also needs the blocks without commands that precede `next_seq`."""
+        self._reader.seek(index + 1)
+        self._next_index = index + 1
+
     def _no_snapshot_before(self, seq: int, key: bytes) -> PositionGone:
         problem = (
             f"the events of seq {seq} cannot be computed: the journal begins with seq {journal_start(self._journal)}"
