@@ -1,13 +1,14 @@
-"""The client of a recorder's replay service. It reconnects when the connection is lost."""
+"""The client of a recorder's replay service. It reconnects when the connection is lost, and turns to the next of
+several recorders when one makes no progress.
+"""
 
 import time
 from collections import deque
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
-from itertools import cycle
+from itertools import count, cycle
 from typing import Any
 
-from seriatim._common.limits import NODE_SILENCE_S
+from seriatim._common.limits import NODE_SILENCE_S, RECORDER_LAG_S
 from seriatim._common.log import Log
 from seriatim._transport.recorder_connection import RecorderConnection
 from seriatim.aeron import AeronError
@@ -34,6 +35,10 @@ log = Log("seriatim.follow")
 
 PAUSE_S = 0.001
 RECONNECT_PAUSE_S = 0.25
+STUCK_POSITIONS = 3
+"""Consecutive positions, a second apart, that show a recorder to have more in its journal than it sends."""
+OWN_REFUSALS = FollowEnd.GONE, FollowEnd.FAILED, FollowEnd.TOO_MANY
+"""The refusals that another recorder may not share."""
 CONTENTS = {"order": FollowContent.ORDER, "events": FollowContent.EVENTS}
 """The streams that a follower can request; "order" is the log of commands."""
 TEMPLATE_ID, BLOCK_TEMPLATE = slice(2, 4), BlockHeader.TEMPLATE_ID.to_bytes(2, "little")
@@ -69,6 +74,12 @@ class RemoteSource:
     ) -> None:
         self._aeron_dir, channels, self._response_channel = address
         self._channels, self._channel = cycle(channels), channels[0]
+        self._has_others = len(channels) > 1
+        self._silence_s = RECORDER_LAG_S if self._has_others else NODE_SILENCE_S
+        self._refused_by: set[str] = set()  # since the last progress
+        self._stuck_positions = 0
+        self._goal_seq: int | None = None  # the end of the journal when this connection began
+        self._caught_up_seq: int | None = None
         self._content = CONTENTS[content]
         self._seq, self._index, after = position  # the next position to receive
         after = after or ANY_POSITION
@@ -86,11 +97,13 @@ class RemoteSource:
         self._lost_reason: str | None = None
         self._connect_steps: Iterator[str] | None = None
         self._connect_deadline = self._retry_at = self._reconnect_deadline = 0.0
-        for _ in channels[1:]:
-            with suppress(NoAnswer, Disconnected):
+        for attempt in count(1):
+            try:
                 self._connect()
                 return
-        self._connect()
+            except (NoAnswer, Disconnected):
+                if attempt >= len(channels) * (2 if self._refused_by else 1):  # a repeated refusal is raised
+                    raise
 
     @property
     def end_seq(self) -> int:
@@ -98,15 +111,27 @@ class RemoteSource:
         return max(self._end_seq, self._returned_seq)
 
     @property
+    def has_caught_up(self) -> bool:
+        """True once all that the log had when a connection began was returned. A recorder whose member is cut off does
+        not confirm that.
+        """
+        return self._caught_up_seq is not None and self.next_seq >= self._caught_up_seq
+
+    @property
+    def is_reconnecting(self) -> bool:
+        """True while there is no stream. Connecting advances only when it is polled."""
+        return self._lost_reason is not None or self._connect_steps is not None
+
+    @property
     def origin(self) -> tuple[str, int]:
         return "" if self._cluster == NO_CLUSTER else bytes(self._cluster).hex(), self._returned_epoch
 
     def poll(self) -> Batch | None:
         if not self._batches:
-            if self._lost_reason is None and self._connect_steps is None:
-                self._receive()
-            else:
+            if self.is_reconnecting:
                 self._reconnect()
+            else:
+                self._receive()
         if not self._batches:
             return None
         batch, self.next_seq, self._returned_epoch = self._batches.popleft()
@@ -122,8 +147,8 @@ class RemoteSource:
                 self._received_at = time.monotonic()
             elif self._connection is None or not self._connection.is_connected:
                 self._lost_reason = "the stream has ended"
-            elif time.monotonic() - self._received_at > NODE_SILENCE_S:
-                self._lost_reason = f"nothing was received for {NODE_SILENCE_S} s"
+            elif time.monotonic() - self._received_at > self._silence_s:
+                self._lost_reason = f"nothing was received for {self._silence_s} s"
         except AeronError as error:
             self._lost_reason = str(error)
 
@@ -139,22 +164,36 @@ class RemoteSource:
 
     def _poll(self) -> int:
         """Process received messages, and return the number of fragments."""
-        count = self._connection.poll() if self._connection is not None else 0
+        fragments = self._connection.poll() if self._connection is not None else 0
         try:
             self._on_blocks()
         except JournalError as error:
             self._lost_reason = f"the data received on {self._channel} is damaged: {error}"
-        return count
+        return fragments
 
     def _dispatch(self, message: Any, data: memoryview) -> None:
         match message:
             case EventRecord():
                 self._on_record(Record.decode(data))
             case FollowPosition():
-                self._cluster, self._end_seq = message.cluster or NO_CLUSTER, message.end_seq
-                self._is_streaming = True
+                self._on_position(message)
             case FollowEnded():
                 self._on_end(message.reason, message.seq)
+
+    def _on_position(self, position: FollowPosition) -> None:
+        self._cluster, self._end_seq = position.cluster or NO_CLUSTER, position.end_seq
+        self._is_streaming = True
+        self._goal_seq = position.end_seq if self._goal_seq is None else self._goal_seq
+        if position.next_seq > self._goal_seq and self._caught_up_seq is None:
+            self._caught_up_seq = self._seq
+        self._stuck_positions = self._stuck_positions + 1 if position.end_seq >= self._seq else 0
+        if self._has_others and self._stuck_positions >= STUCK_POSITIONS:
+            self._lost_reason = f"the recorder on {self._channel} makes no progress"
+
+    def _append(self, batch: Batch, epoch: int) -> None:
+        self._batches.append((batch, self._seq, epoch))
+        self._stuck_positions = 0
+        self._refused_by.clear()
 
     def _on_blocks(self) -> None:
         """Turn the received blocks into one batch."""
@@ -169,7 +208,7 @@ class RemoteSource:
         if len(commands):
             last = commands.rows[-1]
             self._seq, self._epoch, self._time_ns = next_seq, int(last["epoch"]), int(last["time_ns"])
-            self._batches.append((commands, self._seq, self._epoch))
+            self._append(commands, self._epoch)
 
     def _on_record(self, record: Record) -> None:
         if record.first_seq > self._seq:
@@ -182,10 +221,13 @@ class RemoteSource:
             last = events.rows[-1]
             self._seq, self._index = int(last["seq"]), int(last["index"]) + 1
             self._epoch, self._time_ns = record.epoch, int(last["time_ns"])
-        self._batches.append((events, self._seq, record.epoch))
+        self._append(events, record.epoch)
 
     def _on_end(self, reason: FollowEnd, seq: int) -> None:
         match reason:
+            case _ if reason in OWN_REFUSALS and self._has_others and self._channel not in self._refused_by:
+                self._refused_by.add(self._channel)
+                self._lost_reason = f"the recorder on {self._channel} cannot serve seq {self._seq} ({reason.name})"
             case FollowEnd.GONE:
                 raise (
                     truncated_error(self._seq, seq)
@@ -212,7 +254,7 @@ class RemoteSource:
 
     def _connecting(self) -> Iterator[str]:
         """Connect step by step. Whenever it must wait, yields the message to report if that wait times out."""
-        self._is_streaming, self._lost_reason = False, None
+        self._is_streaming, self._lost_reason, self._stuck_positions, self._goal_seq = False, None, 0, None
         self._channel = next(self._channels)
         self._connection = RecorderConnection(self._aeron_dir, self._channel, self._response_channel, self._on_message)
         for timeout_message in self._connection.connecting(self._key, self._request):

@@ -63,7 +63,7 @@ NO_SPACE = (
 )
 Query = EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest | CheckpointRequest
 END_REFRESH_CYCLES = 64
-"""The end of the journal is refreshed once per this many duty cycles."""
+"""The end of the journal is refreshed once per this many duty cycles, and for each request."""
 
 
 class ReplayService(Closeable):
@@ -114,7 +114,7 @@ class ReplayService(Closeable):
         last_index = None if self._config.key else self._last_keyless_index()
         for session_id, data in requests:
             self._on_request(session_id, data)
-        if self._cycles % END_REFRESH_CYCLES == 0:
+        if requests or self._cycles % END_REFRESH_CYCLES == 0:
             with contextlib.suppress(JournalError, OSError):  # a follower that reaches the damage gets the error
                 self._end_seq = journal_end(self._config.journal)
         self._cycles += 1

@@ -1,0 +1,63 @@
+"""A follower of several recorders leaves one that responds, but cannot supply what it needs."""
+
+import shutil
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from seriatim.config import RecorderConfig
+from seriatim.errors import PositionGone
+from seriatim.journal.storage.bounds import journal_end
+from seriatim.recorder import Recorder
+from seriatim.recorder.follow import follow
+from tests.bus.bus_help import free_port, wait_for
+from tests.recorder.recorder_help import recording, remove_segments, replayed_events, take_until
+
+KEY = b"k" * 32
+
+
+def config(journal: Path, log: Path, aeron_dir: str) -> RecorderConfig:
+    serve = (f"aeron:udp?endpoint=127.0.0.1:{free_port()}",)
+    return RecorderConfig(journal=journal, log=log, aeron_dir=aeron_dir, serve=serve, key=KEY, segment_bytes=1 << 20)
+
+
+def test_a_recorder_whose_log_has_stopped_growing_is_left(
+    venue_folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    """It keeps sending its position, as it does with a full disk."""
+    journal, record_blocks = venue_folder / "journal", Recorder._record_blocks
+    stuck, healthy = (config(journal, venue_folder / name, aeron_dir) for name in ("stuck", "log"))
+
+    def record_the_first_blocks(recorder: Recorder) -> bool:
+        if recorder.config is healthy:
+            return record_blocks(recorder)
+        while recorder.state.seq < 1_000 and (run := recorder._reader.run(recorder.state.index + 1)):
+            recorder._record(run)
+        return False
+
+    monkeypatch.setattr(Recorder, "_record_blocks", record_the_first_blocks)
+    channels = [*stuck.serve, *healthy.serve]
+    with (
+        recording(stuck),
+        recording(healthy),
+        follow(1, "events", channel=channels, aeron_dir=aeron_dir, key=KEY, timeout_s=60) as follower,
+    ):
+        assert np.array_equal(take_until(follower, journal_end(journal), 60), replayed_events(journal))
+
+
+def test_a_position_is_gone_only_if_no_recorder_has_it(venue_folder: Path, aeron_dir: str):
+    journal = venue_folder / "journal"
+    truncated = Path(shutil.copytree(journal, venue_folder / "truncated"))
+    remove_segments(truncated, 2)
+    late, whole = config(truncated, venue_folder / "late", aeron_dir), config(journal, venue_folder / "log", aeron_dir)
+    settings = {"aeron_dir": aeron_dir, "key": KEY, "timeout_s": 60}
+    with recording(late), recording(whole):
+        with (
+            pytest.raises(PositionGone, match="seq 1 was truncated"),
+            follow(channel=[*late.serve, f"{late.serve[0]}|alias=again"], **settings) as follower,
+        ):
+            wait_for(follower.poll)
+        with follow(channel=[*late.serve, *whole.serve], **settings) as follower:
+            end_seq = journal_end(journal)
+            assert take_until(follower, end_seq, 60)["seq"].tolist() == list(range(1, end_seq + 1))
