@@ -1,5 +1,7 @@
 """Reads the event log in batches from a store's checkpoint, and makes sure that log and store have the same history."""
 
+from threading import Event
+
 import numpy as np
 
 from seriatim._common.limits import RESTORED_GENERATION_MIN
@@ -39,9 +41,13 @@ class Cursor:
         """True if the last `read` has returned all that the log had."""
 
     @property
-    def needed_seq(self) -> int:
-        """The first seq that a sink needs to resume from the last batch."""
-        return self._proof.last.seq if self._proof.spans else self._checkpoint.seq
+    def end_seq(self) -> int:
+        """The last seq of the log."""
+        return self._log.next_seq - 1
+
+    def wait(self, seconds: float, stopped: Event, events_max: int) -> bool:
+        """Wait for `seconds`, or until `stopped`. Return True if a full batch has accumulated."""
+        return not stopped.wait(seconds) and self._log.next_seq - self.next_seq >= events_max
 
     def idle_checkpoint(self) -> Checkpoint | None:
         """Return the checkpoint after the commands without events that followed the last batch, if there are any."""
@@ -98,15 +104,14 @@ class Cursor:
         if not records or not self.verify() or position != (self.next_seq, self._next_event):
             return None
         last, rows = records[-1], np.concatenate([record.events.rows for record in records])
-        events = _with_own_terms(rows[:events_max], np.concatenate([record.events.terms for record in records]))
+        events = with_own_terms(rows[:events_max], np.concatenate([record.events.terms for record in records]))
         is_cut = len(rows) > events_max
         self.next_seq, self._next_event = Checkpoint.after(events)[:2] if is_cut else (last.next_seq, 0)
         self._last_read = Mark(last.next_seq - 1, last.epoch, last.time_ns)
         self.is_at_end = is_at_end
         if not len(events):
             return None
-        for row in events.rows[[0, -1]]:
-            self._proof = self._proof.extended(Mark(int(row["seq"]), last.epoch, int(row["time_ns"])))
+        self._proof = self._proof.covering(events.rows, last.epoch)
         if is_cut:
             self._last_read = self._proof.last
         self._checkpoint = Checkpoint(self.next_seq, self._next_event, self._proof.encode())
@@ -130,6 +135,12 @@ class Cursor:
             raise truncated_error(seq, error.first_index) from error
 
 
-def _with_own_terms(rows: np.ndarray, terms: np.ndarray) -> Events:
+def needed_seq(checkpoint: Checkpoint) -> int:
+    """The first seq that a sink needs to resume from a checkpoint."""
+    proof = Proof.decode(checkpoint.epochs.rpartition(" ")[2])
+    return proof.last.seq if proof.spans else checkpoint.seq
+
+
+def with_own_terms(rows: np.ndarray, terms: np.ndarray) -> Events:
     """Return the rows with only the instruments that they define. A restore may reassign the ids of later ones."""
     return Events(rows, terms[np.isin(terms["id"], rows["instrument"][rows["kind"] == EventKind.INSTRUMENT_DEFINED])])

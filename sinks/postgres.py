@@ -22,7 +22,16 @@ from seriatim.sinks.postgres_connection import (
 )
 from seriatim.sinks.postgres_schema import MIGRATIONS
 from seriatim.sinks.postgres_tables import load_baseline, take_back, write_events
-from seriatim.sinks.store import START, Baseline, BatchRefused, Checkpoint, StoreBusy, StoreUnavailable, opening
+from seriatim.sinks.store import (
+    START,
+    Baseline,
+    BatchRefused,
+    Checkpoint,
+    StoreBusy,
+    StoreUnavailable,
+    Superseded,
+    opening,
+)
 
 ADVISORY_LOCK = 5303
 """Key of the advisory lock that serializes the start-up of sinks on one database."""
@@ -100,11 +109,13 @@ class PostgresStore(Closeable):
         """Write a batch and the checkpoint after it, atomically.
 
         Raises BatchRefused after any transient failure, because a proxy or the kernel ends the connection of a
-        batch that is too large. Raises ConfigError if another sink has moved the checkpoint.
+        batch that is too large. Raises Superseded if another sink has moved the checkpoint.
         """
         try:
             with time_limit(self._connection, WRITE_TIMEOUT_S):
                 self._commit(partial(write_events, self._connection, events), checkpoint)
+        except Superseded:
+            raise
         except StoreUnavailable as error:
             raise BatchRefused(str(error)) from error
 
@@ -142,10 +153,7 @@ class PostgresStore(Closeable):
             ) from error
 
     def _advance_checkpoint(self, checkpoint: Checkpoint) -> None:
-        stored = self._read_checkpoint(for_update=True)
-        if stored is not None and stored[:2] > self.checkpoint[:2]:
-            raise ConfigError("another sink is writing to this database; stop one of them")
-        self._expect(stored)
+        self._expect(self._read_checkpoint(for_update=True))
         self._connection.execute("UPDATE seriatim.place SET seq = %s, index = %s, epochs = %s", checkpoint)
 
     def check(self) -> None:
@@ -156,6 +164,8 @@ class PostgresStore(Closeable):
                 raise StoreBusy("the database accepts no writes: it is read-only")
 
     def _expect(self, stored: Checkpoint | None) -> None:
+        if stored is not None and stored[:2] > self.checkpoint[:2]:
+            raise Superseded("another sink is writing to this database")
         if stored != self.checkpoint:
             raise StoreUnavailable(
                 f"the database is at seq {(stored or START).seq} instead of {self.checkpoint.seq}: it has lost "

@@ -3,6 +3,8 @@
 from dataclasses import dataclass
 from typing import NamedTuple
 
+import numpy as np
+
 EPOCHS_MAX = 64
 """Epochs that a proof remembers, which bounds it at 5 kB. Each start of a node and each election begins one."""
 
@@ -61,6 +63,11 @@ class Proof:
         if self.spans and self.last.epoch == mark.epoch:
             return Proof((*self.spans[:-1], (self.spans[-1][0], mark)))
         return Proof((*self.spans[1 - EPOCHS_MAX :], (mark, mark)))
+
+    def covering(self, rows: np.ndarray, epoch: int) -> "Proof":
+        """Return the proof with a later batch: EVENT rows of one epoch."""
+        first, last = (Mark(int(row["seq"]), epoch, int(row["time_ns"])) for row in rows[[0, -1]])
+        return self.extended(first).extended(last)
 
     def ending_with(self, mark: Mark) -> "Proof":
         """Return the proof without the commands after `mark`."""

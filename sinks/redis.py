@@ -7,13 +7,14 @@ An entry's id is `SEQ-EVENT`. Seqs repeat after a restore, but ids must rise for
 take-back adds `IDS_PER_RESTORE` to the first part of all later ids.
 """
 
+import secrets
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from itertools import islice
 from typing import Any, TypeVar
 
-from redis.exceptions import OutOfMemoryError, ResponseError, WatchError
+from redis.exceptions import OutOfMemoryError, RedisError, ResponseError, WatchError
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
@@ -26,7 +27,16 @@ from seriatim.sinks import redis_values as values
 from seriatim.sinks.redis_connection import Node, cluster_nodes, connect, location_of, translated_errors
 from seriatim.sinks.redis_script import execute_as_script
 from seriatim.sinks.redis_values import Entry, Order
-from seriatim.sinks.store import START, Baseline, BatchRefused, Checkpoint, StoreUnavailable, opening
+from seriatim.sinks.store import (
+    START,
+    Baseline,
+    BatchRefused,
+    Checkpoint,
+    StoreBusy,
+    StoreUnavailable,
+    Superseded,
+    opening,
+)
 
 log = Log("seriatim.sink")
 T = TypeVar("T")
@@ -45,6 +55,8 @@ IDS_PER_RESTORE = 10**15
 CHUNK = 1_000
 """Entries, fields or keys per command, so that it fits a script, needs little memory and does not block others."""
 NODES_REFRESH_S = 10.0
+RESET_LEASE, RESET_LEASE_MS = PREFIX + "reset", 5_000
+"""A reset takes several transactions, so a sink holds this key meanwhile. Each of them renews it."""
 
 
 class RedisStore(Closeable):
@@ -74,9 +86,9 @@ class RedisStore(Closeable):
         self._refresh_nodes()
         self._check_eviction()
         if not self._redis.exists(CHECKPOINT):
-            # XGROUP CREATE with MKSTREAM creates an empty stream.
+            # XGROUP CREATE with MKSTREAM creates an empty stream. Another sink may have begun meanwhile.
             is_used = any(_last_id(self._redis, name) > (0, 0) for name in STREAMS)
-            if is_used or self._redis.exists(POSITIONS, INSTRUMENTS):
+            if (is_used or self._redis.exists(POSITIONS, INSTRUMENTS)) and not self._redis.exists(CHECKPOINT):
                 raise ConfigError(f"the checkpoint {CHECKPOINT} is missing: delete all keys {PREFIX}*")
         self._claim()
         fields = self._redis.hgetall(CHECKPOINT)
@@ -121,10 +133,14 @@ class RedisStore(Closeable):
         """`taking_back` is the first seq that the caller is about to remove."""
         fields = client.hgetall(CHECKPOINT)
         stored = fields.get("journal", self._journal), _checkpoint_of(fields), int(fields.get("restores", 0))
+        if stored[0] == self._journal and (stored[2], stored[1][:2]) > (self._restores, self.checkpoint[:2]):
+            raise Superseded("another sink is writing to this Redis database")
         if stored != (self._journal, self.checkpoint, self._restores):
             raise StoreUnavailable("the checkpoint has moved: Redis has lost writes, or another sink has written to it")
         removed_from = int(fields.get("taking_back", 0))
         if removed_from and (taking_back is None or taking_back > removed_from):
+            if taking_back is None and client.exists(RESET_LEASE):
+                raise Superseded("another sink is taking events back")
             raise ConfigError(
                 f"a take-back from seq {removed_from} was interrupted; finish it with --take-back on the same "
                 f"history, or delete all keys {PREFIX}*"
@@ -167,15 +183,15 @@ class RedisStore(Closeable):
         streams_to_write = {name: entries for name, entries in streams.items() if entries}
         pipe.watch(CHECKPOINT, POSITIONS, INSTRUMENTS, *(streams_to_write if watches_streams else ()))
         self._check_checkpoint(pipe)
-        last_ids = {
-            name: _check_appendable(pipe, name, self._entry_id(*entries[0][0]))
-            for name, entries in streams_to_write.items()
-        }
+        last_ids = {name: _last_id(pipe, name) for name in streams_to_write}
         if len(events.terms):
             pipe.hget(INSTRUMENTS, 0)  # fails if the key has another type
         changes = values.position_changes(streams[EXECUTIONS])
         positions = values.positions_after(changes, pipe.hmget(POSITIONS, list(changes)) if changes else ())
         stored = self._read_orders(earlier_orders(events.rows))
+        self._check_checkpoint(pipe)  # again, so that no later batch of another sink is mistaken for damage
+        for name, entries in streams_to_write.items():
+            _check_appendable(name, last_ids[name], self._entry_id(*entries[0][0]))
         orders = values.changed_orders(events.rows, streams[ORDERS], stored, self._instruments)
         pipe.multi()
         for name, entries in streams_to_write.items():
@@ -207,35 +223,59 @@ class RedisStore(Closeable):
         Raises StoreUnavailable, and ConfigError if entries must be removed but the baseline has no positions.
         """
         instruments = {instrument.id: instrument for instrument in baseline.instruments}
-        with self._translated_errors():
-            self._check_checkpoint(self._redis, taking_back=baseline.checkpoint.seq)
+        first_void_seq = baseline.checkpoint.seq
+        with self._translated_errors(), self._reset_lease():
+            self._check_checkpoint(self._redis, taking_back=first_void_seq)
             if self.checkpoint != START:
                 if baseline.positions is None:
                     raise ConfigError(
                         "the event log begins at a snapshot without positions, so Redis cannot be taken back; "
                         f"delete all keys {PREFIX}* or use another database"
                     )
-                self._announce_restore(baseline.checkpoint.seq)
-                self._delete_entries(baseline.checkpoint.seq)
+                self._announce_restore(first_void_seq)
+                self._delete_entries(first_void_seq)
             for chunk in _chunks(self._redis.scan_iter(f"{ORDER_KEY_PREFIX}*", count=CHUNK)):
-                self._redis.unlink(*chunk)
+                with self._reset_step(first_void_seq) as pipe:
+                    pipe.unlink(*chunk)
             for orders in _chunks(baseline.orders):
-                with self._redis.pipeline(transaction=False) as pipe:
+                with self._reset_step(first_void_seq) as pipe:
                     for order in orders:
                         fields = values.live_order_fields(order, instruments[order.instrument])
                         pipe.hset(_order_key(order.state.order_id), mapping=fields)
-                    pipe.execute()
-            with self._redis.pipeline(transaction=True) as pipe:
-                pipe.watch(CHECKPOINT)
-                self._check_checkpoint(pipe, taking_back=baseline.checkpoint.seq)
-                pipe.multi()
+            with self._reset_step(first_void_seq) as pipe:
                 pipe.unlink(POSITIONS, INSTRUMENTS)
                 _set_fields(pipe, POSITIONS, values.position_fields(baseline.positions or {}, instruments))
                 _set_fields(pipe, INSTRUMENTS, values.instrument_fields(instruments))
                 self._set_checkpoint(pipe, baseline.checkpoint)
                 pipe.hset(CHECKPOINT, "taking_back", 0)
-                pipe.execute()
         self.checkpoint, self._instruments = baseline.checkpoint, instruments
+
+    @contextmanager
+    def _reset_lease(self) -> Iterator[None]:
+        self._lease = secrets.token_hex(8)
+        if not self._redis.set(RESET_LEASE, self._lease, nx=True, px=RESET_LEASE_MS):
+            raise StoreBusy("another sink is resetting this Redis database, or was a moment ago")
+        try:
+            yield
+        finally:
+            with suppress(RedisError), self._redis.pipeline(transaction=True) as pipe:
+                pipe.watch(RESET_LEASE)
+                if pipe.get(RESET_LEASE) == self._lease:
+                    pipe.multi()
+                    pipe.unlink(RESET_LEASE).execute()
+
+    @contextmanager
+    def _reset_step(self, first_void_seq: int) -> Iterator[Any]:
+        """A transaction that takes effect only while no other sink has written, or begun a reset."""
+        with self._redis.pipeline(transaction=True) as pipe:
+            pipe.watch(CHECKPOINT, RESET_LEASE)
+            self._check_checkpoint(pipe, taking_back=first_void_seq)
+            if pipe.get(RESET_LEASE) not in (None, self._lease):
+                raise StoreBusy("another sink has taken over the reset of this Redis database")
+            pipe.multi()
+            pipe.set(RESET_LEASE, self._lease, px=RESET_LEASE_MS)
+            yield pipe
+            pipe.execute()
 
     def _announce_restore(self, first_void_seq: int) -> None:
         """Append a `restored` entry to each stream, and mark the database as incomplete."""
@@ -245,7 +285,7 @@ class RedisStore(Closeable):
             pipe.watch(CHECKPOINT, *STREAMS)
             self._check_checkpoint(pipe, taking_back=first_void_seq)
             for name in STREAMS:
-                _check_appendable(pipe, name, (first_part, 0))
+                _check_appendable(name, _last_id(pipe, name), (first_part, 0))
             pipe.multi()
             for name in STREAMS:
                 pipe.xadd(name, {"what": "restored", "last_seq": last_seq}, id=f"{first_part}-0")
@@ -257,7 +297,8 @@ class RedisStore(Closeable):
         for name in STREAMS:
             for base in range(0, self._restores * IDS_PER_RESTORE, IDS_PER_RESTORE):
                 while entries := self._redis.xrange(name, base + first_void_seq, base + IDS_PER_RESTORE - 1, CHUNK):
-                    self._redis.xdel(name, *(entry_id for entry_id, _ in entries))
+                    with self._reset_step(first_void_seq) as pipe:
+                        pipe.xdel(name, *(entry_id for entry_id, _ in entries))
 
     def interrupt(self) -> None:
         """Make a call that waits for the server in another thread raise StoreUnavailable."""
@@ -300,14 +341,12 @@ def _last_id(client: Any, stream: str) -> tuple[int, int]:
     return int(first), int(second)
 
 
-def _check_appendable(client: Any, stream: str, entry_id: tuple[int, int]) -> tuple[int, int]:
-    """Return the stream's last id, which must be lower."""
-    if (last := _last_id(client, stream)) >= entry_id:
+def _check_appendable(stream: str, last: tuple[int, int], entry_id: tuple[int, int]) -> None:
+    if last >= entry_id:
         raise StoreUnavailable(
             f"another client has added the entry {last[0]}-{last[1]} to {stream}, so Redis refuses the sink's ids; "
             "replace the stream with a copy without that entry, or delete the stream"
         )
-    return last
 
 
 def _set_fields(pipe: Any, key: str, fields: Mapping[Any, Any]) -> None:

@@ -8,8 +8,10 @@ from threading import Thread
 
 from seriatim.errors import ConfigError
 from seriatim.metrics.counters import Counts
+from seriatim.sinks.cluster_source import ClusterRecorders, ClusterSource
 from seriatim.sinks.exporter import Exporter
 from seriatim.sinks.passwords import redact
+from seriatim.sinks.source import EventSource, LocalSource
 from seriatim.sinks.store import Store
 
 POLL_S = 0.05
@@ -18,7 +20,7 @@ GRACE_S = 1.0
 
 
 def run_sink(
-    folder: Path,
+    folder: Path | ClusterRecorders,
     kind: str,
     open_store: Callable[[str], Store],
     should_stop: Callable[[], bool],
@@ -28,7 +30,8 @@ def run_sink(
     take_back: bool = False,
     address: str = "",
 ) -> None:
-    """Copy the event log to a store until `should_stop()`; with `once`, only up to the log's current end.
+    """Copy the event log in `folder`, or that of a cluster's recorders, to a store until `should_stop()`; with `once`,
+    only up to the log's current end.
 
     `open_store` takes a journal id. `kind` labels the sink's metrics, which are published under `aeron_dir`, the
     directory of the venue's media driver. `take_back` allows undoing events that a restore has lost. No message
@@ -36,7 +39,11 @@ def run_sink(
 
     Raises ConfigError if the store cannot be used, and PositionGone if the log lacks the events that continue it.
     """
-    exporter = Exporter(folder, kind, open_store, once=once, take_back=take_back, address=address)
+
+    def open_source() -> EventSource:
+        return ClusterSource(folder, once=once) if isinstance(folder, ClusterRecorders) else LocalSource(folder, kind)
+
+    exporter = Exporter(open_source, open_store, once=once, take_back=take_back, address=address)
     result: Future[None] = Future()
     Thread(target=_export, args=(exporter, result), name="sink", daemon=True).start()
     with ExitStack() as stack:
@@ -46,7 +53,10 @@ def run_sink(
             if counts is None and exporter.location:
                 counts = stack.enter_context(Counts("sink", f"{kind} {exporter.location}", aeron_dir))
             if counts is not None:
-                counts["connected"] = int(exporter.store is not None and not exporter.has_failed)
+                counts["connected"] = int(
+                    (exporter.store is not None or exporter.is_standby) and not exporter.has_failed
+                )
+                counts["standby"] = int(exporter.is_standby)
                 counts["seq"], counts["events"] = exporter.seq, exporter.events
                 counts.write()
     try:

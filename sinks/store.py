@@ -25,6 +25,10 @@ class BatchRefused(StoreBusy):
     """The store did not accept a batch, and may accept a smaller one."""
 
 
+class Superseded(StoreBusy):
+    """Another sink has written to the store since this one read its checkpoint. Nothing was written."""
+
+
 @contextmanager
 def opening(location: str) -> Iterator[None]:
     """Add the location to a StoreBusy, so that a sink has metrics while it waits at its start."""

@@ -8,15 +8,21 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from seriatim.auth.keys import read_key
+from seriatim.auth.users import check_user_name
+from seriatim.cluster.clients import recorders_of
+from seriatim.cluster.config import load_cluster
+from seriatim.config import driver_folder
 from seriatim.errors import ConfigError
 from seriatim.sinks.passwords import redact
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
-from seriatim.tools.options.shared import driver_option, option, stacked
+from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked
 from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.runtime.systemd import notify_ready
 
 if TYPE_CHECKING:
+    from seriatim.sinks.cluster_source import ClusterRecorders
     from seriatim.sinks.store import Store
 
 
@@ -46,10 +52,20 @@ def command() -> None:
 
 
 _sink_options = stacked(
-    click.argument("log", type=_LogPath(file_okay=False)),
+    click.argument("log", type=_LogPath(file_okay=False), required=False),
+    option("--cluster", type=FILE, help="In place of LOG: a cluster file, to read from any of its recorders."),
+    key_file_option("With --cluster: the key of --user, or the operator's key."),
+    option(
+        "--user",
+        metavar="NAME",
+        default="",
+        help="With --cluster: a user with the role observe. [default: the operator]",
+    ),
     option("--once", is_flag=True, help="Exit after catching up with the event log."),
     option("--take-back", is_flag=True, help="After a restore, undo the events that were lost instead of stopping."),
-    driver_option("Directory of the venue's media driver, so that `seriatim top` lists this sink"),
+    driver_option(
+        "Directory of the venue's media driver, so that `seriatim top` lists this sink. --cluster reads through it"
+    ),
     service(),
 )
 
@@ -70,6 +86,7 @@ def postgres(address: str, **common: Any) -> None:
     Examples:
       seriatim sink postgres my-log --to postgresql://localhost/venue
       seriatim sink postgres my-log --to postgresql://localhost/venue --once
+      seriatim sink postgres --cluster cluster.toml --key-file operator.key --to postgresql://localhost/venue
     """
     with _optional_dependency("psycopg[binary]"):
         from seriatim.sinks.postgres import PostgresStore  # noqa: PLC0415 - psycopg is optional
@@ -150,11 +167,36 @@ def _optional_dependency(package: str) -> Iterator[None]:
         raise ConfigError(f"this command needs {name}: pip install '{package}' ({error})") from None
 
 
-def _run(
-    kind: str, open_store: "Callable[[str], Store]", *, log: Path, parent_exited: Callable[[], bool], **options: Any
-) -> None:
+def _source(
+    log: Path | None, cluster: Path | None, key_file: Path | None, user: str, options: dict[str, Any]
+) -> "Path | ClusterRecorders":
+    from seriatim.sinks.cluster_source import ClusterRecorders  # noqa: PLC0415
+
+    if cluster is None:
+        if log is None:
+            raise click.UsageError("Missing argument 'LOG', or option --cluster.")
+        if key_file is not None or user:
+            raise click.UsageError("--key-file and --user need --cluster.")
+        return log
+    if log is not None:
+        raise click.UsageError("The cluster file names the recorders; omit LOG.")
+    if options["take_back"]:
+        raise click.UsageError("--take-back needs a recorder's LOG; run it beside a member, without --cluster.")
+    check_user_name(user)
+    config, aeron_dir = load_cluster(cluster), driver_folder(options["aeron_dir"])
+    return ClusterRecorders(
+        journal=config.cluster_id.hex(),
+        channels=recorders_of(config),
+        aeron_dir=aeron_dir,
+        key=read_key(key_file),
+        user=user,
+    )
+
+
+def _run(kind: str, open_store: "Callable[[str], Store]", *, parent_exited: Callable[[], bool], **options: Any) -> None:
     from seriatim.sinks.runner import run_sink  # noqa: PLC0415 - --help should not import numpy
 
+    source = _source(options.pop("log"), options.pop("cluster"), options.pop("key_file"), options.pop("user"), options)
     notify_ready()
     with stop_signals() as stopped:
-        run_sink(log, kind, open_store, lambda: stopped.is_set() or parent_exited(), **options)
+        run_sink(source, kind, open_store, lambda: stopped.is_set() or parent_exited(), **options)

@@ -65,8 +65,8 @@ class Members:
     def config(self, member: int) -> NodeConfig:
         return NodeConfig(journal=self.journal(member), key=KEY, segment_bytes=SEGMENT_BYTES)
 
-    def store(self, member: int, last_index: int) -> None:
-        for start in range(0, last_index, 10):
+    def store(self, member: int, last_index: int, after: int = 0) -> None:
+        for start in range(after, last_index, 10):
             with open_writer(self.config(member)) as writer:
                 blocks = self.log[start : min(start + 10, last_index)]
                 writer.append_stored([bytes(stored_value(Block(block), NEWEST_FORMAT)) for block in blocks])

@@ -12,7 +12,7 @@ from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import NO_EVENTS, Events
 from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.postgres_schema import MIGRATIONS
-from seriatim.sinks.store import Checkpoint, StoreBusy, StoreUnavailable
+from seriatim.sinks.store import Checkpoint, StoreBusy, StoreUnavailable, Superseded
 from tests.bus.bus_help import wait_for
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.store_readers import write_batch
@@ -106,11 +106,11 @@ def test_the_highest_ids_and_a_position_beyond_a_bigint_are_exact(postgres: Post
     assert trades == [(2**53 - 2, 2**53 - 2, 2**53 - 1)]
 
 
-def test_a_second_sink_stops_but_one_whose_commits_were_lost_retries(postgres: PostgresServer):
+def test_a_second_sink_is_superseded_but_one_whose_commits_were_lost_retries(postgres: PostgresServer):
     address = postgres.database("shared")
     with PostgresStore(address, "a journal") as first, PostgresStore(address, "a journal") as second:
         write_batch(first, trade_events(1))
-        with pytest.raises(ConfigError, match="another sink"):
+        with pytest.raises(Superseded, match="another sink"):
             write_batch(second, trade_events(1))
         first.check()
         postgres.execute("UPDATE seriatim.place SET seq = 1", "shared")

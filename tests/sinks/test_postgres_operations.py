@@ -12,9 +12,9 @@ from psycopg.conninfo import make_conninfo
 from seriatim.errors import ConfigError
 from seriatim.metrics.counters import Counts
 from seriatim.recorder.event_log import EventLog
-from seriatim.sinks.exporter import journal_id_of
 from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.postgres_schema import MIGRATIONS
+from seriatim.sinks.source import journal_id_of
 from seriatim.sinks.store import StoreBusy, StoreUnavailable
 from tests.bus.bus_help import free_port, popen, wait_for
 from tests.sinks.crashes import SinkProcess

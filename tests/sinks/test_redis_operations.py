@@ -16,7 +16,7 @@ from redis.client import Pipeline
 from seriatim.engine import EventKind, Side
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
-from seriatim.sinks import exporter
+from seriatim.sinks import exporter, source
 from seriatim.sinks.redis import RedisStore, _set_fields
 from seriatim.sinks.redis_script import execute_as_script
 from seriatim.sinks.store import BatchRefused, StoreBusy, StoreUnavailable
@@ -122,7 +122,7 @@ def test_batches_shrink_when_memory_is_short(log: Path, server: RedisServer, mon
     monkeypatch.setattr(exporter, "RETRY_S", 0.01)
     reader = RedisReader(server, 0)
     reader.redis.config_set("maxmemory", reader.redis.info("memory")["used_memory"] + (3 << 20))
-    journal = exporter.journal_id_of(log)
+    journal = source.journal_id_of(log)
     with RedisStore(server.address, journal) as store, pytest.raises(BatchRefused, match="maxmemory"):
         write_batch(store, events_of(log))
     write(log, reader)
@@ -133,7 +133,7 @@ def test_a_smaller_keep_frees_a_server_that_is_out_of_memory(log: Path, server: 
     reader = RedisReader(server, 0)
     write(log, reader)
     reader.redis.config_set("maxmemory", 1)
-    with RedisStore(server.address, exporter.journal_id_of(log), keep=10) as store:
+    with RedisStore(server.address, source.journal_id_of(log), keep=10) as store:
         store.check()
     assert reader.redis.xlen("{seriatim}:orders") < 200
 

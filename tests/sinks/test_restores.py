@@ -16,10 +16,10 @@ from seriatim.errors import ConfigError, PositionGone
 from seriatim.journal.storage.claims import readers
 from seriatim.recorder.event_log import EventLog, Events
 from seriatim.sinks.cursor import Cursor
-from seriatim.sinks.exporter import journal_id_of
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.proof import EPOCHS_MAX, Mark, Proof
+from seriatim.sinks.source import journal_id_of
 from seriatim.sinks.store import START, Checkpoint
 from tests.bus.bus_help import external_driver, wait_for
 from tests.sinks.histories import Histories

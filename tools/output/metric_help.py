@@ -94,6 +94,7 @@ HELP = {
     "fix": {"connected": CONNECTED, "clients": "FIX clients, by state.", "stage ns": "Order latency, by stage."},
     "sink": {
         "connected": "1 if the store is connected and accepts writes, otherwise 0.",
+        "standby": "1 while another sink writes to the store, otherwise 0.",
         "seq": "Last sequence number written.",
         "events": "Events written.",
     },

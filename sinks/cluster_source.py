@@ -1,0 +1,203 @@
+"""A sink's source on any host: the replay services of a cluster's recorders, of which it follows one at a time."""
+
+import math
+import time
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from threading import Event
+from typing import NamedTuple
+
+import numpy as np
+
+from seriatim._common.limits import CLIENT_TIMEOUT_S
+from seriatim._common.log import Log
+from seriatim.errors import ConfigError, Disconnected, LogRewound, NoAnswer, PositionGone
+from seriatim.recorder.event_log import Events
+from seriatim.recorder.event_log.position import LogPosition
+from seriatim.recorder.follow.remote import RemoteSource
+from seriatim.sinks.cursor import with_own_terms
+from seriatim.sinks.proof import Mark, Proof
+from seriatim.sinks.source import DIVERGED
+from seriatim.sinks.store import START, Checkpoint, Store
+
+log = Log("seriatim.sink")
+
+POLL_S, CONNECTING_POLL_S = 0.01, 0.001
+RETRY_S = 1.0
+TIME_SLICE_S = 0.1
+"""The longest that one poll receives, so that a long stretch of commands without events does not delay a stop."""
+BESIDE_A_MEMBER = "run the sink once beside a member, with its recorder's LOG and --once in place of --cluster"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ClusterRecorders:
+    """How a sink reaches a cluster's recorders: the cluster's id in hexadecimal, and the arguments of `follow`."""
+
+    journal: str
+    channels: tuple[str, ...]
+    aeron_dir: str
+    key: bytes = field(repr=False)
+    user: str = ""
+
+
+class _Piece(NamedTuple):
+    """Received events of one epoch, and the first seq that they may not complete."""
+
+    events: Events
+    epoch: int
+    next_seq: int
+
+
+class RemoteCursor:
+    """A position in the stream of whichever recorder serves it; an `EventCursor`. It retries for ever while none does,
+    unless it runs `once`: then it raises NoAnswer or Disconnected.
+    """
+
+    def __init__(self, recorders: ClusterRecorders, checkpoint: Checkpoint, *, once: bool) -> None:
+        self._recorders, self._once = recorders, once
+        self._checkpoint, self._proof = checkpoint, Proof.decode(checkpoint.epochs)
+        if checkpoint != START and not self._proof.spans:
+            raise ConfigError(f"the store was written by an earlier release; {BESIDE_A_MEMBER}")
+        self._stream: RemoteSource | None = None
+        self._pieces: deque[_Piece] = deque()
+        self._count, self._retry_at = 0, 0.0
+        self.next_seq, self.is_at_end = checkpoint.seq, False
+
+    def _open(self) -> RemoteSource:
+        """Continue after the last event that was returned, which the recorder checks against its history."""
+        recorders, event = self._recorders, self._checkpoint.event
+        last = self._proof.last if self._proof.spans else Mark(0, 0, 0)
+        after = LogPosition(recorders.journal, last.seq, last.epoch, last.time_ns if last.seq else None)
+        address, position = (recorders.aeron_dir, recorders.channels, None), (last.seq + (not event), event, after)
+        reconnect_s = CLIENT_TIMEOUT_S if self._once else math.inf
+        return RemoteSource(
+            address,
+            "events",
+            position,
+            recorders.key,
+            recorders.user,
+            timeout_s=CLIENT_TIMEOUT_S,
+            reconnect_s=reconnect_s,
+        )
+
+    def _receive(self, events_max: int) -> None:
+        """Buffer what has arrived, up to a full batch."""
+        deadline = time.monotonic() + TIME_SLICE_S
+        stream = self._stream = self._stream or self._try_open()
+        try:
+            while stream and self._count < events_max and time.monotonic() < deadline:
+                events = stream.poll()
+                if events is None and not stream.is_reconnecting:
+                    return
+                if events is None:
+                    time.sleep(CONNECTING_POLL_S)
+                elif isinstance(events, Events) and len(events):
+                    self._pieces.append(_Piece(events, stream.origin[1], stream.next_seq))
+                    self._count += len(events)
+        except LogRewound:
+            self.close()  # the store may have none of the lost events, which the next attempt to open shows
+
+    def _try_open(self) -> RemoteSource | None:
+        if time.monotonic() < self._retry_at:
+            return None
+        try:
+            return self._open()
+        except (NoAnswer, Disconnected) as error:
+            if self._once:
+                raise
+            log.warning("no recorder serves this sink; what is missed comes later", error=str(error))
+            self._retry_at = time.monotonic() + RETRY_S
+            return None
+
+    @property
+    def end_seq(self) -> int:
+        """The end of the log, as a recorder last reported it."""
+        return 0 if self._stream is None else self._stream.end_seq
+
+    def verify(self) -> bool:
+        """Return True: a recorder checks the position whenever the stream opens."""
+        return True
+
+    def read(self, events_max: int) -> tuple[Events, Checkpoint] | None:
+        """Return the next events, all of one epoch, and the checkpoint after them; None if there are none."""
+        self._receive(events_max)
+        was_full = self._count >= events_max
+        batch = self._take(events_max) if self._pieces else None
+        if self._stream is not None and not self._pieces:
+            self.next_seq = self._stream.next_seq
+        has_caught_up = self._stream is not None and self._stream.has_caught_up
+        self.is_at_end = not self._pieces and (has_caught_up if self._once else not was_full)
+        return batch
+
+    def _take(self, events_max: int) -> tuple[Events, Checkpoint]:
+        pieces, count, epoch = list[_Piece](), 0, self._pieces[0].epoch
+        while self._pieces and self._pieces[0].epoch == epoch and count < events_max:
+            pieces.append(self._pieces.popleft())
+            count += len(pieces[-1].events)
+        rows = np.concatenate([piece.events.rows for piece in pieces])
+        terms = np.concatenate([piece.events.terms for piece in pieces])
+        events, next_seq = with_own_terms(rows[:events_max], terms), pieces[-1].next_seq
+        if count > events_max:
+            self._pieces.appendleft(_Piece(Events(rows[events_max:], terms), epoch, next_seq))
+        self._count -= len(events)
+        is_cut = count > events_max or next_seq <= events.rows["seq"][-1]
+        self.next_seq, next_event = Checkpoint.after(events)[:2] if is_cut else (next_seq, 0)
+        self._proof = self._proof.covering(events.rows, epoch)
+        self._checkpoint = Checkpoint(self.next_seq, next_event, self._proof.encode())
+        return events, self._checkpoint
+
+    def wait(self, seconds: float, stopped: Event, events_max: int) -> bool:
+        """Receive for `seconds`, or until `stopped`. Return True as soon as a full batch has accumulated."""
+        deadline = time.monotonic() + seconds
+        while self._count < events_max and time.monotonic() < deadline and not stopped.wait(POLL_S):
+            self._receive(events_max)
+        return self._count >= events_max
+
+    def idle_checkpoint(self) -> None:
+        """Return None: this cursor resumes at the last event anyway."""
+
+    def close(self) -> None:
+        """End the stream, and discard the events that were not returned."""
+        if self._stream is not None:
+            self._stream.close()
+        self._stream, self._count = None, 0
+        self._pieces.clear()
+
+
+class ClusterSource:
+    """A cluster's recorders as an `EventSource`. They serve events, but neither claims nor the venue's state."""
+
+    def __init__(self, recorders: ClusterRecorders, *, once: bool) -> None:
+        self.journal, self._recorders, self._once = recorders.journal, recorders, once
+        self._cursor: RemoteCursor | None = None
+
+    def cursor(self, checkpoint: Checkpoint) -> RemoteCursor:
+        self.pause()
+        self._cursor = RemoteCursor(self._recorders, checkpoint, once=self._once)
+        return self._cursor
+
+    def claim(self, store: Store, seq: int | None) -> None:
+        del store, seq
+
+    def resolve_divergence(self, store: Store, *, take_back: bool) -> None:
+        del store, take_back
+        raise ConfigError(
+            f"{DIVERGED}. The store is unchanged, and may be their only record. To undo them, {BESIDE_A_MEMBER}, and "
+            "with --take-back"
+        ) from None
+
+    def resolve_gap(self, store: Store, error: PositionGone, wait: Callable[[], object] | None) -> None:
+        del wait
+        raise PositionGone(
+            f"the store ends at seq {store.checkpoint.seq}, but the recorders' event logs begin with seq {error.seq}; "
+            f"{BESIDE_A_MEMBER}",
+            error.seq,
+        ) from None
+
+    def pause(self) -> None:
+        if self._cursor is not None:
+            self._cursor.close()
+
+    def close(self) -> None:
+        self.pause()

@@ -1,0 +1,149 @@
+"""Where a sink reads: the interface of its sources, and the event log on its own host."""
+
+from collections.abc import Callable
+from pathlib import Path
+from threading import Event
+from typing import Protocol
+
+from seriatim._common.log import Log
+from seriatim.errors import ConfigError, PositionGone
+from seriatim.recorder.event_log import EventLog, Events
+from seriatim.recorder.event_log.claim import LogClaim
+from seriatim.recorder.event_log.layout import read_meta
+from seriatim.sinks.baseline import common_baseline, oldest_baseline
+from seriatim.sinks.cursor import Cursor
+from seriatim.sinks.store import START, Checkpoint, Store
+
+log = Log("seriatim.sink")
+
+DIVERGED = "the store holds events that this venue does not have, as after a restore"
+
+
+class EventCursor(Protocol):
+    """A position in a source. Its methods raise LogRewound and PositionGone, like those of `Cursor`."""
+
+    next_seq: int
+    is_at_end: bool
+    """True if the last `read` has returned all that the source had."""
+
+    @property
+    def end_seq(self) -> int:
+        """The source's last seq, as far as it is known."""
+        ...
+
+    def verify(self) -> bool:
+        """Check the position against the source's history. Return False if the source has not reached it."""
+        ...
+
+    def read(self, events_max: int) -> tuple[Events, Checkpoint] | None:
+        """Return the next events, all of one epoch, and the checkpoint after them; None if there are none."""
+        ...
+
+    def wait(self, seconds: float, stopped: Event, events_max: int) -> bool:
+        """Wait for `seconds`, or until `stopped`. Return True if a full batch has accumulated."""
+        ...
+
+    def idle_checkpoint(self) -> Checkpoint | None:
+        """Return the checkpoint after the commands without events that followed the last batch, if there are any."""
+        ...
+
+
+class EventSource(Protocol):
+    """The events of one journal."""
+
+    journal: str
+    """The journal's id."""
+
+    def cursor(self, checkpoint: Checkpoint) -> EventCursor:
+        """Return a cursor at a store's checkpoint. It replaces the previous one."""
+        ...
+
+    def claim(self, store: Store, seq: int | None) -> None:
+        """Keep the events from `seq` on for the store, if the source can. None leaves an earlier claim as it is."""
+
+    def resolve_divergence(self, store: Store, *, take_back: bool) -> None:
+        """Reset a store that holds events of another history. Raises ConfigError if that is not allowed or possible."""
+
+    def resolve_gap(self, store: Store, error: PositionGone, wait: Callable[[], object] | None) -> None:
+        """Give a new store the state at which the source begins, or call `wait` if that may yet appear. Raises
+        PositionGone.
+        """
+
+    def pause(self) -> None:
+        """Release what a sink without a store should not hold."""
+
+    def close(self) -> None: ...
+
+
+def journal_id_of(folder: Path) -> str:
+    """Return the id of the journal that an event log was recorded from. Raises ConfigError."""
+    cluster_id = (read_meta(folder) or {}).get("cluster")
+    if not isinstance(cluster_id, str):
+        raise ConfigError(f"there is no event log in {folder}; create one with `seriatim recorder`")
+    return cluster_id
+
+
+class LocalSource:
+    """The event log in a directory. `kind` names the sink's claim on it. Raises ConfigError."""
+
+    def __init__(self, folder: Path, kind: str) -> None:
+        self.journal, self._folder, self._kind = journal_id_of(folder), folder, kind
+        self._log = EventLog(folder)
+        self._claim: LogClaim | None = None
+
+    def cursor(self, checkpoint: Checkpoint) -> Cursor:
+        return Cursor(self._log, self.journal, checkpoint)
+
+    def claim(self, store: Store, seq: int | None) -> None:
+        self._claim = self._claim or LogClaim(self._folder, f"sink-{self._kind}", store.location)
+        if seq is not None:
+            self._claim.advance(seq)
+
+    def resolve_divergence(self, store: Store, *, take_back: bool) -> None:
+        baseline = common_baseline(self._log, store.checkpoint)
+        if baseline is None:
+            raise ConfigError(
+                f"{DIVERGED}. They cannot be taken back, because the event log, which begins with seq "
+                f"{self._log.first_seq}, has no state that the store is known to share: use a new store"
+            ) from None
+        seq = baseline.checkpoint.seq
+        self.claim(store, max(seq - 1, START.seq))
+        if not take_back:
+            raise ConfigError(
+                f"{DIVERGED}. The store is unchanged, and may be their only record. Add --take-back to undo what it "
+                f"has from seq {seq} on, or use a new store"
+            ) from None
+        log.warning(f"{DIVERGED}; taking them back", from_seq=seq, to_seq=store.checkpoint.seq)
+        store.reset(baseline)
+
+    def resolve_gap(self, store: Store, error: PositionGone, wait: Callable[[], object] | None) -> None:
+        first_seq = self._log.first_seq
+        if store.checkpoint != START:
+            raise PositionGone(
+                f"the store ends at seq {store.checkpoint.seq}, but the event log in {self._folder} begins with seq "
+                f"{first_seq}: run it with --once on an archive that has the events in between, or use a new store",
+                first_seq,
+            ) from error
+        try:
+            baseline = oldest_baseline(self._log)
+        except PositionGone:
+            problem = (
+                f"the event log in {self._folder} begins with seq {first_seq}, and lacks the instruments, live orders "
+                "and positions from before that: run this release's recorder on it"
+            )
+            if wait is None:
+                raise PositionGone(problem, first_seq) from None
+            log.warning(f"{problem}; waiting")
+            wait()
+            return
+        lacks = "ended orders and trades" if baseline.positions is not None else "ended orders, trades and positions"
+        log.warning(f"the event log is truncated, so the store lacks earlier {lacks}", from_seq=baseline.checkpoint.seq)
+        store.reset(baseline)
+
+    def pause(self) -> None:
+        self._log.close_removed_segments()
+
+    def close(self) -> None:
+        if self._claim is not None:
+            self._claim.close()
+        self._log.close()

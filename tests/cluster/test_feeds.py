@@ -1,0 +1,215 @@
+"""Receivers, followers and sinks continue without a gap while one member's machine after another fails."""
+
+import asyncio
+import json
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+from threading import Event
+
+import numpy as np
+import pytest
+
+from seriatim._common.limits import NODE_SILENCE_S
+from seriatim.client import Client
+from seriatim.cluster.clients import client_config, recorders_of
+from seriatim.engine import EventKind
+from seriatim.marketdata import AsyncReceiver, JournalBooks, Receiver, UpdateKind
+from seriatim.metrics.counters import counts
+from seriatim.recorder.follow import follow, follow_async
+from seriatim.tools.supervisor.cluster import SupervisedCluster
+from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.supervisor.process import SupervisedProcess, start_together
+from tests.bus.bus_help import flow, has_logged, instrument, order, send_all, suspended, wait_for
+from tests.cluster.cluster_help import new_cluster
+from tests.command_line import output_of
+from tests.recorder.recorder_help import record_once, replayed_events
+from tests.sinks.postgres_server import PostgresServer
+from tests.sinks.redis_server import RedisServer
+from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, StoreReader, expected_contents
+
+BOUND_S = 120.0
+POLL_S = 0.02
+
+
+class Venue:
+    """A cluster with a recorder and a publisher beside each member. Those of member 1 use the clients' media driver, so
+    they stay reachable while it is paused.
+    """
+
+    def __init__(self, folder: Path, stack: ExitStack) -> None:
+        self.aeron_dir = stack.enter_context(supervised_driver(liveness_s=NODE_SILENCE_S))
+        self.cluster: SupervisedCluster = new_cluster(folder, with_recorders=True, with_publishers=True)
+        stack.enter_context(self.cluster)
+        recorders, publishers = self.cluster.recorders(), self.cluster.publishers()
+        self.services = {member_id: [recorders[member_id], publishers[member_id]] for member_id in recorders}
+        for service in self.services[1]:
+            service.command += ["--aeron-dir", self.aeron_dir]
+        for service in (services := [*recorders.values(), *publishers.values()]):
+            stack.callback(service.close)
+        start_together(services)
+        self.options = "--cluster", str(self.cluster.file), "--key-file", str(self.cluster.key_file)
+        settings = {"aeron_dir": self.aeron_dir, "key": self.cluster.key, "timeout_s": BOUND_S, "reconnect_s": BOUND_S}
+        self.follow_settings = {"channel": recorders_of(self.cluster.file), **settings}
+        self.client_config = client_config(self.cluster.config, **settings)
+
+    def sink(self, store: StoreReader, beside: int | None = None) -> SupervisedProcess:
+        """A sink of the whole cluster, or one on the machine of a member."""
+        source, aeron_dir = self.options, self.aeron_dir
+        if beside is not None:
+            member = self.cluster.members[beside - 1]
+            source, aeron_dir = (str(member.event_log),), member.aeron_dir
+        sink = SupervisedProcess(("sink", *store.arguments, *source, "--aeron-dir", aeron_dir), "sink started")
+        if beside is not None:
+            self.services[beside].append(sink)
+        return sink
+
+    def stores_at(self, seq: int) -> set[str]:
+        """The stores that a sink reports to have `seq`."""
+        folders = self.aeron_dir, *(member.aeron_dir for member in self.cluster.members)
+        seqs = (count for folder in folders for count in counts(folder) if (count.who, count.name) == ("sink", "seq"))
+        return {count.labels["name"] for count in seqs if count.value >= seq}
+
+    @contextmanager
+    def cut_off(self) -> Iterator[None]:
+        """Member 1's recorder and publisher keep running on a journal that no longer grows."""
+        with suspended(self.cluster.members[0]):
+            yield
+        self.cluster.members[0].start()  # its driver may not have outlasted the pause
+
+    @contextmanager
+    def dead(self) -> Iterator[None]:
+        """Member 2's machine is lost, and returns."""
+        machine = [self.cluster.members[1], *self.services[2]]
+        for process in machine:
+            process.kill()
+        yield
+        machine[0].start()
+        start_together(machine[1:])
+
+    @contextmanager
+    def paused(self) -> Iterator[None]:
+        """Member 3's machine stands still."""
+        with ExitStack() as stack:
+            for process in (self.cluster.members[2], *self.services[3]):
+                stack.enter_context(suspended(process))
+            yield
+
+
+class Consumers:
+    """Both kinds of receiver and of follower, each in a thread, and the rows that they have returned."""
+
+    def __init__(self, venue: Venue, stack: ExitStack) -> None:
+        self.rows: dict[str, list[np.ndarray]] = {
+            name: [] for name in ("receiver", "async receiver", "follower", "async follower")
+        }
+        self._venue, self._stopped = venue, Event()
+        self.live_publishers = 0
+        self._is_async_current = False
+        pool = stack.enter_context(ThreadPoolExecutor(3))
+        stack.callback(self._stopped.set)
+        self._runs = [pool.submit(run) for run in (self._receive, self._follow, lambda: asyncio.run(self._run_async()))]
+        self.wait(lambda: self.live_publishers == 3 and self._is_async_current)
+
+    def wait(self, condition: Callable[[], object]) -> None:
+        """Raises a consumer's error."""
+        wait_for(lambda: [run.result() for run in self._runs if run.done()] or condition(), BOUND_S)
+
+    def have(self, seq: int) -> bool:
+        return all(rows and rows[-1]["seq"][-1] >= seq for rows in self.rows.values())
+
+    def _add(self, name: str, rows: np.ndarray) -> None:
+        if len(rows):
+            self.rows[name].append(rows)
+
+    def _receive(self) -> None:
+        with Receiver(cluster=self._venue.cluster.file, aeron_dir=self._venue.aeron_dir) as receiver:
+            receiver.wait_until_current(BOUND_S)
+            while not self._stopped.wait(POLL_S):
+                self._add("receiver", receiver.poll())
+                self.live_publishers = receiver.live_publishers
+
+    def _follow(self) -> None:
+        with follow(1, "events", **self._venue.follow_settings) as follower:
+            while not self._stopped.is_set():
+                if (events := follower.wait(POLL_S)) is not None:
+                    self._add("follower", events.rows)
+
+    async def _run_async(self) -> None:
+        async with (
+            AsyncReceiver(cluster=self._venue.cluster.file, aeron_dir=self._venue.aeron_dir) as receiver,
+            follow_async(1, "order", **self._venue.follow_settings) as follower,
+        ):
+            await receiver.wait_until_current(BOUND_S)
+            self._is_async_current = True
+            while not self._stopped.is_set():
+                self._add("async receiver", await receiver.poll())
+                with suppress(TimeoutError):
+                    self._add("async follower", (await asyncio.wait_for(anext(follower), POLL_S)).rows)
+
+
+def public_messages(journal: Path) -> np.ndarray:
+    with JournalBooks(journal) as market:
+        batches = [market.poll()]
+        while not market.has_caught_up:
+            batches.append(market.poll())
+    return np.concatenate(batches)
+
+
+def check_rows(rows: dict[str, list[np.ndarray]], journal: Path, seq: int) -> None:
+    """Compare what the consumers have returned up to `seq` with the journal."""
+    received = {name: np.concatenate(batches) for name, batches in rows.items()}
+    received = {name: rows[rows["seq"] <= seq] for name, rows in received.items()}
+    messages, events = public_messages(journal), replayed_events(journal)
+    assert (messages["kind"] == UpdateKind.TRADED).sum() == (events["kind"] == EventKind.FILLED).sum() > 100
+    for name in ("receiver", "async receiver"):
+        assert np.array_equal(received[name], messages), name
+    assert np.array_equal(received["follower"], events)
+    assert received["async follower"]["seq"].tolist() == list(range(1, seq + 1))
+
+
+@pytest.mark.timeout(900)
+def test_every_consumer_has_everything_once_although_each_machine_fails_in_turn(tmp_path: Path):
+    """Followers and sinks begin at member 1's recorder, so each fault hits the one that they have turned to. They must
+    catch up while it lasts.
+    """
+    with ExitStack() as stack:
+        postgres, redis = stack.enter_context(PostgresServer()), stack.enter_context(RedisServer())
+        venue = Venue(tmp_path, stack)
+        alone, shared = PostgresReader(postgres, "alone"), PostgresReader(postgres, "shared")
+        stores = alone, shared, RedisReader(redis, 0), ParquetReader(tmp_path / "tables")
+        stores[3].arguments += ("--interval", "1")
+        pairs = [venue.sink(shared, 1), venue.sink(shared, 2), venue.sink(stores[2], 2), venue.sink(stores[2])]
+        sinks = [venue.sink(alone), venue.sink(stores[3]), *pairs]
+        for sink in sinks:
+            stack.callback(sink.close)
+        start_together(sinks)
+        consumers, client = Consumers(venue, stack), stack.enter_context(Client(venue.client_config))
+        client.call(instrument())
+
+        def trade(batches: int) -> int:
+            for _ in range(batches):
+                send_all(client, flow(client.next_number, 100, client.next_number), BOUND_S)
+            return int(client.call(order(client.next_number, price=1))["seq"][0])
+
+        for fault in (venue.cut_off, venue.dead, venue.paused):
+            trade(10)
+            with fault():
+                seq = trade(10)
+                consumers.wait(lambda seq=seq: consumers.have(seq) and len(venue.stores_at(seq)) == len(stores))
+            if fault != venue.paused:
+                consumers.wait(lambda: consumers.live_publishers == 3)
+        once = PostgresReader(postgres, "once")
+        output_of("sink", *once.arguments, *venue.options, "--aeron-dir", venue.aeron_dir, "--once")
+        book = output_of("book", *venue.options[:2], "--aeron-dir", venue.aeron_dir, "--once", "--json")
+        assert json.loads(book)["seq"] == seq
+        assert [sink.exit_reason() for sink in sinks if not sink.is_running] == []
+        journal = venue.cluster.members[0].journal
+        wait_for(lambda: replayed_events(journal)["seq"][-1] == seq, BOUND_S)
+        check_rows(consumers.rows, journal, seq)
+        record_once(journal, tmp_path / "oracle", "--snapshot-every", "0")
+        expected = expected_contents(tmp_path / "oracle")
+        assert [store.contents() == expected for store in (*stores, once)] == [True] * 5
+        assert any(has_logged(sink, "standing by") for sink in pairs[:2])
+        assert any(has_logged(sink, "standing by") for sink in pairs[2:])

@@ -1,0 +1,163 @@
+"""A receiver of two publishers over UDP. They run in this thread, so a test decides which of them works."""
+
+import shutil
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from seriatim.cluster.init import init_cluster
+from seriatim.errors import ConfigError, FeedChanged
+from seriatim.journal import JournalReader
+from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
+from seriatim.marketdata import Books, MarketReplica, Publisher, PublisherChannels, PublisherConfig, Receiver
+from seriatim.marketdata.price_history import HistoryReceiver
+from seriatim.marketdata.public_log import UncommittedPackets
+from seriatim.marketdata.recovery import GIVE_UP_S
+from seriatim.marketdata.settings import feed_of
+from seriatim.schemas import Side
+from tests.bus.bus_help import free_port, wait_for
+from tests.command_line import run_main
+from tests.recorder.recorder_help import make_journal
+
+BOUND_S = 60.0
+
+
+@pytest.fixture(scope="module")
+def journal(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    folder = tmp_path_factory.mktemp("several") / "journal"
+    make_journal(folder, 3_000)
+    return folder
+
+
+@pytest.fixture
+def publishers(journal: Path, tmp_path: Path, aeron_dir: str) -> Iterator[list[Publisher]]:
+    own = Path(shutil.copytree(journal, tmp_path / "journal"))
+    with ExitStack() as stack:
+        running = []
+        for name in ("first", "second"):
+            config = PublisherConfig(
+                journal=own,
+                log=tmp_path / name,
+                aeron_dir=aeron_dir,
+                channels=(f"aeron:udp?control=127.0.0.1:{free_port()}|control-mode=dynamic",),
+                requests=(f"aeron:udp?endpoint=127.0.0.1:{free_port()}",),
+                segment_bytes=1 << 20,
+            )
+            running.append(stack.enter_context(Publisher(config)))
+            running[-1].catch_up()
+        yield running
+
+
+def channels_of(publishers: list[Publisher]) -> list[PublisherChannels]:
+    return [PublisherChannels(*each.config.channels, *each.config.requests) for each in publishers]
+
+
+def run_until(condition: Callable[[], object], receiver: Receiver, *publishers: Publisher) -> list[int]:
+    """Return the numbers of the updates."""
+    numbers: list[int] = []
+
+    def turn() -> object:
+        for publisher in publishers:
+            publisher.turn()
+        numbers.extend(receiver.poll()["number"].tolist())
+        return condition()
+
+    wait_for(turn, BOUND_S)
+    return numbers
+
+
+def early_books(journal: Path) -> Books:
+    """The books of a receiver that has missed all but the first messages."""
+    books = Books()
+    with JournalReader(journal) as reader, MarketReplica(feed_of(reader.meta.cluster_id)) as market:
+        for block in reader:
+            if market.next_number < 100:
+                packets = market.tell(block.data)
+                books.take(packets.data, packets.offsets, packets.lengths)
+    books.updates()
+    return books
+
+
+@pytest.mark.parametrize("failing", [0, 1])
+@pytest.mark.parametrize("fault", ["refuses", "ignores"])
+def test_a_gap_is_filled_by_the_publisher_that_can(
+    publishers: list[Publisher], journal: Path, aeron_dir: str, fault: str, failing: int
+):
+    books, channels, good = early_books(journal), channels_of(publishers), publishers[1 - failing]
+    first_missing = books.standing.next_number
+    if fault == "refuses":
+        publishers[failing].packets = UncommittedPackets().packets  # as if its log began later
+    else:
+        channels[failing] = PublisherChannels(channels[failing].channel, f"aeron:udp?endpoint=127.0.0.1:{free_port()}")
+    with Receiver(publishers=channels, books=books, aeron_dir=aeron_dir) as receiver:
+        numbers = run_until(lambda: receiver.is_current, receiver, *publishers)
+        assert numbers == list(range(first_missing, good.next_number))
+        assert receiver.standing.counts["skipped"] == 0
+
+
+def test_a_gap_is_kept_while_no_publisher_is_live(publishers: list[Publisher], journal: Path, aeron_dir: str):
+    books, (first, second) = early_books(journal), channels_of(publishers)
+    first_missing = books.standing.next_number
+    with Receiver(publishers=[first, second], books=books, aeron_dir=aeron_dir) as receiver:
+        run_until(lambda: receiver.standing.gap, receiver, publishers[0])
+        deadline = time.monotonic() + GIVE_UP_S + 0.5
+        run_until(lambda: time.monotonic() > deadline, receiver)
+        numbers = run_until(lambda: receiver.is_current, receiver, publishers[1])
+        assert numbers == list(range(first_missing, publishers[1].next_number))
+
+
+def test_snapshots_and_bars_come_from_the_publisher_that_works(publishers: list[Publisher], aeron_dir: str):
+    refused = PublisherChannels(f"aeron:udp?endpoint=127.0.0.1:{free_port()}|interface=127.0.0.1/99")
+    with pytest.raises(ConfigError, match="cannot be received"):
+        Receiver(publishers=[refused], aeron_dir=aeron_dir)
+    with HistoryReceiver(publishers=[refused, *channels_of(publishers)], aeron_dir=aeron_dir) as receiver:
+        run_until(receiver.poll_history, receiver, publishers[1])
+        run_until(lambda: receiver.is_current and receiver.live_publishers == 1, receiver, publishers[1])
+        assert len(receiver.orders(1, Side.BUY))
+
+
+def test_a_publisher_of_another_feed_is_ignored_until_it_is_the_only_one(publishers: list[Publisher], aeron_dir: str):
+    own, other = publishers
+    other._market.begin_feed(time.time_ns())
+    with Receiver(publishers=channels_of(publishers), aeron_dir=aeron_dir) as receiver:
+        run_until(lambda: receiver.live_publishers, receiver, own)
+        run_until(lambda: receiver.is_current and receiver.standing.counts["foreign"] > 2, receiver, own, other)
+        assert (receiver.standing.next_number, receiver.live_publishers) == (own.next_number, 1)
+        with pytest.raises(FeedChanged):
+            run_until(lambda: False, receiver, other)
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"publishers": []}, "at least one"),
+        ({"publishers": ["aeron:ipc"]}, "PublisherChannels"),
+        ({"publishers": [PublisherChannels("aeron:ipc")] * 2}, "twice"),
+        ({"publishers": [PublisherChannels("ipc")]}, "a channel looks like"),
+        ({"cluster": "cluster.toml", "requests": "aeron:ipc"}, "in one way only"),
+        ({"cluster": 3}, "path of a cluster file"),
+    ],
+)
+def test_a_mistake_in_the_publishers_is_named(settings: dict[str, Any], message: str):
+    with pytest.raises(ConfigError, match=message):
+        Receiver(**settings)
+
+
+def test_the_commands_say_what_a_cluster_file_lacks(journal: Path, tmp_path: Path):
+    file = init_cluster(tmp_path, segment_bytes=2 << 20, wal_bytes=MEMBER_WAL_BYTES_MIN)
+    for arguments, message in (
+        (("book",), "names no publisher"),
+        (("trades", journal), "omit JOURNAL"),
+        (("marketdata", tmp_path / "member-2/journal"), "names no publisher for member 2"),
+        (("marketdata", journal), "not that of a member"),
+        (("sink", "parquet", "--to", tmp_path / "tables"), "names no recorder"),
+        (("sink", "parquet", "--to", tmp_path / "tables", "--take-back"), "--take-back needs"),
+        (("sink", "parquet", tmp_path, "--to", tmp_path / "tables"), "omit LOG"),
+    ):
+        result = run_main(*arguments, "--cluster", file)
+        assert result.returncode
+        assert message in " ".join(result.stderr.split())
