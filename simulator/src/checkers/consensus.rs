@@ -103,7 +103,14 @@ impl ConsensusChecker {
         // The leader's membership may have changed in this cycle, after the commit.
         let earlier = self.leaders.get(&term_before).filter(|(leader, _)| *leader == id).map(|(_, it)| it.voters);
         if consensus.role() == MemberRole::Leader {
+            let settled = self.membership.committed();
             self.check_leader(consensus, context)?;
+            if consensus.is_membership_committed() {
+                self.membership.on_committed(*consensus.membership(), &self.durability)?;
+            }
+            if self.membership.committed() != settled && consensus.term() >= self.end().term {
+                self.set_holders(self.membership.committed().voters)?;
+            }
         }
         let known = commit.min(self.end().index);
         if consensus.end_at(known) != Some(self.end_at(known)) {
@@ -117,12 +124,6 @@ impl ConsensusChecker {
             }
             (known + 1..=commit).try_for_each(|index| self.commit(consensus, index, context))?;
             self.set_holders(consensus.membership().voters).or_else(|error| self.set_holders(earlier.ok_or(error)?))?;
-        }
-        if consensus.is_membership_committed() && consensus.membership().version > self.membership.committed().version {
-            self.membership.on_committed(*consensus.membership(), &self.durability)?;
-            if consensus.term() >= self.end().term {
-                self.set_holders(consensus.membership().voters)?;
-            }
         }
         Ok(())
     }
@@ -188,6 +189,12 @@ impl ConsensusChecker {
         if !received.is_garbage && self.time.is_missing(member) && matches!(decode(received), Some((_, Some(_)))) {
             self.time.received(member);
         }
+        if let Ok(Received::Raft { message, membership, .. }) = wire::decode(&CLUSTER_ID, &received.bytes)
+            && matches!(message.msg_type, MessageType::MsgRequestVote | MessageType::MsgRequestPreVote)
+            && membership >= self.durability.membership_version(member)
+        {
+            self.membership.allow_vote(received.to, received.from, message.term);
+        }
     }
 
     /// Checks a message that a member has sent. `last_stamp_ns` is the log's last timestamp if it serves clients as the
@@ -199,6 +206,11 @@ impl ConsensusChecker {
         if let Some(time_ns) = time_ns {
             checker.record(self.time.check(time_ns, context.now_ns));
             checker.require(Some(time_ns) >= last_stamp_ns, || format!("leader {}'s timestamps are frozen", sent.from));
+        }
+        let is_vote =
+            matches!(message.msg_type, MessageType::MsgRequestVoteResponse | MessageType::MsgRequestPreVoteResponse);
+        if is_vote && !message.reject {
+            checker.record(self.membership.check_vote(sent.from, sent.to, message.term));
         }
         match message.msg_type {
             MessageType::MsgHeartbeat => {

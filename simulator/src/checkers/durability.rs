@@ -4,7 +4,7 @@ use crate::environment::member_disk::DiskImage;
 use crate::environment::peer_network::machine_of;
 use crate::report::{Count, RunReport};
 use cluster::config::MemberId;
-use journal::membership::{MemberSet, Membership};
+use journal::membership::{MemberSet, Membership, MembershipVersion};
 use journal::record::HardState;
 use raft::eraftpb::{Message, MessageType};
 use sequencer::limits::BLOCK_HEADER_BYTES;
@@ -47,6 +47,11 @@ impl DurabilityChecker {
     /// Records that a machine has an empty disk for a new member.
     pub fn provisioned(&mut self, member: usize, id: MemberId) {
         self.members[member] = DurableLog { id, ..DurableLog::default() };
+    }
+
+    /// Returns the version of the membership on a machine's disk.
+    pub fn membership_version(&self, member: usize) -> MembershipVersion {
+        self.members[member].state.membership.version
     }
 
     /// Returns true if the disks of a majority of `voters` meet a condition.

@@ -4,17 +4,20 @@ use crate::checkers::durability::DurabilityChecker;
 use crate::report::{Count, RunReport};
 use cluster::config::MemberId;
 use journal::membership::Membership;
+use std::collections::BTreeSet;
 
 /// The memberships that leaders have had.
 pub struct MembershipChecker {
     committed: Membership,
     newest: Membership,
+    /// Voter, candidate and term of the requests whose membership was not older than that on the voter's disk.
+    allowed_votes: BTreeSet<(MemberId, MemberId, u64)>,
 }
 
 impl MembershipChecker {
     /// Creates a checker for a cluster with this first membership.
     pub fn new(first: Membership) -> Self {
-        Self { committed: first, newest: first }
+        Self { committed: first, newest: first, allowed_votes: BTreeSet::new() }
     }
 
     /// Returns the newest membership that no later leader can be without.
@@ -25,6 +28,17 @@ impl MembershipChecker {
     /// Returns the newest membership that a leader has had.
     pub fn newest(&self) -> Membership {
         self.newest
+    }
+
+    /// Records a request for a vote that its membership does not rule out.
+    pub fn allow_vote(&mut self, voter: MemberId, candidate: MemberId, term: u64) {
+        self.allowed_votes.insert((voter, candidate, term));
+    }
+
+    /// Checks a vote or a pre-vote that was granted.
+    pub fn check_vote(&self, voter: MemberId, candidate: MemberId, term: u64) -> Result<(), String> {
+        let older = || format!("member {voter} voted for {candidate}, whose membership is older than its own");
+        self.allowed_votes.contains(&(voter, candidate, term)).then_some(()).ok_or_else(older)
     }
 
     /// Checks the membership with which a member has won an election.
