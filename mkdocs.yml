@@ -57,6 +57,7 @@ nav:
   - Operations:
       - operations/running.md
       - operations/cluster.md
+      - operations/membership.md
       - operations/administration.md
       - operations/security.md
       - operations/journal.md

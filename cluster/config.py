@@ -195,7 +195,7 @@ def split_address(address: str, what: str) -> tuple[str, int]:
 def load_cluster(path: Path | str) -> ClusterConfig:
     """Read a cluster file. Relative paths in it start at its directory. Raises ConfigError, which names the file."""
     file = Path(path).expanduser()
-    return read_toml(file, lambda table: _read_cluster(table, file.absolute()))
+    return read_toml(file, lambda table: read_cluster(table, file.absolute()))
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -213,7 +213,8 @@ class _TopLevel:
             raise ConfigError(f"id is {self.id!r}; it must be the 32 hexadecimal digits that `cluster init` wrote")
 
 
-def _read_cluster(table: dict[str, Any], file: Path) -> ClusterConfig:
+def read_cluster(table: dict[str, Any], file: Path) -> ClusterConfig:
+    """The settings in the parsed content of a cluster file with this absolute path. Raises ConfigError."""
     folder = file.parent
     top = from_table(_TopLevel, table, "the file", folder, tables=["member", "standby"])
     return ClusterConfig(

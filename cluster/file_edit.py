@@ -2,11 +2,14 @@
 
 import json
 import os
+import re
 import shutil
+import tomllib
 from collections.abc import Mapping
 from pathlib import Path
 
-from seriatim.cluster.config import ClusterConfig, load_cluster
+from seriatim._common.text_files import open_text
+from seriatim.cluster.config import ClusterConfig, load_cluster, read_cluster
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent, unfinished_path
 
@@ -16,6 +19,28 @@ def table_text(name: str, settings: Mapping[str, str | list[str]]) -> str:
     return f"[{name}]\n" + "".join(
         f"{key} = {json.dumps(value, ensure_ascii=False)}\n" for key, value in settings.items()
     )
+
+
+def read_text(file: Path) -> str:
+    """The text of a cluster file, whatever its encoding and line ends. Raises ConfigError, OSError."""
+    with open_text(file) as stream:
+        return stream.read()
+
+
+def without_member(file: Path, member_id: int) -> str:
+    """The text of a cluster file without a member's table. The comments after its last key stay. Raises ConfigError."""
+    text = read_text(file)
+    header = rf"^[ \t]*\[[ \t]*member[ \t]*\.[ \t]*[\"']?0*{member_id}[\"']?[ \t]*\].*\n"
+    keys = r"(?:(?:[ \t]*(?:#.*)?\n)*[ \t]*[^\[#\s].*(?:\n|\Z))*\n?"
+    edited, expected = re.sub(header + keys, "", text, flags=re.MULTILINE), tomllib.loads(text)["member"]
+    if tomllib.loads(edited).get("member", {}) != {name: it for name, it in expected.items() if int(name) != member_id}:
+        raise ConfigError(f"{file} cannot be edited; write member {member_id} as a table [member.{member_id}]")
+    return edited
+
+
+def check_text(file: Path, text: str) -> ClusterConfig:
+    """The settings that `file` would have with this text. Raises ConfigError."""
+    return read_cluster(tomllib.loads(text), file.absolute())
 
 
 def load_draft(draft: Path) -> ClusterConfig:
@@ -31,7 +56,7 @@ def replace_file(file: Path, text: str) -> ClusterConfig:
     file = file.resolve()
     draft = unfinished_path(file)
     try:
-        with draft.open("w") as stream:
+        with draft.open("w", encoding="utf-8") as stream:
             shutil.copymode(file, draft)
             stream.write(text)
             stream.flush()

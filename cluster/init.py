@@ -92,6 +92,17 @@ def member_folder(member_id: int) -> str:
     return f"member-{member_id}"
 
 
+def member_paths(member_id: int) -> dict[str, str]:
+    """The keys of a member's table that name its files."""
+    name = member_folder(member_id)
+    return {"journal": f"{name}/journal", "certificate": f"{name}/certificate.pem", "key": f"{name}/key.pem"}
+
+
+def own_driver(cluster_id: bytes, member_id: int) -> str:
+    """The name of the media driver of a member that shares its machine."""
+    return f"cluster-{cluster_id.hex()[:8]}-{member_id}"
+
+
 def new_operator_key() -> str:
     """The text of a key file."""
     return secrets.token_hex(KEY_BYTES) + "\n"
@@ -122,11 +133,9 @@ def cluster_text(cluster_id: bytes, members: Mapping[int, Settings], timeouts_ms
     ]
     hosts = [str(settings["peer"]).rpartition(":")[0] for settings in members.values()]
     for host, (member_id, settings) in zip(hosts, members.items(), strict=True):
-        name = member_folder(member_id)
-        table = settings | {"journal": settings.get("journal", f"{name}/journal")}
-        table |= {"certificate": f"{name}/certificate.pem", "key": f"{name}/key.pem"}
+        table = settings | {key: path for key, path in member_paths(member_id).items() if key not in settings}
         if len(set(hosts)) < len(hosts) or host.startswith("127."):
-            table["aeron-dir"] = f"cluster-{cluster_id.hex()[:8]}-{member_id}"
+            table["aeron-dir"] = own_driver(cluster_id, member_id)
         lines.append(table_text(f"member.{member_id}", table))
     return "\n".join(lines)
 

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from seriatim.cluster.certificates import issue
 from seriatim.cluster.config import StandbyConfig, load_cluster, split_address
-from seriatim.cluster.file_edit import replace_file, table_text
+from seriatim.cluster.file_edit import read_text, replace_file, table_text
 from seriatim.cluster.init import write_identity
 from seriatim.journal import SEGMENT_BYTES, Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN, create_member_journal
@@ -46,6 +46,6 @@ def add_standby(file: Path, peer: str, ca_key: Path, *, segment_bytes: int = SEG
         with Meta(standby.journal) as meta:
             meta.mark_standby()
         table = table_text(f"standby.{standby_id}", {"peer": peer} | paths)
-        replace_file(file, f"{file.read_text().rstrip()}\n\n{table}")
+        replace_file(file, f"{read_text(file).rstrip()}\n\n{table}")
         undo.pop_all()
     return standby

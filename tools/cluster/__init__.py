@@ -1,7 +1,8 @@
-"""`seriatim cluster`: create a cluster, and show its members."""
+"""`seriatim cluster`: create, watch and operate a cluster."""
 
 import click
 
+from seriatim.tools.cluster import operations
 from seriatim.tools.cluster.init import init_command
 from seriatim.tools.cluster.recover import recover_command
 from seriatim.tools.cluster.standby import standby_command
@@ -10,12 +11,13 @@ from seriatim.tools.cluster.status import status_command
 
 @click.group("cluster")
 def command() -> None:
-    """Create a cluster of three or five members, and show its state.
+    """Create a cluster, show its state, and operate it while it runs.
 
     \b
     Examples:
       seriatim cluster init my-cluster
       seriatim cluster status my-cluster/cluster.toml
+      seriatim cluster transfer my-cluster/cluster.toml
     """
 
 
@@ -23,3 +25,8 @@ command.add_command(init_command)
 command.add_command(recover_command)
 command.add_command(standby_command)
 command.add_command(status_command)
+command.add_command(operations.transfer_command)
+command.add_command(operations.add_command)
+command.add_command(operations.remove_command)
+command.add_command(operations.replace_command)
+command.add_command(operations.upgrade_command)

@@ -7,7 +7,7 @@ from typing import Any
 import click
 
 from seriatim.cluster.addresses import INGRESS_PORT, PEER_PORT, PUBLISHER_PORT, RECORDER_PORT, AddressPlan
-from seriatim.cluster.config import CLUSTER_SIZES, load_cluster
+from seriatim.cluster.config import CLUSTER_SIZES, MemberConfig, load_cluster
 from seriatim.cluster.init import OPERATOR_KEY_FILE
 from seriatim.config import PORT_MAX
 from seriatim.tools.options.param_types import IntegerList
@@ -83,7 +83,12 @@ def print_start_commands(file: Path) -> None:
     """Print the command that starts each member."""
     print("Start the members with:")
     for member in load_cluster(file).members:
-        argv = ["seriatim", "node", "--cluster", str(file), "--member", str(member.id)]
-        argv += ["--key-file", str(file.with_name(OPERATOR_KEY_FILE))]
-        is_local = member.address[0].startswith(("127.", "::1", "localhost"))
-        print(" ", shlex.join(argv if is_local else [*argv, "--listen-beyond-loopback"]))
+        print(" ", start_command(file, member))
+
+
+def start_command(file: Path, member: MemberConfig) -> str:
+    """The command line that starts a member."""
+    argv = ["seriatim", "node", "--cluster", str(file), "--member", str(member.id)]
+    argv += ["--key-file", str(file.with_name(OPERATOR_KEY_FILE))]
+    is_local = member.address[0].startswith(("127.", "::1", "localhost"))
+    return shlex.join(argv if is_local else [*argv, "--listen-beyond-loopback"])

@@ -1,0 +1,207 @@
+"""Transfers, changes of the membership and upgrades, on clusters of real processes."""
+
+import json
+import shutil
+from collections import Counter
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
+from threading import Event
+from typing import Any
+
+import pytest
+
+from seriatim._common.limits import NODE_SILENCE_S
+from seriatim.client import Client, administer
+from seriatim.cluster import membership
+from seriatim.cluster.addresses import AddressPlan
+from seriatim.cluster.certificates import generate
+from seriatim.cluster.clients import client_config
+from seriatim.cluster.config import load_cluster
+from seriatim.cluster.file_edit import without_member
+from seriatim.cluster.status import cluster_status
+from seriatim.errors import ConfigError, NodeFailed
+from seriatim.journal.storage.claims import readers
+from seriatim.tools.journal.state import journal_state
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.tools.supervisor.driver import supervised_driver
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
+from tests.cluster.cluster_help import BOUND_S, check_journals_agree, followers, new_cluster, trade, wait_logged
+from tests.cluster.traders import ClientTrader
+from tests.command_line import run_main
+
+
+def operate(cluster: SupervisedCluster, command: str, *arguments: object) -> dict[str, Any]:
+    done = run_main("cluster", command, cluster.file, *arguments, "--timeout", BOUND_S, "--json")
+    assert done.returncode == 0, done.stderr + cluster.log_tails()
+    return json.loads(done.stdout)
+
+
+def refusal(cluster: SupervisedCluster, command: str, *arguments: object, file: Path | None = None) -> str:
+    before = cluster.file.read_text()
+    done = run_main("cluster", command, file or cluster.file, *arguments, "--timeout", 4)
+    assert (done.returncode, cluster.file.read_text()) == (1, before), done
+    return " ".join(done.stderr.split())
+
+
+def status(cluster: SupervisedCluster) -> dict[str, Any]:
+    return cluster_status(load_cluster(cluster.file))
+
+
+def start_member(cluster: SupervisedCluster, member_id: int) -> SupervisedMember:
+    """Start a member that was added, and wait until it votes."""
+    options = "--key-file", str(cluster.key_file), *SMALL_SEGMENTS
+    member = SupervisedMember(cluster.file, load_cluster(cluster.file).member(member_id), options)
+    cluster.members.append(member)
+    member.start()
+    wait_for(lambda: member.counters().get("is voter"), BOUND_S)
+    return member
+
+
+def discard(cluster: SupervisedCluster, member: SupervisedMember) -> None:
+    cluster.members.remove(member)
+    member.close()
+    shutil.rmtree(member.journal.parent)
+
+
+@contextmanager
+def under_load(cluster: SupervisedCluster) -> Iterator[None]:
+    """Keep orders in flight. Afterwards each must have been accepted once, and be in the book of equal journals."""
+    with supervised_driver(liveness_s=NODE_SILENCE_S) as aeron_dir, ThreadPoolExecutor(1) as pool:
+        settings = {"aeron_dir": aeron_dir, "key": cluster.key, "timeout_s": BOUND_S, "reconnect_s": BOUND_S}
+        config = client_config(cluster.config, **settings)
+        with Client(config) as operator:
+            administer(operator, instrument())
+        trader, stopped, aborted = ClientTrader(config), Event(), Event()
+        run = pool.submit(trader.run, stopped, aborted)
+        try:
+            yield
+            sent = len(trader.sent)
+            wait_for(lambda: trader.accepted.total() > sent or run.done(), BOUND_S)
+            stopped.set()
+            run.result(BOUND_S)
+        finally:
+            aborted.set()
+    assert trader.accepted == Counter(trader.sent)
+    check_journals_agree(cluster, cluster.leader().counters()["executed seq"])
+    assert journal_state(cluster.members[-1].journal, key=cluster.key)["live_orders"] == len(trader.sent)
+
+
+def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: SupervisedCluster):
+    with under_load(cluster):
+        lost = followers(cluster)[0]
+        assert operate(cluster, "transfer", "--to", lost.id)["leader"] == lost.id
+        discard(cluster, lost)
+        replaced = operate(cluster, "replace", lost.id)
+        assert (replaced["id"], replaced["peer"]) == (4, cluster.config.member(lost.id).peer)
+        first, second = cluster.members
+        assert (status(cluster)["voters"], status(cluster)["learners"]) == ([first.id, second.id], [4])
+        assert "not a voter" in refusal(cluster, "transfer", "--to", 4)
+        fourth = start_member(cluster, 4)
+        assert operate(cluster, "transfer", "--to", 4)["leader"] == 4
+        for member in (first, second):
+            wait_for(
+                lambda it=member: f"member-{lost.id}" not in [claim.name for claim in readers(it.journal)], BOUND_S
+            )
+
+        first.kill()  # from here on, nothing is committed without member 4
+        wait_for(lambda: is_silent(cluster, first.id), BOUND_S)
+        operate(cluster, "transfer", "--to", 4)
+        assert "no majority of the voters would be running" in refusal(cluster, "remove", second.id)
+        first.start()
+        assert operate(cluster, "remove", 4)["voters"] == [first.id, second.id]
+        wait_logged(fourth, "has been removed")
+        assert cluster.leader() is not fourth
+        discard(cluster, fourth)
+
+        assert operate(cluster, "add")["id"] == 5
+        start_member(cluster, 5)
+        operate(cluster, "transfer", "--to", second.id)
+        first.stop()
+        first.start()
+        assert status(cluster)["voters"] == [first.id, second.id, 5]
+
+
+def is_silent(cluster: SupervisedCluster, member_id: int) -> bool:
+    reports = [peer for member in status(cluster)["members"] for peer in member.get("peers", ())]
+    return not any(peer["connected"] for peer in reports if peer["id"] == member_id)
+
+
+def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing(
+    cluster: SupervisedCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    seq, outdated = trade(cluster, 1), shutil.copy(cluster.file, cluster.file.with_name("outdated.toml"))
+    (other_key := tmp_path / "other.key").write_text(generate(bytes(16), [])[0].key)
+    assert "is not the key of" in refusal(cluster, "add", "--ca-key", other_key)
+    assert "is used twice" in refusal(cluster, "add", "--peer-port", cluster.config.members[0].address[1])
+    assert "has no member 9" in refusal(cluster, "remove", 9)
+    assert (status(cluster)["learners"], cluster.file.with_name("member-4").exists()) == ([], False)
+
+    def interrupt(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patched, pytest.raises(KeyboardInterrupt):  # noqa: PT012
+        patched.setattr(membership, "replace_file", interrupt)
+        membership.add(cluster.file, AddressPlan(), cluster.file.with_name("ca.key"), timeout_s=BOUND_S)
+    assert "Member 4 is not in this cluster file" in run_main("cluster", "status", cluster.file).stdout
+    wait_logged(cluster.leader(), "the cluster file lacks members")
+    assert operate(cluster, "add")["id"] == 4
+    start_member(cluster, 4)
+    assert "use the current cluster file" in refusal(cluster, "add", file=outdated)
+    check_journals_agree(cluster, seq)
+
+
+def test_the_logic_version_is_raised_once_all_members_have_been_restarted(tmp_path: Path):
+    older = ["--logic-version", "6"]
+    with new_cluster(tmp_path, options=tuple(older)) as cluster:
+        with under_load(cluster):
+            assert operate(cluster, "upgrade") == {"previous_logic_version": 6, "logic_version": 6}
+            for count, member in enumerate(cluster.members):
+                if count == 2:
+                    assert "member 3 supports only logic version 6" in wait_for(
+                        lambda: "supports" in (text := refusal(cluster, "upgrade")) and text, BOUND_S
+                    )
+                    operate(cluster, "transfer", "--to", 1)
+                    assert status(cluster)["logic_version"] == 6
+                member.stop()
+                del member.command[(index := member.command.index(older[0])) : index + 2]
+                member.start()
+                cluster.await_caught_up()
+            wait_for(lambda: "cluster upgrade" in run_main("cluster", "status", cluster.file).stdout, BOUND_S)
+            assert operate(cluster, "upgrade") == {"previous_logic_version": 6, "logic_version": 7}
+        cluster.members[0].command += older
+        with pytest.raises(NodeFailed, match="the log has reached 7"):
+            cluster.members[0].start()
+
+
+TABLES = """id = "x"
+
+[member.1]
+peer = "a:1"  # [member.2]
+
+# The second.
+[ member."02" ]  # in the basement
+peer = "b:1"
+
+# Two channels.
+ingress = [
+  "aeron:ipc",
+]
+
+# The third.
+[member.3]
+peer = "c:1\""""
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_table_is_removed_from_a_file_as_an_editor_has_saved_it(tmp_path: Path, encoding: str):
+    (file := tmp_path / "cluster.toml").write_text(TABLES, encoding=encoding, newline="\r\n")
+    assert without_member(file, 2) == TABLES[: TABLES.index("[ member")] + TABLES[TABLES.index("# The third") :]
+    assert without_member(file, 3) == TABLES[: TABLES.index("[member.3]")]
+
+
+def test_a_member_that_is_not_a_plain_table_is_not_edited(tmp_path: Path):
+    (file := tmp_path / "cluster.toml").write_text('[member]\n1 = {peer = "a:1"}\n2 = {peer = "b:1"}\n')
+    with pytest.raises(ConfigError, match=r"write member 2 as a table \[member.2\]"):
+        without_member(file, 2)
