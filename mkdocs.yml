@@ -36,6 +36,7 @@ nav:
   - Overview: index.md
   - Start:
       - start/tutorial.md
+      - start/failover-tutorial.md
   - Concepts:
       - concepts/architecture.md
       - concepts/cluster.md
@@ -53,6 +54,7 @@ nav:
       - guides/recorder.md
       - guides/sinks.md
       - guides/simulator.md
+      - guides/failover-tests.md
       - guides/aeron.md
   - Operations:
       - operations/running.md

@@ -227,7 +227,7 @@ class FixGateway:
         deadline = time.monotonic() + RECONNECT_WAIT_S
         self._pending_logons = {client: (deadline, logon) for client, (_, logon) in self._pending_logons.items()}
         event = "the venue is back" if self._has_started else "gateway started"
-        log.info(event, ports=self.ports, venue=channel)
+        log.info(event, ports=self.ports, market_ports=self.market_ports, venue=channel)
         self._status.venue, self._has_started = CONNECTED, True
         self._status.write()
 

@@ -22,9 +22,13 @@ from seriatim.tools.main import cli
 
 ROOT = Path(__file__).parents[2]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
+PYTHON_FILE = re.compile(r"# (\w+\.py)\n")
+"""The first line of a block that the reader saves, instead of running it."""
 PRINTS = re.compile(r"\s*prints ((?:`[^`]+`(?:,? and |, )?)+)")
 EXAMPLE_TIMEOUT_S, STOP_TIMEOUT_S, ENDLESS_S = 60, 60, 10
 """Timeouts for an example and for stopping a server, and the longest time that an endless example runs."""
+TESTS_TIMEOUT_S = 240
+"""Timeout for an example with tests, which may start a cluster."""
 SERVERS = {"node", "driver", "recorder", "marketdata", "gateway", "book", "trades"}
 SILENT_SERVERS = {"book", "trades"}
 """Servers that log no start message."""
@@ -127,11 +131,16 @@ class Reader:
             assert file_name, "the first line is a comment that names the file"
             (self.folder / file_name[1]).write_text(block.text)
             return
+        if file_name := PYTHON_FILE.match(block.text):
+            (self.folder / file_name[1]).write_text(block.text)
+            return
         if "Node(" in block.text:
             self.stop_servers()  # one media driver, one node
         if "def test_" in block.text:
             (self.folder / "test_page.py").write_text(block.text)
-            self._run_to_completion([sys.executable, "-m", "pytest", "-q", "--rootdir", ".", "test_page.py"])
+            self._run_to_completion(
+                [sys.executable, "-m", "pytest", "-q", "--rootdir", ".", "test_page.py"], TESTS_TIMEOUT_S
+            )
             return
         if any(loop in block.text for loop in ENDLESS):
             with suppress(subprocess.TimeoutExpired):  # still running counts as success

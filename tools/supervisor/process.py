@@ -9,6 +9,7 @@ import threading
 from collections import deque
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
+from datetime import UTC, datetime
 from typing import Any, Self
 
 from seriatim.errors import NoAnswer, NodeFailed
@@ -148,6 +149,16 @@ class SupervisedProcess:
         """The last log lines as indented plain text."""
         lines = list(self.log)[-LOG_TAIL_LINES:]
         return "\n".join(f"  {_plain_text(line)}" for line in lines) or "  no log output"
+
+    def timed_log(self) -> list[tuple[datetime, str]]:
+        """The kept log lines as plain text, with their times. Other output has that of the event before it, or now."""
+        entries, time = [], datetime.now(UTC)
+        for line in list(self.log):
+            timestamp, _, text = (plain := _plain_text(line)).partition(" ")
+            if plain != line:
+                time = datetime.fromisoformat(timestamp)
+            entries.append((time, line if plain == line else text))
+        return entries
 
     def __enter__(self) -> Self:
         try:

@@ -13,8 +13,13 @@ that it needs; `--seriatim-shrink 0` turns that off.
 
 `node_process` is a NodeProcess: a real node with `kill()`, `pause()` and `fill_disk()`. It uses only the marker's
 `durability`.
+
+`cluster` is a ClusterProcesses: real members, recorders and gateways. It has the methods of a `simulated_venue` with
+`nodes=3`, such as `kill_leader()` and `heal()`, and uses only the marker's `nodes`. A failing test reports its logs.
 """
 
+import shutil
+import sys
 import time
 import zlib
 from collections.abc import Generator, Iterator, Sequence
@@ -106,12 +111,16 @@ def simulated_venue(request: pytest.FixtureRequest) -> Iterator[Any]:
 def pytest_runtest_makereport(
     item: pytest.Item, call: pytest.CallInfo[None]
 ) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Add the venue's timeline to the report of a failure."""
+    """Add the timelines of the venue and of all running clusters to the report of a failure."""
     report = yield
     venue = item.stash.get(VENUE, None)
     if report.failed and call.excinfo is not None and venue is not None and not venue.has_ended:
         failure = item.stash[FAILURE] = Failure(venue.seed, call.excinfo.type, venue.injected_faults, venue.timeline())
         report.sections.append(("seriatim timeline", timeline_text(failure)))
+    if report.failed and (module := sys.modules.get("seriatim.tools.testing.cluster_processes")):
+        report.sections += [
+            ("seriatim cluster logs", "\n".join(it.timeline())) for it in module.ClusterProcesses.running
+        ]
     return report
 
 
@@ -173,6 +182,22 @@ def node_process(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Any
 
     with NodeProcess(tmp_path, durability=marker_options(request.node).get("durability", "fsync")) as node:
         yield node
+
+
+@pytest.fixture
+def cluster(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Any]:
+    """A real cluster with its recorders and gateways, each in a child process. Its files are removed afterwards."""
+    from seriatim.tools.testing.cluster_processes import ClusterProcesses  # noqa: PLC0415
+
+    options = marker_options(request.node)
+    if (durability := options.get("durability", "quorum")) != "quorum":
+        pytest.fail(f"the durability of a cluster is always quorum, not {durability!r}", pytrace=False)
+    folder = tmp_path_factory.mktemp("cluster")
+    try:
+        with ClusterProcesses(folder, nodes=options.get("nodes", 3)) as running:
+            yield running
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
 
 
 def marker_options(item: pytest.Item) -> dict[str, Any]:
