@@ -250,4 +250,6 @@ def _simulation(
         faults = DEFAULT_FAULTS if nodes == 1 else DEFAULT_CLUSTER_FAULTS
     if nodes == 1:
         return Simulation(seed, 0, clients, faults, "fsync" if durability is None else durability)
+    if "recover" in faults:
+        raise ConfigError("the fault 'recover' replaces all clients, so only `seriatim sim` can inject it")
     return ClusterSimulation(seed, 0, clients, faults, "quorum" if durability is None else durability, nodes)

@@ -195,6 +195,13 @@ CONSENSUS_MUTANTS = (
         "lowest",
         "highest",
     ),
+    _swap(
+        "recover without skipping the lost order ids",
+        "sequencer/src/replica/generation.rs",
+        "skip_ids(u64::from(epoch) * IDS_PER_GENERATION)",
+        "u64::from(epoch) * IDS_PER_GENERATION",
+        "self.engine.last_order_id().max(self.engine.last_trade_id()) + 1",
+    ),
     _replace(
         "accept another cluster's messages",
         "cluster/src/wire.rs",

@@ -10,6 +10,7 @@ pub mod durability;
 pub mod event_stream;
 pub mod idempotency;
 pub mod in_flight;
+pub mod issued_ids;
 pub mod log_time;
 pub mod membership;
 pub mod node;

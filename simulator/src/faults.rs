@@ -71,10 +71,12 @@ pub enum Fault {
     /// The members may start with the previous logic version. An operator restarts one with the newest, and asks for an
     /// upgrade.
     Upgrade,
+    /// All members and clients are lost. A new cluster continues from one member's disk, under a new generation.
+    Recover,
 }
 
 /// All kinds, in the order of their numbers.
-pub const FAULTS: [Fault; 33] = [
+pub const FAULTS: [Fault; 34] = [
     Fault::Crash,
     Fault::Restart,
     Fault::Cut,
@@ -108,6 +110,7 @@ pub const FAULTS: [Fault; 33] = [
     Fault::Transfer,
     Fault::Reconfigure,
     Fault::Upgrade,
+    Fault::Recover,
 ];
 
 impl Fault {
@@ -147,6 +150,7 @@ impl Fault {
             Self::Transfer => "transfer",
             Self::Reconfigure => "reconfigure",
             Self::Upgrade => "upgrade",
+            Self::Recover => "recover",
         }
     }
 }

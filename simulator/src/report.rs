@@ -193,6 +193,10 @@ pub enum Count {
     VotersRemoved,
     /// Upgrades of the log's logic version.
     Upgrades,
+    /// New clusters that continued from one survivor.
+    Recoveries,
+    /// Committed blocks that such a survivor lacked.
+    BlocksAbandoned,
     /// Changes from UDP to the fallback.
     Fallbacks,
     /// Changes from the fallback to UDP.
@@ -208,7 +212,7 @@ pub enum Count {
 }
 
 /// Names, in the order of [`Count`].
-pub const COUNT_NAMES: [&str; 100] = [
+pub const COUNT_NAMES: [&str; 102] = [
     "commands",
     "executed",
     "fills",
@@ -303,6 +307,8 @@ pub const COUNT_NAMES: [&str; 100] = [
     "learners_promoted",
     "voters_removed",
     "upgrades",
+    "recoveries",
+    "blocks_abandoned",
     "fallbacks",
     "returns_to_udp",
     "leaders_followed",

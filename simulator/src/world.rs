@@ -75,6 +75,31 @@ impl WorldConfig {
     }
 }
 
+/// Creates the clients that generate their own commands: hand-driven ones, or production clients.
+fn new_clients(
+    config: &WorldConfig,
+    servers: &Servers,
+    random: &mut Random,
+) -> (Vec<SimulatedClient>, Vec<LinkClient>) {
+    let has_operator = config.faults.has(Fault::Operator);
+    let (mut clients, mut links) = (Vec::new(), Vec::new());
+    for index in 0..config.clients {
+        let (mut random, user) = (Random::new(random.next_u64()), user(index));
+        let role = AdminRole::of(&user, has_operator);
+        if config.real_clients {
+            links.push(LinkClient::with_workload(random, user, role, config.nodes, config.durability));
+            continue;
+        }
+        let workload = Workload::new(&mut random, role);
+        let mut client = SimulatedClient::new(random, user, workload);
+        if let Servers::Cluster(cluster) = servers {
+            client.members = MemberList::new(config.nodes, cluster.profile.election_timeout_ns);
+        }
+        clients.push(client);
+    }
+    (clients, links)
+}
+
 /// The servers, their clients, the network and the clock.
 pub struct World {
     config: WorldConfig,
@@ -104,22 +129,7 @@ impl World {
 
     fn with_servers(config: WorldConfig, servers: Servers) -> Self {
         let mut random = Random::new(config.seed);
-        let has_operator = config.faults.has(Fault::Operator);
-        let (mut clients, mut links) = (Vec::new(), Vec::new());
-        for index in 0..config.clients {
-            let (mut random, user) = (Random::new(random.next_u64()), user(index));
-            let role = AdminRole::of(&user, has_operator);
-            if config.real_clients {
-                links.push(LinkClient::with_workload(random, user, role, config.nodes, config.durability));
-                continue;
-            }
-            let workload = Workload::new(&mut random, role);
-            let mut client = SimulatedClient::new(random, user, workload);
-            if let Servers::Cluster(cluster) = &servers {
-                client.members = MemberList::new(config.nodes, cluster.profile.election_timeout_ns);
-            }
-            clients.push(client);
-        }
+        let (clients, links) = new_clients(&config, &servers, &mut random);
         let (network, checker, report) = (Network::default(), Checker::new(config.durability), RunReport::default());
         let context = Context { now_ns: START_NS, random, network, checker, report };
         Self { config, context, servers, clients, links, rivals: Vec::new(), step_divisor: 1 }

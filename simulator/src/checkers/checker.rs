@@ -5,6 +5,7 @@ use crate::actors::session_log::SessionLog;
 use crate::checkers::cancel_on_disconnect::CancelOnDisconnectChecker;
 use crate::checkers::delivery::{open_session_name, open_session_user};
 use crate::checkers::idempotency::IdempotencyChecker;
+use crate::checkers::issued_ids::IssuedIds;
 use crate::checkers::users::UserChecker;
 use crate::report::{Count, RunReport};
 use engine::event::{Event, RejectReason};
@@ -46,6 +47,7 @@ pub struct Checker {
     cancel_on_disconnect: CancelOnDisconnectChecker,
     user_checker: UserChecker,
     idempotency: IdempotencyChecker,
+    issued_ids: IssuedIds,
     /// Seq of each command that was a duplicate under an idempotency key.
     repeats: BTreeMap<CommandId, u64>,
     session_log: SessionLog,
@@ -77,6 +79,7 @@ impl Checker {
             cancel_on_disconnect: CancelOnDisconnectChecker::default(),
             user_checker: UserChecker::default(),
             idempotency: IdempotencyChecker::default(),
+            issued_ids: IssuedIds::default(),
             repeats: BTreeMap::new(),
             session_log: SessionLog::default(),
             own_events: BTreeMap::new(),
@@ -85,6 +88,16 @@ impl Checker {
             executed: 0,
             violation: None,
         }
+    }
+
+    /// Begins again with the log from which a cluster is recovered. Only the ids of the abandoned history still count.
+    pub fn continue_from(&mut self, blocks: &[Vec<u8>]) {
+        let Self { submitted, issued_ids, violation, .. } = std::mem::replace(self, Self::new(self.durability));
+        (self.submitted, self.violation) = (submitted, violation);
+        blocks.iter().for_each(|block| self.committed(block, &mut RunReport::default()));
+        self.issued_ids.merge(issued_ids);
+        let submitted = std::mem::take(&mut self.submitted);
+        self.submitted = submitted.into_iter().filter(|(id, _)| self.is_committed(*id)).collect();
     }
 
     /// Returns the first violation.
@@ -260,6 +273,9 @@ impl Checker {
             self.report_violation(|| description);
         }
         if let Err(description) = self.idempotency.executed(frame, applied, &self.follower) {
+            self.report_violation(|| description);
+        }
+        if let Err(description) = self.issued_ids.executed(applied, self.follower.events()) {
             self.report_violation(|| description);
         }
         self.session_log.record(frame, &self.follower);

@@ -71,6 +71,16 @@ impl ConsensusChecker {
         }
     }
 
+    /// Creates a checker for a cluster that begins with these blocks.
+    pub fn continuing(members: usize, first: Membership, blocks: &[Vec<u8>]) -> Self {
+        let (mut checker, mut end) = (Self::new(members, first), LogEnd::START);
+        for block in blocks {
+            assert!(end.advance(block), "the blocks form a log");
+            checker.stored.push((checker.codec.pack(block).to_vec(), end));
+        }
+        Self { unpacked: blocks.to_vec(), ..checker }
+    }
+
     /// Returns true if a member belonged to the cluster when its logic version was raised, and so must support that.
     pub fn was_upgraded_with(&self, id: MemberId) -> bool {
         self.upgraded.contains(id)
@@ -164,8 +174,9 @@ impl ConsensusChecker {
             self.upgraded = self.leaders.get(&end.term).into_iter().flat_map(|(_, it)| it.members()).collect();
         }
         self.unpacked.push(block.to_vec());
+        let is_empty = end.next_seq == self.end().next_seq;
         self.stored.push((stored.to_vec(), end));
-        if end.next_seq == 1 { Ok(()) } else { self.time.check(end.time_ns, context.now_ns) }
+        if is_empty { Ok(()) } else { self.time.check(end.time_ns, context.now_ns) }
     }
 
     /// Checks a disk that has changed: the committed log must still be on a majority.

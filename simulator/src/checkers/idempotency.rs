@@ -7,10 +7,11 @@ use messages::session_end::SessionEnd;
 use messages::{ReadBuf, logoff_codec, origin_codec, set_numbers_codec};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, SequencedFrame};
 use sequencer::log::origin::CommandKey;
+use sequencer::replica::generation::FIRST_GENERATION;
 use sequencer::replica::{Applied, Replica};
 use sequencer::session::gateway_numbers::GatewayNumbers;
 use sequencer::session::outcome::Outcome;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The first command under a key.
 struct OriginalCommand {
@@ -24,11 +25,18 @@ struct OriginalCommand {
 pub struct IdempotencyChecker {
     originals: BTreeMap<(u32, CommandKey), OriginalCommand>,
     numbers: BTreeMap<u32, GatewayNumbers>,
+    /// The generation of the last frame.
+    generation: u32,
+    /// The sessions whose numbering has restarted in that generation. After a restore the others' is stale.
+    restarted: BTreeSet<u32>,
 }
 
 impl IdempotencyChecker {
     /// Checks an executed frame.
     pub fn executed(&mut self, frame: &SequencedFrame, applied: Applied, replica: &Replica) -> Result<(), String> {
+        if std::mem::replace(&mut self.generation, replica.generation()) != replica.generation() {
+            self.restarted.clear();
+        }
         let (session, seq) = (frame.command.session, frame.seq);
         match applied {
             Applied::SessionOpened { session, numbers, .. } => return self.compare(session, numbers, seq),
@@ -93,12 +101,16 @@ impl IdempotencyChecker {
             let fields = set_numbers_codec::SetNumbersDecoder::default();
             let fields = fields.wrap(ReadBuf::new(body), MESSAGE_HEADER_BYTES, 0, 0);
             numbers.next_in = fields.next_in().unwrap_or(numbers.next_in);
-            numbers.counts_from = if fields.restarts() == Boolean::True { last_event } else { numbers.counts_from };
+            if fields.restarts() == Boolean::True {
+                numbers.counts_from = last_event;
+                self.restarted.insert(frame.command.session);
+            }
         }
     }
 
     fn compare(&self, session: u32, actual: GatewayNumbers, seq: u64) -> Result<(), String> {
-        let expected = self.numbers.get(&session).copied().unwrap_or_default();
+        let is_stale = self.generation > FIRST_GENERATION && !self.restarted.contains(&session);
+        let expected = GatewayNumbers { is_stale, ..self.numbers.get(&session).copied().unwrap_or_default() };
         if actual == expected {
             return Ok(());
         }

@@ -5,6 +5,7 @@ pub mod hold;
 mod inject;
 mod lifecycle;
 mod operator;
+mod recovery;
 
 use crate::actors::member::SimulatedMember;
 use crate::actors::outbound::Outbound;
@@ -122,6 +123,27 @@ impl Host {
     }
 }
 
+/// Returns the machines of a cluster's first members, which start at `now_ns` on empty disks.
+fn new_hosts(profile: &Profile, first_membership: Membership, now_ns: i64, random: &mut Random) -> Vec<Host> {
+    let host = |id| {
+        let image = DiskImage::empty(profile.wal_bytes, random.next_u64(), MemberSet::default());
+        Host {
+            id,
+            first_membership,
+            release: profile.first_release,
+            process: Process::Down { until_ns: now_ns },
+            condition: Condition::Intact,
+            disk: MemberDisk::new(image, profile.checkpoint_lag_ns, Random::new(random.next_u64())),
+            backup: None,
+            paused_until_ns: 0,
+            restart_ns: 0,
+            skew_ns: 0,
+            booted_ns: now_ns,
+        }
+    };
+    first_membership.members().map(host).collect()
+}
+
 /// The members of a cluster.
 pub struct Cluster {
     /// The settings of the run.
@@ -138,26 +160,9 @@ impl Cluster {
     /// Creates members that are about to start on empty disks.
     pub fn new(members: usize, profile: Profile, sequencer: SequencerConfig, random: &mut Random) -> Self {
         let (ids, voters) = (1..=members as u64, if profile.begins_with_one_voter { 1 } else { members });
-        let first_membership =
-            Membership::first(ids.clone().take(voters).collect(), ids.clone().skip(voters).collect());
-        let mut host = |id| {
-            let image = DiskImage::empty(profile.wal_bytes, random.next_u64(), MemberSet::default());
-            Host {
-                id,
-                first_membership,
-                release: profile.first_release,
-                process: Process::Down { until_ns: START_NS },
-                condition: Condition::Intact,
-                disk: MemberDisk::new(image, profile.checkpoint_lag_ns, Random::new(random.next_u64())),
-                backup: None,
-                paused_until_ns: 0,
-                restart_ns: 0,
-                skew_ns: 0,
-                booted_ns: START_NS,
-            }
-        };
+        let first_membership = Membership::first(ids.clone().take(voters).collect(), ids.skip(voters).collect());
         Self {
-            hosts: ids.map(&mut host).collect(),
+            hosts: new_hosts(&profile, first_membership, START_NS, random),
             network: PeerNetwork::new(members, profile.fault_duration_ns.1 / 2),
             checker: ConsensusChecker::new(members, first_membership),
             sequencer: SequencerConfig { tick_interval_ns: profile.tick_interval_ns, ..sequencer },

@@ -108,7 +108,7 @@ fn choose<T: Copy, const N: usize>(random: &mut Random, choices: [T; N]) -> T {
 /// Returns a fault's relative frequency. Those that stop the whole cluster, or a member for good, are rare.
 fn weight(fault: Fault) -> usize {
     match fault {
-        Fault::PowerCut | Fault::Diverge | Fault::Rollback | Fault::Wipe => 1,
+        Fault::PowerCut | Fault::Diverge | Fault::Rollback | Fault::Wipe | Fault::Recover => 1,
         Fault::BitRot | Fault::Deaf => 2,
         Fault::Crash | Fault::Partition | Fault::Pause | Fault::Upgrade => 8,
         Fault::Reconfigure => 16,

@@ -1,9 +1,9 @@
 //! Injects the faults of clients and their connections, and passes the others to the servers.
 
-use super::{FAULT_DURATION_NS, World};
+use super::{FAULT_DURATION_NS, World, new_clients};
 use crate::actors::logon::{Handshake, connect, frames, log_on};
 use crate::actors::users::{find_user, intruder};
-use crate::environment::network::ChannelId;
+use crate::environment::network::{ChannelId, Network};
 use crate::faults::Fault;
 use crate::report::Count;
 use crate::servers::{Injection, Servers};
@@ -52,8 +52,23 @@ impl World {
             }
             Fault::Rival => self.rival(target),
             Fault::Operator => {}
+            Fault::Recover => self.recover(),
             _ => self.servers.inject((fault, target), end_ns, &mut self.context),
         }
+    }
+
+    /// Recovers a cluster from one of its disks. New clients take the place of the old ones.
+    fn recover(&mut self) {
+        let (Servers::Cluster(cluster), context) = (&mut self.servers, &mut self.context) else { return };
+        let Some(blocks) = cluster.surviving_log(context) else { return };
+        let kept = blocks.iter().zip(cluster.checker.log()).take_while(|(new, old)| new == old).count();
+        context.report.count(Count::Recoveries);
+        context.report.add(Count::BlocksAbandoned, (cluster.checker.log().len() - kept) as u64);
+        context.checker.continue_from(&blocks);
+        context.network = Network::default();
+        cluster.continue_from(&blocks, context);
+        (self.clients, self.links) = new_clients(&self.config, &self.servers, &mut context.random);
+        self.rivals.clear();
     }
 
     /// Returns an index into `clients` followed by `links`.

@@ -122,7 +122,7 @@ impl Cluster {
         let id = self.hosts[index].id;
         let remembers = |host: &Host| host.disk.image.recover().is_ok_and(|wal| wal.state.participants.contains(id));
         let mut intact = self.hosts.iter().filter(|host| matches!(host.condition, Condition::Intact));
-        let began_alone = self.profile.begins_with_one_voter && id == 1;
+        let began_alone = self.hosts[index].first_membership.voters == MemberSet::default().with(id);
         if !self.may_damage(index) || began_alone || !intact.all(remembers) {
             return;
         }
