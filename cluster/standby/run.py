@@ -21,7 +21,7 @@ from seriatim.cluster.catch_up import CopyService, repair
 from seriatim.cluster.catch_up.copier import TIMEOUT_S, Copier
 from seriatim.cluster.catch_up.source import Source, Stopped
 from seriatim.cluster.catch_up.sources import Sources
-from seriatim.cluster.config import ClusterConfig, load_cluster
+from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.standby.monitor import FRESH_S, Monitor, Progress
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError
@@ -45,15 +45,14 @@ SOURCE_BEHIND_S = 1.5
 
 
 class Standby(Closeable):
-    """A standby of the cluster in `cluster_file`, which it rereads to follow changes of the members. A context manager.
+    """A standby of a cluster, whose file it rereads to follow changes of the members. A context manager.
 
     `config` has its journal, the operator's key and the retention policy. Raises ConfigError if the journal is not this
     standby's or its address cannot be used, and `JournalLocked`.
     """
 
-    def __init__(self, config: NodeConfig, cluster_file: Path, standby_id: int) -> None:
-        self._config, self._file, self._id = config, cluster_file, standby_id
-        self._cluster = load_cluster(cluster_file)
+    def __init__(self, config: NodeConfig, cluster: ClusterConfig, standby_id: int) -> None:
+        self._config, self._cluster, self._id = config, cluster, standby_id
         check_unlocked(config.journal)
         _check_journal(config.journal, self._cluster, standby_id)
         self._stop = threading.Event()
@@ -76,7 +75,7 @@ class Standby(Closeable):
             copying = pool.submit(self._copy)
             try:
                 while not should_stop() and not wait([copying], REPORT_INTERVAL_S).done:
-                    self._reread_file()
+                    self._follow_members()
                     self._report()
             finally:
                 self._stop.set()
@@ -86,20 +85,12 @@ class Standby(Closeable):
     def _new_monitor(self) -> Monitor:
         return Monitor(self._cluster, self._id, lambda: self._position.index)
 
-    def _reread_file(self) -> None:
-        try:
-            cluster = load_cluster(self._file)
-            if cluster.members == self._cluster.members:
-                return
-            if (cluster.cluster_id, cluster.node(self._id)) != (self._cluster.cluster_id, self._cluster.node(self._id)):
-                raise ConfigError("it has another id, or other settings for this standby, which need a restart")
-        except (ConfigError, OSError) as error:
-            self._warnings.warning("the changed cluster file is ignored", error=str(error))
-            return
-        log.info("cluster file reread", members=[member.id for member in cluster.members])
-        self._cluster = cluster
-        self._monitor.close()
-        self._monitor = self._new_monitor()
+    def _follow_members(self) -> None:
+        """The status service reads the cluster file again when it changes."""
+        if self._service.cluster.members != self._cluster.members:
+            self._cluster = self._service.cluster
+            self._monitor.close()
+            self._monitor = self._new_monitor()
 
     def _status(self) -> dict[str, Any]:
         position, reports = self._position, self._monitor.reports()

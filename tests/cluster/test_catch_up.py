@@ -85,7 +85,7 @@ class Members:
     def serve(self, member: int, role: str = "follower", **status: Any) -> CopyService:
         service = self._stack.enter_context(CopyService(self.cluster, member))
         numbers = {"term": 2, "commit": 9, "seq": 90, "healthy": True, "peers": [], "logic_version": 7}
-        numbers |= {"voters": [1, 2, 3], "learners": [], "membership_version": [0, 0]}
+        numbers |= {"voters": [1, 2, 3], "learners": [], "last_id": 3, "membership_version": [0, 0]}
         service.set_status({"id": member, "role": role, "state": "running", **numbers, **status})
         return service
 

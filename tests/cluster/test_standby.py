@@ -33,7 +33,7 @@ from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log  # noqa: F401 
 from tests.command_line import error_of
 
 FOLLOWER = {"role": "follower", "state": "running", "term": 2, "leader": 1, "peers": [], "logic_version": 7}
-FOLLOWER |= {"voters": [1, 2, 3], "learners": [], "membership_version": [0, 0]}
+FOLLOWER |= {"voters": [1, 2, 3], "learners": [], "last_id": 3, "membership_version": [0, 0]}
 
 
 def standby_status(file: Path) -> dict[str, Any]:
@@ -106,7 +106,7 @@ def running_standby(members: Members, *services: tuple[CopyService, dict[str, An
             service.set_status(FOLLOWER | status)
         return stop.is_set()
 
-    with Standby(config, members.file, 101) as standby, ThreadPoolExecutor(1) as pool:
+    with Standby(config, load_cluster(members.file), 101) as standby, ThreadPoolExecutor(1) as pool:
         running = pool.submit(standby.run, should_stop)
         try:
             yield
@@ -159,7 +159,7 @@ def test_a_standby_claims_its_next_blocks_on_every_member_and_repairs_its_own(me
 
     def are_unlocked() -> bool:
         for service, status in services:
-            service.set_status({"state": "starting"} | status)
+            service.set_status(FOLLOWER | status)
         return claims() == [(BLOCKS, False)] * 2
 
     wait_for(are_unlocked, BOUND_S + peer_claims.STANDBY_SILENCE_S)

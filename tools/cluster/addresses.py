@@ -65,7 +65,7 @@ def address_plan(*, nodes: int | None, hosts: str | None, **ports: Any) -> Addre
     """Combine the values of `address_options`."""
     host_list = [] if hosts is None else [host.strip() for host in hosts.split(",")]
     nodes = nodes or (len(host_list) if len(host_list) > 1 else CLUSTER_SIZES[0])
-    return AddressPlan(nodes=nodes, hosts=host_list, **{name: given or () for name, given in ports.items()})
+    return AddressPlan(nodes=nodes, hosts=host_list, **{name: given for name, given in ports.items() if given})
 
 
 def cluster_fields(file: Path) -> dict[str, Any]:
