@@ -218,6 +218,24 @@ class Activity(BaseModel):
     fix_clients: list[FixClient]
 
 
+class ClusterNode(BaseModel):
+    """A member or standby, as `seriatim cluster status` shows it. A value that it has not reported is null."""
+
+    id: int
+    state: str = Field(description="such as `running`, `catching up` or `no response`")
+    role: str | None = Field(description="such as `leader`, `follower`, `learner` or `standby`")
+    term: int | None
+    lag_commands: int | None = Field(description="commands by which it trails the most advanced member")
+
+
+class Cluster(BaseModel):
+    """The members of the venue's cluster, and its standbys."""
+
+    leader: int | None = Field(description="the id of the member that leads; null if none does")
+    nodes: list[ClusterNode] = Field(description="empty for a single node, and with an `error`")
+    error: str | None = Field(description="the reason if this gateway cannot query the members")
+
+
 class Market(BaseModel):
     """The location of the market data stream."""
 

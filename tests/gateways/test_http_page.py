@@ -19,6 +19,7 @@ from tests.bus.bus_help import wait_for
 from tests.gateways.browser import CHROMIUM, Browser
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import MarketVenue, market
+from tests.gateways.page_scene import SCREENS, resize
 from tests.tools.test_up import children, free_ports, up
 
 ORDER_ROWS_TEXT = "[...document.querySelectorAll('#orders tbody tr')].map((row) => row.innerText).join()"
@@ -60,6 +61,42 @@ def enter(browser: Browser, price: str, quantity: str) -> None:
     browser.write("[name=price]", price)
     browser.write("[name=quantity]", quantity)
     browser.press("Enter", 13, "\r")
+
+
+@pytest.mark.timeout(300)
+def test_the_operator_sees_the_members_and_a_change_of_leader(tmp_path: Path, browser: Browser):
+    def rows() -> dict[str, list[str]]:
+        texts = "[...row.cells].map((cell) => cell.textContent)"
+        found = browser.run(f"[...document.querySelectorAll('#members tbody tr')].map((row) => {texts})")
+        return {member: cells for member, *cells in found}
+
+    def leader_after(term: int) -> tuple[str, int] | None:
+        summary = browser.run("document.querySelector('#members p').textContent")
+        leaders = ((member, int(cells[2])) for member, cells in rows().items() if cells[:2] == ["leader", "running"])
+        return next((each for each in leaders if each[1] > term and summary == f"Member {each[0]} leads."), None)
+
+    ports, folder = free_ports(4), tmp_path / "venue"
+    aeron_dir = Path(f"/dev/shm/seriatim-page-cluster-{os.getpid()}")
+    with up(folder, aeron_dir, ports, flags=("--nodes", "3")) as (process, settings):
+        log_in(browser, ports[0], settings["key"])
+        resize(browser, *SCREENS["desktop"])
+        browser.click("#to-venue")
+        browser.until("document.querySelector('#members')?.checkVisibility()")
+        leader, term = wait_for(lambda: leader_after(0), 60)
+        wait_for(lambda: sorted(cells[0] for cells in rows().values()) == ["follower", "follower", "leader"], 60)
+        browser.until("document.querySelector('#venue .tables').innerText.includes('stamped')")
+        pids = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
+        [pid] = [int(pid) for pid in pids if f"--member\0{leader}\0" in Path(f"/proc/{pid}/cmdline").read_text()]
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            wait_for(lambda: leader_after(term) and rows()[leader][:2] == ["–", "stalled"], 60)
+            wait_for(lambda: rows()[leader][3] != "0", 60)
+            browser.screenshot(tmp_path / "members.png")
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        (folder / "cluster.toml").write_text("<b>")
+        browser.until("document.querySelector('#members p').textContent.includes('cannot be queried')")
+        assert rows() == {}
 
 
 @pytest.mark.timeout(300)

@@ -46,7 +46,7 @@ export class LineChart {
     if (!canvas.begin() || !last) return;
     const window = Math.min(Math.max(last.time - samples[0].time, WINDOW_S[0]), WINDOW_S[1]);
     const shown = samples.filter(({ time }) => time >= last.time - window);
-    const highest = Math.max(...shown.flatMap((sample) => this.series.map(([, read]) => read(sample))), 1e-9);
+    const highest = Math.max(...shown.flatMap((sample) => this.series.map(([, read]) => read(sample))), 0) || 10;
     const plotHeight = canvas.height - TIME_AXIS_HEIGHT;
     const right = canvas.width - GUTTER;
     const gridValues = axisTicks(0, highest, plotHeight / 34);

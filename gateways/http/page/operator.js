@@ -1,7 +1,8 @@
-// The operator's view: the venue's activity, polled once a second.
+// The operator's view: the venue's activity and its cluster's members, polled once a second.
 
-import { cells, find, make, Rows } from "./dom.js";
+import { cells, find, make, Rows, write } from "./dom.js";
 import { abbreviated, grouped, humanized } from "./format.js";
+import { pause } from "./gateway.js";
 import { LineChart } from "./lines.js";
 
 const POLL_MS = 1_000;
@@ -15,7 +16,7 @@ const STAGES = {
   "fix all": "FIX order to execution report",
   "fix venue": "round trip to the node",
 };
-const NUMERIC_COLUMNS = ["Position", "Lag", "Value", "Rate", "p50", "p99", "p99.9"];
+const NUMERIC_COLUMNS = ["Term", "Position", "Lag", "Value", "Rate", "p50", "p99", "p99.9"];
 
 const rate = (value) => `${abbreviated(value)}/s`;
 
@@ -60,6 +61,12 @@ export class OperatorView {
         abbreviated,
       ),
     ];
+    this.members = table(tables, "Cluster", "Member", "Role", "State", "Term", "Lag");
+    this.members.section.id = "members";
+    this.members.section.hidden = true;
+    this.leader = make("p");
+    this.leader.role = "status";
+    this.members.section.firstChild.after(this.leader);
     this.positions = table(tables, "Log", "Process", "Position", "Lag");
     this.latencies = table(tables, "Latency", "Stage", "p50", "p99", "p99.9");
     this.state = table(tables, "Node", "Metric", "Value");
@@ -67,6 +74,30 @@ export class OperatorView {
     this.clients = table(tables, "FIX clients", "Name", "State", "Reason");
     setInterval(() => this.#poll(), POLL_MS);
     this.#poll();
+    this.#watchCluster();
+  }
+
+  /** Polls apart from the activity, because an unreachable member delays the response. Ends for a single node. */
+  async #watchCluster() {
+    for (;;) {
+      const cluster = await this.gateway.get("cluster").catch((problem) => ({ nodes: [], error: problem.message }));
+      if (!cluster.nodes.length && !cluster.error) break;
+      this.#showCluster(cluster);
+      await pause(POLL_MS);
+    }
+    this.members.section.hidden = true;
+  }
+
+  #showCluster({ leader, nodes, error }) {
+    const number = (value) => (value === null ? "–" : grouped(value));
+    const role = (node) => (node.state === "stalled" ? null : node.role) ?? "–"; // a hung member's last role is stale
+    this.members.show(
+      nodes.map((node) => [`${node.id}`, role(node), node.state, number(node.term), number(node.lag_commands)]),
+    );
+    const summary = leader ? `Member ${leader} leads.` : "There is no leader.";
+    write(this.leader, error ? `The members cannot be queried: ${error}` : summary);
+    this.leader.className = leader ? "" : "warning";
+    this.members.section.hidden = false;
   }
 
   async #poll() {
@@ -115,5 +146,5 @@ function table(parent, title, ...columns) {
     section.hidden = !items.length;
     rows.show(items);
   };
-  return { show };
+  return { section, show };
 }

@@ -37,10 +37,19 @@ class Activity:
         self._aeron_dir = aeron_dir
         self._previous: dict[tuple[Any, ...], int] = {}
         self._sampled_at = 0.0
+        self._node_dir: str | None = None
 
-    def sample(self) -> dict[str, Any]:
-        """Rates and latencies since the previous sample, and the current positions and gauges."""
+    def sample(self, node_dir: str | None = None) -> dict[str, Any]:
+        """Rates and latencies since the previous sample, and the current positions and gauges. `node_dir` is a further
+        media driver, whose processes replace those of the same kind.
+        """
         counters, now = counts(self._aeron_dir), time.monotonic()
+        if node_dir is not None:
+            further = counts(node_dir)
+            kinds = {count.who for count in further}
+            counters = [*further, *(count for count in counters if count.who not in kinds)]
+        if node_dir != self._node_dir:
+            self._node_dir, self._previous = node_dir, {}
         elapsed_s, self._sampled_at = now - self._sampled_at, now
         previous = self._previous
         self._previous = {_key(count): count.value for count in counters}
