@@ -60,6 +60,8 @@ nav:
       - operations/running.md
       - operations/cluster.md
       - operations/membership.md
+      - operations/growing.md
+      - operations/disaster-recovery.md
       - operations/administration.md
       - operations/security.md
       - operations/journal.md

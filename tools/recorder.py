@@ -10,12 +10,23 @@ import click
 
 from seriatim.auth.keys import read_key
 from seriatim.auth.users import read_users
+from seriatim.cluster.config import load_cluster
 from seriatim.config import RecorderConfig
+from seriatim.errors import ConfigError
+from seriatim.journal import Meta
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
+from seriatim.tools.options.placement import is_given
 from seriatim.tools.options.retention import fix_hold_option, retention_options
-from seriatim.tools.options.shared import beyond_loopback_option, channels_option, driver_option, option, user_options
+from seriatim.tools.options.shared import (
+    FILE,
+    beyond_loopback_option,
+    channels_option,
+    driver_option,
+    option,
+    user_options,
+)
 from seriatim.tools.output import progress
 from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
@@ -25,6 +36,12 @@ from seriatim.tools.runtime.systemd import notify_ready
 @click.command("recorder")
 @click.argument("journal", type=NonEmptyPath(file_okay=False))
 @click.argument("log", type=NonEmptyPath(file_okay=False))
+@option(
+    "--cluster",
+    "cluster_file",
+    type=FILE,
+    help="Cluster file, if JOURNAL is a member's or a standby's: also serve on the channel that it names for a member.",
+)
 @driver_option("Directory of the node's media driver, which may start later or restart")
 @channels_option("--serve", description="Aeron channel for followers' requests")
 @user_options("followers")
@@ -44,6 +61,7 @@ from seriatim.tools.runtime.systemd import notify_ready
 @service("recorder state")
 def command(
     *,
+    cluster_file: Path | None,
     serve: tuple[str, ...],
     key_file: Path | None,
     users_file: Path | None,
@@ -63,9 +81,12 @@ def command(
     Examples:
       seriatim recorder my-journal my-log
       seriatim recorder my-journal my-log --once --json
+      seriatim recorder member-2/journal log --cluster cluster.toml --key-file operator.key --listen-beyond-loopback
       seriatim recorder my-journal my-log --key-file venue.key \\
           --serve 'aeron:udp?endpoint=127.0.0.1:9302'
     """
+    if cluster_file is not None:
+        serve, settings["aeron_dir"] = beside_member(cluster_file, settings["journal"], serve, settings["aeron_dir"])
     config = RecorderConfig(
         serve=() if once else serve,
         key=read_key(key_file),
@@ -76,6 +97,25 @@ def command(
     )
     with stop_signals() as stopped:
         return record(config, once, lambda: stopped.is_set() or parent_exited())
+
+
+def beside_member(file: Path, journal: Path, serve: tuple[str, ...], aeron_dir: str) -> tuple[tuple[str, ...], str]:
+    """The channels and the media driver, with those that the cluster file has for the journal's member. Raises
+    ConfigError and `NotAJournal`.
+    """
+    cluster = load_cluster(file)
+    with Meta(journal) as meta:
+        if meta.cluster_id != cluster.cluster_id or not meta.is_member:
+            raise ConfigError(f"the journal in {journal} is not that of a member or standby of the cluster in {file}")
+        if meta.is_standby:
+            return serve, aeron_dir
+        member = cluster.member(meta.node_id)
+    if member.recorder is None:
+        raise ConfigError(
+            f'{file} names no recorder for member {member.id}; add recorder = "aeron:udp?endpoint=HOST:9501" to it'
+        )
+    channels = tuple(dict.fromkeys((*serve, member.recorder)))
+    return channels, aeron_dir if is_given("aeron_dir") else member.aeron_dir or aeron_dir
 
 
 def record(config: RecorderConfig, once: bool, should_stop: Callable[[], bool]) -> dict[str, Any]:

@@ -12,7 +12,7 @@ groups:
 
       - alert: NodeDown
         expr: >-
-          seriatim_node_up == 0 unless max_over_time(seriatim_node_member_id[1d])
+          seriatim_node_up == 0 unless on (job) max_over_time(seriatim_node_member_id[1d])
           unless ignoring (name) max_over_time(seriatim_standby_members_reached[1d])
         for: 15s
         labels: {severity: page}

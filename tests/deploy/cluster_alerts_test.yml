@@ -6,6 +6,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'seriatim_node_up{job="venue", instance="a"}', values: "1x40 0x80"}
+      - {series: 'seriatim_node_up{job="venue", instance="gateways"}', values: "0x120"}
       - {series: 'seriatim_node_member_id{job="venue", instance="a"}', values: "1x40 stale"}
       - {series: 'seriatim_node_is_leader{job="venue", instance="a"}', values: "1x40 stale"}
       - {series: 'seriatim_node_cluster_members{job="venue", instance="b"}', values: "3x120"}

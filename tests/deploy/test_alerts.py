@@ -144,5 +144,5 @@ def test_the_dashboard_matches_its_generator():
 @pytest.mark.skipif(PROMTOOL is None, reason="promtool is not installed")
 def test_prometheus_accepts_the_rules_and_the_alerts_fire_as_expected():
     assert PROMTOOL is not None
-    subprocess.run([PROMTOOL, "check", "config", DEPLOY / "prometheus/prometheus.yml"], check=True, timeout=60)
+    subprocess.run([PROMTOOL, "check", "config", *DEPLOY.glob("*/prometheus.yml")], check=True, timeout=60)
     subprocess.run([PROMTOOL, "test", "rules", *Path(__file__).parent.glob("*alerts_test.yml")], check=True, timeout=60)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.root.page_reader import parse
+from tests.root.page_reader import pages, parse
 
 UNITS = Path(__file__).parents[2] / "deploy/systemd"
 NAMES = sorted(path.name.replace("@.", "@postgres.") for path in UNITS.glob("*.service"))
@@ -53,3 +53,21 @@ def test_a_unit_runs_a_valid_command(name: str):
     text = (UNITS / name.replace("@postgres.", "@.")).read_text().replace("%i", "postgres")
     (line,) = re.findall(r"^ExecStart=seriatim (.*)$", text, re.MULTILINE)
     parse([word for word in line.split() if not word.startswith("$")])
+
+
+def test_with_the_cluster_s_options_the_units_run_the_commands_of_the_manual():
+    """The tests of the manual run those commands. With systemd, `journal` is a link to the member's or standby's."""
+    lines = (UNITS.parent / "cluster/options").read_text().splitlines()
+    options = dict(line.split("=", 1) for line in lines if not line.startswith("#"))
+
+    def commands(*units: str) -> list[str]:
+        texts = "".join((UNITS / f"seriatim-{unit}.service").read_text() for unit in units)
+        expanded = re.sub(r"\$(\w+)", lambda variable: options.get(variable[1], ""), texts)
+        return [" ".join(line.split()) for line in re.findall(r"^ExecStart=(.*)$", expanded, re.MULTILINE)]
+
+    for page, units in (
+        ("cluster", ("driver", "member", "recorder", "marketdata")),
+        ("disaster-recovery", ("standby", "recorder")),
+    ):
+        manual = re.sub(r"\S+/journal", "journal", pages()[f"operations/{page}"].read_text())
+        assert "\n".join(commands(*units)) in manual

@@ -1,7 +1,8 @@
 """Finds the instructions in the operations manual, so that a test can show that it has followed all of them."""
 
 import re
-from collections.abc import Iterator
+import textwrap
+from collections.abc import Collection, Iterator
 
 from page_reader import BLOCK, pages
 
@@ -13,10 +14,15 @@ SECTIONS = {
 }
 """The text of each section, by page and heading."""
 
+OWN_TESTS = {"cluster", "growing", "disaster-recovery"}
+"""The pages about clusters. Each is followed by a test other than that of a single node's procedures."""
+
 PROGRAMS = "seriatim|systemctl|docker|runuser|chmod|chown|install|cp|mv|rm|ln|kill|pip|prlimit|sysctl|cpupower"
 QUOTED_COMMAND = re.compile(rf"(?:{PROGRAMS}) .*")
 COMMAND_NAME = re.compile(r"seriatim( (admin|journal|cluster|drill|bench|gateway))?( user)? [a-z]+")
 """A command without operands or options, which a sentence only mentions."""
+INDENTED_BLOCK = re.compile(r"^    ```\w+\n.*?^    ```$", re.DOTALL | re.MULTILINE)
+"""A block within a numbered step."""
 STEP = re.compile(r"^\d+\. ", re.MULTILINE)
 
 
@@ -55,9 +61,9 @@ TESTED_ELSEWHERE = {
 CHANGES_THE_MACHINE = {
     *shell_lines(BLOCK.findall(SECTIONS["running", "With systemd"])[0][1]),  # tests/deploy/clean_root.py runs these
     "ln -s member-2/journal /var/lib/seriatim/journal",
-    'echo "RECORDER_OPTIONS=--key-file operator.key --listen-beyond-loopback '
-    '--serve aeron:udp?endpoint=10.0.0.2:9501" >> /etc/seriatim/options',
-    "systemctl enable --now seriatim.target seriatim-{driver,member,recorder,metrics}",
+    "install -D --mode 644 --backup deploy/cluster/options /etc/seriatim/options",
+    "systemctl enable --now seriatim.target seriatim-{driver,member,recorder,marketdata,metrics}",
+    "docker compose --file deploy/compose.cluster.yaml up --build",
     "docker compose --file deploy/compose.yaml up --build",
     "docker compose --file deploy/compose.yaml logs venue",
     "cpupower idle-set --disable-by-latency 10",
@@ -69,6 +75,7 @@ CHANGES_THE_MACHINE = {
 def instructions(section: str) -> list[str]:
     """A section's shell lines, other code blocks and quoted commands, and its numbered steps as `N steps`."""
     found: list[str] = []
+    section = INDENTED_BLOCK.sub(lambda block: textwrap.dedent(block[0]), section)
     for language, text in BLOCK.findall(section):
         if language != "text":
             found += shell_lines(text) if language in ("sh", "bash") else [text]
@@ -80,13 +87,17 @@ def instructions(section: str) -> list[str]:
     return found
 
 
-def unfollowed(followed: set[tuple[tuple[str, str], str]], *, of_cluster: bool) -> list[tuple[tuple[str, str], str]]:
-    """The instructions on the cluster's page, or on all others, that are neither followed nor listed above."""
+def unfollowed(
+    followed: set[tuple[tuple[str, str], str]], *, of_cluster: bool, pages: Collection[str] = ("cluster",)
+) -> list[tuple[tuple[str, str], str]]:
+    """The instructions on these of a cluster's pages, or on a single node's, that are neither followed nor listed
+    above.
+    """
     return [
         (place, instruction)
         for place, section in SECTIONS.items()
         for instruction in instructions(section)
-        if (place[0] == "cluster") == of_cluster
+        if (place[0] in pages if of_cluster else place[0] not in OWN_TESTS)
         and (place, instruction) not in followed
         and instruction not in (*TESTED_ELSEWHERE, *CHANGES_THE_MACHINE)
     ]

@@ -37,7 +37,7 @@ KEY = "--key-file", "operator.key"
 
 
 class Machine:
-    """A member's machine, with the three processes that the page prints for member 2."""
+    """A member's machine, with the four processes that the page prints for member 2."""
 
     def __init__(self, operator: Operator, member: int) -> None:
         self.folder, self.aeron_dir = Path("." if member == 2 else f"machine-{member}"), fresh_aeron_dir()
@@ -48,14 +48,14 @@ class Machine:
         shutil.move(f"venue/member-{member}", self.folder)
         operator.stack.callback(shutil.rmtree, self.aeron_dir, ignore_errors=True)
         processes = []
-        events = "driver started", "node started", "recorder found the media driver"
+        events = "driver started", "node started", "recorder found the media driver", "publisher found the media driver"
         for line, event in zip(operator.read("cluster", "Start"), events, strict=False):
             line = operator.follow(line).replace("member-2", f"member-{member}")  # noqa: PLW2901
-            words = shlex.split(line.replace("10.0.0.2", f"{NETWORK[1]}{member}"))[1:]
+            words = shlex.split(line)[1:]
             processes.append(process := SupervisedProcess(words, event, POISON))
             process.command = ["env", "-C", str(self.folder), *command_line(words, self.aeron_dir)]
             operator.stack.callback(process.close)
-        self.driver, self.member, self.recorder = processes
+        self.driver, self.member, self.recorder, self.publisher = processes
 
 
 class ClusterVenue(DrillVenue):
@@ -67,20 +67,18 @@ class ClusterVenue(DrillVenue):
         with patch.dict(os.environ, POISON):
             super().__init__(home.journal, Path("log"), home.aeron_dir, operator.stores, snapshot_every=30)
         self.node.key = read_key(Path("operator.key"))
-        self.processes |= {"node": home.member, "recorder": home.recorder}
-        self.processes["marketdata"].command += KEY
+        self.processes |= {"node": home.member, "recorder": home.recorder, "marketdata": home.publisher}
         self.fix.command += [*KEY, "--cluster", "cluster.toml"]
         self.http_file = home.journal.with_name("http.toml")
         with self.http_file.open("a") as file:
             file.write('[venue]\nkey-file = "../operator.key"\ncluster = "../cluster.toml"\n')
-        self.cluster_file: str | None = "cluster.toml"
 
     def client_config(self) -> ClientConfig:
         settings = {"aeron_dir": self.aeron_dir, "key": self.node.key, "timeout_s": TIMEOUT_S}
-        return venue_config(self.cluster_file, reconnect_s=2 * TIMEOUT_S, **settings)
+        return venue_config("cluster.toml", reconnect_s=2 * TIMEOUT_S, **settings)
 
     def start(self, *, take_back: bool = False) -> None:
-        for stage in ("driver", "member", "recorder"):
+        for stage in ("driver", "member", "recorder", "publisher"):
             processes = (getattr(machine, stage) for machine in self.machines.values())
             start_together(process for process in processes if not process.is_running)
         super().start(take_back=take_back)
@@ -162,8 +160,8 @@ def skip_a_poison_command(operator: Operator, venue: ClusterVenue) -> None:
             return all(member.get("seq", 0) >= seq for member in status()["members"])
 
         wait_for(is_skipped_everywhere, 3 * TIMEOUT_S)
-        for process in (venue.processes["marketdata"], *(machine.recorder for machine in venue.machines.values())):
-            process.kill()  # it may have crashed on the command, or be about to
+        for machine in venue.machines.values():  # these may have crashed on the command, or be about to
+            machine.recorder.kill(), machine.publisher.kill()
         venue.start()
         settled_status(venue)
 
@@ -185,34 +183,9 @@ def lose_a_member(operator: Operator, venue: ClusterVenue) -> None:
         assert claims() == []
 
 
-def lose_the_majority(operator: Operator, venue: ClusterVenue) -> None:
-    with operator.at_noon():
-        for trader in operator.drill.traders:  # they are pointed at the single node
-            trader.log_off()
-        settled_status(venue)
-        lose(venue, 1)
-        venue.stop()
-        del venue.machines[2]
-        backup, node, steps = operator.read("cluster", "A lost majority")
-        operator.follow(steps)
-        with operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
-            operator.type(backup)
-            for name in ("recorder", "marketdata"):
-                process = venue.processes[name]
-                process.command[process.command.index(str(venue.journal))] = "single"
-            venue.journal = Path("single")
-        venue.processes["recorder"].command += ["--serve", "aeron:ipc"]
-        operator.type(node, shlex.join(KEY))
-        venue.cluster_file = None
-        del venue.fix.command[-2:]
-        venue.http_file.write_text(venue.http_file.read_text().partition("cluster = ")[0])
-        operator.drill.expect_notice("restore")
-        venue.start()
-
-
 def lose(venue: ClusterVenue, member: int) -> None:
     machine = venue.machines.pop(member)
-    for process in (machine.recorder, machine.member, machine.driver):
+    for process in (machine.publisher, machine.recorder, machine.member, machine.driver):
         process.kill()
     shutil.rmtree(machine.folder)
 
@@ -222,6 +195,6 @@ def lose(venue: ClusterVenue, member: int) -> None:
 def test_every_client_and_sink_continues_after_a_procedure_on_a_cluster(tmp_path: Path):
     with Operator(tmp_path) as operator:
         venue = create(operator)
-        for procedure in (restart_in_turn, repair_a_segment, skip_a_poison_command, lose_a_member, lose_the_majority):
+        for procedure in (restart_in_turn, repair_a_segment, skip_a_poison_command, lose_a_member):
             procedure(operator, venue)
     assert unfollowed(operator.followed, of_cluster=True) == []
