@@ -92,7 +92,7 @@ def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_r
     folder, aeron_dir, ports = tmp_path / "venue", Path(f"/dev/shm/seriatim-up-cluster-{os.getpid()}"), free_ports(4)
     with up(folder, aeron_dir, ports, flags=("--nodes", "3")) as (process, printed_info):
         KEYS["first"] = printed_info["key"]
-        assert {"member 3", "recorder 3", "market data", "fix"} <= printed_info.keys()
+        assert {"member 3", "recorder 3", "market data 3", "fix"} <= printed_info.keys()
         web, cluster = HttpClient(ports[0]), SupervisedCluster(folder / "cluster.toml")
         activity = LeaderActivity(cluster)
 
@@ -106,6 +106,7 @@ def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_r
         [pid] = [pid for pid in pids if f"--member\0{leader['id']}\0" in Path(f"/proc/{pid}/cmdline").read_text()]
         os.kill(int(pid), signal.SIGKILL)
         order("sell", 1)
+        wait_for(lambda: web.request("GET", "/instruments/OAK/statistics", who="first").body.get("volume") == "1", 90)
         wait_for(lambda: (activity.sample()["member"] or leader)["term"] > leader["term"], 90)
         wait_for(lambda: node_counts(cluster.members[leader["id"] - 1].aeron_dir).get("term", 0) > leader["term"], 90)
     assert not any(Path(member.aeron_dir).exists() for member in cluster.members)

@@ -21,7 +21,7 @@ def open_cluster(directory: Path, nodes: int | None, retention: RetentionPolicy 
     """
     file = directory / CLUSTER_FILE
     if not file.exists() and not (directory / "journal").exists() and nodes not in (None, 1):
-        init_cluster(directory, nodes, with_recorders=True)
+        init_cluster(directory, nodes, with_recorders=True, with_publishers=True)
     cluster = SupervisedCluster(file, retention=retention) if file.exists() else None
     existing = len(cluster.members) if cluster else 1
     if nodes not in (None, existing):
