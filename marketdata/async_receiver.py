@@ -9,7 +9,6 @@ import numpy as np
 from seriatim._common.worker import AsyncCloseable, Worker
 from seriatim.aeron import AeronError
 from seriatim.marketdata.base_receiver import BaseReceiver
-from seriatim.marketdata.streams import ReceiverStreams
 
 IDLE_S = 0.001
 """Pause after an empty poll. An event loop's timers are no finer."""
@@ -41,7 +40,7 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
             error, self._stream_error = self._stream_error, None
             self._link.disconnect(str(error))
         self._link.check()
-        self._link.attempt(ReceiverStreams.open_lines, None)
+        self._maintain_lines()
 
     async def poll(self) -> np.ndarray:
         """Like `Receiver.poll`: return the messages that have arrived, which may be none."""

@@ -3,7 +3,7 @@
 import os
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from pathlib import Path
 
 import numpy as np
@@ -29,6 +29,9 @@ from seriatim.sequencer.service.opening import ChannelOpenGuard
 
 log = Log("seriatim.receiver")
 
+REREAD_S = 5.0
+"""Interval at which a cluster file is read again, for the publishers of new members."""
+
 
 class BaseReceiver:
     """Base class of `Receiver` and `AsyncReceiver`."""
@@ -45,15 +48,14 @@ class BaseReceiver:
         publishers: Sequence[PublisherChannels] | None = None,
         cluster: Path | str | None = None,
     ) -> None:
-        self._channels = [
-            ReceiverChannels(each.channel, _request_channel(each) if asks else None, response_channel)
-            for each in _publishers(PublisherChannels(channel, requests), publishers, cluster)
-        ]
-        self._channel_names = " or ".join(each.channel for each in self._channels)
+        self._asks, self._response_channel = asks, response_channel
+        self._channels = self._channels_of(_publishers(PublisherChannels(channel, requests), publishers, cluster))
+        self._cluster_file = None if cluster is None else Path(cluster).expanduser().absolute()
+        self._reread_at = time.monotonic() + REREAD_S
         self._aeron_dir = driver_folder(aeron_dir or default_aeron_dir())
         self.books = Books() if books is None else books
         """The books built so far."""
-        if len(self._channels) > 1:
+        if len(self._channels) > 1 or cluster is not None:
             self.books.native().enable_arbitration()
         self._open_guard = ChannelOpenGuard(f"market data cannot be received over {self._channel_names}")
         self._link = DriverLink(self._aeron_dir, "receiver", self._open)
@@ -64,6 +66,27 @@ class BaseReceiver:
     def _start(self) -> None:
         """Complete the construction."""
         raise NotImplementedError
+
+    def _channels_of(self, publishers: Sequence[PublisherChannels]) -> list[ReceiverChannels]:
+        return [
+            ReceiverChannels(each.channel, _request_channel(each) if self._asks else None, self._response_channel)
+            for each in publishers
+        ]
+
+    @property
+    def _channel_names(self) -> str:
+        return " or ".join(each.channel for each in self._channels)
+
+    def _maintain_lines(self) -> None:
+        """Follow changes of the cluster file, and open the lines that the driver has refused. That may block."""
+        if self._cluster_file is not None and time.monotonic() >= self._reread_at:
+            self._reread_at = time.monotonic() + REREAD_S
+            with suppress(ConfigError):  # it may be half copied
+                if (channels := self._channels_of(publishers_of(self._cluster_file))) and channels != self._channels:
+                    self._channels = channels
+                    log.info("the cluster's publishers have changed", channels=self._channel_names)
+                    self._link.attempt(lambda streams: streams.change_lines(channels), None)
+        self._link.attempt(ReceiverStreams.open_lines, None)
 
     def _connect(self) -> None:
         """Open the streams for the first time, which blocks. Raises ConfigError."""

@@ -41,7 +41,7 @@ class Line:
     """The streams between a receiver and one publisher. `index` is unique among its lines. Raises Aeron's errors."""
 
     def __init__(self, aeron: Aeron, books: Books, channels: ReceiverChannels, index: int) -> None:
-        self._books, self._batch = books, MessageBatch()
+        self._books, self._batch, self.channels = books, MessageBatch(), channels
         self._cycle_source, self._response_source = 2 * index, 2 * index + 1  # see `Books.take`
         self.channel = subscriber_channel(channels.channel)
         self._requests: ExclusivePublication | None = None
@@ -53,8 +53,8 @@ class Line:
                 self._responses = stack.enter_context(closing(responses))
                 self._response_channel = responses.resolved_channel or responses.channel
                 channel = Channel.parse(channels.requests).with_defaults(term_length_bytes=TERM_BYTES)
-                self._requests = aeron.add_exclusive_publication(channel, REQUEST_STREAM)
-            stack.pop_all()
+                self._requests = stack.enter_context(closing(aeron.add_exclusive_publication(channel, REQUEST_STREAM)))
+            self._stack = stack.pop_all()
         self._sessions: set[int] = set()
         """The Aeron session of each of the publisher's runs so far."""
         self._correlation_id = 0
@@ -137,6 +137,11 @@ class Line:
         if kind is MarketRequestKind.MESSAGES:
             self._correlation_id = correlation_id
         return True
+
+    def close(self) -> None:
+        """Close its streams."""
+        self._heard_at = -math.inf
+        self._stack.close()
 
     def forget_requests(self) -> None:
         """Keep a refusal, even a late one, from affecting the next gap."""

@@ -8,7 +8,6 @@ import numpy as np
 from seriatim._common.closeable import Closeable
 from seriatim._core.timer import PollTimer
 from seriatim.marketdata.base_receiver import BaseReceiver
-from seriatim.marketdata.streams import ReceiverStreams
 
 IDLE_S = 2e-4
 
@@ -40,13 +39,13 @@ class Receiver(BaseReceiver, Closeable):
 
     def poll(self) -> np.ndarray:
         """Apply the received packets, request missing ones, and return the applied messages as an UPDATE array. Blocks
-        only to reopen its streams at a new media driver, or those that the driver has refused.
+        only to open streams: at a new media driver, or to a publisher that it has not reached yet.
 
         Raises FeedChanged if another feed has replaced the one that it followed, as after a restore; Disconnected after
         `close`; UsedAfterFork in a forked child.
         """
         self._check_usable(is_closed=self._is_closed)
-        self._link.attempt(ReceiverStreams.open_lines, None)
+        self._maintain_lines()
         has_received = self._link.do_work()
         if self._timer is not None:
             self._timer.rearm(has_received)

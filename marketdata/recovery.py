@@ -29,7 +29,7 @@ NO_PROGRESS = GapProgress(0, 0.0)
 
 
 class GapRecovery:
-    """Requests missing messages and snapshots over `lines`, a list that may grow. A gap that no line can fill is given
+    """Requests missing messages and snapshots over `lines`, which may change. A gap that no line can fill is given
     up at once.
     """
 

@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Sequence
+from itertools import count
 
 from seriatim._common.log import Log
 from seriatim.aeron import Aeron, ConfigurationError, RegistrationError, StorageSpaceError
@@ -27,7 +28,7 @@ class ReceiverStreams:
     def __init__(self, aeron: Aeron, books: Books, channels: Sequence[ReceiverChannels], requests_sent: int) -> None:
         self._aeron, self._books, self._channels = aeron, books, channels
         self.lines: list[Line] = []
-        self._unopened = dict(enumerate(channels))
+        self._unopened, self._indices = list(channels), count()
         self._reopen_at = 0.0
         self.open_lines()
         self._recovery = GapRecovery(books, self.lines, requests_sent)
@@ -40,10 +41,10 @@ class ReceiverStreams:
         if not self._unopened or (started_at := time.monotonic()) < self._reopen_at:
             return
         refusals: dict[str, Exception] = {}
-        for index, channels in list(self._unopened.items()):
+        for channels in list(self._unopened):
             try:
-                self.lines.append(Line(self._aeron, self._books, channels, index))
-                del self._unopened[index]
+                self.lines.append(Line(self._aeron, self._books, channels, next(self._indices)))
+                self._unopened.remove(channels)
             except StorageSpaceError:
                 raise
             except (RegistrationError, ConfigurationError) as error:
@@ -55,6 +56,15 @@ class ReceiverStreams:
                 log.warning("a publisher is left out until its channel opens", channel=channel, error=str(error))
         now = time.monotonic()
         self._reopen_at = now + max(REOPEN_S, REOPEN_FACTOR * (now - started_at))
+
+    def change_lines(self, channels: Sequence[ReceiverChannels]) -> None:
+        """Close the lines that are not among `channels` and open the missing ones, which blocks."""
+        for line in [line for line in self.lines if line.channels not in channels]:
+            self.lines.remove(line)
+            line.close()
+        self._unopened = [each for each in channels if all(line.channels != each for line in self.lines)]
+        self._channels, self._reopen_at = channels, 0.0
+        self.open_lines()
 
     @property
     def requests_sent(self) -> int:

@@ -1,6 +1,5 @@
 """A sink's source on any host: the replay services of a cluster's recorders, of which it follows one at a time."""
 
-import math
 import time
 from collections import deque
 from collections.abc import Callable
@@ -35,7 +34,8 @@ class ClusterRecorders:
     """How a sink reaches a cluster's recorders: the cluster's id in hexadecimal, and the arguments of `follow`."""
 
     journal: str
-    channels: tuple[str, ...]
+    find_channels: Callable[[], tuple[str, ...]]
+    """Called whenever no recorder has responded for a while, because members may have been replaced."""
     aeron_dir: str
     key: bytes = field(repr=False)
     user: str = ""
@@ -69,8 +69,10 @@ class RemoteCursor:
         recorders, event = self._recorders, self._checkpoint.event
         last = self._proof.last if self._proof.spans else Mark(0, 0, 0)
         after = LogPosition(recorders.journal, last.seq, last.epoch, last.time_ns if last.seq else None)
-        address, position = (recorders.aeron_dir, recorders.channels, None), (last.seq + (not event), event, after)
-        reconnect_s = CLIENT_TIMEOUT_S if self._once else math.inf
+        address, position = (
+            (recorders.aeron_dir, recorders.find_channels(), None),
+            (last.seq + (not event), event, after),
+        )
         return RemoteSource(
             address,
             "events",
@@ -78,7 +80,7 @@ class RemoteCursor:
             recorders.key,
             recorders.user,
             timeout_s=CLIENT_TIMEOUT_S,
-            reconnect_s=reconnect_s,
+            reconnect_s=CLIENT_TIMEOUT_S,
         )
 
     def _receive(self, events_max: int) -> None:
@@ -97,13 +99,17 @@ class RemoteCursor:
                     self._count += len(events)
         except LogRewound:
             self.close()  # the store may have none of the lost events, which the next attempt to open shows
+        except Disconnected:
+            if self._once:
+                raise
+            self.close()
 
     def _try_open(self) -> RemoteSource | None:
         if time.monotonic() < self._retry_at:
             return None
         try:
             return self._open()
-        except (NoAnswer, Disconnected) as error:
+        except (NoAnswer, Disconnected, ConfigError) as error:
             if self._once:
                 raise
             log.warning("no recorder serves this sink; what is missed comes later", error=str(error))

@@ -13,7 +13,15 @@ from seriatim.cluster.init import init_cluster
 from seriatim.errors import ConfigError, FeedChanged
 from seriatim.journal import JournalReader
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
-from seriatim.marketdata import Books, MarketReplica, Publisher, PublisherChannels, PublisherConfig, Receiver
+from seriatim.marketdata import (
+    Books,
+    MarketReplica,
+    Publisher,
+    PublisherChannels,
+    PublisherConfig,
+    Receiver,
+    base_receiver,
+)
 from seriatim.marketdata.price_history import HistoryReceiver
 from seriatim.marketdata.public_log import UncommittedPackets
 from seriatim.marketdata.recovery import GIVE_UP_S
@@ -118,6 +126,32 @@ def test_snapshots_and_bars_come_from_the_publisher_that_works(publishers: list[
         run_until(receiver.poll_history, receiver, publishers[1])
         run_until(lambda: receiver.is_current and receiver.live_publishers == 1, receiver, publishers[1])
         assert len(receiver.orders(1, Side.BUY))
+
+
+def test_a_receiver_follows_its_cluster_file_to_another_publisher(
+    publishers: list[Publisher], aeron_dir: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(base_receiver, "REREAD_S", 0.05)
+    file = init_cluster(tmp_path / "cluster", segment_bytes=2 << 20, wal_bytes=MEMBER_WAL_BYTES_MIN)
+    text = file.read_text()
+
+    def name(*publishers: Publisher) -> None:
+        named = text
+        for member, each in enumerate(channels_of(list(publishers)), 1):
+            keys = f'market-channel = "{each.channel}"\nmarket-requests = "{each.requests}"\n'
+            named = named.replace(f"[member.{member}]\n", f"[member.{member}]\n{keys}")
+        file.write_text(named)
+
+    name(publishers[0])
+    with Receiver(cluster=file, aeron_dir=aeron_dir) as receiver:
+        run_until(lambda: receiver.is_current, receiver, *publishers)
+        name(*publishers)
+        run_until(lambda: receiver.live_publishers == 2, receiver, *publishers)
+        name(publishers[1])
+        run_until(lambda: receiver.live_publishers == 1, receiver, *publishers)
+        run_until(lambda: not receiver.is_current, receiver, publishers[0])
+        run_until(lambda: receiver.is_current, receiver, publishers[1])
+        assert receiver.standing.counts["snapshots"] == 1
 
 
 def test_a_publisher_of_another_feed_is_ignored_until_it_is_the_only_one(publishers: list[Publisher], aeron_dir: str):

@@ -12,16 +12,20 @@ from typing import Any
 
 import pytest
 
+from seriatim.config import IPC, RecorderConfig
 from seriatim.errors import ConfigError, PositionGone
 from seriatim.journal.storage.claims import readers
 from seriatim.recorder.event_log import EventLog, Events
+from seriatim.sinks.cluster_source import ClusterRecorders
 from seriatim.sinks.cursor import Cursor
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.proof import EPOCHS_MAX, Mark, Proof
+from seriatim.sinks.runner import run_sink
 from seriatim.sinks.source import journal_id_of
 from seriatim.sinks.store import START, Checkpoint
 from tests.bus.bus_help import external_driver, wait_for
+from tests.recorder.recorder_help import recording
 from tests.sinks.histories import Histories
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
@@ -230,3 +234,36 @@ def test_a_proof_is_bounded_and_tells_histories_apart():
         assert not proof.admits(other_history)
         assert not proof.covers(other_history)
     assert proof.ending_with(Mark(985, 98, 98_500)).spans[-1] == (Mark(980, 98, 98_000), Mark(985, 98, 98_500))
+
+
+def write_remotely(histories: Histories, name: str, database: PostgresReader, aeron_dir: str) -> None:
+    """Write through a recorder's replay service, in batches so small that many end within a command."""
+    log = histories.log(name)
+    recorders = ClusterRecorders(journal=journal_id_of(log), find_channels=lambda: (IPC,), aeron_dir=aeron_dir, key=b"")
+
+    def open_store(journal: str) -> PostgresStore:
+        store = PostgresStore(database.address, journal)
+        store.events_max = 7
+        return store
+
+    with recording(RecorderConfig(journal=histories.folder / name, log=log, aeron_dir=aeron_dir)):
+        run_sink(recorders, "test", open_store, lambda: False, aeron_dir=aeron_dir, once=True)
+
+
+def test_a_remote_sink_continues_any_store_and_leaves_a_restore_to_a_local_one(
+    histories: Histories, database: PostgresReader, postgres: PostgresServer, aeron_dir: str
+):
+    with EventLog(log := histories.log("lost")) as events, PostgresStore(database.address, journal_id_of(log)) as store:
+        cursor = Cursor(events, journal_id_of(log), START)
+        while not store.checkpoint.event:
+            store.write(*cursor.read(1) or pytest.fail("no command has several events"))
+    write_remotely(histories, "lost", database, aeron_dir)
+    assert rows_of(postgres, database) == rows_from(log, postgres)
+    with pytest.raises(ConfigError, match=r"does not have.*beside a member.*--take-back"):
+        write_remotely(histories, "restored", database, aeron_dir)
+    assert database.contents() == expected_contents(log)
+    write(histories.log("quiet"), database, "--take-back")
+    with pytest.raises(PositionGone, match="beside a member"):
+        write_remotely(histories, "short_restored", PostgresReader(postgres, "remote_late"), aeron_dir)
+    write_remotely(histories, "quiet", database, aeron_dir)
+    assert database.contents() == expected_contents(histories.log("quiet"))

@@ -16,7 +16,7 @@ from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
 from seriatim.sinks import history, redis, redis_values
 from seriatim.sinks.parquet import ParquetStore
-from seriatim.sinks.store import START, Baseline, Checkpoint, LiveOrder
+from seriatim.sinks.store import START, Baseline, Checkpoint, LiveOrder, StoreBusy, StoreUnavailable
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import ParquetReader, RedisReader, events_of, expected_contents, write_batch
 from tests.sinks.test_parquet import files_in, over_days, split_batches
@@ -97,6 +97,28 @@ def test_an_interrupted_redis_take_back_blocks_writes_until_it_is_repeated(log: 
         write_batch(plain, between(events, 1, 500))
         assert RedisReader(server, 0).contents() == RedisReader(server, 1).contents()
         assert hashes_of(server.client(0)) == hashes_of(server.client(1))
+
+
+def test_a_redis_reset_excludes_another_and_stops_once_that_one_has_written(log: Path, monkeypatch: pytest.MonkeyPatch):
+    """Two new sinks on truncated logs both load a baseline. The first stalls for longer than its lease."""
+    events, live_order_fields = between(events_of(log), 1, 1_000), redis_values.live_order_fields
+    with RedisServer() as server, open_store(server.address) as slow, open_store(server.address) as fast:
+        client, expected = server.client(0), dict[str, Any]()
+
+        def overtake(*arguments: Any) -> Any:
+            monkeypatch.undo()
+            with pytest.raises(StoreBusy, match="another sink is resetting"):
+                fast.reset(baseline_at(events, 600))
+            client.delete(redis.RESET_LEASE)
+            fast.reset(baseline_at(events, 600))
+            write_batch(fast, between(events, 600))
+            expected.update(hashes_of(client))
+            return live_order_fields(*arguments)
+
+        monkeypatch.setattr(redis_values, "live_order_fields", overtake)
+        with pytest.raises(StoreUnavailable):
+            slow.reset(baseline_at(events, 500))
+        assert hashes_of(client) == expected != {}
 
 
 def test_a_parquet_take_back_survives_crashes_and_reuses_no_name(
