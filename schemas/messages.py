@@ -75,6 +75,7 @@ __all__ = [
     "InstrumentListed",
     "Instruments",
     "InstrumentsRequest",
+    "Leadership",
     "LevelChanged",
     "Liquidity",
     "ListUser",
@@ -126,6 +127,7 @@ __all__ = [
     "ReplaceOrder",
     "ReplaceOrderExtended",
     "Replaced",
+    "Resend",
     "RiskScope",
     "Roles",
     "SchedulePhase",
@@ -951,7 +953,7 @@ class Disconnect(Message, schema=SCHEMA, template_id=26, block_length=8):
         self._build(session, session_epoch)
 
 
-class Claim(Message, schema=SCHEMA, template_id=27, block_length=169):
+class Claim(Message, schema=SCHEMA, template_id=27, block_length=181):
     """Optional trailer of a Logon: the requested session and its owner. The proof covers it too."""
 
     __slots__ = ()
@@ -966,6 +968,9 @@ class Claim(Message, schema=SCHEMA, template_id=27, block_length=169):
     client_tag = Field(Bytes(16), at=145, id=10121, since=6)  # zeros for no change
     # the last event that the client has; refuse the logon if a restore has lost it
     last_event = Field(Optional(UINT64, null=18446744073709551615), at=161, id=10136, since=6)
+    # unless 0, asks for a Resend: the client has all drop copies of earlier frames
+    copies_seq = Field(UINT64, at=169, id=10300, since=6)
+    copies_count = Field(UINT32, at=177, id=10301, since=6)  # number of drop copies of that frame that it has
 
     def __init__(
         self,
@@ -976,8 +981,36 @@ class Claim(Message, schema=SCHEMA, template_id=27, block_length=169):
         tenant: str = "",
         client_tag: bytes = bytes(16),
         last_event: int | None = None,
+        copies_seq: int = 0,
+        copies_count: int = 0,
     ) -> None:
-        self._build(name, on_behalf_of, yields, tenant, client_tag, last_event)
+        self._build(name, on_behalf_of, yields, tenant, client_tag, last_event, copies_seq, copies_count)
+
+
+class Leadership(Message, schema=SCHEMA, template_id=28, block_length=32):
+    """From every member of a cluster to its clients: when the leader changes, and five times a second."""
+
+    __slots__ = ()
+
+    member = Field(UINT64, at=0, id=10302)  # the sender
+    term = Field(UINT64, at=8, id=10011)
+    leader = Field(UINT64, at=16, id=10130)  # Id of a member of a cluster; 0 for none.
+    seq = Field(UINT64, at=24, id=10005)  # the sender's last executed frame
+
+    def __init__(self, *, member: int, term: int, leader: int, seq: int) -> None:
+        self._build(member, term, leader, seq)
+
+
+class Resend(Message, schema=SCHEMA, template_id=29, block_length=9):
+    """From a new leader: the session's events after the Claim's last one follow, and then its SessionOpened."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # of the logon
+    copies = Field(Enumeration(Boolean, UINT8), at=8, id=10303)  # all drop copies that the client lacks follow too
+
+    def __init__(self, *, correlation_id: int, copies: Boolean) -> None:
+        self._build(correlation_id, copies)
 
 
 class OpenSession(Message, schema=SCHEMA, template_id=30, block_length=177):
@@ -2669,6 +2702,8 @@ TEMPLATES: Mapping[int, type[Message]] = {
     Outcome.TEMPLATE_ID: Outcome,
     Disconnect.TEMPLATE_ID: Disconnect,
     Claim.TEMPLATE_ID: Claim,
+    Leadership.TEMPLATE_ID: Leadership,
+    Resend.TEMPLATE_ID: Resend,
     OpenSession.TEMPLATE_ID: OpenSession,
     CloseSession.TEMPLATE_ID: CloseSession,
     OpenEpoch.TEMPLATE_ID: OpenEpoch,

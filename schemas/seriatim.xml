@@ -195,6 +195,18 @@
         <field name="tenant" id="10120" type="SessionName" sinceVersion="6" description="label of the gateway's client that owns the session within its user; empty for no change"/>
         <field name="clientTag" id="10121" type="ClientTag" sinceVersion="6" description="zeros for no change"/>
         <field name="lastEvent" id="10136" type="OptionalNumber" sinceVersion="6" description="the last event that the client has; refuse the logon if a restore has lost it"/>
+        <field name="copiesSeq" id="10300" type="SequenceNumber" sinceVersion="6" description="unless 0, asks for a Resend: the client has all drop copies of earlier frames"/>
+        <field name="copiesCount" id="10301" type="uint32" sinceVersion="6" description="number of drop copies of that frame that it has"/>
+    </sbe:message>
+    <sbe:message name="Leadership" id="28" description="From every member of a cluster to its clients: when the leader changes, and five times a second.">
+        <field name="member" id="10302" type="MemberId" description="the sender"/>
+        <field name="term" id="10011" type="uint64"/>
+        <field name="leader" id="10130" type="MemberId"/>
+        <field name="seq" id="10005" type="SequenceNumber" description="the sender's last executed frame"/>
+    </sbe:message>
+    <sbe:message name="Resend" id="29" description="From a new leader: the session's events after the Claim's last one follow, and then its SessionOpened.">
+        <field name="correlationId" id="10018" type="CorrelationId" description="of the logon"/>
+        <field name="copies" id="10303" type="Boolean" description="all drop copies that the client lacks follow too"/>
     </sbe:message>
 
     <!-- Commands that the node itself appends to the log (session 0), except Logoff and QueryOutcome, which clients send. -->

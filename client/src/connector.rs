@@ -1,7 +1,7 @@
 //! Keeps the connections that a link could use next: to every member of a cluster, or over both paths to a single node.
 //!
-//! A follower responds to a `Connect` with `NotLeader` and a challenge, and keeps the connection. Only a leader sends
-//! heartbeats, so the first one on such a connection announces the new leader.
+//! A follower responds to a `Connect` with `NotLeader` and a challenge, and keeps the connection. Every member then
+//! announces the leader and its term, and the link changes to the leader of the highest term at once.
 
 use crate::config::{Config, MEMBER_SILENCE_NS, MS_NS, NODE_SILENCE_NS, SECOND_NS, UDP_SILENCE_NS};
 use crate::error::{Error, Seconds};
@@ -9,15 +9,14 @@ use crate::fallback::Fallback;
 use crate::handshake::Peer;
 use crate::transport::{Connection, Endpoint, Status, Transport};
 use messages::refusal_reason::RefusalReason;
-use messages::{ReadBuf, heartbeat_codec, refused_codec};
+use messages::{ReadBuf, refused_codec};
 use sequencer::client::egress_frames::{EgressFrame, frames};
-use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+use sequencer::log::frame::MESSAGE_HEADER_BYTES;
+use sequencer::node::leadership::Leadership;
 
 /// Delay before a failed connection is opened again. Its log buffers linger in both media drivers for seconds.
 const BACKOFF_MIN_NS: i64 = 50 * MS_NS;
 const BACKOFF_MAX_NS: i64 = SECOND_NS;
-/// Silence of the leader, beyond one heartbeat, after which a client believes another member that claims to lead.
-const SUPERSEDED_NS: i64 = 300 * MS_NS;
 
 /// An endpoint, and the connection to it unless that is in use.
 struct Candidate<C> {
@@ -40,14 +39,20 @@ impl<C: Connection> Candidate<C> {
         Self { endpoint, peer: None, status, failure: None, follows: None, refusal: None, reopen_ns: 0, backoff_ns: 0 }
     }
 
-    fn maintain(&mut self, transport: &mut impl Transport<Connection = C>, is_probing: bool, now_ns: i64) {
+    fn maintain(
+        &mut self,
+        transport: &mut impl Transport<Connection = C>,
+        config: &Config,
+        has_active: bool,
+        now_ns: i64,
+    ) {
         if self.peer.is_none() && now_ns < self.reopen_ns {
             return;
         }
         let peer = self.peer.get_or_insert_with(|| Peer::open(transport, self.endpoint, now_ns));
         let (Peer { connection, handshake }, mut is_valid) = (&mut *peer, true);
         let (follows, refusal) = (&mut self.follows, &mut self.refusal);
-        let mut redirect = None;
+        let (backoff_ns, mut redirect) = (&mut self.backoff_ns, None);
         connection.poll(|message| {
             handshake.silent_ns = 0;
             for (frame, bytes) in frames(message) {
@@ -63,17 +68,26 @@ impl<C: Connection> Candidate<C> {
                             (*follows, *refusal) = (redirect.take(), None); // a redirect shares its message
                         }
                     }
-                    _ if is_heartbeat(bytes) => *follows = None,
-                    _ => {}
+                    _ => {
+                        if let Some(leadership) = Leadership::read(bytes) {
+                            (*follows, *backoff_ns) = (handshake.on_leadership(&leadership), 0);
+                        }
+                    }
                 }
             }
             true
         });
+        // Members announce themselves. Any other server may have been restarted, and forgotten this connection.
+        let is_probing = !has_active && !config.is_cluster;
         if !is_probing {
             peer.handshake.postpone_probe(now_ns);
         }
         let is_challenged = peer.handshake.nonce.is_some();
         self.status = peer.maintain(transport, is_probing, now_ns);
+        if config.is_cluster {
+            peer.repeat_connect(now_ns);
+            is_valid &= !is_challenged || peer.handshake.silent_ns <= MEMBER_SILENCE_NS;
+        }
         match &self.status {
             _ if is_challenged => self.failure = None,
             Status::Failed(reason) => self.failure = Some(reason.clone()),
@@ -83,6 +97,11 @@ impl<C: Connection> Candidate<C> {
             self.backoff_ns = (2 * self.backoff_ns).clamp(BACKOFF_MIN_NS, BACKOFF_MAX_NS);
             (self.peer, self.reopen_ns) = (None, now_ns + self.backoff_ns);
         }
+    }
+
+    /// Returns the last term in which it has announced a leader, or 0.
+    fn term(&self) -> u64 {
+        self.peer.as_ref().map_or(0, |peer| peer.handshake.term)
     }
 
     fn leads(&self, silence_ns: i64) -> bool {
@@ -142,7 +161,7 @@ impl<C: Connection> Connector<C> {
                 _ => {}
             }
         }
-        let mut found = None;
+        let (mut found, newest_term) = (None, self.candidates.iter().map(Candidate::term).max().unwrap_or(0));
         for candidate in &mut self.candidates {
             let is_first_choice = in_use.is_none() && candidate.endpoint != Endpoint::FallbackNode;
             let is_due = self.fallback.as_ref().is_none_or(|fallback| now_ns >= fallback.try_other_ns);
@@ -150,12 +169,12 @@ impl<C: Connection> Connector<C> {
                 candidate.peer = None;
                 continue;
             }
-            // A member that was restarted does not know this connection, and would never announce its election.
-            candidate.maintain(transport, active.is_none(), now_ns);
-            let leads = candidate.leads(silence_ns(config, candidate.endpoint));
+            candidate.maintain(transport, config, active.is_some(), now_ns);
+            let term = candidate.term();
+            let leads = candidate.leads(silence_ns(config, candidate.endpoint)) && !(1..newest_term).contains(&term);
             let is_better = match (active, &mut self.fallback, &mut candidate.peer) {
                 (None, ..) => leads,
-                (Some(active), None, _) => leads && active.handshake.silent_ns > SUPERSEDED_NS,
+                (Some(active), None, _) => leads && term > active.handshake.term,
                 _ if candidate.endpoint == Endpoint::FallbackNode => leads,
                 (_, Some(fallback), Some(udp)) if udp.handshake.nonce.is_some() => fallback.try_udp(udp, now_ns),
                 (_, Some(fallback), _) => {
@@ -233,8 +252,4 @@ pub fn silence_ns(config: &Config, endpoint: Endpoint) -> i64 {
 
 fn named_leader(refused: &[u8]) -> u64 {
     refused_codec::RefusedDecoder::default().wrap(ReadBuf::new(refused), MESSAGE_HEADER_BYTES, 0, 0).expected()
-}
-
-fn is_heartbeat(frame: &[u8]) -> bool {
-    MessageHeader::read(frame).is_some_and(|header| header.template == heartbeat_codec::SBE_TEMPLATE_ID)
 }

@@ -6,6 +6,7 @@ use crate::transport::{Connection, Endpoint, Status, Transport};
 use messages::{ReadBuf, challenge_codec};
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
 use sequencer::node::ingress::PROTOCOL_VERSION;
+use sequencer::node::leadership::Leadership;
 
 const RECORDER_PROTOCOL_VERSION: u16 = 3;
 
@@ -13,6 +14,12 @@ const RECORDER_PROTOCOL_VERSION: u16 = 3;
 /// stream and voids the challenge of the one before, so the interval doubles.
 const RESEND_MIN_NS: i64 = SECOND_NS;
 const RESEND_MAX_NS: i64 = 4 * SECOND_NS;
+
+/// A member that was restarted does not know a connection until it reads a `Connect`. The last one is thus repeated
+/// unchanged at this interval while a member is silent. One that has read it before ignores it.
+const REPEAT_NS: i64 = 100 * MS_NS;
+/// Silence after which a member has missed an announcement.
+const OVERDUE_NS: i64 = 300 * MS_NS;
 
 /// The most that one duty cycle adds to a silence, so that a pause of this process or machine does not count.
 const SILENCE_STEP_MAX_NS: i64 = 100 * MS_NS;
@@ -32,7 +39,13 @@ pub struct Handshake {
     pub nonce: Option<Nonce>,
     /// Time since the last message.
     pub silent_ns: i64,
-    /// Time of the opening, or of the last `Connect`.
+    /// The last term for which the member has announced a leader, or 0.
+    pub term: u64,
+    /// The last frame that it has announced as executed.
+    pub seq: u64,
+    /// Time of the last `Connect`, new or repeated.
+    repeated_ns: i64,
+    /// Time of the opening, or of the last new `Connect`.
     requested_ns: i64,
     resend_interval_ns: i64,
     checked_ns: i64,
@@ -45,6 +58,9 @@ impl<C: Connection> Peer<C> {
             correlation_id: 0,
             nonce: None,
             silent_ns: 0,
+            term: 0,
+            seq: 0,
+            repeated_ns: now_ns,
             requested_ns: now_ns,
             resend_interval_ns: 0,
             checked_ns: now_ns,
@@ -71,13 +87,28 @@ impl<C: Connection> Peer<C> {
         }
     }
 
+    /// Repeats the last `Connect` to a member that has not responded, or has fallen silent.
+    pub fn repeat_connect(&mut self, now_ns: i64) {
+        let Handshake { correlation_id, nonce, silent_ns, repeated_ns, .. } = self.handshake;
+        if correlation_id != 0 && (nonce.is_none() || silent_ns > OVERDUE_NS) && now_ns - repeated_ns >= REPEAT_NS {
+            self.push_connect(now_ns);
+            self.connection.flush();
+        }
+    }
+
     fn send_connect(&mut self, correlation_id: u64, now_ns: i64) {
         let handshake = &mut self.handshake;
         (handshake.correlation_id, handshake.nonce, handshake.requested_ns) = (correlation_id, None, now_ns);
         handshake.resend_interval_ns = (2 * handshake.resend_interval_ns).clamp(RESEND_MIN_NS, RESEND_MAX_NS);
+        self.push_connect(now_ns);
+    }
+
+    fn push_connect(&mut self, now_ns: i64) {
+        let handshake = &mut self.handshake;
+        handshake.repeated_ns = now_ns;
         let is_recorder = matches!(handshake.endpoint, Endpoint::Recorder(_) | Endpoint::FallbackRecorder);
         let version = if is_recorder { RECORDER_PROTOCOL_VERSION } else { PROTOCOL_VERSION };
-        let connect = requests::connect(correlation_id, version, self.connection.response_stream());
+        let connect = requests::connect(handshake.correlation_id, version, self.connection.response_stream());
         self.connection.push_message(&connect);
     }
 }
@@ -94,6 +125,15 @@ impl Handshake {
             id if id == self.correlation_id => self.nonce.replace(fields.nonce()).is_none(),
             _ => true, // the response to an earlier `Connect`
         }
+    }
+
+    /// Reads a member's announcement. Returns the leader that it follows, or 0; `None` if it leads.
+    #[cold]
+    pub fn on_leadership(&mut self, leadership: &Leadership) -> Option<u64> {
+        if leadership.leader != 0 {
+            (self.term, self.seq) = (leadership.term, leadership.seq);
+        }
+        Some(leadership.leader).filter(|leader| *leader != leadership.member)
     }
 
     /// Returns true if the handshake is likely to advance soon.

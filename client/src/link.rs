@@ -227,7 +227,7 @@ impl<T: Transport> Link<T> {
     }
 
     /// Adds a closed session whose owner recovers missed events itself. After each logon the session is ready, but has
-    /// no events until [`Link::take_logon`].
+    /// no events of that logon until [`Link::take_logon`].
     pub fn add_session_without_catch_up(&mut self, claim: Claim) -> Slot {
         let slot = self.add_session(claim, None);
         self.sessions.get(slot).catches_up = false;
@@ -318,6 +318,9 @@ impl<T: Transport> Link<T> {
     fn maintain_connection(&mut self, now_ns: i64) {
         if let Some(peer) = &mut self.active {
             let status = peer.maintain(&mut self.transport, false, now_ns);
+            if self.config.is_cluster {
+                peer.repeat_connect(now_ns);
+            }
             if status != Status::Connected
                 || peer.handshake.silent_ns > silence_ns(&self.config, peer.handshake.endpoint)
             {
@@ -371,6 +374,7 @@ impl<T: Transport> Link<T> {
         for slot in self.slots().collect::<Vec<_>>() {
             let session = self.sessions.get(slot);
             had_logon |= session.is_logged_on();
+            session.on_connection_lost(peer.handshake.seq);
             if session.is_logged_on() || session.is_logging_on() {
                 session.is_resuming = session.protocol.is_some();
                 self.sessions.set_state(slot, State::Waiting { retry_ns: 0 });

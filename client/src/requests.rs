@@ -5,6 +5,7 @@ use engine::message;
 use hmac::{Hmac, KeyInit, Mac};
 use messages::boolean::Boolean;
 use sequencer::client::missed::Missed;
+use sequencer::session::drop_copies::CopyPosition;
 use sha2::Sha256;
 
 /// A server's challenge.
@@ -40,8 +41,16 @@ pub fn connect(correlation_id: u64, protocol_version: u16, (channel, stream_id):
     [&root, &(channel.len() as u16).to_le_bytes()[..], channel.as_bytes()].concat()
 }
 
-pub fn logon(correlation_id: u64, claim: &Claim, last_event: Option<u64>, config: &Config, nonce: &Nonce) -> Vec<u8> {
-    let (Claim { session, instance, resumes, .. }, trailer) = (*claim, claim_message(claim, last_event));
+/// `copies` asks a new leader to resend what the session has missed.
+pub fn logon(
+    correlation_id: u64,
+    claim: &Claim,
+    last_event: Option<u64>,
+    copies: Option<CopyPosition>,
+    config: &Config,
+    nonce: &Nonce,
+) -> Vec<u8> {
+    let (Claim { session, instance, resumes, .. }, trailer) = (*claim, claim_message(claim, last_event, copies));
     let signed: [&[u8]; 6] =
         [nonce, &session.to_le_bytes(), &instance.to_le_bytes(), &[resumes.into()], &config.user, &trailer];
     let root = encoded(|buffer| {
@@ -54,14 +63,16 @@ pub fn logon(correlation_id: u64, claim: &Claim, last_event: Option<u64>, config
 }
 
 /// Returns the `Claim` that follows a logon, or nothing if it would be empty: early releases do not know it.
-fn claim_message(claim: &Claim, last_event: Option<u64>) -> Vec<u8> {
+fn claim_message(claim: &Claim, last_event: Option<u64>, copies: Option<CopyPosition>) -> Vec<u8> {
     let empty = Claim::new(0);
     let name = if claim.session == 0 { claim.name } else { empty.name };
     if (Claim { session: 0, instance: 0, resumes: false, name, ..*claim }) == empty && last_event.is_none() {
         return Vec::new();
     }
+    let CopyPosition { seq, count } = copies.unwrap_or_default();
     encoded(|buffer| {
         message!(claim_codec::ClaimEncoder, buffer, |fields| {
+            fields.copies_seq(seq).copies_count(count);
             fields.name(&name).on_behalf_of(&claim.on_behalf_of).yields(boolean(claim.yields));
             fields.tenant(&claim.tenant).client_tag(&claim.client_tag).last_event_opt(last_event)
         })

@@ -13,6 +13,8 @@ use sequencer::client::egress_frames::Opened;
 use sequencer::client::inbox::Inbox;
 use sequencer::client::missed::{LastEvent, Missed};
 use sequencer::client::{ClientSession, Logon, SessionError};
+use sequencer::replica::generation::FIRST_GENERATION;
+use sequencer::session::drop_copies::CopyPosition;
 
 /// The state of a session's logon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,6 +42,14 @@ pub(crate) enum State {
     TakenOver,
 }
 
+/// The missed frames that a new leader has sent before its response to a logon.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Resend {
+    Nothing,
+    Events,
+    EventsAndCopies,
+}
+
 /// A session of a [`Link`](crate::link::Link).
 ///
 /// Its large and rarely used fields are boxed, so that thousands of sessions fit the cache.
@@ -58,6 +68,10 @@ pub struct Session<C> {
     pub(crate) catches_up: bool,
     /// True from a logon until that owner has taken it.
     has_new_logon: bool,
+    pub(crate) resend: Resend,
+    /// The last frame of the log that the leader had announced on a lost connection, or 0. It dates the position of a
+    /// subscriber whose last drop copy is older than the new leader's memory.
+    announced_seq: u64,
     /// Reported once, by the program's next call.
     pub(crate) error: Option<Box<Error>>,
     /// The last error that was reported while it was not logged on, and the time. It ends the other waits too.
@@ -96,6 +110,8 @@ impl<C: Connection> Session<C> {
             catch_up: None,
             catches_up: true,
             has_new_logon: false,
+            resend: Resend::Nothing,
+            announced_seq: 0,
             error: None,
             last_failure: None,
             acked_through: 0,
@@ -244,9 +260,33 @@ impl<C: Connection> Session<C> {
         }
     }
 
+    /// Notes the last frame that the leader had announced as executed on a connection that is lost.
+    pub(crate) fn on_connection_lost(&mut self, announced_seq: u64) {
+        if self.is_logged_on() {
+            self.announced_seq = announced_seq;
+        }
+    }
+
+    /// Prepares a logon. Returns the position in its drop copies if a new leader may resend what it has missed, which
+    /// requires that it lacks nothing before that.
+    pub(crate) fn request_resend(&mut self) -> Option<CopyPosition> {
+        self.resend = Resend::Nothing;
+        let announced_seq = std::mem::take(&mut self.announced_seq);
+        let received_seq = if self.is_current() { announced_seq } else { 0 };
+        // After a restore the owner needs the epoch of each event, which only a recorder gives.
+        let needs_epochs = !self.catches_up && self.logon?.generation > FIRST_GENERATION;
+        if self.is_behind() || needs_epochs {
+            return None;
+        }
+        self.inbox.clear();
+        let protocol = self.protocol.as_mut()?;
+        protocol.copies = protocol.copies.max(CopyPosition::after(received_seq));
+        Some(protocol.copies)
+    }
+
     #[inline]
     pub(crate) fn take_logon(&mut self) -> Option<(Logon, Option<Missed>)> {
-        if !(self.has_new_logon && self.is_logged_on()) {
+        if !(self.has_new_logon && self.is_logged_on() && self.queue.is_empty()) {
             return None;
         }
         self.has_new_logon = false;
@@ -257,7 +297,11 @@ impl<C: Connection> Session<C> {
     /// Completes a logon: resends the pending commands, and starts to recover the missed events.
     pub(crate) fn on_opened(&mut self, opened: &Opened, out: &mut C, path: usize, now_ns: i64) -> Result<(), Error> {
         let logon = opened.logon;
-        self.decode_before_logon(now_ns);
+        let resend = std::mem::replace(&mut self.resend, Resend::Nothing);
+        let has_all_copies = resend == Resend::EventsAndCopies && !self.inbox.has_overflowed;
+        if self.catches_up || resend != Resend::Nothing {
+            self.decode_inbox(usize::MAX, now_ns);
+        }
         self.inbox.clear(); // behind a catch-up, which now covers these frames too
         if opened.takes_copies {
             self.queue.shed(logon.session); // no catch-up holds copies back, so each logon would add to them
@@ -268,11 +312,12 @@ impl<C: Connection> Session<C> {
         }
         let protocol = self.protocol.get_or_insert_with(|| ClientSession::new(logon));
         protocol.resume(logon, out).map_err(|error| session_error(logon.session, error))?;
+        protocol.copies = CopyPosition::after(opened.seq);
         self.path = (path, protocol.next_number());
         (self.claim.session, self.logon, self.state) = (logon.session, Some(logon), State::LoggedOn);
         (self.outage_start_ns, self.last_failure, self.is_resuming, self.logged_on_ns) = (None, None, false, now_ns);
         let has_history = std::mem::replace(&mut self.has_history, true);
-        let has_missed_copies = has_history && opened.takes_copies;
+        let has_missed_copies = has_history && opened.takes_copies && !has_all_copies;
         let missed = self.queue.last_received().missed(logon.next_event, logon.relaxed_epoch).filter(|_| has_history);
         if !self.catches_up {
             self.has_new_logon = true;

@@ -1,6 +1,7 @@
 //! A member of a cluster. As a follower it applies committed blocks to a replica; as the leader it runs the same node
-//! as a single machine does, with the cluster as its journal. A failover is thus a restart on another machine.
+//! as a single machine does, with the cluster as its journal.
 
+mod announcements;
 mod leader;
 mod operations;
 mod reports;
@@ -11,6 +12,7 @@ use crate::error::MemberError;
 use crate::hashes::StateHashes;
 use crate::ports::{Now, Peers, Storage};
 use journal::membership::MembershipVersion;
+use announcements::Announcements;
 use leader::Leader;
 use messages::member_role::MemberRole;
 use sequencer::limits::BLOCK_BODY_BYTES_MAX;
@@ -55,6 +57,7 @@ pub struct Member<A> {
     epoch_config: EpochConfig,
     codec: BlockCodec,
     hashes: StateHashes,
+    announcements: Announcements,
     next_report_ns: i64,
     /// Version of the membership in the last report. A newer one is reported at once.
     reported_membership: MembershipVersion,
@@ -79,10 +82,12 @@ impl<A: ResponseStreams> Member<A> {
         now: Now,
     ) -> Self {
         assert_eq!(replica.log_position(), stored.checkpointed.position(), "the replica is at the end of the segments");
+        let seq = replica.position().seq;
         Self {
             hashes: StateHashes::new(&replica),
             consensus: Consensus::new(config, stored, now),
-            role: Role::Follower(Box::new(Follower { replica, redirector: Redirector::new(connections) })),
+            announcements: Announcements::default(),
+            role: Role::Follower(Box::new(Follower { redirector: Redirector::new(connections, seq), replica })),
             epoch_config,
             codec: BlockCodec::default(),
             next_report_ns: now.steady_ns,
@@ -114,6 +119,7 @@ impl<A: ResponseStreams> Member<A> {
             Role::Leader(_) => self.lead(now, io, observer)?,
             _ => self.follow(now, io.ingress, observer)?,
         };
+        work += self.announce(now);
         self.hand_over_if_ineligible(now);
         self.follow_plan(observer)?;
         if now.steady_ns >= self.next_report_ns
@@ -140,7 +146,10 @@ impl<A: ResponseStreams> Member<A> {
             let failed = |error| MemberError::Block { index, error };
             let stored = self.consensus.block(index).expect("a block stays in memory until it is executed");
             let block = self.codec.unpack(stored).map_err(failed)?;
-            work += 1 + replica.apply_block(block, |_, _, _| {}).map_err(failed)? as usize;
+            let frames = replica.apply_block(block, |frame, applied, replica| {
+                redirector.recent.record(frame, applied, replica.events(), replica.sessions().copies());
+            });
+            work += 1 + frames.map_err(failed)? as usize;
             if replica.logic_version() > self.epoch_config.sequencer.logic_version {
                 return Err(MemberError::NewerLogic { logic_version: replica.logic_version() });
             }

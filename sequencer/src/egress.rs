@@ -3,11 +3,13 @@
 mod envelope;
 pub mod long_frame;
 pub mod outbox;
+pub mod recent;
 pub mod refusal;
 pub mod routes;
 
 use crate::egress::envelope::{COPY_BYTES_MAX, EVENT_BYTES_MAX, Envelope};
 use crate::egress::long_frame::{LongFrame, LongFrames, PendingEvent};
+use crate::egress::recent::{RecentEvents, ResendFrom};
 use crate::egress::refusal::{REFUSED_BYTES, Refusal};
 use crate::egress::routes::Routes;
 use crate::ingress::intake::ConnectionId;
@@ -57,6 +59,8 @@ pub struct PendingLogon {
     pub connection: ConnectionId,
     /// The client's correlation id, echoed in the response.
     pub correlation_id: u64,
+    /// Set if the client asks for the events that it has missed.
+    pub resend_from: Option<ResendFrom>,
 }
 
 /// Routes the events of executed frames to client connections.
@@ -70,6 +74,8 @@ pub struct Egress<O> {
     moves: VecDeque<(u64, PendingLogon)>,
     /// Frames whose events are encoded lazily.
     pub long_frames: LongFrames,
+    /// Kept by a new leader until its predecessor's clients are back.
+    pub(crate) recent: Option<RecentEvents>,
     durability: Durability,
     /// Number of events queued for a connection.
     pub delivered: Wrapping<u64>,
@@ -81,7 +87,7 @@ impl<O: Outboxes> Egress<O> {
     /// Creates an egress without routes.
     pub fn new(connections: O, durability: Durability) -> Self {
         let (routes, logons, moves, long_frames, delivered, undelivered) = Default::default();
-        Self { connections, routes, logons, moves, long_frames, durability, delivered, undelivered }
+        Self { connections, routes, logons, moves, long_frames, recent: None, durability, delivered, undelivered }
     }
 
     /// Registers a stamped logon. Once it is released, the session's events go to its connection.
@@ -100,14 +106,24 @@ impl<O: Outboxes> Egress<O> {
         if self.moves.is_empty() { None } else { self.take_move(executed) }
     }
 
+    /// Returns true if a logon waits for its move.
+    pub(crate) fn has_moves(&self) -> bool {
+        !self.moves.is_empty()
+    }
+
     #[cold]
     fn take_move(&mut self, executed: &Replica) -> Option<PendingLogon> {
         let Position { seq, time_ns, epoch } = executed.position();
         while self.moves.front().is_some_and(|(move_seq, _)| *move_seq <= seq) {
             let (_, logon) = self.moves.pop_front()?;
-            if let Some(opened @ Applied::SessionOpened { epoch: latest_epoch, .. }) = executed.logon(logon.session)
+            if let Some(opened) = executed.logon(logon.session)
+                && let Applied::SessionOpened { epoch: latest_epoch, next_event, .. } = opened
                 && latest_epoch == logon.epoch
             {
+                if let (Some(recent), Some(from), 1..) = (&self.recent, logon.resend_from, next_event) {
+                    recent.resend(logon.session, from, next_event - 1, |write| {
+ self.connections.push(logon.connection, COPY_BYTES_MAX, write); });
+                }
                 self.expect(logon);
                 let envelope = Envelope { seq, time_ns, epoch, ..Envelope::default() };
                 self.open_route(envelope, opened, executed.sessions().copies());
@@ -342,9 +358,10 @@ impl<O: Outboxes> Egress<O> {
 impl<O: Outboxes> crate::sequencer::FrameSink for Egress<O> {
     #[inline(always)]
     fn applied(&mut self, frame: &SequencedFrame, applied: Applied, events: &mut Vec<Event>, copies: &DropCopies) {
-        let SequencedFrame { seq, time_ns, epoch, command, .. } = *frame;
-        let (session, number) = (command.session, command.number);
-        let envelope = Envelope { seq, time_ns, number, session, epoch, ..Envelope::default() };
+        if let Some(recent) = &mut self.recent {
+            recent.record(frame, applied, events, copies);
+        }
+        let envelope @ Envelope { session, epoch, .. } = Envelope::of_frame(frame);
         match applied {
             Applied::Command if self.fits_fast_path(session, events, copies) => self.send_fast_path(envelope, events),
             Applied::Command => self.send_all(envelope, true, events, copies),

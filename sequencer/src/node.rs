@@ -4,14 +4,15 @@
 
 pub mod held_refusals;
 pub mod ingress;
+pub mod leadership;
 pub mod redirector;
 pub mod responses;
 pub mod steady_time;
 pub mod streams;
 
 use crate::egress::Egress;
-use crate::ingress::intake::{Attached, ConnectionId};
-use crate::limits::INGRESS_MESSAGE_BYTES_MAX;
+use crate::ingress::intake::{Attached, ConnectionId, INHERITED};
+use crate::limits::{INGRESS_MESSAGE_BYTES_MAX, RESUME_LOGON_NS};
 use crate::log::block::BlockError;
 use crate::log::frame::SequencedFrame;
 use crate::replica::{Applied, Replica};
@@ -108,6 +109,10 @@ pub struct Node<A> {
     /// Interval between heartbeats to clients.
     pub heartbeat_interval_ns: i64,
     heartbeat_ns: i64,
+    /// Time within which the clients of the previous leader can resume their logons.
+    pub resume_logon_ns: i64,
+    /// Time of a new leader's first duty cycle.
+    promoted_ns: Option<i64>,
     streams: IngressStreams,
     held_refusals: HeldRefusals,
     /// Buffer for a private copy of the message being processed.
@@ -126,6 +131,8 @@ impl<A: ResponseStreams> Node<A> {
             denied: None,
             heartbeat_interval_ns: HEARTBEAT_INTERVAL_NS,
             heartbeat_ns: 0,
+            resume_logon_ns: RESUME_LOGON_NS,
+            promoted_ns: None,
             streams: IngressStreams::default(),
             held_refusals: HeldRefusals::default(),
             message: Vec::with_capacity(INGRESS_MESSAGE_BYTES_MAX),
@@ -163,6 +170,9 @@ impl<A: ResponseStreams> Node<A> {
         }
         if polls_ingress {
             self.close_lost_connections();
+            if self.egress.recent.is_some() {
+                self.await_inherited_logons(now_ns);
+            }
         }
         Ok(work)
     }
@@ -234,6 +244,17 @@ impl<A: ResponseStreams> Node<A> {
             }
         }
         Ok(executed)
+    }
+
+    /// Ends the inherited logons whose clients are not back in time. The recent events are freed after the last.
+    #[cold]
+    fn await_inherited_logons(&mut self, now_ns: i64) {
+        if now_ns - *self.promoted_ns.get_or_insert(now_ns) >= self.resume_logon_ns {
+            self.sequencer.disconnect(INHERITED);
+        }
+        if !self.sequencer.has_inherited_logons() && !self.egress.has_moves() {
+            self.egress.recent = None;
+        }
     }
 
     /// Ends the logons of connections whose streams are gone.

@@ -29,6 +29,7 @@ use engine::event::Event;
 use engine::hash;
 use engine::logic::{EVENT_NUMBERS, GATEWAYS, OWNERSHIP, PERSISTENT_SESSIONS, QUOTAS, TENANTS, VENUE_CONTROLS};
 use messages::boolean::Boolean;
+use messages::durability::Durability;
 use messages::session_end::SessionEnd;
 use messages::{
     ReadBuf, assign_to_user_codec, close_session_codec, drop_copy_codec, grant_sessions_codec, list_user_codec,
@@ -207,6 +208,12 @@ impl Replica {
     /// Returns the settings of the current epoch.
     pub fn epoch_settings(&self) -> EpochSettings {
         self.epoch_settings
+    }
+
+    /// Returns true if the logons stay open when this epoch follows: it is only that of a cluster's next leader.
+    pub fn keeps_logons(&self, epoch: u32, durability: Durability) -> bool {
+        let is_cluster = [self.epoch_settings.durability, durability] == [Durability::Quorum; 2];
+        is_cluster && Some(epoch) == self.position.epoch.checked_add(1)
     }
 
     /// Returns the first session id that the next epoch may assign.
@@ -431,11 +438,16 @@ impl Replica {
                 let fields = open_epoch_codec::OpenEpochDecoder::default().wrap(buffer, offset, 0, 0);
                 self.switch_logic_version(fields.logic_version())?;
                 self.open_generation_if_skipped(frame.epoch)?;
+                let keeps_logons = self.keeps_logons(frame.epoch, fields.durability());
                 self.epoch_settings = EpochSettings {
                     durability: fields.durability(),
                     first_session: fields.first_session(),
                     session_expiry_ns: fields.session_expiry(),
                 };
+                if keeps_logons {
+                    self.sessions.set_first_new(self.sessions.first_new().max(fields.first_session()));
+                    return Ok(Applied::Nothing);
+                }
                 for session in self.sessions.open_epoch(self.epoch_settings.first_session, frame.time_ns) {
                     self.engine.session_closed(session, SessionEnd::Disconnected, &mut self.events);
                 }

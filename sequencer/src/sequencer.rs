@@ -12,7 +12,7 @@ mod stamp;
 mod timers;
 
 use crate::ingress::in_flight::InFlightBytes;
-use crate::ingress::intake::{Attached, Claim, ConnectionId, Intake, Verdict};
+use crate::ingress::intake::{Attached, Claim, ConnectionId, INHERITED, Intake, Verdict};
 use crate::limits::{SENDER_IN_FLIGHT_BYTES_MAX, SESSIONS, SESSIONS_GRANTED, SESSIONS_PER_RELAXED_EPOCH};
 use crate::log::block::Stamp;
 use crate::log::frame::{CommandFrame, SequencedFrame};
@@ -156,6 +156,9 @@ impl Sequencer {
             replica,
         };
         let epoch = sequencer.epoch;
+        if sequencer.replica.keeps_logons(epoch, config.durability) {
+            sequencer.intake.inherit(sequencer.replica.sessions());
+        }
         sequencer.stamp_node_command(|body| node_commands::open_epoch(epoch, first_session, &config, body));
         sequencer
     }
@@ -255,6 +258,9 @@ impl Sequencer {
             return Ok(moved);
         }
         let attached = self.intake.attach(claim, connection)?;
+        if attached.replaced == INHERITED {
+            self.stamp_close(attached.session, attached.epoch - 1, SessionEnd::Disconnected);
+        }
         self.stamp_node_command(|body| node_commands::open_session(&attached, &claim, body));
         self.grant_sessions();
         Ok(attached)
@@ -281,6 +287,11 @@ impl Sequencer {
             self.stamp_close(session, epoch, SessionEnd::Disconnected);
         }
         false
+    }
+
+    /// Returns true if a logon of the previous leader still waits for its client.
+    pub fn has_inherited_logons(&self) -> bool {
+        self.intake.has_inherited()
     }
 
     /// Stamps the end of one logon, unless it has already ended. The caller must have checked capacity.

@@ -22,6 +22,7 @@ from seriatim.schemas import (
     Boolean,
     CloseSession,
     Command,
+    Durability,
     ListUser,
     Logoff,
     MessageHeader,
@@ -46,6 +47,7 @@ class ReferenceReplica:
         self.engine = ReferenceEngine()
         self._skipped = skipped
         self._logic_version = self._epoch = 0
+        self._is_cluster = False
         self._logons: dict[int, int] = {}
         """Session epoch of each logged-on session."""
         self._users: dict[int, str] = {}
@@ -140,10 +142,13 @@ class ReferenceReplica:
         self.engine.follow_logic(opened.logic_version)
         if opened.logic_version >= 7 and opened.epoch > self._epoch + 1:
             assert self.engine.skip_ids(opened.epoch << 21)
+        was_cluster, self._is_cluster = self._is_cluster, opened.durability is Durability.QUORUM
+        is_failover = was_cluster and self._is_cluster and opened.epoch == self._epoch + 1
         self._epoch = opened.epoch
         for session, user in self._users.items() if replays_users else ():
             self.engine.session_opened(session, user)
-        return [event for session in sorted(self._logons) for event in self._closed(session, SessionEnd.DISCONNECTED)]
+        ended = [] if is_failover else sorted(self._logons)
+        return [event for session in ended for event in self._closed(session, SessionEnd.DISCONNECTED)]
 
     def _opened(self, opened: OpenSession) -> list[Event]:
         replaces = opened.session in self._logons

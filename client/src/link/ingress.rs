@@ -2,10 +2,11 @@
 
 use super::logons::LogonResponse;
 use super::{Link, PREFETCH_SESSIONS, Sessions, Slot};
-use crate::session::State;
+use crate::session::{Resend, State};
 use crate::transport::{Connection, Status, Transport};
 use sequencer::client::EGRESS_FRAME_BYTES_MIN;
-use sequencer::client::egress_frames::{EgressFrame, Opened, frames};
+use sequencer::client::egress_frames::{EgressFrame, Opened, frames, read_resend};
+use sequencer::node::leadership::Leadership;
 
 /// Unread bytes at which a link of one session stops reading, so that back pressure reaches the node.
 const READ_AHEAD_BYTES: usize = 256 * 1024;
@@ -24,7 +25,15 @@ impl<T: Transport> Link<T> {
     /// Polls the active connection once. The events of `reader` are decoded at once if they are next.
     #[inline]
     pub(super) fn read(&mut self, reader: Option<Reader>, now_ns: i64) -> usize {
-        self.read_up_to(reader, READ_AHEAD_BYTES, now_ns)
+        let mut count = 0;
+        // A poll ends at each response to a logon, and thousands may follow each other.
+        loop {
+            let requests = self.sessions.requests.len();
+            count += self.read_up_to(reader, READ_AHEAD_BYTES, now_ns);
+            if !(1..requests).contains(&self.sessions.requests.len()) {
+                return count;
+            }
+        }
     }
 
     /// Reads what the active connection still has, before it is given up.
@@ -43,6 +52,9 @@ impl<T: Transport> Link<T> {
             // A logon takes effect before the frames that follow its response are routed.
             if is_lost || !responses.is_empty() {
                 return false;
+            }
+            if let Some(leadership) = Leadership::read(message) {
+                is_lost = handshake.on_leadership(&leadership).is_some();
             }
             if let Some(session) = sole.map(|slot| sessions.get(slot)) {
                 match reader {
@@ -82,6 +94,7 @@ impl<T: Transport> Link<T> {
                         let logged_on = sole.filter(|slot| sessions.get(*slot).is_logged_on());
                         sessions.deliver(logged_on.or_else(|| sessions.route(session)), bytes, reader, now_ns);
                     }
+                    EgressFrame::Resend => sessions.on_resend(bytes),
                     EgressFrame::Opened => responses.extend(Opened::read(bytes).map(LogonResponse::Opened)),
                     // The remaining frames come from a restarted node, which refuses a logon meant for its predecessor.
                     EgressFrame::Challenge if !handshake.on_challenge(bytes) => {
@@ -116,6 +129,17 @@ impl<T: Transport> Link<T> {
 }
 
 impl<C: Connection> Sessions<C> {
+    /// Routes the frames that precede a logon's response to its session. They continue those of its last connection.
+    #[cold]
+    fn on_resend(&mut self, frame: &[u8]) {
+        let Some((correlation_id, has_copies)) = read_resend(frame) else { return };
+        let Some(&slot) = self.requests.get(&correlation_id) else { return };
+        let session = self.get(slot);
+        session.resend = if has_copies { Resend::EventsAndCopies } else { Resend::Events };
+        let id = session.claim.session;
+        self.routes.replace(id, slot as u32 + 1);
+    }
+
     #[inline]
     fn deliver(&mut self, slot: Option<Slot>, frame: &[u8], reader: Option<Reader>, now_ns: i64) {
         let Some(slot) = slot else { return };

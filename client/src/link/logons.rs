@@ -43,8 +43,8 @@ impl<T: Transport> Link<T> {
         Ok(())
     }
 
-    /// Takes the new logon of a session without catch-up, and the events that it has missed since its last poll. The
-    /// events that were polled must have been taken.
+    /// Takes the new logon of a session without catch-up, and the events that it has missed since its last poll. Returns
+    /// `None` until the events in its queue, which precede that logon, have been taken.
     #[inline]
     pub fn take_logon(&mut self, slot: Slot) -> Option<(Logon, Option<Missed>)> {
         let logon = self.sessions.get(slot).take_logon()?;
@@ -103,7 +103,8 @@ impl<T: Transport> Link<T> {
         }
         let claim = Claim { resumes: session.claim.resumes || session.protocol.is_some(), ..*session.claim };
         let correlation_id = correlation_id(&mut self.transport);
-        let request = requests::logon(correlation_id, &claim, session.position(), &self.config, &nonce);
+        let copies = session.request_resend().filter(|_| self.config.is_cluster);
+        let request = requests::logon(correlation_id, &claim, session.position(), copies, &self.config, &nonce);
         peer.connection.push_message(&request);
         self.sessions.set_state(slot, State::Requested { correlation_id, sent_ns: now_ns });
         self.sessions.requests.insert(correlation_id, slot);
@@ -134,7 +135,7 @@ impl<T: Transport> Link<T> {
         if self.sessions.sole_slot.is_some() {
             return self.sessions.fail(slot, State::Closed, Error::SingleSessionNode);
         }
-        if let Some(replaced) = self.sessions.route(id) {
+        if let Some(replaced) = self.sessions.route(id).filter(|other| *other != slot) {
             self.sessions.fail(replaced, State::TakenOver, Error::TakenOver(id));
         }
         match self.previous {
@@ -168,10 +169,11 @@ impl<T: Transport> Link<T> {
             RefusalReason::Restored => {
                 self.sessions.fail(slot, State::Closed, Error::Restored { session: id, last_event: expected });
             }
-            _ if is_first => self.sessions.fail(slot, State::Closed, Error::LogonRefused(reason)),
-            RefusalReason::IntakeStopped => {
+            // A leader with a full or stalled disk hands over.
+            RefusalReason::IntakeStopped if !is_first || self.config.is_cluster => {
                 self.sessions.set_state(slot, State::Waiting { retry_ns: now_ns + RETRY_NS })
             }
+            _ if is_first => self.sessions.fail(slot, State::Closed, Error::LogonRefused(reason)),
             RefusalReason::StaleEpoch => self.sessions.fail(slot, State::TakenOver, Error::TakenOver(id)),
             _ => self.sessions.fail(slot, State::Refused, Error::LogonRefused(reason)),
         }

@@ -13,6 +13,7 @@ use sequencer::ingress::intake::{Attached, ConnectionId};
 use sequencer::log::frame::SequencedFrame;
 use sequencer::log::stored::BlockCodec;
 use sequencer::node::ingress::Ingress;
+use sequencer::node::leadership::Leadership;
 use sequencer::node::responses::ResponseStreams;
 use sequencer::node::{Journal, Node, NodeObserver};
 use sequencer::replica::{Applied, LogPosition, Replica};
@@ -21,10 +22,6 @@ use sequencer::sequencer::{CheckedCommand, Sequencer, SequencerConfig};
 /// Election timeouts between two transfers. No block is accepted during a transfer, so without this pause repeated
 /// failed transfers would stop all progress.
 const TRANSFER_INTERVAL_TIMEOUTS: i64 = 3;
-
-/// Interval of the heartbeats to clients. It is shorter than a single node's, because a client detects a killed or
-/// paused leader by its silence.
-const CLIENT_HEARTBEAT_INTERVAL_NS: i64 = 200_000_000;
 
 pub(super) struct Leader<A> {
     pub node: Node<A>,
@@ -50,8 +47,7 @@ impl<A: ResponseStreams> Member<A> {
         let mut sequencer = Sequencer::in_term(config, replica, self.consensus.clock.at(now.steady_ns), term);
         epoch.assigned.iter().for_each(|assigned| sequencer.assign(assigned));
         sequencer.list_users(epoch.users.iter().copied(), epoch.listed_users_only);
-        let mut node = redirector.promote(sequencer);
-        node.heartbeat_interval_ns = CLIENT_HEARTBEAT_INTERVAL_NS;
+        let node = redirector.promote(sequencer);
         self.role = Role::Leader(Box::new(Leader { node, term, released, plan: None }));
     }
 
@@ -93,7 +89,10 @@ impl<A: ResponseStreams> Member<A> {
     /// Turns a deposed leader into a follower. Its uncommitted blocks stay in the log until Raft commits or replaces
     /// them.
     pub(super) fn demote(&mut self, observer: &mut impl NodeObserver) -> Result<(), MemberError> {
-        let Role::Leader(leader) = std::mem::replace(&mut self.role, Role::Failed) else { return Ok(()) };
+        let Role::Leader(mut leader) = std::mem::replace(&mut self.role, Role::Failed) else { return Ok(()) };
+        // Subscribers learn how far their drop copies reach: if this member leads again, it has none to resend.
+        let (member, seq) = (self.consensus.config().id, leader.node.sequencer.positions().executed);
+        leader.node.announce(&Leadership { member, term: leader.term, leader: member, seq });
         let mut hashing = HashingObserver { hashes: &mut self.hashes, observer };
         let (replica, redirector) = leader.node.step_down(leader.released, &mut hashing)?;
         self.role = Role::Follower(Box::new(Follower { replica, redirector }));

@@ -212,8 +212,12 @@ fn sessions() -> Vec<Vector> {
         vector!(disconnect_codec::Disconnect, DisconnectEncoder, DisconnectDecoder, { session: 9, session_epoch: 2 }),
         vector!(claim_codec::Claim, ClaimEncoder, ClaimDecoder, {
             name: &NAME, on_behalf_of: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", yields: Boolean::True, tenant: &NAME,
-            client_tag: &CLUSTER, last_event (last_event_opt): Some(12_u64),
+            client_tag: &CLUSTER, last_event (last_event_opt): Some(12_u64), copies_seq: 90_u64, copies_count: 2,
         }),
+        vector!(leadership_codec::Leadership, LeadershipEncoder, LeadershipDecoder, {
+            member: 2_u64, term: 7_u64, leader: 3_u64, seq: 90_u64,
+        }),
+        vector!(resend_codec::Resend, ResendEncoder, ResendDecoder, { correlation_id: 7_u64, copies: Boolean::True }),
         vector!(open_session_codec::OpenSession, OpenSessionEncoder, OpenSessionDecoder, {
             session: 9, session_epoch: 2, instance: 77_u64, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", roles: seriatim::roles::Roles(5),
             name: &NAME, tenant: &NAME, client_tag: &CLUSTER,

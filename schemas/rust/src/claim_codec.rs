@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 169;
+pub const SBE_BLOCK_LENGTH: u16 = 181;
 pub const SBE_TEMPLATE_ID: u16 = 27;
 
 pub mod encoder {
@@ -374,6 +374,38 @@ pub mod encoder {
             };
             self
         }
+
+        /// primitive field 'copiesSeq'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 169
+        /// - encodedLength: 8
+        /// - version: 6
+        #[inline]
+        pub fn copies_seq(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 169;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'copiesCount'
+        /// - min value: 0
+        /// - max value: 4294967294
+        /// - null value: 0xffffffff_u32
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 177
+        /// - encodedLength: 4
+        /// - version: 6
+        #[inline]
+        pub fn copies_count(&mut self, value: u32) -> &mut Self {
+            let offset = self.offset + 177;
+            self.get_buf_mut().put_u32_at(offset, value);
+            self
+        }
     }
 } // end encoder
 
@@ -504,6 +536,26 @@ pub mod decoder {
             } else {
                 Some(value)
             }
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn copies_seq(&self) -> u64 {
+            if self.acting_version() < 6 {
+                return 0xffffffffffffffff_u64;
+            }
+
+            self.get_buf().get_u64_at(self.offset + 169)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn copies_count(&self) -> u32 {
+            if self.acting_version() < 6 {
+                return 0xffffffff_u32;
+            }
+
+            self.get_buf().get_u32_at(self.offset + 177)
         }
     }
 } // end decoder

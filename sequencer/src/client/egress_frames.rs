@@ -7,7 +7,8 @@ use messages::boolean::Boolean;
 use messages::durability::Durability;
 use messages::refusal_reason::RefusalReason;
 use messages::{
-    ReadBuf, SBE_SCHEMA_VERSION, challenge_codec, copy_to_codec, event_codec, refused_codec, session_opened_codec,
+    ReadBuf, SBE_SCHEMA_VERSION, challenge_codec, copy_to_codec, event_codec, refused_codec, resend_codec,
+    session_opened_codec,
 };
 
 const EVENT_HEADER_BYTES: usize = MESSAGE_HEADER_BYTES + event_codec::SBE_BLOCK_LENGTH as usize;
@@ -18,6 +19,8 @@ const SCHEMA_5_SESSION_OPENED_BLOCK_BYTES: u16 = 53;
 pub struct Opened {
     /// Parameters of the logon.
     pub logon: Logon,
+    /// The last frame of the log that had been executed by then.
+    pub seq: u64,
     /// True if the session subscribes to drop copies.
     pub takes_copies: bool,
     /// Correlation id of the logon request. `None` from a node of an earlier release, which also does not name the
@@ -45,6 +48,8 @@ pub enum EgressFrame {
         /// The number that goes with the reason.
         expected: u64,
     },
+    /// The events that a session has missed follow, for [`read_resend`].
+    Resend,
     /// A new challenge: the node has no state for this connection.
     Challenge,
     /// A frame that concerns no session.
@@ -71,6 +76,7 @@ impl EgressFrame {
                 Self::Refused { number, session: fields.session(), reason: fields.reason(), expected }
             }
             challenge_codec::SBE_TEMPLATE_ID => Self::Challenge,
+            resend_codec::SBE_TEMPLATE_ID => Self::Resend,
             _ => Self::Other,
         };
         Some((kind, root_end))
@@ -94,11 +100,20 @@ impl Opened {
         let (header, body) = frame.split_at_checked(EVENT_HEADER_BYTES)?;
         let fields = event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0);
         let relaxed_epoch = if fields.durability() == Durability::Relaxed { fields.epoch() } else { 0 };
-        opened(body, &MessageHeader::read(body)?, fields.epoch(), relaxed_epoch)
+        opened(body, &MessageHeader::read(body)?, fields.seq(), fields.epoch(), relaxed_epoch)
     }
 }
 
-fn opened(body: &[u8], header: &MessageHeader, log_epoch: u32, relaxed_epoch: u32) -> Option<Opened> {
+/// Decodes a frame of the kind [`EgressFrame::Resend`]: the correlation id of the logon, and whether the drop copies
+/// that follow are complete.
+#[cold]
+pub fn read_resend(frame: &[u8]) -> Option<(u64, bool)> {
+    let buffer = ReadBuf::new(frame.get(..MESSAGE_HEADER_BYTES + usize::from(resend_codec::SBE_BLOCK_LENGTH))?);
+    let fields = resend_codec::ResendDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
+    Some((fields.correlation_id(), fields.copies() == Boolean::True))
+}
+
+fn opened(body: &[u8], header: &MessageHeader, seq: u64, log_epoch: u32, relaxed_epoch: u32) -> Option<Opened> {
     let body = body.get(..MESSAGE_HEADER_BYTES + usize::from(header.block_length))?;
     let version = header.version.min(SBE_SCHEMA_VERSION);
     let fields = session_opened_codec::SessionOpenedDecoder::default();
@@ -120,6 +135,7 @@ fn opened(body: &[u8], header: &MessageHeader, log_epoch: u32, relaxed_epoch: u3
             logic_version: if has_schema_6_fields { fields.logic_version() } else { 0 },
             generation: if has_schema_6_fields { fields.generation() } else { 0 },
         },
+        seq,
         takes_copies: has_schema_5_fields && fields.takes_copies() == Boolean::True,
         correlation_id: has_schema_5_fields.then(|| fields.correlation_id()),
     })

@@ -12,6 +12,7 @@ use crate::log::frame::{
     COMMAND_HEADER_BYTES, CommandFields, MESSAGE_HEADER_BYTES, MessageHeader, NEW_ORDER_BODY_BYTES, aligned,
     write_command,
 };
+use crate::session::drop_copies::CopyPosition;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::message;
 use engine::rows::{CommandRow, EventRow, encode_command};
@@ -69,6 +70,8 @@ pub struct ClientSession {
     ended: bool,
     last_event: LastEvent,
     missed: Option<Missed>,
+    /// Its position in its drop copies. Each copy that is read sets it.
+    pub copies: CopyPosition,
     /// True if the log numbers events.
     has_event_numbers: bool,
 }
@@ -92,6 +95,7 @@ impl ClientSession {
             ended: false,
             last_event: last_event_before(&logon),
             missed: None,
+            copies: CopyPosition::default(),
             has_event_numbers: logon.next_event != 0,
         }
     }
@@ -312,7 +316,12 @@ impl ClientSession {
         if row.set_from_body(body) {
             copy_header(row, header);
             rows.commit();
-            self.last_event.number += u64::from(self.has_event_numbers && fields.session() == self.id);
+            if fields.session() == self.id {
+                self.last_event.number += u64::from(self.has_event_numbers);
+            } else {
+                let count = if self.copies.seq == fields.seq() { self.copies.count } else { 0 };
+                self.copies = CopyPosition { seq: fields.seq(), count: count.saturating_add(1) };
+            }
             if let Some(number) = self.on_event_header(header, now_ns) {
                 self.on_response(number, now_ns);
             }

@@ -25,6 +25,11 @@ impl ByConnection {
         self.0.iter().copied()
     }
 
+    /// Returns true if a connection has a session.
+    pub fn contains(&self, connection: ConnectionId) -> bool {
+        self.0.range((connection, 0)..=(connection, u32::MAX)).next().is_some()
+    }
+
     /// Removes and returns the lowest session id of a connection.
     pub fn take(&mut self, connection: ConnectionId) -> Option<u32> {
         let &first = self.0.range((connection, 0)..=(connection, u32::MAX)).next()?;

@@ -1,6 +1,6 @@
 //! The `Event` header that precedes each event sent to a client.
 
-use crate::log::frame::{MESSAGE_HEADER_BYTES, aligned};
+use crate::log::frame::{MESSAGE_HEADER_BYTES, SequencedFrame, aligned};
 use crate::session::outcome::Outcome;
 use engine::Recipient;
 use engine::event::Event;
@@ -36,6 +36,13 @@ pub(crate) struct Envelope {
 }
 
 impl Envelope {
+    /// Returns the fields that all events of a frame share.
+    #[inline(always)]
+    pub fn of_frame(frame: &SequencedFrame) -> Self {
+        let SequencedFrame { seq, time_ns, epoch, command, .. } = *frame;
+        Self { seq, time_ns, number: command.number, session: command.session, epoch, ..Self::default() }
+    }
+
     pub fn of_outcome(number: u64, outcome: &Outcome) -> Self {
         let Outcome { seq, time_ns, .. } = *outcome;
         Self { seq, time_ns, number, last: true, repeated: true, ..Self::default() }

@@ -1,6 +1,7 @@
 //! The optional `Claim` message after a logon, which selects the session and its owner.
 
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+use crate::session::drop_copies::CopyPosition;
 use crate::session::names::{self, NO_NAME, SessionName};
 use crate::session::tenants::ClientTag;
 use crate::session::users::{OPERATOR, UserName};
@@ -11,7 +12,7 @@ use messages::{ReadBuf, SBE_SCHEMA_VERSION, claim_codec};
 /// Length of the encoded message.
 pub const CLAIM_BYTES: usize = MESSAGE_HEADER_BYTES + claim_codec::SBE_BLOCK_LENGTH as usize;
 
-/// Length in schema version 5, which has no tenant, client tag and last event.
+/// Length in schema version 5, which ends before the tenant.
 const CLAIM_BYTES_MIN: usize = MESSAGE_HEADER_BYTES + 81;
 
 /// Fields of a `Claim` message. The default stands for a logon without one.
@@ -29,6 +30,8 @@ pub struct ClaimFields {
     pub tag: ClientTag,
     /// The last event that the client has, if it continues from one.
     pub last_event: Option<u64>,
+    /// Its position in its drop copies, if it asks a new leader to resend what it has missed.
+    pub copies: Option<CopyPosition>,
 }
 
 impl Default for ClaimFields {
@@ -40,6 +43,7 @@ impl Default for ClaimFields {
             tenant: None,
             tag: ClientTag::default(),
             last_event: None,
+            copies: None,
         }
     }
 }
@@ -69,6 +73,8 @@ impl ClaimFields {
         } else {
             (NO_NAME, ClientTag::default(), None)
         };
+        let copies = (length >= CLAIM_BYTES && fields.copies_seq() != 0)
+            .then(|| CopyPosition { seq: fields.copies_seq(), count: fields.copies_count() });
         let name = fields.name();
         let (yields, on_behalf_of) = (fields.yields() == Boolean::True, fields.on_behalf_of());
         let is_text = names::is_text(&name) && names::is_text(&tenant);
@@ -79,6 +85,7 @@ impl ClaimFields {
             tenant: names::non_empty(tenant),
             tag,
             last_event,
+            copies,
         })
     }
 
@@ -88,7 +95,9 @@ impl ClaimFields {
             return 0;
         }
         let yields = if self.yields { Boolean::True } else { Boolean::False };
+        let CopyPosition { seq, count } = self.copies.unwrap_or_default();
         message!(claim_codec::ClaimEncoder, bytes, |claim| {
+            claim.copies_seq(seq).copies_count(count);
             claim.name(&self.name.unwrap_or(NO_NAME)).on_behalf_of(&self.on_behalf_of).yields(yields);
             claim.tenant(&self.tenant.unwrap_or(NO_NAME)).client_tag(&self.tag).last_event_opt(self.last_event)
         })

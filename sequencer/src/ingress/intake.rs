@@ -6,6 +6,7 @@ use crate::collections::by_id::ById;
 use crate::limits::{SESSION_WINDOW, SESSIONS};
 use crate::log::frame::CommandFrame;
 use crate::quota::QuotaStatus;
+use crate::session::drop_copies::CopyPosition;
 use crate::session::names::{Names, SessionName};
 use crate::session::outcome::Outcome;
 use crate::session::table::{Session, Sessions};
@@ -16,6 +17,9 @@ use messages::refusal_reason::RefusalReason;
 use std::collections::{BTreeSet, VecDeque};
 
 pub use crate::collections::by_connection::ConnectionId;
+
+/// The connection of an *inherited* logon: one that the previous leader has left open, until its client is back.
+pub const INHERITED: ConnectionId = ConnectionId::MAX;
 
 /// The intake's decision on a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,6 +65,8 @@ pub struct Claim {
     pub tag: ClientTag,
     /// The last event that the client has, if it continues from one.
     pub last_event: Option<u64>,
+    /// Its position in its drop copies, if it asks a new leader to resend what it has missed.
+    pub copies: Option<CopyPosition>,
 }
 
 impl Claim {
@@ -126,6 +132,22 @@ impl Intake {
         }
         let (overlays, attached) = (sessions.map(Overlay::from_executed), ByConnection::default());
         Self { overlays, attached, ids, usage, names, stopped: false }
+    }
+
+    /// Attaches the logons that are open in `sessions` to [`INHERITED`].
+    pub fn inherit(&mut self, sessions: &Sessions) {
+        for (id, _) in sessions.iter().filter(|(_, session)| session.open) {
+            let Some(overlay) = self.overlays.get_mut(id) else { continue };
+            let QuotaHolder { user, tenant } = overlay.holder;
+            // The log does not say who has authenticated.
+            (overlay.connection, overlay.principals) = (INHERITED, [user, user, tenant.unwrap_or(OPERATOR)]);
+            self.attached.transfer(id, 0, INHERITED);
+        }
+    }
+
+    /// Returns true if the client of an inherited logon is not back yet.
+    pub fn has_inherited(&self) -> bool {
+        self.attached.contains(INHERITED)
     }
 
     /// Decides on a command received over `connection`.
@@ -207,7 +229,7 @@ impl Intake {
         if claim.resumes && claim.instance != overlay.instance {
             return Err(RefusalReason::StaleEpoch);
         }
-        if claim.yields && overlay.connection != 0 && claim.instance != overlay.instance {
+        if claim.yields && !matches!(overlay.connection, 0 | INHERITED) && claim.instance != overlay.instance {
             return Err(RefusalReason::SessionInUse);
         }
         let replaced = std::mem::replace(&mut overlay.connection, connection);
@@ -229,14 +251,18 @@ impl Intake {
     pub fn move_logon(&mut self, claim: &Claim, connection: ConnectionId, sessions: &Sessions) -> Option<Attached> {
         let overlay = self.overlays.get_mut(claim.session).filter(|overlay| overlay.connection != 0)?;
         let logon = sessions.get(claim.session).filter(|logon| logon.open && logon.epoch == overlay.epoch)?;
-        let is_same_logon = claim.resumes
-            && claim.instance == overlay.instance
-            && claim.user == User { name: overlay.holder.user, roles: logon.roles }
-            && claim.principals() == overlay.principals;
+        let QuotaHolder { user, tenant } = overlay.holder;
+        let is_same_user = match overlay.connection {
+            INHERITED => claim.user.may_access(user) && [None, tenant].contains(&claim.holder(user).tenant),
+            _ => claim.user.name == user && claim.principals() == overlay.principals,
+        };
+        let is_same_logon =
+            claim.resumes && claim.instance == overlay.instance && claim.user.roles == logon.roles && is_same_user;
         if !is_same_logon || overlay.connection == connection {
             return None;
         }
         let replaced = std::mem::replace(&mut overlay.connection, connection);
+        overlay.principals = claim.principals();
         overlay.refused = None;
         overlay.others_refused = None;
         self.attached.transfer(claim.session, replaced, connection);
@@ -358,7 +384,7 @@ pub struct Attached {
     pub session: u32,
     /// Session epoch of the logon.
     pub epoch: u32,
-    /// The session's previous connection, or 0.
+    /// The session's previous connection, [`INHERITED`], or 0.
     pub replaced: ConnectionId,
     /// True if an existing logon moved to another connection.
     pub is_moved: bool,

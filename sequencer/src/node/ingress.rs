@@ -3,9 +3,10 @@
 use super::responses::{Connect, ResponseStreams};
 use super::{Node, NodeObserver, REFUSAL_REASONS_MAX};
 use crate::egress::PendingLogon;
+use crate::egress::recent::ResendFrom;
 use crate::egress::refusal::Refusal;
 use crate::ingress::claim_fields::ClaimFields;
-use crate::ingress::intake::{Attached, Claim, ConnectionId, Verdict};
+use crate::ingress::intake::{Attached, Claim, ConnectionId, INHERITED, Verdict};
 use crate::limits::INGRESS_MESSAGE_BYTES_MAX;
 use crate::log::frame::{FrameError, MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use crate::sequencer::CheckedCommand;
@@ -189,6 +190,9 @@ impl<A: ResponseStreams> Node<A> {
     #[cold]
     fn connect(&mut self, connection: ConnectionId, message: &[u8]) {
         let Some(request) = read_connect(message) else { return self.bad_frame(connection, FrameError::Short) };
+        if !self.streams.is_new_connect(connection, request.correlation_id) {
+            return;
+        }
         let is_connected = self.egress.connections.connect(connection, &request);
         self.counts.refused += u64::from(!is_connected || !request.is_supported_version);
     }
@@ -218,7 +222,7 @@ impl<A: ResponseStreams> Node<A> {
             return Err(RefusalReason::LogonDenied);
         };
         self.streams.set_user(connection, authenticated.name);
-        let ClaimFields { name, yields, on_behalf_of, tenant, tag, last_event } =
+        let ClaimFields { name, yields, on_behalf_of, tenant, tag, last_event, copies } =
             ClaimFields::read(trailer).ok_or(RefusalReason::BadFrame)?;
         let user = match on_behalf_of {
             OPERATOR => authenticated,
@@ -229,7 +233,7 @@ impl<A: ResponseStreams> Node<A> {
         };
         let (session, instance, resumes) = (logon.session(), logon.instance(), logon.resumes() == Boolean::True);
         let (name, authenticated) = (name.filter(|_| session == 0), authenticated.name);
-        Ok(Claim { session, instance, resumes, name, yields, user, authenticated, tenant, tag, last_event })
+        Ok(Claim { session, instance, resumes, name, yields, user, authenticated, tenant, tag, last_event, copies })
     }
 
     #[cold]
@@ -242,6 +246,8 @@ impl<A: ResponseStreams> Node<A> {
         if let Some(expected) = claimed.ok().and_then(|claim| self.sequencer.lost_position(&claim)) {
             return self.refuse(connection, Refusal { number, expected, session, reason: RefusalReason::Restored });
         }
+        let position = claimed.ok().and_then(|claim| claim.last_event.zip(claim.copies));
+        let resend_from = position.map(|(last_event, copies)| ResendFrom { correlation_id: number, last_event, copies });
         let opened = match claimed {
             Ok(_) if poll.is_stopped => Err(RefusalReason::IntakeStopped),
             Ok(claim) => self.sequencer.open_session(claim, connection),
@@ -250,14 +256,14 @@ impl<A: ResponseStreams> Node<A> {
         match opened {
             Ok(attached) => {
                 let Attached { session, epoch, .. } = attached;
-                let logon = PendingLogon { session, epoch, connection, correlation_id: number };
+                let logon = PendingLogon { session, epoch, connection, correlation_id: number, resend_from };
                 if attached.is_moved {
                     self.move_or_hold(logon);
                 } else {
                     observer.attached(connection, &attached);
                     self.egress.expect(logon);
                 }
-                if attached.replaced != 0 && attached.replaced != connection {
+                if ![0, INHERITED, connection].contains(&attached.replaced) {
                     let (session, reason) = (attached.session, RefusalReason::StaleEpoch);
                     self.send_or_hold(attached.replaced, Refusal { number: 0, expected: 0, session, reason });
                 }

@@ -2,12 +2,15 @@
 //! promoted, and back when it steps down.
 
 use super::ingress::{Ingress, PollAction, read_connect, read_logon};
+use super::leadership::Leadership;
 use super::responses::{CHALLENGE_BYTES, Connect, ResponseStreams, write_challenge};
 use super::streams::IngressStreams;
 use super::{Node, NodeError, NodeObserver};
 use crate::egress::Egress;
+use crate::egress::recent::RecentEvents;
 use crate::egress::refusal::{REFUSED_BYTES, Refusal};
 use crate::ingress::intake::ConnectionId;
+use crate::limits::RECENT_EVENTS_MAX;
 use crate::log::frame::MessageHeader;
 use crate::replica::{LogPosition, Replica};
 use crate::sequencer::Sequencer;
@@ -18,14 +21,17 @@ use messages::{connect_codec, logon_codec};
 pub struct Redirector<A> {
     /// The client connections.
     pub connections: A,
+    /// The owner records every frame that it executes here.
+    pub recent: RecentEvents,
     streams: IngressStreams,
     closed: Vec<ConnectionId>,
 }
 
 impl<A: ResponseStreams> Redirector<A> {
-    /// Creates a redirector without connections.
-    pub fn new(connections: A) -> Self {
-        Self { connections, streams: IngressStreams::default(), closed: Vec::new() }
+    /// Creates a redirector without connections, for a member that has executed the log up to `seq`.
+    pub fn new(connections: A, seq: u64) -> Self {
+        let recent = RecentEvents::after(seq, RECENT_EVENTS_MAX);
+        Self { connections, recent, streams: IngressStreams::default(), closed: Vec::new() }
     }
 
     /// Polls every stream once. `leader` is the id of the leader, or 0. Returns the amount of work done.
@@ -36,14 +42,24 @@ impl<A: ResponseStreams> Redirector<A> {
             let mut take = |message: &[u8]| self.respond(connection, message, leader);
             work += ingress.receive(index, &mut take).map_err(NodeError::Ingress)?;
         }
-        self.connections.flush(&mut self.closed);
-        self.closed.drain(..).for_each(|connection| self.connections.cut(connection));
+        self.flush();
         self.streams.collect_unseen(&mut self.closed);
         for connection in self.closed.drain(..) {
             self.connections.remove(connection);
             self.streams.remove(connection);
         }
         Ok(work)
+    }
+
+    fn flush(&mut self) {
+        self.connections.flush(&mut self.closed);
+        self.closed.drain(..).for_each(|connection| self.connections.cut(connection));
+    }
+
+    /// Sends the member's view of the leadership to all clients.
+    pub fn announce(&mut self, leadership: &Leadership) {
+        leadership.push_to_all(&self.streams, &mut self.connections);
+        self.flush();
     }
 
     /// Redirects a connect or a logon. Commands are dropped: their client has no logon here, and resends them after its
@@ -54,6 +70,7 @@ impl<A: ResponseStreams> Redirector<A> {
             // Over IPC the sender can still modify the message, so the channel is validated and used from a copy.
             let copy = std::hint::black_box(message.to_vec());
             read_connect(&copy)
+                .filter(|request| self.streams.is_new_connect(connection, request.correlation_id))
                 .map(|request| self.connections.connect(connection, &Connect { redirect: Some(leader), ..request }));
         } else if template == Some(logon_codec::SBE_TEMPLATE_ID)
             && let Some(logon) = read_logon(message)
@@ -67,12 +84,19 @@ impl<A: ResponseStreams> Redirector<A> {
 
     /// Returns the node that serves these connections with `sequencer`.
     pub fn promote(self, sequencer: Sequencer) -> Node<A> {
-        let egress = Egress::new(self.connections, sequencer.durability());
+        let mut egress = Egress::new(self.connections, sequencer.durability());
+        egress.recent = Some(self.recent);
         Node { streams: self.streams, ..Node::new(sequencer, egress) }
     }
 }
 
 impl<A: ResponseStreams> Node<A> {
+    /// Sends the member's view of the leadership to all clients.
+    pub fn announce(&mut self, leadership: &Leadership) {
+        leadership.push_to_all(&self.streams, &mut self.egress.connections);
+        self.flush();
+    }
+
     /// Executes and delivers the released frames, which end with block `log`. Discards the other frames and the held
     /// refusals, and cuts off all clients, so that they look for the new leader.
     pub fn step_down(
@@ -87,9 +111,10 @@ impl<A: ResponseStreams> Node<A> {
         // A second challenge tells a client that its logon is gone, long before it would notice the closed stream.
         self.egress.connections.push_to_all(CHALLENGE_BYTES, |buffer| write_challenge(buffer, 0, &[0; 32]));
         self.flush();
-        let Self { sequencer, egress: Egress { mut connections, .. }, mut streams, .. } = self;
+        let Self { sequencer, egress: Egress { mut connections, recent, .. }, mut streams, .. } = self;
         streams.connections().for_each(|connection| connections.cut(connection));
         streams.clear_in_flight();
-        Ok((sequencer.into_replica(log), Redirector { connections, streams, closed: Vec::new() }))
+        let recent = recent.unwrap_or_else(|| RecentEvents::after(sequencer.positions().executed, RECENT_EVENTS_MAX));
+        Ok((sequencer.into_replica(log), Redirector { connections, recent, streams, closed: Vec::new() }))
     }
 }

@@ -13,6 +13,8 @@ struct Stream {
     seen: bool,
     /// Index of the user that last logged on over it; `None` for the operator.
     user: Option<usize>,
+    /// Correlation id of its last `Connect`.
+    connect_id: u64,
 }
 
 /// The clients' ingress streams, by connection id.
@@ -76,13 +78,20 @@ impl IngressStreams {
         if slot_index == self.slots.len() {
             self.slots.push(None);
         }
-        self.slots[slot_index] = Some(Stream { name, seen: true, user: None });
+        self.slots[slot_index] = Some(Stream { name, seen: true, user: None, connect_id: 0 });
         slot_index as ConnectionId + 1
     }
 
     /// Returns the id of a connection's stream.
     pub fn name(&self, connection: ConnectionId) -> Option<i64> {
         self.slots.get(slot_index(connection)).and_then(Option::as_ref).map(|stream| stream.name)
+    }
+
+    /// Records a `Connect`. Returns false if it repeats the last one, as a client does that looks for a restarted member.
+    pub fn is_new_connect(&mut self, connection: ConnectionId, correlation_id: u64) -> bool {
+        let stream = self.slots.get_mut(slot_index(connection)).and_then(Option::as_mut);
+        let last = stream.map(|stream| std::mem::replace(&mut stream.connect_id, correlation_id));
+        correlation_id == 0 || last != Some(correlation_id)
     }
 
     /// Records the user that has logged on over a connection.

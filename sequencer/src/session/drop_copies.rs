@@ -4,6 +4,23 @@ use crate::limits::{COPY_SOURCES_MAX, COPY_SUBSCRIBERS_MAX};
 use engine::hash;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// A subscriber's position in its drop copies, which have no numbers: it has all of the frames before `seq`, and the
+/// first `count` of that frame.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct CopyPosition {
+    /// The seq of a frame.
+    pub seq: u64,
+    /// The number of that frame's copies.
+    pub count: u32,
+}
+
+impl CopyPosition {
+    /// Returns the position after all copies of the frame with this seq.
+    pub fn after(seq: u64) -> Self {
+        Self { seq: seq.saturating_add(1), count: 0 }
+    }
+}
+
 /// All drop copy subscriptions, indexed in both directions.
 #[derive(Default)]
 pub struct DropCopies {

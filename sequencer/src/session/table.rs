@@ -310,7 +310,7 @@ impl Sessions {
         }
     }
 
-    /// Applies a new epoch (a restart or a new leader) at `time_ns`: ends all logons, and raises the lowest new id to
+    /// Applies the epoch of a restart at `time_ns`: ends all logons, and raises the lowest new id to
     /// `first_new`. Returns the sessions that were logged on.
     pub fn open_epoch(&mut self, first_new: u32, time_ns: i64) -> Vec<u32> {
         self.first_new = self.first_new.max(first_new);

@@ -80,7 +80,7 @@ impl EgressHarness {
     pub fn log_on(&mut self, claim: Claim, connection: ConnectionId) -> Attached {
         let attached = self.node.sequencer.open_session(claim, connection).expect("a logon");
         let Attached { session, epoch, .. } = attached;
-        let logon = PendingLogon { session, epoch, connection, correlation_id: CORRELATION_ID };
+        let logon = PendingLogon { session, epoch, connection, correlation_id: CORRELATION_ID, resend_from: None };
         if attached.is_moved {
             self.egress.expect_move(logon, self.node.sequencer.positions().stamped);
         } else {

@@ -232,6 +232,9 @@ impl Application {
         if !self.is_locked_out || checker.durability() != Durability::Relaxed {
             checker.record(self.checker.check_events(self.session, checker.session_log()));
         }
+        if checker.durability() != Durability::Relaxed {
+            checker.record(self.checker.check_copies(self.session, checker.session_log()));
+        }
     }
 }
 

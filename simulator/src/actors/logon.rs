@@ -82,8 +82,8 @@ pub fn log_on(claim: &Claim, authenticated: User, correlation_id: u64, nonce: &N
     });
     // The operator's name is empty, which in this field means that the user logs on as itself.
     let on_behalf_of = if claim.user.name == authenticated.name { OPERATOR } else { claim.user.name };
-    let Claim { name, yields, tenant, tag, last_event, .. } = *claim;
-    let fields = ClaimFields { name, yields, on_behalf_of, tenant, tag, last_event };
+    let Claim { name, yields, tenant, tag, last_event, copies, .. } = *claim;
+    let fields = ClaimFields { name, yields, on_behalf_of, tenant, tag, last_event, copies };
     let length = LOGON_BYTES + fields.write(&mut bytes[LOGON_BYTES..]);
     bytes.truncate(length);
     bytes

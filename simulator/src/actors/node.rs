@@ -8,6 +8,7 @@ use crate::context::Context;
 use crate::environment::disk::{Disk, DiskJournal};
 use crate::environment::network::NetworkIngress;
 use crate::environment::random::Random;
+use crate::environment::transport::CLOCK_RATE;
 use sequencer::egress::Egress;
 use sequencer::limits::RELAXED_COMMIT_DELAY_NS;
 use sequencer::log::block::BlockError;
@@ -16,6 +17,8 @@ use sequencer::replica::Replica;
 use sequencer::sequencer::{Sequencer, SequencerConfig};
 
 const HEARTBEAT_INTERVAL_NS: i64 = 20_000_000;
+/// The time on a client's clock that it has in production.
+const RESUME_LOGON_NS: i64 = sequencer::limits::RESUME_LOGON_NS / CLOCK_RATE;
 /// Small, so that ordinary frames exercise the path for long frames.
 const LONG_FRAME_EVENTS: usize = 4;
 
@@ -95,6 +98,7 @@ impl SimulatedNode {
 pub fn scale_down(node: &mut Node<Outbound>, heartbeat_interval_ns: i64) {
     node.egress.long_frames.events_min = LONG_FRAME_EVENTS;
     node.heartbeat_interval_ns = heartbeat_interval_ns;
+    node.resume_logon_ns = RESUME_LOGON_NS;
     node.sequencer.in_flight_bytes_max = IN_FLIGHT_BYTES_MAX;
 }
 

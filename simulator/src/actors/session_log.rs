@@ -14,7 +14,11 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Default)]
 pub struct SessionLog {
     recorded: BTreeMap<u32, Vec<RecordedEvent>>,
+    copies: BTreeMap<u32, Vec<CopyId>>,
 }
+
+/// The seq, index and session of a drop copy.
+pub type CopyId = (u64, u32, u32);
 
 /// A session event, with the epoch of the log in which it occurred.
 #[derive(Clone, Copy)]
@@ -50,13 +54,23 @@ impl SessionLog {
         let has_own = events.iter().any(|event| event.session() == sender);
         let indirect_responses = if sender == 0 || has_own { &[] } else { &indirect_responses[..] };
         let mut sessions = BTreeSet::new();
-        each_recipient(events, sender, |session, _, _| _ = sessions.insert(session));
+        each_recipient(events, sender, |session, index, _| {
+            sessions.insert(session);
+            for subscriber in replica.sessions().copies().subscribers(session) {
+                self.copies.entry(subscriber).or_default().push((seq, index as u32, session));
+            }
+        });
         for session in sessions {
             let recorded = self.recorded.entry(session).or_default();
             session_events(&rows, indirect_responses, session, |row| {
                 recorded.push(RecordedEvent { row, epoch: frame.epoch })
             });
         }
+    }
+
+    /// Returns the drop copies of a subscriber, in order.
+    pub fn copies(&self, subscriber: u32) -> &[CopyId] {
+        self.copies.get(&subscriber).map_or(&[], Vec::as_slice)
     }
 
     /// Reads the events that a session has missed.

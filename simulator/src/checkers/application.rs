@@ -1,12 +1,12 @@
 //! Checks what the production client gives its application: every event once and in order, or a row that counts it as
 //! missed, and a response to each command that it counts as acknowledged.
 
-use crate::actors::session_log::SessionLog;
+use crate::actors::session_log::{CopyId, SessionLog};
 use engine::rows::EventRow;
 use messages::event_flags::EventFlags;
 use messages::missed_reason::MissedReason;
 use messages::outcome_kind::OutcomeKind;
-use messages::{events_missed_codec, outcome_codec, session_closed_codec};
+use messages::{drop_copy_codec, events_missed_codec, outcome_codec, session_closed_codec};
 use std::collections::BTreeSet;
 
 /// The events and responses that an application has of one session.
@@ -14,6 +14,10 @@ use std::collections::BTreeSet;
 pub struct ApplicationChecker {
     /// By event number, from 1; `None` for one that was reported as missed.
     events: Vec<Option<EventRow>>,
+    /// Its drop copies, each with true if no gap may precede it.
+    copies: Vec<(CopyId, bool)>,
+    /// False from a reported gap, or a change of its subscriptions, until the next drop copy.
+    has_all_copies: bool,
     /// The numbers of the commands without a response.
     pub unanswered: BTreeSet<u64>,
 }
@@ -26,8 +30,12 @@ pub fn missed(row: &EventRow) -> Option<(MissedReason, u64)> {
 impl ApplicationChecker {
     /// Records a row that the application of `session` has taken.
     pub fn on_row(&mut self, session: u32, row: &EventRow) {
+        if row.session != session {
+            let is_next = std::mem::replace(&mut self.has_all_copies, true);
+            return self.copies.push(((row.seq, row.index, row.session), is_next));
+        }
+        self.has_all_copies &= missed(row).is_none() && row.template != drop_copy_codec::SBE_TEMPLATE_ID;
         match (missed(row), u16::from(row.kind)) {
-            _ if row.session != session => return,
             (Some((MissedReason::TakenBack, count)), _) => self.events.truncate(self.events.len() - count as usize),
             (Some((_, count)), _) => self.events.resize(self.events.len() + count as usize, None),
             (_, outcome_codec::SBE_TEMPLATE_ID | session_closed_codec::SBE_TEMPLATE_ID) => {}
@@ -49,6 +57,18 @@ impl ApplicationChecker {
             Some(number) => Err(format!("command {number} of session {session} is acknowledged without a response")),
             None => Ok(()),
         }
+    }
+
+    /// Checks that the drop copies are those of the log, each once, and that every gap was reported.
+    pub fn check_copies(&self, session: u32, log: &SessionLog) -> Result<(), String> {
+        let mut logged = log.copies(session).iter();
+        for (copy, is_next) in &self.copies {
+            let expected = if *is_next { logged.next() } else { logged.find(|logged| *logged == copy) };
+            if expected != Some(copy) {
+                return Err(format!("session {session} received the drop copy {copy:?} instead of {expected:?}"));
+            }
+        }
+        Ok(())
     }
 
     /// Checks that the events are the first ones of the session in the log.

@@ -2,6 +2,7 @@
 //! cancelled only when it ends, and not at all if the session logs on again before then.
 
 use engine::event::{CancelReason, Event};
+use messages::durability::Durability;
 use messages::session_end::SessionEnd;
 use messages::{ReadBuf, SBE_SCHEMA_VERSION, configure_session_codec, open_epoch_codec, set_limits_codec, tick_codec};
 use messages::{cancel_on::CancelOn, risk_scope::RiskScope};
@@ -24,6 +25,8 @@ struct Policy {
 #[derive(Default)]
 pub struct CancelOnDisconnectChecker {
     open: BTreeSet<u32>,
+    /// True if the current epoch is that of a cluster's leader.
+    is_cluster: bool,
     policies: BTreeMap<u32, Policy>,
     /// End of the grace period of each disconnected session.
     grace_ends: BTreeMap<u32, i64>,
@@ -49,9 +52,13 @@ impl CancelOnDisconnectChecker {
             }
             (Applied::SessionClosed { session, end, .. }, _) => self.end(session, end, frame.time_ns),
             (Applied::Nothing, open_epoch_codec::SBE_TEMPLATE_ID) => {
-                std::mem::take(&mut self.open)
-                    .into_iter()
-                    .for_each(|session| self.end(session, SessionEnd::Disconnected, frame.time_ns));
+                // A change of leader ends no logon, unless it opens a generation.
+                let is_cluster = replica.epoch_settings().durability == Durability::Quorum;
+                let was_cluster = std::mem::replace(&mut self.is_cluster, is_cluster);
+                if !(was_cluster && is_cluster) || replica.generation() == frame.epoch {
+                    let open = std::mem::take(&mut self.open);
+                    open.into_iter().for_each(|session| self.end(session, SessionEnd::Disconnected, frame.time_ns));
+                }
             }
             (Applied::Nothing, tick_codec::SBE_TEMPLATE_ID) => self.end_grace_periods(frame.time_ns),
             _ => {}

@@ -11,7 +11,7 @@ use crate::environment::network::ChannelId;
 use crate::report::{Count, RunReport};
 use engine::event::Event;
 use messages::durability::Durability;
-use messages::{copy_to_codec, event_codec, refused_codec};
+use messages::{copy_to_codec, event_codec, refused_codec, resend_codec};
 use sequencer::ingress::intake::{Attached, ConnectionId, Verdict};
 use sequencer::log::frame::{MessageHeader, SequencedFrame};
 use sequencer::node::NodeObserver;
@@ -19,11 +19,14 @@ use sequencer::node::held_refusals::is_final;
 use sequencer::replica::{Applied, Replica};
 use sequencer::sequencer::CheckedCommand;
 use sequencer::session::users::OPERATOR;
+use std::collections::BTreeSet;
 
 /// The expectations of one node.
 pub struct NodeChecker {
     delivery: DeliveryChecker,
     refusals: RefusalChecker,
+    /// The connections between a `Resend` and its logon. Their applications check those events against the log.
+    resending: BTreeSet<ConnectionId>,
     /// Model of the bytes that wait for the disk.
     pub in_flight: InFlightChecker,
     /// The last executed seq; `epoch` is the log's epoch then, which the node's first frame must raise.
@@ -40,6 +43,7 @@ impl NodeChecker {
         Self {
             delivery: DeliveryChecker::new(replica, checker.users()),
             refusals: RefusalChecker::default(),
+            resending: BTreeSet::new(),
             in_flight: InFlightChecker::default(),
             executed: replica.position().seq,
             epoch: replica.position().epoch,
@@ -54,6 +58,13 @@ impl NodeChecker {
         for frame in frames(message) {
             match MessageHeader::read(frame).map(|header| header.template) {
                 Some(copy_to_codec::SBE_TEMPLATE_ID) => subscriber = subscriber_of(frame),
+                Some(resend_codec::SBE_TEMPLATE_ID) => _ = self.resending.insert(connection),
+                Some(event_codec::SBE_TEMPLATE_ID) if self.resending.contains(&connection) => {
+                    if let Some(Handshake::Opened(_)) = Handshake::read(frame) {
+                        self.resending.remove(&connection);
+                    }
+                    checker.check_event(frame);
+                }
                 Some(event_codec::SBE_TEMPLATE_ID) => {
                     checker.record(self.delivery.on_sent(connection, frame, std::mem::take(&mut subscriber)));
                     checker.check_event(frame);

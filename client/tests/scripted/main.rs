@@ -1,5 +1,7 @@
 //! The link against servers that the test scripts, for situations that a real or simulated venue does not produce.
 
+mod failover;
+
 use client::config::{Claim, Config, EVENTS_KEPT_MAX, MS_NS, SECOND_NS};
 use client::error::Error;
 use client::link::{Link, Slot};
@@ -254,22 +256,6 @@ fn a_link_to_a_node_without_session_routing_carries_one_session() {
     assert_eq!(script.poll(second), Err(Error::SingleSessionNode));
     wire.borrow_mut().responses.push_back(cancelled(7, 0));
     assert_eq!(script.poll(first).unwrap().len(), 1, "a drop copy goes to the only session");
-}
-
-#[test]
-fn a_new_leader_s_heartbeat_moves_the_session_before_the_old_one_has_timed_out() {
-    let mut script = Script::new(Config { is_cluster: true, ..Config::default() });
-    let [_, successor, old] =
-        [(0, Some(3)), (1, Some(3)), (2, None)].map(|(index, follows)| script.accept(Endpoint::Member(index), follows));
-    script.log_on(&old, 1, 0, None);
-    heartbeat(&successor);
-    script.run(200);
-    assert_eq!(script.link.endpoint(), Some(Endpoint::Member(2)), "the leader's next heartbeat is not due");
-    script.run(200);
-    assert_eq!(
-        (script.link.endpoint(), requests(&successor, logon_codec::SBE_TEMPLATE_ID).len()),
-        (Some(Endpoint::Member(1)), 1)
-    );
 }
 
 #[test]

@@ -1,0 +1,121 @@
+//! The link and the members of a cluster, through a change of leader.
+
+use super::*;
+use sequencer::ingress::claim_fields::ClaimFields;
+use sequencer::node::leadership::Leadership;
+use sequencer::session::drop_copies::CopyPosition;
+
+fn announce(wire: &Shared, member: u64, term: u64, leader: u64) {
+    let leadership = Leadership { member, term, leader, seq: 40 };
+    wire.borrow_mut().responses.push_back(encoded(64, |buffer| leadership.write(buffer)));
+}
+
+fn resend(wire: &Shared, copies: Boolean) {
+    let id = *requests(wire, logon_codec::SBE_TEMPLATE_ID).last().expect("a logon");
+    let frame =
+        encoded(64, |buffer| message!(resend_codec::ResendEncoder, buffer, |it| it.correlation_id(id).copies(copies)));
+    wire.borrow_mut().responses.push_back(frame);
+}
+
+/// Returns a link to three members, of which the third leads in term 5.
+fn cluster(is_shared: bool) -> (Script, [Shared; 3]) {
+    let mut script = Script::new(Config { is_cluster: true, is_shared, recorders: 3, ..Config::default() });
+    let wires =
+        [(0, Some(3)), (1, Some(3)), (2, None)].map(|(index, follows)| script.accept(Endpoint::Member(index), follows));
+    (1..).zip(&wires).for_each(|(member, wire)| announce(wire, member, 5, 3));
+    script.run(1);
+    (script, wires)
+}
+
+#[test]
+fn a_link_changes_to_the_leader_of_a_higher_term_at_once_and_never_to_a_deposed_one() {
+    let (mut script, [deposed, successor, leader]) = cluster(false);
+    script.log_on(&leader, 1, 0, None);
+    announce(&deposed, 1, 4, 1);
+    script.run(1_000);
+    assert_eq!(script.link.endpoint(), Some(Endpoint::Member(2)));
+    announce(&successor, 2, 6, 2);
+    script.run(1);
+    assert_eq!(requests(&successor, logon_codec::SBE_TEMPLATE_ID).len(), 1);
+}
+
+#[test]
+fn a_link_without_a_leader_ignores_one_whose_successor_a_follower_knows() {
+    let (mut script, [deposed, follower, leader]) = cluster(false);
+    announce(&leader, 3, 6, 0);
+    announce(&deposed, 1, 4, 1);
+    script.run(10);
+    assert!(!script.link.is_connected());
+    announce(&follower, 2, 6, 2);
+    script.run(1);
+    assert!(script.link.is_connected());
+}
+
+#[test]
+fn a_silent_member_is_sent_the_same_connect_again_and_later_gets_a_new_connection() {
+    let (mut script, [silent, alive, leader]) = cluster(false);
+    let mut run = |milliseconds: i64| {
+        for _ in 0..milliseconds / 100 {
+            [(2, &alive), (3, &leader)].into_iter().for_each(|(member, wire)| announce(wire, member, 5, 3));
+            script.run(100);
+        }
+    };
+    run(1_000);
+    let connects = requests(&silent, connect_codec::SBE_TEMPLATE_ID);
+    assert!(connects.len() > 5 && connects.iter().all(|id| *id == connects[0]), "{connects:?}");
+    assert_eq!(requests(&alive, connect_codec::SBE_TEMPLATE_ID).len(), 1);
+    run(1_000);
+    assert!(silent.borrow().is_closed && !alive.borrow().is_closed);
+    assert_eq!(script.wires(Endpoint::Member(0)).count(), 1);
+}
+
+#[test]
+fn resent_events_continue_the_stream_and_only_incomplete_drop_copies_are_reported() {
+    for (copies, rows) in [(Boolean::True, 2), (Boolean::False, 3)] {
+        let (mut script, [_, successor, leader]) = cluster(false);
+        let slot = script.log_on(&leader, 1, 0, None);
+        leader.borrow_mut().responses.push_back(cancelled(1, 0));
+        announce(&successor, 2, 6, 2);
+        script.run(1);
+        let logon = successor.borrow().requests.last().expect("a logon").clone();
+        let claim = ClaimFields::read(&logon[MESSAGE_HEADER_BYTES + usize::from(logon_codec::SBE_BLOCK_LENGTH)..]);
+        assert_eq!(claim.map(|it| (it.last_event, it.copies)), Some((Some(1), Some(CopyPosition::after(40)))));
+        resend(&successor, copies);
+        successor.borrow_mut().responses.push_back(cancelled(1, 0));
+        open_with_copies(&successor, 1, 3, None, Boolean::True);
+        script.run(1);
+        assert_eq!((script.poll(slot).unwrap().len(), script.link.session(slot).is_catching_up()), (rows, false));
+        assert_eq!(script.link.session(slot).events().last_taken().number, 2);
+    }
+}
+
+#[test]
+fn the_owner_of_a_session_without_catch_up_takes_the_resent_events_before_the_logon() {
+    let (mut script, [_, successor, leader]) = cluster(true);
+    let slot = script.link.add_session_without_catch_up(Claim::new(1));
+    script.link.log_on(slot, script.now_ns).unwrap();
+    open(&leader, 1, 1, None);
+    script.run(1);
+    script.link.take_logon(slot).expect("a logon");
+    leader.borrow_mut().responses.push_back(cancelled(1, 0)); // unread, so it is asked for again
+    announce(&successor, 2, 6, 2);
+    script.run(1);
+    resend(&successor, Boolean::True);
+    successor.borrow_mut().responses.extend([cancelled(1, 0), cancelled(1, 0)]);
+    open(&successor, 1, 3, None);
+    successor.borrow_mut().responses.push_back(cancelled(1, 0));
+    script.run(2);
+    assert_eq!((script.link.take_logon(slot), script.poll(slot).unwrap().len()), (None, 2));
+    assert_eq!(script.link.take_logon(slot).map(|(_, missed)| missed), Some(None));
+    assert_eq!((script.poll(slot).unwrap().len(), script.link.session(slot).events().last_taken().number), (1, 3));
+}
+
+#[test]
+fn a_first_logon_waits_while_the_leader_s_intake_is_stopped() {
+    let (mut script, [_, _, leader]) = cluster(false);
+    let slot = script.link.add_session(Claim::new(1), None);
+    script.link.log_on(slot, script.now_ns).unwrap();
+    refuse(&leader, 0, requests(&leader, logon_codec::SBE_TEMPLATE_ID)[0], RefusalReason::IntakeStopped);
+    script.run(300);
+    assert_eq!((script.poll(slot), requests(&leader, logon_codec::SBE_TEMPLATE_ID).len()), (Ok(Vec::new()), 2));
+}

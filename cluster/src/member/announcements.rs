@@ -1,0 +1,43 @@
+//! A member's announcements to its clients: at once when the leader changes, and periodically as a sign of life.
+
+use super::{Member, Role};
+use crate::ports::Now;
+use sequencer::node::leadership::Leadership;
+use sequencer::node::responses::ResponseStreams;
+
+/// The longest interval between two announcements.
+const INTERVAL_MAX_NS: i64 = 200_000_000;
+/// The interval after a change, which then doubles. A client whose connection was just being opened misses the first.
+const INTERVAL_MIN_NS: i64 = 10_000_000;
+
+/// The last announcement, and the time of the next.
+#[derive(Default)]
+pub(super) struct Announcements {
+    term_and_leader: (u64, u64),
+    interval_ns: i64,
+    due_ns: i64,
+}
+
+impl<A: ResponseStreams> Member<A> {
+    /// Sends an announcement if one is due. Returns the amount of work done.
+    #[inline]
+    pub(super) fn announce(&mut self, now: Now) -> usize {
+        let (config, last) = (self.consensus.config(), &mut self.announcements);
+        let (member, term, leader) = (config.id, self.consensus.term(), self.consensus.leader());
+        let has_changed = std::mem::replace(&mut last.term_and_leader, (term, leader)) != (term, leader);
+        if !has_changed && now.steady_ns < last.due_ns {
+            return 0;
+        }
+        let interval_ns = if has_changed { INTERVAL_MIN_NS } else { INTERVAL_MIN_NS.max(2 * last.interval_ns) };
+        last.interval_ns = interval_ns.min(INTERVAL_MAX_NS).min(config.election_timeout_ns);
+        last.due_ns = now.steady_ns + last.interval_ns;
+        let seq = self.replica().map_or(0, |replica| replica.position().seq);
+        let leadership = Leadership { member, term, leader, seq };
+        match &mut self.role {
+            Role::Follower(follower) => follower.redirector.announce(&leadership),
+            Role::Leader(leader) => leader.node.announce(&leadership),
+            Role::Failed => {}
+        }
+        1
+    }
+}

@@ -1,0 +1,46 @@
+//! The `Leadership` message, with which every member of a cluster tells its clients who leads.
+
+use super::responses::ResponseStreams;
+use super::streams::IngressStreams;
+use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+use engine::message;
+use messages::{ReadBuf, leadership_codec};
+
+const LEADERSHIP_BYTES: usize = MESSAGE_HEADER_BYTES + leadership_codec::SBE_BLOCK_LENGTH as usize;
+
+/// A member's view of the leadership.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Leadership {
+    /// The sender's id.
+    pub member: u64,
+    /// Its Raft term.
+    pub term: u64,
+    /// The leader of that term, or 0 if it knows none.
+    pub leader: u64,
+    /// Its last executed frame. A leader has sent the events up to that one before this message.
+    pub seq: u64,
+}
+
+impl Leadership {
+    /// Decodes the frame at the start of `bytes`, if it is of this kind.
+    #[inline]
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        MessageHeader::read(bytes).filter(|header| header.template == leadership_codec::SBE_TEMPLATE_ID)?;
+        let buffer = ReadBuf::new(bytes.get(..LEADERSHIP_BYTES)?);
+        let fields = leadership_codec::LeadershipDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
+        Some(Self { member: fields.member(), term: fields.term(), leader: fields.leader(), seq: fields.seq() })
+    }
+
+    /// Encodes it, and returns its length.
+    pub fn write(&self, buffer: &mut [u8]) -> usize {
+        message!(leadership_codec::LeadershipEncoder, buffer, |fields| {
+            fields.member(self.member).term(self.term).leader(self.leader).seq(self.seq)
+        })
+    }
+
+    /// Queues it for every client, at the start of a message: clients look for it only there.
+    pub(super) fn push_to_all(&self, streams: &IngressStreams, connections: &mut impl ResponseStreams) {
+        streams.connections().for_each(|connection| connections.end_message(connection));
+        connections.push_to_all(LEADERSHIP_BYTES, |buffer| self.write(buffer));
+    }
+}
