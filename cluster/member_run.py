@@ -11,6 +11,7 @@ from seriatim._common.log import Log
 from seriatim._core.member import Member
 from seriatim.cluster.certificates import read_pem
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.failure_detector import FailureDetector
 from seriatim.cluster.reports import MemberReports
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit
@@ -63,6 +64,7 @@ class MemberRun(Closeable):
             self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id)
             self._native = _create(self._resources, config, cluster, member_id, writer=self._writer, replica=replica)
             stack.callback(self.release_replica)
+            self._detector = stack.enter_context(FailureDetector(cluster, member_id, self._native.suspect))
             self._stack = stack.pop_all()
 
     def run(self, stopping: threading.Event, set_status: Callable[[dict[str, Any]], None]) -> int:
@@ -100,6 +102,7 @@ class MemberRun(Closeable):
     def set_cluster(self, cluster: ClusterConfig) -> None:
         """Use the members' addresses of a changed cluster file."""
         self._native.set_members(_addresses(cluster))
+        self._detector.set_peers(cluster)
 
     def operate(self, operation: str, member_id: int) -> tuple[str, bool] | None:
         """Pass on an operator's request. Return None if it is accepted, else the reason and whether that passes."""
@@ -112,6 +115,7 @@ class MemberRun(Closeable):
 
     def release_replica(self) -> Replica | None:
         """Free the native member. Return its replica if it was a follower."""
+        self._detector.close()
         replica = self._native.close()
         return Replica.adopt(replica) if replica else None
 

@@ -110,11 +110,22 @@ class CopyServer:
                 self._authorize(names)
                 while True:
                     request, _ = receive_message(connection.recv_into, REQUEST_BYTES_MAX)
-                    send_message(connection, *self._respond(request, is_member=self._authorize(names)))
+                    is_member = self._authorize(names)
+                    if is_member and request.get("get") == "watch":
+                        return self._pass_to_member(connection, request)
+                    send_message(connection, *self._respond(request, is_member=is_member))
             except (ConnectionError, TimeoutError, ssl.SSLEOFError):
                 pass
             except (OSError, CopyFailed) as error:
                 self._log.warning("the copy service has refused a connection", address=address, error=str(error))
+
+    def _pass_to_member(self, connection: ssl.SSLSocket, request: Fields) -> None:
+        """Give a failure detector's connection to the parent, so that it closes at once when that dies."""
+        if not isinstance(member_id := request.get("member"), int):
+            raise CopyFailed("its watch request names no member")
+        with socket.socket(fileno=os.dup(self._settings.parent_fd)) as parent:
+            socket.send_fds(parent, [json.dumps({"watcher": member_id}).encode()], [connection.fileno()])
+        send_message(connection, {})
 
     def _handshake(self, connection: ssl.SSLSocket) -> list[str]:
         """Return the names in the client's certificate."""

@@ -17,6 +17,7 @@ from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim.cluster.catch_up.protocol import Fields
 from seriatim.cluster.catch_up.requests import NOT_RUNNING
+from seriatim.cluster.catch_up.watchers import Watchers
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, certificate_name
 from seriatim.cluster.file_watch import ClusterFileWatch
@@ -59,6 +60,7 @@ class CopyService(Closeable):
         self._member = cluster.node(member_id)
         self._log = Log("seriatim.cluster")
         tls_context(self._member.certificate, self._member.key, cluster.ca, is_server=True)
+        self._watchers = Watchers()
         self._listener = _listen(self._member)
         try:
             self._start()
@@ -102,17 +104,20 @@ class CopyService(Closeable):
         """Publish the member's status. The progress of its `peers` advances their retention claims. Call it several
         times a second; it never waits for the child.
 
-        It also forwards the child's log, passes an operator's requests to `operate`, reads a changed cluster file, and
-        restarts a child that has died.
+        It also forwards the child's log, passes an operator's requests to `operate`, reads a changed cluster file,
+        takes over the connections of failure detectors, and restarts a child that has died.
         """
         self._watch.poll()
         with contextlib.suppress(OSError):
-            while line := self._channel.recv(MESSAGE_BYTES_MAX):
-                details = json.loads(line)
+            while (received := socket.recv_fds(self._channel, MESSAGE_BYTES_MAX, 1))[0]:
+                details, fds = json.loads(received[0]), received[1]
                 if "request" in details:
                     self._respond(details, operate)
-                else:
+                elif "event" in details:
                     self._log.warning(details.pop("event"), **details)
+                elif fds:
+                    self._watchers.add(details["watcher"], fds[0])
+        self._watchers.drain()
         if self._child.poll() is not None and time.monotonic() - self._started_at > RESTART_INTERVAL_S:
             self._log.warning("the copy service has ended, and is restarted", exit_code=self._child.returncode)
             self._channel.close()
@@ -136,6 +141,7 @@ class CopyService(Closeable):
         self._child.wait()
         self._channel.close()
         self._listener.close()
+        self._watchers.close()
 
 
 def _listen(member: MemberConfig | StandbyConfig) -> socket.socket:

@@ -1,5 +1,6 @@
 """The client of another member's copy service."""
 
+import os
 import socket
 import ssl
 import threading
@@ -98,6 +99,11 @@ class Source(Closeable):
         while part := self._request(get="snapshot", index=index, offset=len(data), publisher=publisher)[1]:
             data += part
         return bytes(data)
+
+    def watch(self, member_id: int) -> socket.socket:
+        """Have the member's own process keep this connection, without TLS from here on. Returns a second handle."""
+        self._request(get="watch", member=member_id)
+        return socket.socket(fileno=os.dup(self._connection.fileno()))
 
     def _request(self, **request: Any) -> tuple[Fields, memoryview]:
         try:

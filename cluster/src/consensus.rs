@@ -6,6 +6,7 @@ mod participants;
 mod persistence;
 mod ready;
 mod receive;
+mod suspicion;
 
 use crate::clock::LogClock;
 use crate::config::{ClusterConfig, ELECTION_TICKS, HEARTBEAT_TICKS, MemberId};
@@ -20,6 +21,7 @@ use messages::member_role::MemberRole;
 use persistence::Persistence;
 use raft::{RawNode, StateRole};
 use sequencer::log::end::LogEnd;
+use suspicion::Suspicion;
 
 /// Uncommitted blocks that a leader may have: one is being flushed while the next is on its way.
 const UNCOMMITTED_BLOCKS_MAX: u64 = 2;
@@ -82,6 +84,9 @@ pub struct Consensus {
     next_tick_ns: i64,
     /// Ticks for which this member has put off its campaign.
     delayed_ticks: usize,
+    suspicion: Option<Suspicion>,
+    /// Steady time of the leader's last message.
+    leader_heard_ns: i64,
     is_disk_healthy: bool,
     is_stopping: bool,
     /// Totals since the start.
@@ -125,6 +130,8 @@ impl Consensus {
             now,
             next_tick_ns: now.steady_ns + config.tick_ns(),
             delayed_ticks: 0,
+            suspicion: None,
+            leader_heard_ns: now.steady_ns,
             is_disk_healthy: true,
             is_stopping: false,
             counts: ConsensusCounts::default(),
@@ -279,6 +286,7 @@ impl Consensus {
         self.join_if_new();
         let is_stalled = |since_ns| now.steady_ns - since_ns > self.config.stall_timeout_ns;
         self.is_disk_healthy = !storage.is_full() && !self.persistence.waiting_since_ns().is_some_and(is_stalled);
+        self.check_suspicion();
         // The clock slews in every cycle. Doing so once per Raft tick would set it back in steps, and freeze the
         // timestamps after each.
         if self.role() == MemberRole::Leader || self.leader() == 0 {

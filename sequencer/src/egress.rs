@@ -122,7 +122,8 @@ impl<O: Outboxes> Egress<O> {
             {
                 if let (Some(recent), Some(from), 1..) = (&self.recent, logon.resend_from, next_event) {
                     recent.resend(logon.session, from, next_event - 1, |write| {
- self.connections.push(logon.connection, COPY_BYTES_MAX, write); });
+                        self.connections.push(logon.connection, COPY_BYTES_MAX, write);
+                    });
                 }
                 self.expect(logon);
                 let envelope = Envelope { seq, time_ns, epoch, ..Envelope::default() };

@@ -203,6 +203,12 @@ CONSENSUS_MUTANTS = (
         "self.engine.last_order_id().max(self.engine.last_trade_id()) + 1",
     ),
     _replace(
+        "end every logon at a change of leader",
+        "sequencer/src/replica.rs",
+        "is_cluster && Some(epoch)",
+        "!PLANTED && is_cluster && Some(epoch)",
+    ),
+    _replace(
         "accept another cluster's messages",
         "cluster/src/wire.rs",
         "if named_cluster == *cluster",

@@ -66,6 +66,7 @@ class ClientTrader(Trader):
         super().__init__()
         self._client = Client(config)
         self._client.connect()
+        self.session = self._client.session
 
     def _send(self, quantity: int) -> None:
         self._client.submit(order(quantity, quantity=quantity))

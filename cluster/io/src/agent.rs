@@ -164,6 +164,7 @@ impl Agent {
             let peers: Vec<_> = endpoints.iter().map(|(id, _)| *id).filter(|id| *id != own).collect();
             self.member.consensus.set_peers(&peers);
         }
+        inbox.suspects.drain(..).for_each(|(member, silence_ns)| self.member.consensus.suspect(member, silence_ns));
         let Some((request, result)) = inbox.request.take() else { return Ok(0) };
         result.try_send(self.member.request(request)).ok(); // the supervisor may have given up
         Ok(1)

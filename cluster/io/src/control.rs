@@ -24,6 +24,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct Inbox {
     /// New addresses of the members.
     pub endpoints: Option<Vec<(MemberId, String)>>,
+    /// Members that seem dead, each with the silence that would confirm it.
+    pub suspects: Vec<(MemberId, i64)>,
     /// An operator's request, and the channel for its result.
     pub request: Option<(Request, SyncSender<Result<(), Refusal>>)>,
 }
@@ -102,6 +104,12 @@ impl Control {
     /// Gives the agent new addresses of the members.
     pub fn set_endpoints(&self, endpoints: Vec<(MemberId, String)>) {
         self.inbox().endpoints = Some(endpoints);
+    }
+
+    /// Passes evidence of a peer's failure to [`cluster::consensus::Consensus::suspect`].
+    pub fn suspect(&self, member: MemberId, silence_ns: i64) {
+        self.inbox().suspects.push((member, silence_ns));
+        self.agent.unpark_local();
     }
 
     /// Passes an operator's request to the agent, and waits for the result.

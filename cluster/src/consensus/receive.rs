@@ -34,6 +34,9 @@ impl Consensus {
             }
             (_, Ok(Received::Raft { message, block, time_ns, membership })) => {
                 let message = Message { from: sender, to: self.config.id, ..message };
+                if sender == self.leader() {
+                    self.leader_heard_ns = self.now.steady_ns;
+                }
                 time_ns.inspect(|time_ns| self.on_time(&message, *time_ns));
                 self.add_participant(sender);
                 let asks_for_vote =
@@ -96,6 +99,7 @@ impl Consensus {
             {
                 return Ok(());
             }
+            MessageType::MsgRequestPreVote if self.outranks(&message) => return Ok(()),
             MessageType::MsgTimeoutNow if !self.is_eligible() => return Ok(()),
             MessageType::MsgAppend if !block.is_empty() => {
                 // If a stopping member kept accepting blocks, its disk would never be idle under load.

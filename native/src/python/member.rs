@@ -167,6 +167,10 @@ impl MemberHandle {
         self.0.get(py).map(|member| member.control.stop())
     }
 
+    fn suspect(&self, py: Python<'_>, member_id: MemberId, silence_ns: i64) -> PyResult<()> {
+        self.0.get(py).map(|member| member.control.suspect(member_id, silence_ns))
+    }
+
     fn checkpointed(&self, py: Python<'_>, index: u64) -> PyResult<()> {
         self.0.get(py).map(|member| member.control.disk.checkpointed.store(index, Ordering::Release))
     }

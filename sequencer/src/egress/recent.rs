@@ -131,11 +131,16 @@ impl RecentEvents {
     /// Sends a `Resend` and the deliveries after `from`. `event_count` is the number of the session's last event. Sends
     /// nothing unless the ring has all of its own events, and no drop copy unless it has all of those. `send` is
     /// given the encoder of each frame.
-    pub(super) fn resend(&self, session: u32, from: ResendFrom, event_count: u64, mut send: impl FnMut(&dyn Fn(&mut [u8]) -> usize)) {
+    pub fn resend(
+        &self,
+        session: u32,
+        from: ResendFrom,
+        event_count: u64,
+        mut send: impl FnMut(&dyn Fn(&mut [u8]) -> usize),
+    ) {
         let Some(mut events_left) = event_count.checked_sub(from.last_event) else { return };
         let CopyPosition { seq, count } = from.copies;
-        let has_copies =
-            seq >= self.first_seq && self.evicted_copies.get(&session).is_none_or(|last| *last < seq);
+        let has_copies = seq >= self.first_seq && self.evicted_copies.get(&session).is_none_or(|last| *last < seq);
         let mut missed = Vec::new();
         for delivery in self.of(session) {
             let is_in_copies = has_copies && delivery.envelope.seq >= seq;

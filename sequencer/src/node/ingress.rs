@@ -247,7 +247,8 @@ impl<A: ResponseStreams> Node<A> {
             return self.refuse(connection, Refusal { number, expected, session, reason: RefusalReason::Restored });
         }
         let position = claimed.ok().and_then(|claim| claim.last_event.zip(claim.copies));
-        let resend_from = position.map(|(last_event, copies)| ResendFrom { correlation_id: number, last_event, copies });
+        let resend_from =
+            position.map(|(last_event, copies)| ResendFrom { correlation_id: number, last_event, copies });
         let opened = match claimed {
             Ok(_) if poll.is_stopped => Err(RefusalReason::IntakeStopped),
             Ok(claim) => self.sequencer.open_session(claim, connection),

@@ -7,6 +7,7 @@ mod command_numbers;
 mod drop_copies;
 mod egress_harness;
 mod event_numbers;
+mod failover;
 mod gateways;
 mod generations;
 mod harness;

@@ -2,4 +2,5 @@
 
 mod bug_reports;
 mod scenario;
+mod suspicion;
 mod traps; // situations that Raft alone does not handle well

@@ -23,6 +23,9 @@ class Member:
     def stop(self) -> None:
         """Hand over if it leads, then end."""
 
+    def suspect(self, member_id: int, silence_ns: int) -> None:
+        """Report that a peer seems dead. If it leads, an election begins once it has been silent for this long."""
+
     def checkpointed(self, index: int) -> None:
         """Report that all blocks up to `index` are durable in segments."""
 

@@ -19,6 +19,9 @@ impl Cluster {
         let leader = self.leader().filter(|_| random.one_in(2));
         let index = target.or(leader).unwrap_or_else(|| random.below(self.hosts.len() as u64) as usize);
         let is_aimed = target.is_some();
+        if !is_aimed && random.one_in(if fault == Fault::Crash { 2 } else { 8 }) {
+            self.suspect(index, random.between(0, self.profile.election_timeout_ns / 3));
+        }
         match fault {
             Fault::Crash => self.crash(index, end_ns, context),
             Fault::TornWrite => self.crash_with(Interrupted::Torn, index, end_ns, context),
@@ -61,6 +64,15 @@ impl Cluster {
             (host.disk.faults, host.paused_until_ns, host.restart_ns) = (DiskFaults::default(), 0, 0);
             if let Process::Down { until_ns } = &mut host.process {
                 *until_ns = 0;
+            }
+        }
+    }
+
+    /// Gives every member evidence, true or false, that this one has failed.
+    pub fn suspect(&mut self, index: usize, silence_ns: i64) {
+        for host in &mut self.hosts {
+            if let Process::Running(member) = &mut host.process {
+                member.core.consensus.suspect(index as u64 + 1, silence_ns);
             }
         }
     }

@@ -1,0 +1,97 @@
+"""Tells a dead peer from a slow one, by asking its kernel.
+
+A member keeps a TCP connection to each peer's process, and sends a byte on it at short intervals. The peer's kernel
+closes the connection at once if the process dies, and acknowledges the bytes however slow the process is. If it does
+neither, the machine or the link is dead. Raft uses this only to begin an election early.
+"""
+
+import fcntl
+import select
+import socket
+import sys
+import termios
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+
+from seriatim._common.closeable import Closeable
+from seriatim.cluster.catch_up.protocol import CopyFailed
+from seriatim.cluster.catch_up.source import Source, Stopped
+from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.config import ClusterConfig
+
+PROBES_PER_ELECTION_TIMEOUT = 20
+PROBE_INTERVAL_MIN_NS = 25_000_000
+UNACKNOWLEDGED_PROBES = 6
+"""Probes after which a machine counts as dead. They outlast a delayed acknowledgement, 40 ms, and a lost packet."""
+RECONNECT_PROBES = 40
+"""Unacknowledged probes after which the connection is replaced, because TCP retries ever more seldom."""
+SETTLE_NS = 2_000_000
+"""Silence after which the last messages of a dead process are taken to have arrived."""
+CONNECT_TIMEOUT_S = 2.0
+RETRY_S = 0.2
+
+
+class FailureDetector(Closeable):
+    """Watches the peers of a member, each on a thread. A context manager.
+
+    It calls `suspect` with a peer that seems dead, and the silence in Raft that would confirm it.
+    """
+
+    def __init__(self, cluster: ClusterConfig, member_id: int, suspect: Callable[[int, int], None]) -> None:
+        own = cluster.member(member_id)
+        self._tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
+        self._member_id, self._suspect = member_id, suspect
+        self._interval_ns = max(cluster.election_timeout_ns // PROBES_PER_ELECTION_TIMEOUT, PROBE_INTERVAL_MIN_NS)
+        self._stops: dict[tuple[int, str], threading.Event] = {}
+        """The event that ends each thread, by its peer's id and address."""
+        self._lock = threading.Lock()
+        self.set_peers(cluster)
+
+    def set_peers(self, cluster: ClusterConfig) -> None:
+        """Watch exactly the other members in `cluster`."""
+        peers = {(member.id, member.peer) for member in cluster.members if member.id != self._member_id}
+        for peer in self._stops.keys() - peers:
+            self._stops.pop(peer).set()
+        for peer in peers - self._stops.keys():
+            stop = self._stops[peer] = threading.Event()
+            threading.Thread(
+                target=self._run, args=(cluster, peer[0], stop), name="seriatim-watch", daemon=True
+            ).start()
+
+    def close(self) -> None:
+        """End the calls of `suspect`. It does not wait for a thread that is connecting."""
+        with self._lock:
+            while self._stops:
+                self._stops.popitem()[1].set()
+
+    def _run(self, cluster: ClusterConfig, peer: int, stop: threading.Event) -> None:
+        while not stop.is_set():
+            # A refused connection is no evidence: a firewall refuses in the same way.
+            with suppress(CopyFailed, Stopped, OSError):
+                with Source(cluster, peer, self._tls, CONNECT_TIMEOUT_S, stop) as source:
+                    connection = source.watch(self._member_id)
+                with connection:
+                    self._watch(connection, peer, stop)
+            stop.wait(RETRY_S)
+
+    def _watch(self, connection: socket.socket, peer: int, stop: threading.Event) -> None:
+        """Probe until the connection ends. Probes are counted, not timed, so a pause of this process is no evidence."""
+        closing = select.poll()
+        closing.register(connection, select.POLLIN)
+        while not stop.is_set():
+            with suppress(ConnectionError):
+                connection.send(b"\0")
+            if closing.poll(self._interval_ns / 1e6):
+                self._report(peer, SETTLE_NS, stop)
+                return
+            unacknowledged = int.from_bytes(fcntl.ioctl(connection, termios.TIOCOUTQ, bytes(4)), sys.byteorder)
+            if unacknowledged >= RECONNECT_PROBES:
+                return
+            if unacknowledged >= UNACKNOWLEDGED_PROBES:
+                self._report(peer, UNACKNOWLEDGED_PROBES * self._interval_ns, stop)
+
+    def _report(self, peer: int, silence_ns: int, stop: threading.Event) -> None:
+        with self._lock:
+            if not stop.is_set():
+                self._suspect(peer, silence_ns)

@@ -1,0 +1,68 @@
+//! Elects a new leader before the election timeout, given evidence from outside Raft that the leader has failed.
+//!
+//! A follower with such evidence only forgets its leader and asks for pre-votes, as it would after the timeout. An
+//! election thus needs a majority of such followers, and false evidence cannot violate safety.
+
+use super::Consensus;
+use crate::config::MemberId;
+use raft::StateRole;
+use raft::eraftpb::Message;
+use std::cmp::Reverse;
+
+/// Evidence that the leader of `term` has failed.
+#[derive(Clone, Copy)]
+pub(super) struct Suspicion {
+    leader: MemberId,
+    term: u64,
+    /// The leader's silence that confirms it.
+    silence_ns: i64,
+    expiry_ns: i64,
+}
+
+impl Consensus {
+    /// Reports evidence that a member has failed. If that is the leader, then for the next election timeout this member
+    /// gives it up after only `silence_ns` without a message.
+    pub fn suspect(&mut self, member: MemberId, silence_ns: i64) {
+        if member == self.leader() && member != self.config.id {
+            let expiry_ns = self.now.steady_ns + self.config.election_timeout_ns;
+            self.suspicion = Some(Suspicion { leader: member, term: self.term(), silence_ns, expiry_ns });
+        }
+    }
+
+    /// Gives up a suspected leader that is silent.
+    #[inline]
+    pub(super) fn check_suspicion(&mut self) {
+        let Some(Suspicion { leader, term, silence_ns, expiry_ns }) = self.suspicion else { return };
+        if term != self.term() || self.now.steady_ns >= expiry_ns {
+            self.suspicion = None;
+        } else if leader == self.leader() && self.now.steady_ns - self.leader_heard_ns >= silence_ns {
+            self.raft.raft.leader_id = raft::INVALID_ID; // ends its lease, during which votes are ignored
+            let voters = self.membership.voters;
+            if self.has_joined() && self.is_eligible() && voters.contains(self.config.id) && voters.count() > 1 {
+                self.ask_for_pre_votes();
+            }
+        }
+    }
+
+    /// Decides between this member and a rival, because all followers get the evidence at once and would split the
+    /// vote. The one with the longer log, or else the lower id, continues. Returns true if that is this member, which
+    /// then ignores the rival's request.
+    pub(super) fn outranks(&mut self, pre_vote: &Message) -> bool {
+        let (term, log) = (self.term(), &self.raft.raft.raft_log);
+        if self.suspicion.is_none() || self.raft.raft.state != StateRole::PreCandidate || pre_vote.term != term + 1 {
+            return false;
+        }
+        let own = (log.last_term(), log.last_index(), Reverse(self.config.id));
+        let outranks = own > (pre_vote.log_term, pre_vote.index, Reverse(pre_vote.from));
+        if outranks {
+            self.ask_for_pre_votes(); // the rival may have ignored the last request, before it had the evidence
+        } else {
+            self.raft.raft.become_follower(term, raft::INVALID_ID);
+        }
+        outranks
+    }
+
+    fn ask_for_pre_votes(&mut self) {
+        self.raft.campaign().expect("Raft accepts its own request");
+    }
+}

@@ -1,0 +1,126 @@
+//! A new leader inherits the logons of its predecessor, and resends what their clients have missed.
+
+use crate::drop_copies::drop_copy;
+use crate::egress_harness::{EgressHarness, RecordingOutboxes};
+use crate::harness::{TestSequencer, command, instrument, new_order, sell_order};
+use crate::timed_work::cancel_on;
+use messages::cancel_on::CancelOn;
+use messages::durability::Durability::{self, Fsync, Quorum};
+use sequencer::client::egress_frames::read_resend;
+use sequencer::client::rows::RowCallback;
+use sequencer::client::{ClientSession, Logon};
+use sequencer::egress::Egress;
+use sequencer::egress::recent::{RecentEvents, ResendFrom};
+use sequencer::ingress::intake::{Claim, INHERITED};
+use sequencer::replica::Replica;
+use sequencer::session::drop_copies::CopyPosition;
+
+const CLIENT: u64 = 77;
+
+fn leader(node: TestSequencer) -> EgressHarness {
+    EgressHarness { node, egress: Egress::new(RecordingOutboxes::default(), Quorum) }
+}
+
+/// Returns the successor of a leader whose client has an order with cancel on disconnect, and that client's claim.
+fn successor(durability: Durability) -> (EgressHarness, Claim) {
+    let mut old = leader(TestSequencer::new(Quorum));
+    let logon = old.log_on(Claim { instance: CLIENT, ..Claim::default() }, 1);
+    for (number, body) in (1..).zip([instrument(), cancel_on(CancelOn(1)), new_order(1)]) {
+        old.send(1, &command(logon, number, &body));
+    }
+    old.run_for(1);
+    let claim = Claim { session: logon.session, instance: CLIENT, resumes: true, ..Claim::default() };
+    (leader(old.node.restarted(durability)), claim)
+}
+
+fn has_orders(harness: &mut EgressHarness, claim: Claim) -> bool {
+    harness.run_for(1);
+    assert_eq!(harness.node.replayed().state_hash(), harness.node.sequencer.replica().state_hash());
+    harness.node.sequencer.replica().engine().has_orders(claim.session)
+}
+
+#[test]
+fn a_client_that_is_back_keeps_its_logon_and_its_orders() {
+    let (mut harness, claim) = successor(Quorum);
+    let resumed = harness.log_on(claim, 2);
+    assert_eq!((resumed.epoch, resumed.is_moved, harness.node.sequencer.has_inherited_logons()), (1, true, false));
+    harness.disconnect(INHERITED);
+    assert!(has_orders(&mut harness, claim));
+    harness.disconnect(2);
+    assert!(!has_orders(&mut harness, claim));
+}
+
+#[test]
+fn the_orders_of_a_client_that_is_not_back_in_time_are_cancelled() {
+    let (mut harness, claim) = successor(Quorum);
+    assert!(has_orders(&mut harness, claim));
+    harness.disconnect(INHERITED);
+    assert!(!has_orders(&mut harness, claim));
+}
+
+#[test]
+fn another_client_gets_an_inherited_session_at_once_and_that_is_a_disconnect() {
+    let (mut harness, claim) = successor(Quorum);
+    let logon = harness.log_on(Claim { instance: CLIENT + 1, resumes: false, yields: true, ..claim }, 2);
+    assert_eq!((logon.epoch, has_orders(&mut harness, claim)), (2, false));
+}
+
+#[test]
+fn a_single_node_inherits_no_logon() {
+    let (mut harness, claim) = successor(Fsync);
+    assert!(!harness.node.sequencer.has_inherited_logons() && !has_orders(&mut harness, claim));
+}
+
+/// Returns the log of two sessions that trade, and the frames that the second, which copies the first, was sent.
+fn traded() -> (Vec<Vec<u8>>, Logon, Vec<Vec<u8>>) {
+    let mut harness = leader(TestSequencer::new(Quorum));
+    let [source, subscriber] = [1, 2].map(|connection| harness.log_on(Claim::default(), connection));
+    harness.send(1, &command(source, 1, &instrument()));
+    harness.send(2, &command(subscriber, 1, &drop_copy(source.session, true)));
+    for round in 0..4 {
+        // Trades between the two, and of the source with itself, which has two copies in one frame.
+        harness.send(1, &command(source, 2 + 3 * round, &new_order(10 + round)));
+        harness.send(2, &command(subscriber, 2 + round, &sell_order(20 + round)));
+        harness.send(1, &command(source, 3 + 3 * round, &new_order(30 + round)));
+        harness.send(1, &command(source, 4 + 3 * round, &sell_order(40 + round)));
+    }
+    harness.run_for(1);
+    let mut frames = harness.frames(2);
+    let logon = crate::egress_harness::decode_logon(&frames.remove(0));
+    (harness.node.log, logon, frames)
+}
+
+#[test]
+fn a_resend_is_the_rest_of_the_predecessor_s_stream_or_says_what_it_lacks() {
+    let (log, logon, frames) = traded();
+    let mut outcomes = std::collections::BTreeSet::new();
+    for capacity in [1, 2, 7, 30, 1_000] {
+        let (mut replica, mut recent) = (Replica::default(), RecentEvents::after(0, capacity));
+        for block in &log {
+            let applied = replica.apply_block(block, |frame, applied, replica| {
+                recent.record(frame, applied, replica.events(), replica.sessions().copies())
+            });
+            applied.expect("the next block");
+        }
+        let event_count = replica.sessions().get(logon.session).expect("the session").event_count;
+        let mut client = ClientSession::new(logon);
+        client.copies = CopyPosition::after(0);
+        for (received, frame) in frames.iter().enumerate() {
+            let mut resent = Vec::new();
+            let from = ResendFrom { correlation_id: 9, last_event: client.last_event().number, copies: client.copies };
+            recent.resend(logon.session, from, event_count, |write| {
+                let mut buffer = [0; 512];
+                let length = write(&mut buffer);
+                resent.push(buffer[..length].to_vec());
+            });
+            let has_copies = resent.first().map(|first| read_resend(first).expect("a Resend").1);
+            let is_due =
+                |frame: &&Vec<u8>| has_copies == Some(true) || crate::egress_harness::split_copy(frame).0.is_none();
+            assert!(resent.is_empty() || resent[1..].iter().eq(frames[received..].iter().filter(is_due)));
+            assert!(capacity < 1_000 || has_copies == Some(true));
+            outcomes.insert(has_copies);
+            client.read(frame, 0, &mut RowCallback::new(|_| {}));
+        }
+    }
+    assert_eq!(outcomes.len(), 3, "nothing, only its own events, and all");
+}

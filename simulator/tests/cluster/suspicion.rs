@@ -1,0 +1,33 @@
+//! Elections that begin on evidence of the leader's failure, before the election timeout.
+
+use crate::scenario::{FOR_EVER, Scenario};
+use simulator::faults::Fault;
+use simulator::report::Count;
+
+#[test]
+fn followers_that_suspect_a_dead_leader_elect_another_in_one_early_round() {
+    for (nodes, seed) in (0..8).map(|seed| (if seed < 6 { 3 } else { 5 }, seed)) {
+        let mut scenario = Scenario::with(nodes, seed, |profile| profile.election_timeout_ns = 30_000_000);
+        let [leader] = scenario.roles();
+        let term = scenario.consensus(leader).term();
+        scenario.inject(Fault::Crash, leader, FOR_EVER);
+        scenario.cluster().suspect(leader, 0);
+        let start_ns = scenario.world.now_ns();
+        let successor = scenario.expect_successor(leader, 1);
+        assert!(scenario.world.now_ns() - start_ns < scenario.timeout_ns / 2, "seed {seed}");
+        assert_eq!(scenario.consensus(successor).term(), term + 1, "seed {seed}");
+        scenario.finish();
+    }
+}
+
+#[test]
+fn false_evidence_does_not_depose_a_leader_that_a_majority_hears() {
+    let mut scenario = Scenario::new(3);
+    let [leader, follower] = scenario.roles();
+    scenario.block(leader, follower, 1);
+    let silence_ns = scenario.timeout_ns * 3 / 10;
+    scenario.cluster().suspect(leader, silence_ns);
+    scenario.run(3);
+    assert_eq!(scenario.count(Count::Elections), 1);
+    scenario.finish();
+}

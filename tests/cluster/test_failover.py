@@ -1,0 +1,146 @@
+"""When a cluster of real processes changes its leader, and what its clients notice."""
+
+import os
+import signal
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from threading import Event
+
+import numpy as np
+import pytest
+
+from seriatim.client import Client, Link
+from seriatim.cluster.clients import client_config
+from seriatim.config import ClientConfig
+from seriatim.engine import CancelOn, CancelReason, ConfigureSession, DropCopy, EventKind
+from seriatim.tools.supervisor.cluster import SupervisedCluster
+from seriatim.tools.supervisor.driver import supervised_driver
+from tests.bus.bus_help import instrument, order, popen, wait_for
+from tests.cluster.cluster_help import BOUND_S, new_cluster
+from tests.cluster.traders import ClientTrader
+
+ELECTION_TIMEOUT_S = 4.0
+"""So long that a test can tell an early election from an ordinary one on a loaded machine."""
+
+DOOMED_CLIENT = """
+import sys, time
+from seriatim.client import Client
+from seriatim.cluster.clients import venue_config
+from seriatim.engine import CancelOn, ConfigureSession
+from tests.bus.bus_help import order
+client = Client(venue_config(sys.argv[1], aeron_dir=sys.argv[2], key_file=sys.argv[3], timeout_s=60))
+client.connect()
+client.call(ConfigureSession(CancelOn.DISCONNECT))
+client.call(order(1))
+print(client.session, flush=True)
+time.sleep(600)
+"""
+
+Venue = tuple[SupervisedCluster, ClientConfig]
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    """A cluster without recorders, so that a client can get missed events only from the new leader."""
+    folder, timeout_ms = tmp_path_factory.mktemp("failover"), round(1e3 * ELECTION_TIMEOUT_S)
+    with supervised_driver() as aeron_dir, new_cluster(folder, election_timeout_ms=timeout_ms) as cluster:
+        config = client_config(cluster.config, aeron_dir=aeron_dir, key=cluster.key, timeout_s=BOUND_S)
+        with Client(config) as operator:
+            operator.call(instrument())
+        yield cluster, config
+
+
+@pytest.fixture
+def venue(running: Venue) -> Venue:
+    """The shared cluster, once all its members run and watch each other."""
+    cluster, _ = running
+    cluster.start()
+    cluster.await_caught_up()
+    wait_for(lambda: all(watch_connections(popen(member).pid) >= 4 for member in cluster.members), BOUND_S)
+    return running
+
+
+def watch_connections(pid: int) -> int:
+    """The number of a process's established TCP connections: two for each peer, once both watch each other."""
+    with open(f"/proc/{pid}/net/tcp") as table:  # noqa: PTH123
+        established = {f"socket:[{fields[9]}]" for line in table if (fields := line.split())[3] == "01"}
+    links = (os.path.realpath(entry.path).rpartition("/")[2] for entry in os.scandir(f"/proc/{pid}/fd"))
+    return sum(link in established for link in links)
+
+
+def test_a_killed_leader_is_replaced_before_the_election_timeout(venue: Venue):
+    cluster, config = venue
+    with Client(config) as client:
+        started_at = time.monotonic()
+        cluster.leader().kill()
+        client.call(order(1))
+        assert time.monotonic() - started_at < 0.75 * ELECTION_TIMEOUT_S
+
+
+def test_a_leader_that_is_only_slow_is_not_replaced(venue: Venue):
+    """The pause is longer than the silence after which a dead machine is given up, 0.3 election timeouts."""
+    cluster, config = venue
+    leader = cluster.leader()
+    term = leader.counters()["term"]
+    leader.pause()
+    time.sleep(0.45 * ELECTION_TIMEOUT_S)
+    leader.resume()
+    with Client(config) as client:
+        client.call(order(1))
+    assert [member.counters()["term"] for member in cluster.members] == [term] * 3
+
+
+@pytest.mark.parametrize("fault", ["kill", "stop"])
+def test_a_client_keeps_its_orders_and_a_subscriber_misses_no_copy(venue: Venue, fault: str):
+    cluster, config = venue
+    trader, stopped, aborted = ClientTrader(config), Event(), Event()
+    copies: list[int] = []
+    with Link(config) as link, ThreadPoolExecutor(1) as pool:
+        *makers, subscriber = link.sessions(20)
+        for maker in makers:
+            maker.call(ConfigureSession(CancelOn.DISCONNECT))
+            maker.call(order(1))
+        subscriber.call(DropCopy(trader.session))
+
+        def has_copies(count: int) -> bool:
+            events = subscriber.poll()
+            assert set(events["kind"].tolist()) <= {EventKind.ACCEPTED}
+            copies.extend(events["quantity"].tolist())
+            return len(copies) >= count
+
+        run = pool.submit(trader.run, stopped, aborted)
+        try:
+            wait_for(lambda: has_copies(100), BOUND_S)
+            getattr(cluster.leader(), fault)()
+            sent = len(trader.sent)
+            wait_for(lambda: has_copies(sent + 100), BOUND_S)
+            stopped.set()
+            run.result(BOUND_S)
+        finally:
+            aborted.set()
+        wait_for(lambda: has_copies(len(trader.sent)), BOUND_S)
+        assert copies == trader.sent == list(trader.accepted.elements())
+        for maker in makers:
+            assert maker.call(order(2))["kind"].tolist() == [EventKind.ACCEPTED]
+            assert (len(maker.poll()), maker.epoch) == (0, 1)
+
+
+def test_the_orders_of_a_client_that_died_with_the_leader_are_cancelled(venue: Venue):
+    cluster, config = venue
+    with ExitStack() as stack:
+        arguments = [sys.executable, "-c", DOOMED_CLIENT, cluster.file, config.aeron_dir, cluster.key_file]
+        doomed = stack.enter_context(subprocess.Popen(arguments, stdout=subprocess.PIPE))
+        stack.callback(doomed.kill)
+        subscriber = stack.enter_context(Client(config))
+        assert doomed.stdout is not None
+        subscriber.call(DropCopy(int(doomed.stdout.readline())))
+        doomed.send_signal(signal.SIGSTOP)
+        cluster.leader().kill()
+        doomed.kill()
+        assert subscriber.wait(BOUND_S)
+        events: np.ndarray = subscriber.poll()
+        assert events[["kind", "reason"]].tolist() == [(EventKind.CANCELLED, CancelReason.DISCONNECTED)]
