@@ -40,6 +40,7 @@ nav:
   - Concepts:
       - concepts/architecture.md
       - concepts/cluster.md
+      - concepts/failover.md
       - concepts/guarantees.md
       - concepts/matching.md
       - concepts/glossary.md

@@ -123,8 +123,7 @@ class CopyServer:
         """Give a failure detector's connection to the parent, so that it closes at once when that dies."""
         if not isinstance(member_id := request.get("member"), int):
             raise CopyFailed("its watch request names no member")
-        with socket.socket(fileno=os.dup(self._settings.parent_fd)) as parent:
-            socket.send_fds(parent, [json.dumps({"watcher": member_id}).encode()], [connection.fileno()])
+        socket.send_fds(self._parent, [json.dumps({"watcher": member_id}).encode()], [connection.fileno()])
         send_message(connection, {})
 
     def _handshake(self, connection: ssl.SSLSocket) -> list[str]:

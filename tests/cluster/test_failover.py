@@ -66,7 +66,7 @@ def venue(running: Venue) -> Venue:
 
 def watch_connections(pid: int) -> int:
     """The number of a process's established TCP connections: two for each peer, once both watch each other."""
-    with open(f"/proc/{pid}/net/tcp") as table:  # noqa: PTH123
+    with open(f"/proc/{pid}/net/tcp") as table:
         established = {f"socket:[{fields[9]}]" for line in table if (fields := line.split())[3] == "01"}
     links = (os.path.realpath(entry.path).rpartition("/")[2] for entry in os.scandir(f"/proc/{pid}/fd"))
     return sum(link in established for link in links)
