@@ -119,7 +119,7 @@ class SimulatedVenue(FailoverVenue):
         one. With `fallback` it changes to gRPC while UDP is blocked, which needs a single node.
         """
         if fallback and len(self.members) > 1:
-            raise ConfigError("the gRPC fallback works only with a single node; omit fallback, or nodes")
+            raise ConfigError("the gRPC fallback is simulated only with a single node; omit fallback, or nodes")
         client = SimulatedClient(
             self,
             self.native.add_client(fallback, TIMEOUT_S),
@@ -186,6 +186,7 @@ class SimulatedVenue(FailoverVenue):
         journal. Return the state of the log.
         """
         self.heal()
+        self.native.resume_clients()
         self._settle(lambda: self.native.unsettled() is None)
         self.native.check_end()
         self._raise_on_violation()

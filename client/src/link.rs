@@ -294,6 +294,11 @@ impl<T: Transport> Link<T> {
         }
     }
 
+    /// Lets a link that has given up after `reconnect_ns` log on again, as the program's next call would.
+    pub fn resume(&mut self) {
+        self.is_suspended = false;
+    }
+
     /// Sends the queued frames. Returns false if back pressure leaves some unsent.
     #[inline]
     pub fn flush(&mut self) -> bool {

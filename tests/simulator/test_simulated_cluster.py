@@ -6,7 +6,7 @@ from decimal import Decimal
 import pytest
 
 from seriatim.engine import EventKind, Instrument, NewOrder, Side
-from seriatim.errors import ConfigError
+from seriatim.errors import ConfigError, OutcomeUnknown
 from seriatim.simulator import CLUSTER_FAULTS, SimulatedVenue
 from seriatim.simulator.venue import DEFAULT_CLUSTER_FAULTS
 
@@ -69,6 +69,17 @@ def test_the_seeds_faults_do_not_end_those_of_the_test(fault: str):
         venue.run(20_000)
         assert len(venue.injected_faults) > 40
         assert client.answered == 1
+        assert venue.check().live_orders == 1
+
+
+def test_a_check_settles_the_command_of_a_client_that_has_given_up():
+    with SimulatedVenue(nodes=3, faults=()) as venue:
+        client = venue.client()
+        client.call(OAK)
+        for follower in venue.followers():
+            venue.kill(follower)
+        with pytest.raises(OutcomeUnknown):
+            client.call(NewOrder(1, OAK.id, Side.BUY, 1, 100))
         assert venue.check().live_orders == 1
 
 

@@ -159,10 +159,12 @@ def shrink(item: pytest.Item, nextitem: pytest.Item | None, shrink_s: float) -> 
 
 
 def timeline_text(failure: Failure) -> str:
-    """The end of the timeline, after the last faults that precede it."""
+    """The end of the timeline, after the last faults and actions of the test that precede it."""
     earlier, last = failure.timeline[:-TIMELINE_LINES], failure.timeline[-TIMELINE_LINES:]
     faults = [line for line in earlier if " ms  fault " in line][-TIMELINE_LINES // 4 :]
-    return "\n".join([*faults, *(["…"] if earlier else []), *last])
+    actions = [line for line in earlier if " ms  the test " in line][-TIMELINE_LINES // 4 :]
+    kept = [line for line in earlier if line in faults or line in actions]
+    return "\n".join([*kept, *(["…"] if earlier else []), *last])
 
 
 def shrunk_text(original: Failure, smallest: Failure) -> str:

@@ -120,6 +120,10 @@ impl Venue {
         self.with(ControlledWorld::clear_faults)
     }
 
+    fn resume_clients(&self) -> PyResult<()> {
+        self.with(|venue| (0..venue.clients()).for_each(|client| venue.link_mut(client).resume()))
+    }
+
     fn check_end(&self) -> PyResult<()> {
         self.with(|venue| venue.world.check_end())
     }
