@@ -57,7 +57,7 @@ def warn(*warnings: str) -> None:
 
 @click.group("gateway")
 def command() -> None:
-    """Run a FIX, HTTP or gRPC gateway in front of a node."""
+    """Run a FIX, HTTP or gRPC gateway in front of a node or a cluster."""
 
 
 @command.command("fix")
@@ -165,12 +165,14 @@ def http(
 @command.command("grpc")
 @option("--config", "config_file", type=FILE, help="TOML file with TLS and other settings.")
 @option("--listen", metavar="HOST:PORT", help=f"gRPC address. [default: {GRPC_LISTEN}]")
+@option("--cluster", "cluster_file", type=FILE, help="Cluster file: relay to its leader instead of a single node.")
 @node_driver_option
 @service()
-def grpc(*, config_file: Path | None, listen: str | None, aeron_dir: str, parent_exited: Callable[[], bool]) -> None:
+def grpc(*, config_file: Path | None, listen: str | None, cluster_file: Path | None, aeron_dir: str, parent_exited: Callable[[], bool]) -> None:
     """Run the gRPC gateway, a fallback for clients whose UDP is blocked.
 
-    It relays their messages to a node and its recorder. It has no key: each client logs on with its own.
+    It relays their messages to a node or a cluster's leader, and to a recorder. It has no key: each client logs on
+    with its own.
 
     \b
     Examples:
@@ -181,9 +183,11 @@ def grpc(*, config_file: Path | None, listen: str | None, aeron_dir: str, parent
         from seriatim.gateways.grpc.server import serve  # noqa: PLC0415 - grpcio is optional
     except ImportError as error:
         raise ConfigError(f"this command needs grpcio: pip install 'seriatim[grpc]' ({error})") from None
-    config = GrpcConfig(venue=ClientConfig(aeron_dir=aeron_dir))
     if config_file is not None:
+        refuse_venue_options(cluster_file, None, "")
         config = read_grpc_config(config_file, aeron_dir)
+    else:
+        config = GrpcConfig(venue=venue_config(cluster_file, aeron_dir=aeron_dir))
     warn(*checked_settings_file(config_file, config.venue, aeron_dir).overrides("listen", "--listen", listen))
     if config.venue.key or config.venue.user:
         warn(f"user and key-file in {config_file} have no effect: each client logs on with its own key")

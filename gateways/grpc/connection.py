@@ -3,15 +3,15 @@
 from collections.abc import Iterable
 from typing import get_args
 
-from seriatim._transport.recorder_connection import recorder_channel
 from seriatim._transport.response_stream import Streams
 from seriatim.aeron import Aeron, MessageBatch
 from seriatim.auth._follow_proof import PROTOCOL_VERSION as FOLLOW_VERSION
 from seriatim.auth._follow_proof import Request
-from seriatim.config import FOLLOW_STREAM, INGRESS_STREAM, ClientConfig
+from seriatim.config import FOLLOW_STREAM, INGRESS_STREAM
 from seriatim.errors import SeriatimError
 from seriatim.gateways.grpc.outstanding import OutstandingLogons, frame_offsets, template_of
 from seriatim.gateways.grpc.quota import ConnectionQuota
+from seriatim.gateways.grpc.routes import VenueRoutes
 from seriatim.metrics.counters import Counts
 from seriatim.schemas import Challenge, CodecError, Connect, FollowEnded, Heartbeat, Logon, Refused, decode
 
@@ -63,22 +63,19 @@ def read_connect(message: bytes) -> Connect:
 
 
 class VenueConnection:
-    """A connection opened for a client's first message, which must be a Connect. Raises BadMessage, AeronError."""
+    """A connection opened for a client's Connect, to the leader or a recorder. Raises BadMessage, AeronError."""
 
     def __init__(
-        self, aeron: Aeron, venue: ClientConfig, first_message: bytes, counts: Counts, quota: ConnectionQuota
+        self, aeron: Aeron, routes: VenueRoutes, connect: Connect, counts: Counts, quota: ConnectionQuota
     ) -> None:
-        self._counts, self._quota = counts, quota
+        self._routes, self._counts, self._quota = routes, counts, quota
         self._user: str | None = None
         """The user that the client has named; not yet authenticated."""
-        connect = read_connect(first_message)
-        self.is_to_recorder = connect.protocol_version == FOLLOW_VERSION
-        channel, stream = (
-            (recorder_channel(venue), FOLLOW_STREAM) if self.is_to_recorder else (venue.ingress, INGRESS_STREAM)
-        )
-        if not channel:
+        self._leader, self.is_to_recorder = routes.last_leader, connect.protocol_version == FOLLOW_VERSION
+        self.channel, stream = (routes.recorder, FOLLOW_STREAM) if self.is_to_recorder else (self._leader, INGRESS_STREAM)
+        if not self.channel:
             raise BadMessage("this gateway has no recorder configured")
-        self._streams = Streams(aeron, channel, stream, venue.egress)
+        self._streams = Streams(aeron, self.channel, stream, routes.venue.egress)
         self._batch = MessageBatch(RESPONSE_BUFFER_BYTES, 1_024)
         self.is_logged_on = False
         """True once the venue has authenticated the client."""
@@ -95,6 +92,11 @@ class VenueConnection:
     def is_connected(self) -> bool:
         """True if the venue is subscribed to this connection. Raises AeronError."""
         return self._streams.publication.is_connected
+
+    @property
+    def is_superseded(self) -> bool:
+        """True if another member leads now. Aeron takes seconds to notice that the old one's machine is dead."""
+        return self._routes.leader() not in (None, self._leader)
 
     def offer(self, message: bytes) -> bool:
         """Send a message, or return False under back pressure. Raises BadMessage, QuotaExceeded, AeronError."""

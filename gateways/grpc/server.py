@@ -7,7 +7,7 @@ node, which then disconnects it like any slow consumer. While the node does not 
 import asyncio
 import time
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import Any
 
 import grpc
@@ -19,8 +19,9 @@ from seriatim._transport.drivers import driver_runs
 from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, unpack
 from seriatim.aeron import Aeron, AeronError
 from seriatim.errors import ConfigError, SeriatimError
-from seriatim.gateways.grpc.connection import VenueConnection, is_heartbeat
+from seriatim.gateways.grpc.connection import VenueConnection, is_heartbeat, read_connect
 from seriatim.gateways.grpc.quota import ConnectionQuota, QuotaExceeded
+from seriatim.gateways.grpc.routes import VenueRoutes
 from seriatim.gateways.grpc.settings import GrpcConfig
 from seriatim.gateways.settings import Tls, address_of, read_pem
 from seriatim.metrics.counters import Counts
@@ -30,6 +31,8 @@ log, throttled_log = Log("seriatim.grpc"), ThrottledLog("seriatim.grpc")
 POLL_INTERVAL_S = 0.05
 CONNECT_TIMEOUT_S = 1.0
 """Time within which a running node or recorder subscribes to a new connection."""
+LEADER_TIMEOUT_S = 5.0
+"""Time for which a new call waits for a cluster to have a leader."""
 LOGON_TIMEOUT_S = 10.0
 """A client that has not logged on within this time is disconnected, to free its slot."""
 PARK_S, IDLE_PARK_S = 0.001, 0.01
@@ -63,14 +66,14 @@ def serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str
 async def _serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str], None]) -> None:
     server = grpc.aio.server(options=server_options())
     address = listen(server, config)
-    with Counts("grpc", address, config.venue.aeron_dir) as counts:
-        relay = RelayService(config, counts)
+    with Counts("grpc", address, config.venue.aeron_dir) as counts, closing(VenueRoutes(config.venue)) as routes:
+        relay = RelayService(config, routes, counts)
         service, method = METHOD.removeprefix("/").split("/")
         handlers = {method: grpc.stream_stream_rpc_method_handler(relay.carry)}
         server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler(service, handlers),))
         try:
             await server.start()
-            log.info("gateway started", address=address, venue=config.venue.ingress)
+            log.info("gateway started", address=address, venue=" ".join(config.venue.ingress_channels))
             on_start(address)
             while not ended():
                 counts.write()
@@ -112,8 +115,8 @@ class DrainTimeout(SeriatimError):
 class RelayService:
     """The handler of the `Carry` call."""
 
-    def __init__(self, config: GrpcConfig, counts: Counts) -> None:
-        self._config, self._counts = config, counts
+    def __init__(self, config: GrpcConfig, routes: VenueRoutes, counts: Counts) -> None:
+        self._config, self._routes, self._counts = config, routes, counts
         self._aeron: Aeron | None = None
         self._quota = ConnectionQuota(config.connections_max)
         counts.update({"connections": 0, "refused": 0, "messages in": 0, "messages out": 0})
@@ -168,21 +171,40 @@ class RelayService:
         if data is None:
             return
         messages = unpack(data)
-        first_message = messages[0] if messages else b""
-        connection = VenueConnection(self._connect(), self._config.venue, first_message, self._counts, self._quota)
+        connect = read_connect(messages[0] if messages else b"")
+        await wait_for_leader(self._routes)
+        connection = VenueConnection(self._connect(), self._routes, connect, self._counts, self._quota)
         try:
-            await wait_connected(connection)
+            await wait_connected(connection, self._routes)
             await exchange(connection, requests, context, messages)
         finally:
             with suppress(AeronError):
                 connection.close()
 
 
-async def wait_connected(connection: VenueConnection) -> None:
+async def wait_for_leader(routes: VenueRoutes) -> None:
+    """Wait out an election. Raises VenueUnavailable."""
+    deadline = time.monotonic() + LEADER_TIMEOUT_S
+    while routes.leader() is None:
+        if time.monotonic() > deadline:
+            raise VenueUnavailable("the gateway finds no leader; a majority of the members must run")
+        await asyncio.sleep(IDLE_PARK_S)
+
+
+def check_leader(connection: VenueConnection) -> None:
+    """Raise VenueUnavailable after a change of leader, so that the client calls again."""
+    if connection.is_superseded:
+        raise VenueUnavailable("the cluster has a new leader; call again")
+
+
+async def wait_connected(connection: VenueConnection, routes: VenueRoutes) -> None:
     """Wait until the venue has subscribed. Raises VenueUnavailable."""
     deadline = time.monotonic() + CONNECT_TIMEOUT_S
     while not connection.is_connected:
+        check_leader(connection)
         if time.monotonic() > deadline:
+            if connection.is_to_recorder:
+                routes.skip_recorder(connection.channel)
             raise VenueUnavailable(f"the gateway cannot reach a {'recorder' if connection.is_to_recorder else 'node'}")
         await asyncio.sleep(PARK_S)
 
@@ -241,6 +263,7 @@ async def forward_responses(
         elif not connection.is_logged_on and time.monotonic() > logon_deadline:
             raise TimeoutError
         else:
+            check_leader(connection)
             with suppress(TimeoutError):
                 async with asyncio.timeout(PARK_S if time.monotonic() - active_at < IDLE_S else IDLE_PARK_S):
                     await activity.wait()

@@ -17,7 +17,7 @@ CONNECTIONS_MAX = 64
 class GrpcConfig:
     """Settings of one gRPC gateway.
 
-    venue: The connection to the node and a recorder. It needs no key, because clients authenticate themselves.
+    venue: The node or cluster, and its recorders. It needs no key, because clients authenticate themselves.
     listen: The address to listen on, as HOST:PORT.
     listen_beyond_loopback: Allow an address other than loopback. Requires `tls`.
     tls: Certificate and key. With `authorities`, clients need certificates too.
@@ -33,8 +33,6 @@ class GrpcConfig:
     def __post_init__(self) -> None:
         check_settings(self.venue, ClientConfig)
         check_types(self, "")
-        if self.venue.members or self.venue.recorders:
-            raise ConfigError("the gRPC gateway relays to one node and one recorder; set ingress and recorder instead")
         if is_beyond_loopback(self.listen, self.listen_beyond_loopback) and self.tls is None:
             raise ConfigError(
                 f"{self.listen} is reachable from other machines, so orders must be encrypted in transit: add [tls]"

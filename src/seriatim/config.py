@@ -269,8 +269,6 @@ class ClientConfig:
             raise ConfigError("both ingress and members are set; use ingress for a single node, members for a cluster")
         if self.recorders and self.recorder is not None:
             raise ConfigError("both recorder and recorders are set; name all recorders in recorders")
-        if self.members and self.fallback is not None:
-            raise ConfigError("a fallback leads to a single node; leave it out with members")
         for name, channels in (("members", self.members), ("recorders", self.recorders)):
             for channel in channels:
                 check_channel(name, channel)

@@ -10,7 +10,6 @@ from seriatim.cluster.config import load_cluster
 from seriatim.cluster.init import init_cluster
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
-from seriatim.gateways.grpc.settings import GrpcConfig
 from seriatim.gateways.settings import read_venue
 from tests.cluster.cluster_help import WAL_BYTES
 
@@ -36,8 +35,6 @@ def test_a_gateways_file_names_the_cluster_file_or_the_lists(file: Path):
     assert from_file == read_venue(path, {"venue": {"members": list(MEMBERS), "recorders": list(RECORDERS)}}, "driver")
     with pytest.raises(ConfigError, match="remove ingress and members"):
         read_venue(path, {"venue": {"cluster": file.name, "ingress": "aeron:ipc"}}, "driver")
-    with pytest.raises(ConfigError, match="relays to one node"):
-        GrpcConfig(venue=from_file)
 
 
 @pytest.mark.parametrize(
@@ -45,7 +42,6 @@ def test_a_gateways_file_names_the_cluster_file_or_the_lists(file: Path):
     [
         ({"members": MEMBERS, "ingress": MEMBERS[0]}, "both ingress and members"),
         ({"recorders": RECORDERS, "recorder": ""}, "both recorder and recorders"),
-        ({"members": MEMBERS, "fallback": "127.0.0.1:9321"}, "a fallback leads to a single node"),
         ({"members": MEMBERS * 2}, "members names a channel twice"),
         ({"members": ["127.0.0.1:9301"]}, "a channel looks like"),
     ],

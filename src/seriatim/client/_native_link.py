@@ -100,7 +100,7 @@ class NativeLink:
             prefer_recorder_of(config, config.ingress_channels[member])
         elif relay is not None:
             recorder = relay if config.recorder or config.recorders else config.recorder
-            return replace(config, ingress=relay, egress=None, recorder=recorder, recorders=())
+            return replace(config, ingress=relay, egress=None, recorder=recorder, members=(), recorders=())
         return config
 
 

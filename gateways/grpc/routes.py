@@ -1,0 +1,46 @@
+"""Chooses the node and the recorder that a new call is relayed to."""
+
+from seriatim._transport.recorder_connection import recorder_channel
+from seriatim.client._native_link import NativeLink
+from seriatim.config import ClientConfig
+
+
+class VenueRoutes:
+    """The channels of a venue. It follows a cluster's leader over a link without sessions, which needs no key."""
+
+    def __init__(self, venue: ClientConfig) -> None:
+        self.venue = venue
+        self._recorders = venue.recorders or (recorder_channel(venue),)
+        self._recorder_index = 0
+        self.last_leader = venue.ingress_channels[0]
+        """The last result of `leader` other than None."""
+        self._link = NativeLink(venue, is_shared=True) if venue.members else None
+        if self._link is not None:
+            self._link.open()
+
+    def leader(self) -> str | None:
+        """Return the ingress channel of the leader or the single node; None while there is no leader."""
+        if self._link is None:
+            return self.venue.ingress
+        if not self._link.core.is_connected or (index := self._link.core.member) is None:
+            return None
+        leader = self.venue.members[index]
+        if leader != self.last_leader and len(self._recorders) == len(self.venue.members):
+            self._recorder_index = index  # it lags least, and the old leader's may be stuck
+        self.last_leader = leader
+        return leader
+
+    @property
+    def recorder(self) -> str:
+        """The channel of the recorder to use; empty if there is none."""
+        return self._recorders[self._recorder_index]
+
+    def skip_recorder(self, channel: str) -> None:
+        """Use the next recorder from now on, because this one is unreachable."""
+        if channel == self.recorder:
+            self._recorder_index = (self._recorder_index + 1) % len(self._recorders)
+
+    def close(self) -> None:
+        """Disconnect from the cluster."""
+        if self._link is not None:
+            self._link.close()
