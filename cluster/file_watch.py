@@ -1,4 +1,4 @@
-"""Notices the changes to a cluster file while a member or a standby runs."""
+"""Notices the changes to a cluster file while a member, a standby or a gateway runs."""
 
 from seriatim._common.log import Log
 from seriatim.cluster.config import ClusterConfig, load_cluster
@@ -8,11 +8,11 @@ log = Log("seriatim.cluster")
 
 
 class ClusterFileWatch:
-    """The newest valid content of the file from which `cluster` was read, for the member or standby `node_id`."""
+    """The newest valid content of the file from which `cluster` was read, perhaps for the node `node_id`."""
 
-    def __init__(self, cluster: ClusterConfig, node_id: int) -> None:
+    def __init__(self, cluster: ClusterConfig, node_id: int | None = None) -> None:
         self.cluster = cluster
-        self._own = cluster.node(node_id)
+        self._own = None if node_id is None else cluster.node(node_id)
         self._seen: bytes | None = None
         self._handled: bytes | None = None
 
@@ -29,7 +29,9 @@ class ClusterFileWatch:
         self._handled = self._seen
         try:
             cluster = load_cluster(file)
-            if cluster.cluster_id != self.cluster.cluster_id or self._own not in cluster.nodes:
+            if cluster.cluster_id != self.cluster.cluster_id:
+                raise ConfigError(f"{file} names another cluster, which needs a restart")
+            if self._own is not None and self._own not in cluster.nodes:
                 raise ConfigError(f"{file} has other settings for id {self._own.id}, or none; they need a restart")
         except ConfigError as error:
             log.warning("the changed cluster file is not used", error=str(error))

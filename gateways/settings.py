@@ -105,7 +105,7 @@ def read_venue(path: Path, settings: Mapping[str, Any], aeron_dir: str) -> Clien
     try:
         if "cluster" in table and table.keys() & {"ingress", "members"}:
             raise ConfigError("cluster names the members; remove ingress and members")
-        cluster_file = path_in(path.parent, "cluster", table["cluster"]) if "cluster" in table else None
+        cluster_file = read_cluster_file(path, settings)
         venue = venue_config(cluster_file, key_file=key_file, **{"aeron_dir": aeron_dir, **overrides})
         check_channel("ingress", venue.ingress)
         for name, channel in (("egress", venue.egress), ("recorder", venue.recorder)):
@@ -116,14 +116,18 @@ def read_venue(path: Path, settings: Mapping[str, Any], aeron_dir: str) -> Clien
         raise ConfigError(f"[venue]: {error}") from None
 
 
+def read_cluster_file(path: Path, settings: Mapping[str, Any]) -> Path | None:
+    """Return the path of the cluster file that [venue] names, if any."""
+    table = settings.get("venue", {})
+    return path_in(path.parent, "cluster", table["cluster"]) if "cluster" in table else None
+
+
 def read_publishers(path: Path, settings: Mapping[str, Any]) -> tuple[PublisherChannels, ...]:
     """Return the publishers of the cluster that [venue] names, unless the file has a `market-channel`. Call it after
     `read_venue`. Raises ConfigError.
     """
-    table = settings.get("venue", {})
-    if "cluster" not in table or "market-channel" in settings:
-        return ()
-    return publishers_of(path_in(path.parent, "cluster", table["cluster"]))
+    file = read_cluster_file(path, settings)
+    return () if file is None or "market-channel" in settings else publishers_of(file)
 
 
 def check_market_source(channel: str, publishers: tuple[PublisherChannels, ...]) -> None:

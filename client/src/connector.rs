@@ -145,6 +145,11 @@ impl<C: Connection> Connector<C> {
         Self { candidates: endpoints.map(Candidate::new).collect(), fallback, chosen: None }
     }
 
+    /// Adds candidates for the members with these indexes.
+    pub fn add_members(&mut self, indexes: std::ops::Range<usize>) {
+        self.candidates.extend(indexes.map(Endpoint::Member).map(Candidate::new));
+    }
+
     /// Maintains the connections other than `active`. Returns one that the link should use from now on.
     pub fn poll(
         &mut self,

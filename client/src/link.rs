@@ -181,6 +181,18 @@ impl<T: Transport> Link<T> {
         &self.config
     }
 
+    /// Adopts the longer lists of members and recorders in `config`. The transport must have routes for them.
+    pub fn add_members(&mut self, config: Config) -> Result<(), Error> {
+        if !config.members.starts_with(&self.config.members) || config.recorders < self.config.recorders {
+            return Err(Error::InvalidArgument("new members and recorders must follow those that the link has".into()));
+        }
+        if let Some(connector) = &mut self.connector {
+            connector.add_members(self.config.members.len()..config.members.len());
+        }
+        (self.config.members, self.config.recorders) = (config.members, config.recorders);
+        Ok(())
+    }
+
     /// Begins to connect.
     pub fn open(&mut self, now_ns: i64) {
         self.connector.get_or_insert_with(|| Connector::new(&self.config, now_ns));

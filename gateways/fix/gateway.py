@@ -25,8 +25,10 @@ from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
 from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import instruments
+from seriatim.client._native_link import link_settings
 from seriatim.config import IPC, check_settings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
+from seriatim.gateways.cluster_watch import ClusterWatch
 from seriatim.gateways.fix.admission import Admit, Logon, NotAdmitted, admission
 from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLookup
 from seriatim.gateways.fix.message_file import MessageFile
@@ -85,6 +87,7 @@ class FixGateway:
         """Settings for recorder queries. A recorder is required, so the gateway waits for it as long as for the
         node.
         """
+        self._cluster = ClusterWatch(config.cluster_file, config.venue)
         self._admit = admission(config) if admit is None else admit
         self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
         self._custom_dictionary_comp_ids = [
@@ -174,6 +177,8 @@ class FixGateway:
             self._queries.poll()
             self._admit_pending()
             self._check_outage()
+            if self._cluster.poll():
+                self._add_members()
             if time.monotonic() >= self._next_status_at:
                 self._next_status_at = time.monotonic() + STATUS_INTERVAL_S
                 self._end_day()
@@ -205,7 +210,7 @@ class FixGateway:
     def _handle_venue(self, request: Request) -> None:
         match request:
             case Request.VenueConnected(connection, member):
-                self._on_connected(connection, self.config.venue.ingress_channels[member])
+                self._on_connected(connection, self._cluster.venue.ingress_channels[member])
             case Request.VenueLost():
                 self._lost_at = time.monotonic()
                 if self.config.venue.members:
@@ -214,10 +219,19 @@ class FixGateway:
             case Request.VenueUnreachable(reason):
                 self._status.venue = f"not reached: {reason}"
                 log.warning("no venue yet", error=reason)
-                self._gateway.update_routes()
+                self._update_routes()
+
+    def _update_routes(self) -> None:
+        self._gateway.update_routes(link_settings(self._cluster.venue, is_shared=True))
+
+    def _add_members(self) -> None:
+        self._update_routes()
+        self._lookup.config = self._queries.config = self._cluster.venue
+        if self.config.publishers:
+            self._market.set_publishers(self._cluster.publishers)
 
     def _on_connected(self, connection: int, channel: str) -> None:
-        prefer_recorder_of(self.config.venue, channel)
+        prefer_recorder_of(self._cluster.venue, channel)
         # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
         if not (self._has_started and self.config.venue.members):
             self._load_instruments()
@@ -346,7 +360,7 @@ class FixGateway:
     def _load_instruments(self) -> None:
         """Load the instruments. This blocks, so that no client is served over a new connection without them."""
         try:
-            terms = instruments(self.config.venue)
+            terms = instruments(self._cluster.venue)
         except SeriatimError as error:
             log.warning("the instruments cannot be asked for", error=str(error))
             terms = NO_INSTRUMENTS

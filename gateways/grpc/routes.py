@@ -10,13 +10,22 @@ class VenueRoutes:
 
     def __init__(self, venue: ClientConfig) -> None:
         self.venue = venue
-        self._recorders = venue.recorders or (recorder_channel(venue),)
         self._recorder_index = 0
         self.last_leader = venue.ingress_channels[0]
         """The last result of `leader` other than None."""
         self._link = NativeLink(venue, is_shared=True) if venue.members else None
         if self._link is not None:
             self._link.open()
+
+    def add_members(self, venue: ClientConfig) -> None:
+        """Adopt settings with further members and recorders."""
+        self.venue = venue
+        if self._link is not None:
+            self._link.add_members(venue)
+
+    @property
+    def _recorders(self) -> tuple[str, ...]:
+        return self.venue.recorders or (recorder_channel(self.venue),)
 
     def leader(self) -> str | None:
         """Return the ingress channel of the leader or the single node; None while there is no leader."""

@@ -112,6 +112,11 @@ class MarketDataServer:
                 log.error("market data have failed, and begin anew; clients come back", error=str(error))
             time.sleep(RESTART_PAUSE_S)
 
+    def set_publishers(self, publishers: tuple[PublisherChannels, ...]) -> None:
+        """Change to a cluster's current publishers, unless the settings name another source."""
+        if self._config.publishers:
+            self._feed.set_publishers(publishers)
+
     def subscriber_counts(self) -> tuple[int, int]:
         """Return the number of subscribers, and the number disconnected as slow consumers."""
         clients, slow = self._gateway.subscriber_counts()

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Annotated, Any
 
-from seriatim._common.validation import Range, check_types, from_table, named_tables, path_in, read_toml
+from seriatim._common.validation import Range, check_types, from_table, named_tables, read_toml
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.keys import ApiKey, Scope
@@ -16,6 +16,7 @@ from seriatim.gateways.settings import (
     check_market_source,
     check_user,
     is_beyond_loopback,
+    read_cluster_file,
     read_publishers,
     read_tls,
     read_venue,
@@ -49,8 +50,9 @@ class HttpConfig:
     listen_beyond_loopback: Allow addresses other than loopback. Requires `tls`.
     silence_s: A connection is closed if it is idle, or takes over one request, for this long.
     tls: Certificate and key. Without them the gateway uses plain HTTP.
-    cluster_file: The file of the venue's cluster, from which `GET /cluster` finds the members; None for a single node.
     origins: The origins, such as `https://app.example`, whose web pages may use the gateway (CORS).
+    cluster_file: The file that `venue` comes from. The gateway also uses the members that are added to it later,
+        and `GET /cluster` finds them in it.
     outage_timeout_s: Time without the venue for which requests wait. After it they are refused and order streams are
         closed, so that clients try another gateway. By default 10 for a cluster; with a single node, requests are
         refused at once and streams stay open.
@@ -67,8 +69,8 @@ class HttpConfig:
     silence_s: Annotated[int, Range(1, 86_400)] = SILENCE_S
     listen_beyond_loopback: bool = False
     tls: Tls | None = None
-    cluster_file: Path | None = None
     origins: tuple[str, ...] = ()
+    cluster_file: Path | None = None
     outage_timeout_s: OutageTimeout = None
 
     def __post_init__(self) -> None:
@@ -128,17 +130,13 @@ def read_config(path: Path, aeron_dir: str) -> HttpConfig:
             path.parent,
             tables=("venue", "key", "tls"),
             venue=read_venue(path, table, aeron_dir),
+            cluster_file=read_cluster_file(path, table),
             publishers=read_publishers(path, table),
-            cluster_file=_cluster_file(path, table.get("venue", {})),
             tls=read_tls(path, table),
             keys=[_read_key(path, name, key) for name, key in named_tables(table, "key")],
         )
 
     return read_toml(path, read)
-
-
-def _cluster_file(path: Path, venue: dict[str, Any]) -> Path | None:
-    return path_in(path.parent, "cluster", venue["cluster"]) if "cluster" in venue else None
 
 
 def _read_key(path: Path, name: str, table: dict[str, Any]) -> ApiKey:

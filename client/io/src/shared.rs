@@ -39,7 +39,6 @@ pub struct SharedLink(Arc<Shared>);
 
 struct Shared {
     state: ManuallyDrop<Mutex<State>>,
-    channels: Channels,
     start: Instant,
     /// The value of [`FORKS`] in the process that created the link.
     forks: u64,
@@ -47,6 +46,7 @@ struct Shared {
 
 struct State {
     link: AeronLink,
+    channels: Channels,
     wakeup: Option<WakeupFd>,
     /// Incremented to end the conductor thread.
     generation: u64,
@@ -85,8 +85,8 @@ impl SharedLink {
         // SAFETY: the handler is async-signal-safe.
         REGISTER_FORK_HANDLER.call_once(|| _ = unsafe { libc::pthread_atfork(None, None, Some(count_fork)) });
         let link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
-        let state = ManuallyDrop::new(Mutex::new(State { link, wakeup: None, generation: 0 }));
-        Self(Arc::new(Shared { state, channels, start: Instant::now(), forks: FORKS.load(Ordering::Relaxed) }))
+        let state = ManuallyDrop::new(Mutex::new(State { link, channels, wakeup: None, generation: 0 }));
+        Self(Arc::new(Shared { state, start: Instant::now(), forks: FORKS.load(Ordering::Relaxed) }))
     }
 
     /// Returns the time on the link's clock.
@@ -107,7 +107,8 @@ impl SharedLink {
 
     /// Begins to connect, and starts the conductor thread. Returns false if the link is open already.
     pub fn open(&self) -> Result<bool, Error> {
-        let (routes, mut link) = (self.0.channels.routes(), self.lock()?);
+        let channels = self.lock()?.0.channels.clone();
+        let (routes, mut link) = (channels.routes(), self.lock()?);
         if link.is_open() {
             return Ok(false);
         }
@@ -119,6 +120,15 @@ impl SharedLink {
         link.open(self.now_ns());
         link.do_work(self.now_ns());
         Ok(true)
+    }
+
+    /// Adds members and recorders; see [`Link::add_members`]. It may block, because it looks host names up.
+    pub fn add_members(&self, config: Config, channels: Channels) -> Result<(), Error> {
+        let (routes, mut link) = (channels.routes(), self.lock()?);
+        link.add_members(config)?;
+        link.transport.open_routes(routes);
+        link.0.channels = channels;
+        Ok(())
     }
 
     /// Closes the link without waiting for responses.

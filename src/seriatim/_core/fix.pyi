@@ -43,8 +43,8 @@ class Gateway:
     def serve(self, connection: int) -> None:
         """Serve clients over the connection of a `Request.VenueConnected`."""
 
-    def update_routes(self) -> None:
-        """Look the venue's host names up again."""
+    def update_routes(self, venue: tuple[Any, ...]) -> None:
+        """Look the venue's host names up again, and adopt the members that `venue` adds to the previous settings."""
 
     def log_on(self, client: int, admission: Any, claim: Any) -> None: ...
     def admit_subscriber(self, client: int, admission: Any) -> None: ...

@@ -84,6 +84,15 @@ class NativeLink:
             thread.start()
         return True
 
+    def add_members(self, config: ClientConfig) -> None:
+        """Adopt settings whose `members` and `recorders` begin with the current ones."""
+        previous, self.config = self.config, config  # first, because the link may change to a new member at once
+        try:
+            self.core.add_members(link_settings(config, is_shared=False))
+        except ConfigError:
+            self.config = previous
+            raise
+
     def close(self, *, waits: bool = True) -> None:
         """Close the connection without waiting for responses. If `waits`, let the relay forward the last messages."""
         self.core.close()

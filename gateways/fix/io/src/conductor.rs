@@ -1,7 +1,7 @@
 //! Messages between the event loops, which never block, and the conductor: the Python thread that does the blocking
 //! work.
 
-use client::config::Claim;
+use client::config::{Claim, Config};
 use client::error::Error;
 use client_io::transport::Routes;
 use engine::command::{Instrument, TradingPhase};
@@ -137,8 +137,8 @@ pub enum ConductorRequest {
 pub enum OrderMessage {
     /// Allows clients to be served over the connection with this number. The instruments have been supplied.
     Serve(u64),
-    /// Supplies the current routes to the venue.
-    Routes(Routes),
+    /// Supplies the current routes to the venue, and the link's settings, which may list more members than before.
+    Routes(Routes, Config),
     /// Admits a client, and logs its session on at the venue.
     LogOn {
         /// The connection.

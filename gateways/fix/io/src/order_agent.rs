@@ -165,7 +165,7 @@ impl OrderAgent {
                     schedule(&mut self.ready_queue, *id, connection);
                 }
             }
-            OrderMessage::Routes(routes) => self.shared.venue.link.transport.open_routes(routes),
+            OrderMessage::Routes(routes, config) => self.shared.venue.set_routes(routes, config),
             OrderMessage::LogOn { client, admission, claim } => {
                 if let Some(connection) = self.connections.get_mut(&client)
                     && let Some(slot) = connection.log_on(&mut self.shared, &admission, *claim, now_ns)

@@ -4,7 +4,7 @@ use crate::conductor::ConductorRequest;
 use client::config::{Config, SECOND_NS};
 use client::link::Link;
 use client::transport::Endpoint;
-use client_io::transport::{AeronTransport, Channels};
+use client_io::transport::{AeronTransport, Channels, Routes};
 use std::sync::mpsc::Sender;
 
 /// Interval at which the conductor is told why there is no connection.
@@ -31,6 +31,13 @@ impl VenueLink {
         link.transport.open_routes(channels.routes());
         link.open(now_ns);
         Self { link, reported: None, released: 0, next_work_ns: now_ns, next_report_ns: now_ns + REPORT_INTERVAL_NS }
+    }
+
+    /// Adopts new routes, and any members that `config` adds.
+    pub fn set_routes(&mut self, routes: Routes, config: Config) {
+        if self.link.add_members(config).is_ok() {
+            self.link.transport.open_routes(routes);
+        }
     }
 
     /// Returns true if clients may be served over the current connection.

@@ -107,6 +107,11 @@ impl Link {
         py.detach(|| self.0.link.close()).map_err(raise)
     }
 
+    fn add_members(&self, py: Python, settings: Settings) -> PyResult<()> {
+        let (config, channels) = settings.split()?;
+        py.detach(|| self.0.link.add_members(config, channels)).map_err(raise)
+    }
+
     fn session(&self, claim: ClaimFields, last_event: Option<(u64, u32)>) -> PyResult<Session> {
         let claim = claim.try_into()?;
         let last_event = last_event.map(|(number, epoch)| LastEvent { number, epoch });

@@ -11,7 +11,6 @@ use crate::python::error::native_error;
 use crate::python::http_market::Tls;
 use crate::python::marketdata::Books;
 use client::error::Error as LinkError;
-use client_io::transport::Channels;
 use engine::rows::EventRow;
 use fix::client::{RecordedEvents, SessionState};
 use fix::session::dictionary::Dictionary;
@@ -51,7 +50,6 @@ pub struct Gateway {
     market_waker: Waker,
     requests: Mutex<Receiver<ConductorRequest>>,
     latencies: Arc<PublishedLatencies>,
-    channels: Channels,
 }
 
 /// The fields of `seriatim.gateways.fix.native_gateway.Admission`.
@@ -129,7 +127,7 @@ impl Gateway {
 
             let acceptor = Acceptor::new(order_sockets, tls, ORDER_ENTRY_IDS)?;
             let (parsed, published) = (read_dictionaries(&dictionaries)?, Arc::clone(&latencies));
-            let settings = OrderSettings { link, channels: channels.clone(), market_port, logs_messages };
+            let settings = OrderSettings { link, channels, market_port, logs_messages };
             let start_orders = move || OrderAgent::new(acceptor, settings, shared(parsed), sender, inbox, published);
             Ok(Self {
                 start_orders: Mutex::new(Some(Box::new(start_orders))),
@@ -139,7 +137,6 @@ impl Gateway {
                 market_waker,
                 requests: Mutex::new(requests),
                 latencies,
-                channels,
             })
         })
     }
@@ -178,8 +175,10 @@ impl Gateway {
         self.send_to_orders(OrderMessage::Serve(connection));
     }
 
-    fn update_routes(&self, py: Python) {
-        self.send_to_orders(OrderMessage::Routes(py.detach(|| self.channels.routes())));
+    fn update_routes(&self, py: Python, venue: Settings) -> PyResult<()> {
+        let (config, channels) = venue.split()?;
+        self.send_to_orders(OrderMessage::Routes(py.detach(|| channels.routes()), config));
+        Ok(())
     }
 
     fn log_on(&self, client: ClientId, admission: AdmissionFields, claim: ClaimFields) -> PyResult<()> {
