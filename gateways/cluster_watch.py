@@ -23,7 +23,9 @@ class ClusterWatch:
         self.venue = venue
         self._file = ClusterFileWatch(load_cluster(file)) if file is not None and venue.members else None
         self._applied: ClusterConfig | None = None
-        self._follows_recorders = self._file is not None and venue.recorders == client_config(self._file.cluster).recorders
+        self._follows_recorders = (
+            self._file is not None and venue.recorders == client_config(self._file.cluster).recorders
+        )
         self._next_poll_at = 0.0
 
     @property

@@ -98,7 +98,9 @@ def fix(
         config = read_config(config_file, aeron_dir)
     else:
         venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user)
-        config = FixConfig(venue=venue, cluster_file=cluster_file, publishers=publishers_of(cluster_file) if cluster_file else ())
+        config = FixConfig(
+            venue=venue, cluster_file=cluster_file, publishers=publishers_of(cluster_file) if cluster_file else ()
+        )
     file = checked_settings_file(config_file, config.venue, aeron_dir)
     warn(*file.overrides("listen", "--listen", listen), *file.overrides("market-data", "--market-data", market_data))
     config = replace(config, listen=listen or config.listen, market_data=market_data or config.market_data)
@@ -147,7 +149,10 @@ def http(
         venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user)
         api_key = ApiKey(name="first", hash=hash_of(secret), scopes=frozenset((Scope.TRADE, Scope.OPERATE)))
         config = HttpConfig(
-            venue=venue, keys=(api_key,), cluster_file=cluster_file, publishers=publishers_of(cluster_file) if cluster_file else ()
+            venue=venue,
+            keys=(api_key,),
+            cluster_file=cluster_file,
+            publishers=publishers_of(cluster_file) if cluster_file else (),
         )
     file = checked_settings_file(config_file, config.venue, aeron_dir)
     warn(*file.overrides("listen", "--listen", listen), *file.overrides("market-listen", "--market-data", market_data))
@@ -168,7 +173,14 @@ def http(
 @option("--cluster", "cluster_file", type=FILE, help="Cluster file: relay to its leader instead of a single node.")
 @node_driver_option
 @service()
-def grpc(*, config_file: Path | None, listen: str | None, cluster_file: Path | None, aeron_dir: str, parent_exited: Callable[[], bool]) -> None:
+def grpc(
+    *,
+    config_file: Path | None,
+    listen: str | None,
+    cluster_file: Path | None,
+    aeron_dir: str,
+    parent_exited: Callable[[], bool],
+) -> None:
     """Run the gRPC gateway, a fallback for clients whose UDP is blocked.
 
     It relays their messages to a node or a cluster's leader, and to a recorder. It has no key: each client logs on

@@ -32,7 +32,7 @@ pub struct Config {
     pub recorders: usize,
     /// True if the program has not named a recorder, so that there may well be none.
     pub is_recorder_guessed: bool,
-    /// True if the transport has a second path to a single node.
+    /// True if the transport has a second path to the node or the leader.
     pub has_fallback: bool,
     /// True if many sessions share the link, so that none may hold up the others.
     pub is_shared: bool,

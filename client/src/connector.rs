@@ -1,4 +1,4 @@
-//! Keeps the connections that a link could use next: to every member of a cluster, or over both paths to a single node.
+//! Keeps the connections that a link could use next: to every member of a cluster, and over the fallback.
 //!
 //! A follower responds to a `Connect` with `NotLeader` and a challenge, and keeps the connection. Every member then
 //! announces the leader and its term, and the link changes to the leader of the highest term at once.
@@ -17,6 +17,8 @@ use sequencer::node::leadership::Leadership;
 /// Delay before a failed connection is opened again. Its log buffers linger in both media drivers for seconds.
 const BACKOFF_MIN_NS: i64 = 50 * MS_NS;
 const BACKOFF_MAX_NS: i64 = SECOND_NS;
+/// Time without a leader before the fallback is tried, so that an election does not count as a failure of UDP.
+const ELECTION_NS: i64 = SECOND_NS;
 
 /// An endpoint, and the connection to it unless that is in use.
 struct Candidate<C> {
@@ -162,13 +164,17 @@ impl<C: Connection> Connector<C> {
         if let Some(fallback) = &mut self.fallback {
             match active {
                 Some(udp) if in_use != Some(Endpoint::FallbackNode) => fallback.watch(&udp.connection, now_ns),
+                None if config.is_cluster && matches!(self.chosen, Some(Endpoint::Member(_))) => {
+                    fallback.try_other_ns = fallback.try_other_ns.min(now_ns + ELECTION_NS);
+                }
                 None if self.chosen.is_some() => fallback.try_other_ns = now_ns,
                 _ => {}
             }
         }
         let (mut found, newest_term) = (None, self.candidates.iter().map(Candidate::term).max().unwrap_or(0));
+        let mut is_on_trial = false;
         for candidate in &mut self.candidates {
-            let is_first_choice = in_use.is_none() && candidate.endpoint != Endpoint::FallbackNode;
+            let is_first_choice = ![in_use, Some(candidate.endpoint)].contains(&Some(Endpoint::FallbackNode));
             let is_due = self.fallback.as_ref().is_none_or(|fallback| now_ns >= fallback.try_other_ns);
             if in_use == Some(candidate.endpoint) || !(is_first_choice || is_due) {
                 candidate.peer = None;
@@ -179,18 +185,21 @@ impl<C: Connection> Connector<C> {
             let leads = candidate.leads(silence_ns(config, candidate.endpoint)) && !(1..newest_term).contains(&term);
             let is_better = match (active, &mut self.fallback, &mut candidate.peer) {
                 (None, ..) => leads,
-                (Some(active), None, _) => leads && term > active.handshake.term,
+                (Some(active), ..) if is_first_choice => leads && term > active.handshake.term,
                 _ if candidate.endpoint == Endpoint::FallbackNode => leads,
-                (_, Some(fallback), Some(udp)) if udp.handshake.nonce.is_some() => fallback.try_udp(udp, now_ns),
-                (_, Some(fallback), _) => {
-                    fallback.end_trial();
-                    false
+                (_, Some(fallback), Some(udp)) if udp.handshake.nonce.is_some() && candidate.follows.is_none() => {
+                    is_on_trial = true;
+                    fallback.try_udp(udp, now_ns)
                 }
+                _ => false,
             };
             if is_better && found.is_none() {
                 (found, candidate.backoff_ns) = (candidate.peer.take(), 0);
                 (candidate.status, candidate.reopen_ns) = (Status::Unconnected, now_ns + BACKOFF_MIN_NS);
             }
+        }
+        if let Some(fallback) = self.fallback.as_mut().filter(|_| !is_on_trial) {
+            fallback.end_trial();
         }
         found.inspect(|peer| self.on_chosen(peer.handshake.endpoint, now_ns))
     }

@@ -362,6 +362,12 @@ impl<T: Transport> Link<T> {
         self.drain(now_ns);
         self.lose_connection();
         peer.handshake.silent_ns = 0;
+        if self.config.is_cluster {
+            let is_fallback = |peer: &Peer<_>| peer.handshake.endpoint == Endpoint::FallbackNode;
+            // Only a change of path to the same leader moves a logon.
+            self.previous
+                .take_if(|old| is_fallback(old) == is_fallback(&peer) || old.handshake.term < peer.handshake.term);
+        }
         self.recorders.is_over_fallback = peer.handshake.endpoint == Endpoint::FallbackNode;
         (self.active, self.outage_start_ns) = (Some(peer), None);
         self.connections += 1;

@@ -10,7 +10,7 @@ pub enum Endpoint {
     Member(usize),
     /// A recorder, by its index.
     Recorder(usize),
-    /// The single node, over the fallback.
+    /// The single node or the leader, over the fallback.
     FallbackNode,
     /// Its recorder, over the fallback.
     FallbackRecorder,

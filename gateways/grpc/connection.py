@@ -13,7 +13,7 @@ from seriatim.gateways.grpc.outstanding import OutstandingLogons, frame_offsets,
 from seriatim.gateways.grpc.quota import ConnectionQuota
 from seriatim.gateways.grpc.routes import VenueRoutes
 from seriatim.metrics.counters import Counts
-from seriatim.schemas import Challenge, CodecError, Connect, FollowEnded, Heartbeat, Logon, Refused, decode
+from seriatim.schemas import Challenge, CodecError, Connect, FollowEnded, Heartbeat, Leadership, Logon, Refused, decode
 
 INGRESS_BYTES_MAX = 64 << 10
 """Size of the largest message that a node or a recorder accepts."""
@@ -23,7 +23,8 @@ RESPONSE_BUFFER_BYTES = 2 << 20
 Authentication = Logon | Request
 """The messages that name a user and authenticate it to the venue."""
 AUTHENTICATION_TEMPLATES = {kind.TEMPLATE_ID for kind in get_args(Authentication)}
-PRE_LOGON_TEMPLATES = {kind.TEMPLATE_ID for kind in (Challenge, Refused, Heartbeat, FollowEnded)}
+PERIODIC_TEMPLATES = Heartbeat.TEMPLATE_ID, Leadership.TEMPLATE_ID
+PRE_LOGON_TEMPLATES = {kind.TEMPLATE_ID for kind in (Challenge, Refused, Heartbeat, Leadership, FollowEnded)}
 """The messages that a venue also sends to unauthenticated peers."""
 
 
@@ -37,8 +38,8 @@ def implies_logon(response: bytes | memoryview) -> bool:
 
 
 def is_heartbeat(response: memoryview) -> bool:
-    """Return True if a response holds only a node's heartbeat."""
-    return template_of(response) == Heartbeat.TEMPLATE_ID and len(response) == decode(response).encoded_length
+    """Return True if a response holds only a node's heartbeat, or a member's announcement of the leader."""
+    return all(template_of(response, offset) in PERIODIC_TEMPLATES for offset in frame_offsets(bytes(response)))
 
 
 def read_authentication(message: bytes) -> tuple[str, int]:
@@ -72,7 +73,9 @@ class VenueConnection:
         self._user: str | None = None
         """The user that the client has named; not yet authenticated."""
         self._leader, self.is_to_recorder = routes.last_leader, connect.protocol_version == FOLLOW_VERSION
-        self.channel, stream = (routes.recorder, FOLLOW_STREAM) if self.is_to_recorder else (self._leader, INGRESS_STREAM)
+        self.channel, stream = (
+            (routes.recorder, FOLLOW_STREAM) if self.is_to_recorder else (self._leader, INGRESS_STREAM)
+        )
         if not self.channel:
             raise BadMessage("this gateway has no recorder configured")
         self._streams = Streams(aeron, self.channel, stream, routes.venue.egress)

@@ -118,7 +118,7 @@ async def _serve(
             await asyncio.sleep(POLL_INTERVAL_S)
             bodies.cancel_timed_out()
             if cluster.poll():
-                venue.add_members(cluster.venue)
+                await asyncio.to_thread(venue.add_members, cluster.venue)
                 market_data.set_publishers(cluster.publishers)
             counts["subscribers"], counts["subscribers let go"] = market_data.subscriber_counts()
             counts["connected"] = not venue.is_unreachable

@@ -125,7 +125,7 @@ class VenueLink:
                     )
 
     def add_members(self, config: ClientConfig) -> None:
-        """Adopt settings with further members and recorders."""
+        """Adopt settings with further members and recorders. It may block, and any thread may call it."""
         self._config = config
         self._link.add_members(config)
 

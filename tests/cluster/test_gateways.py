@@ -3,10 +3,13 @@
 import json
 import re
 import shutil
+from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import replace
 from pathlib import Path
+from threading import Event
 
 import pytest
 from websockets.exceptions import ConnectionClosed
@@ -14,22 +17,35 @@ from websockets.exceptions import ConnectionClosed
 pytest.importorskip("quickfix")
 
 from seriatim.client import Client, administer
+from seriatim.cluster.operations import transfer
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Side
+from seriatim.tools.supervisor.helpers import free_port
+from seriatim.tools.supervisor.process import start_together
+from seriatim.tools.supervisor.services import GatewayProcess
 from tests.bus.bus_help import has_logged, instrument, suspended, wait_for
 from tests.bus.bus_help import order as bus_order
 from tests.cluster.cluster_help import BOUND_S, followers
-from tests.cluster.gateway_clients import FixBuyer, FixSubscriber, HttpBuyer, WebSubscriber, trading
+from tests.cluster.gateway_clients import (
+    FixBuyer,
+    FixSubscriber,
+    HttpBuyer,
+    WebSubscriber,
+    journal_orders,
+    sell_all,
+    trading,
+)
 from tests.cluster.gateway_venue import GatewayVenue, Site, gateway_venue
+from tests.cluster.traders import ClientTrader
 from tests.gateways.deployment import order
 from tests.gateways.http_venue import HttpClient
 from tests.gateways.market_venue import open_socket
 
 FIX_CLIENTS = """
 [client.STAYS]
-cancel-on-disconnect = "30s"
+cancel-on-disconnect = "0s"
 [client.LEADER]
 cancel-on-disconnect = "5min"
 [client.FOLLOWER]
@@ -67,19 +83,29 @@ def fix_client(site: Site, sender: str) -> FixClient:
     return FixClient("127.0.0.1", site.fix.port, sender=sender, target="SERIATIM", timeout_s=BOUND_S)
 
 
+@contextmanager
+def failed_leader(venue: GatewayVenue, fault: str) -> Iterator[None]:
+    """Kill or pause the leader, run the block once it has a successor, and bring it back."""
+    leader = venue.cluster.leader()
+    term = leader.counters()["term"]
+    getattr(leader, fault)()
+    try:
+        venue.cluster.leader(after_term=term)
+        yield
+    finally:
+        if fault == "pause":
+            leader.resume()
+    venue.cluster.start()
+    venue.cluster.await_caught_up()
+
+
 def test_clients_notice_nothing_but_a_pause_when_the_leader_fails(venue: GatewayVenue, tmp_path: Path):
     fix, http = buyers(venue, tmp_path, "STAYS")
     with trading(venue, fix, http) as state:
-        for fault in ("kill", "pause", "stop"):
-            leader = venue.cluster.leader()
-            term = leader.counters()["term"]
-            getattr(leader, fault)()
-            venue.cluster.leader(after_term=term)
-            state.await_new_orders()
-            if fault == "pause":
-                leader.resume()
-            venue.cluster.start()
-            venue.cluster.await_caught_up()
+        for fault in ("kill", "pause"):
+            with failed_leader(venue, fault):
+                state.await_new_orders()
+        transfer(venue.cluster.config)
     assert (fix.logons(), http.streams, http.failures) == (1, 1, {})
     numbers = [message.number for message in fix.firm.inbound if message.kind != "4"]  # without keep-alives
     assert numbers == list(range(1, len(numbers) + 1))
@@ -135,6 +161,54 @@ def test_market_data_continues_without_a_gap_while_any_publisher_runs(venue: Gat
     events = venue.journal_events(first_seq, last_seq)
     quantities = events["quantity"][events["kind"] == EventKind.FILLED].tolist()
     assert [subscriber.trades for subscriber in (*subscribers, moved)] == [quantities, quantities, quantities[1:]]
+
+
+def test_a_client_without_udp_trades_over_grpc_while_the_leader_fails(venue: GatewayVenue):
+    pytest.importorskip("grpc")
+    blocked = tuple(f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in range(3))
+    with GatewayProcess(venue.sites[0].aeron_dir, "--cluster", str(venue.cluster.file), protocol="grpc") as gateway:
+        trader = ClientTrader(replace(venue.config, members=blocked, fallback=f"127.0.0.1:{gateway.port}"))
+        stopped, aborted = Event(), Event()
+        with Client(venue.config) as seller, ThreadPoolExecutor(1) as pool, ExitStack() as stack:
+            stack.callback(aborted.set)
+            first_seq, run = sell_all(seller), pool.submit(trader.run, stopped, aborted)
+            with failed_leader(venue, "pause"):
+                sent = len(trader.sent)
+                wait_for(lambda: run.done() or trader.accepted.total() > sent, BOUND_S)
+                assert len(trader.client.orders().orders) > 0
+            stopped.set()
+            run.result(BOUND_S)
+            events = venue.journal_events(first_seq + 1, sell_all(seller))
+    assert trader.accepted == Counter(trader.sent) == Counter(journal_orders(events, trader.sent)[0].keys())
+
+
+def test_gateways_reach_a_member_that_is_added_to_their_cluster_file(venue: GatewayVenue, tmp_path: Path):
+    text, added = venue.cluster.file.read_text(), followers(venue.cluster)[0]
+    (tmp_path / "cluster").mkdir()
+    file = tmp_path / "cluster" / venue.cluster.file.name
+    file.write_text(re.sub(rf"\[member\.{added.id}\](\n.+)+", "", text))
+    for name in ("fix.toml", "http.toml", "cluster/operator.key"):
+        shutil.copy(venue.cluster.file.parents[1] / name, tmp_path / name)
+    with closing(Site(tmp_path)) as site, Client(venue.config) as trader, ExitStack() as stack:
+        administer(trader, instrument(4))
+        trader.call(bus_order(1, quantity=10, instrument=4))
+        site.driver.start()
+        start_together([site.fix, site.http])
+        fix, web = stack.enter_context(fix_client(site, "LATE")), HttpClient(site.http.port)
+        subscribers = [stack.enter_context(kind(site, "OAK4")) for kind in (FixSubscriber, WebSubscriber)]
+        file.write_text(text)
+        wait_for(lambda: all(has_logged(p, "cluster file read again") for p in (site.fix, site.http)), BOUND_S)
+        transfer(venue.cluster.config, added.id)
+        for member in venue.cluster.members:
+            if member is not added:
+                stack.enter_context(suspended(venue.recorders[member.id]))
+                stack.enter_context(suspended(venue.publishers[member.id]))
+        fix.send("D", order("added", 2, 1, "100", "OAK4"))
+        assert fix.receive(BOUND_S)[150] == "0"
+        assert web.order("sell", 2, "100", who="bob", instrument="OAK4").body["filled"] == "2"
+        for subscriber in subscribers:
+            subscriber.read_until(2)
+            assert subscriber.trades == [1, 2]
 
 
 @pytest.mark.parametrize("role", ["LEADER", "FOLLOWER"])

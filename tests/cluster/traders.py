@@ -64,19 +64,19 @@ def accepted_quantities(events: np.ndarray) -> list[int]:
 class ClientTrader(Trader):
     def __init__(self, config: ClientConfig) -> None:
         super().__init__()
-        self._client = Client(config)
-        self._client.connect()
-        self.session = self._client.session
+        self.client = Client(config)
+        self.client.connect()
+        self.session = self.client.session
 
     def _send(self, quantity: int) -> None:
-        self._client.submit(order(quantity, quantity=quantity))
+        self.client.submit(order(quantity, quantity=quantity))
 
     def _receive(self) -> list[int]:
-        self._client.wait(POLL_S)
-        return accepted_quantities(self._client.poll())
+        self.client.wait(POLL_S)
+        return accepted_quantities(self.client.poll())
 
     def _close(self) -> None:
-        self._client.close()
+        self.client.close()
 
 
 class LinkTrader(Trader):

@@ -17,8 +17,8 @@ from seriatim.auth.keys import write_key
 from seriatim.client import Client, Link
 from seriatim.config import ClientConfig, Fallback
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, NodeFailed
-from seriatim.gateways.grpc.connection import implies_logon
-from seriatim.schemas import Connect, Heartbeat, Logoff, RefusalReason, SessionOpened
+from seriatim.gateways.grpc.connection import implies_logon, is_heartbeat
+from seriatim.schemas import Connect, Heartbeat, Leadership, Logoff, RefusalReason, SessionOpened
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, order, wait_for
@@ -96,6 +96,8 @@ def test_a_logon_is_recognized_behind_a_heartbeat_in_the_same_message():
     heartbeat, opened = Heartbeat(time=1, seq=2), SessionOpened(session=1, session_epoch=1, next_number=1, window=8)
     assert implies_logon(message(heartbeat, opened))
     assert not implies_logon(message(heartbeat, heartbeat))
+    announcement = message(Leadership(member=1, term=1, leader=1, seq=1), heartbeat)
+    assert (implies_logon(announcement), is_heartbeat(memoryview(announcement))) == (False, True)
 
 
 @pytest.mark.parametrize(

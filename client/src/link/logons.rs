@@ -103,7 +103,8 @@ impl<T: Transport> Link<T> {
         }
         let claim = Claim { resumes: session.claim.resumes || session.protocol.is_some(), ..*session.claim };
         let correlation_id = correlation_id(&mut self.transport);
-        let copies = session.request_resend().filter(|_| self.config.is_cluster);
+        // The previous connection may still deliver the events that a resend would.
+        let copies = session.request_resend().filter(|_| self.config.is_cluster && self.previous.is_none());
         let request = requests::logon(correlation_id, &claim, session.position(), copies, &self.config, &nonce);
         peer.connection.push_message(&request);
         self.sessions.set_state(slot, State::Requested { correlation_id, sent_ns: now_ns });
