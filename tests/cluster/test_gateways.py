@@ -211,15 +211,6 @@ def test_gateways_reach_a_member_that_is_added_to_their_cluster_file(venue: Gate
             assert subscriber.trades == [1, 2]
 
 
-@pytest.mark.parametrize("role", ["LEADER", "FOLLOWER"])
-def test_clients_continue_at_another_gateway_when_a_machine_dies(venue: GatewayVenue, tmp_path: Path, role: str):
-    fix, http = buyers(venue, tmp_path, role)
-    with trading(venue, fix, http):
-        venue.kill_machine(venue.cluster.leader() if role == "LEADER" else followers(venue.cluster)[0])
-    assert fix.logons() == 2, "the logon must wait until the venue has noticed the death of the first gateway"
-    assert http.port == venue.sites[1].http.port
-
-
 def test_gateways_that_were_paused_disturb_nobody_when_they_continue(venue: GatewayVenue, tmp_path: Path):
     first = venue.sites[0]
     with trading(venue, *buyers(venue, tmp_path, "PAUSED", timeout_s=2)) as state:
@@ -270,3 +261,13 @@ def test_gateways_that_are_cut_off_send_their_clients_away(venue: GatewayVenue, 
     assert [entry["quantity"] for entry in first.request("GET", "/orders", who="bob").body] == ["1", "3"]
     with fix_client(venue.sites[0], "LATE"):
         first.request("DELETE", "/orders", who="bob")
+
+
+@pytest.mark.parametrize("role", ["LEADER", "FOLLOWER"])
+def test_clients_continue_at_another_gateway_when_a_machine_dies(venue: GatewayVenue, tmp_path: Path, role: str):
+    fix, http = buyers(venue, tmp_path, role)
+    with trading(venue, fix, http):
+        venue.kill_machine(venue.cluster.leader() if role == "LEADER" else followers(venue.cluster)[0])
+    # The logon waits until the venue has noticed the death of the first gateway.
+    assert not has_logged(venue.sites[1].fix, "a logon was refused")
+    assert http.port == venue.sites[1].http.port

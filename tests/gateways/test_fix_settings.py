@@ -87,6 +87,7 @@ def test_a_busy_default_market_data_port_does_not_stop_the_gateway(tmp_path: Pat
         ("listen = '0.0.0.0:9878'\nlisten-beyond-loopback = true", "list each client, with a password"),
         ("market-data = '0.0.0.0:9978'", "allow it with listen-beyond-loopback"),
         ("market-channel = 'aeron:udp?endpoint=localhost:0'", "market-channel"),
+        ("outage-timeout-s = 0", "outage-timeout-s"),
         ("[client.A]\nversion = 'FIX.4.3'", "version is 'FIX.4.3'"),
         ("[client.A]\nmessages-per-second = -1", "a whole number from 0"),
         ("[client.A]\ncancel-on-disconnect = 10", "such as 500ms, 10s, 5min or 1h"),

@@ -8,6 +8,9 @@ import pytest
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import ClientConnection
 
+from seriatim.client import Client
+from seriatim.config import ClientConfig
+from tests.bus.bus_help import order as bus_order
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import open_socket
@@ -105,3 +108,16 @@ def test_a_slow_consumer_is_asked_to_reconnect_and_blocks_no_other_client(web: H
         assert received[-1] < last
         assert closed.value.rcvd is not None
         assert closed.value.rcvd.code == 1013
+
+
+def test_a_stream_that_cannot_look_an_instrument_up_is_closed(http: Deployment, web: HttpClient):
+    http.define(2, "ELM")
+    with Client(ClientConfig(aeron_dir=http.aeron_dir), name="http few", tenant="http few") as elsewhere:
+        elsewhere.call(bus_order(1, instrument=2))
+    assert web.request("GET", "/outcomes/1000", who="few").status == 404  # loads the session, but no instrument
+    http.recorder.kill()
+    try:
+        with stream(web, who="few") as client, pytest.raises(ConnectionClosed, match="1013"):
+            receive(client)
+    finally:
+        http.recorder.start()
