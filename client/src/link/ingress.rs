@@ -78,12 +78,8 @@ impl<T: Transport> Link<T> {
                     EgressFrame::CopyTo(session) => subscriber = Some(session),
                     EgressFrame::Session(session) => {
                         let addressed = subscriber.take().unwrap_or(session);
-                        sessions.deliver(
-                            sessions.sole_slot.or_else(|| sessions.route(addressed)),
-                            bytes,
-                            reader,
-                            now_ns,
-                        );
+                        let slot = sessions.sole_slot.or_else(|| sessions.route(addressed));
+                        sessions.deliver(slot, bytes, reader, now_ns);
                     }
                     EgressFrame::Refused { number, reason, expected, .. }
                         if sessions.requests.contains_key(&number) =>
@@ -106,9 +102,7 @@ impl<T: Transport> Link<T> {
             }
             true
         });
-        for response in responses {
-            self.on_logon_response(response, now_ns);
-        }
+        responses.into_iter().for_each(|response| self.on_logon_response(response, now_ns));
         if is_lost {
             self.lose_connection();
         }

@@ -43,8 +43,8 @@ impl<T: Transport> Link<T> {
         Ok(())
     }
 
-    /// Takes the new logon of a session without catch-up, and the events that it has missed since its last poll. Returns
-    /// `None` until the events in its queue, which precede that logon, have been taken.
+    /// Takes the new logon of a session without catch-up, and the events that it has missed since its last poll.
+    /// Returns `None` until the events in its queue, which precede that logon, have been taken.
     #[inline]
     pub fn take_logon(&mut self, slot: Slot) -> Option<(Logon, Option<Missed>)> {
         let logon = self.sessions.get(slot).take_logon()?;

@@ -70,9 +70,10 @@ impl Cluster {
 
     /// Gives every member evidence, true or false, that this one has failed.
     pub fn suspect(&mut self, index: usize, silence_ns: i64) {
+        let id = self.hosts[index].id;
         for host in &mut self.hosts {
             if let Process::Running(member) = &mut host.process {
-                member.core.consensus.suspect(index as u64 + 1, silence_ns);
+                member.core.consensus.suspect(id, silence_ns);
             }
         }
     }
