@@ -56,6 +56,7 @@ nav:
       - guides/sinks.md
       - guides/simulator.md
       - guides/failover-tests.md
+      - guides/failover-drill.md
       - guides/aeron.md
   - Operations:
       - operations/running.md

@@ -21,6 +21,7 @@ from tests.bus.bus_help import free_port, wait_for
 BIN = next(iter(sorted(glob("/usr/lib/postgresql/*/bin"), reverse=True)), None)
 PGBOUNCER = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")
 ACCESS_RULES = """
+local all all trust
 host all with_password samenet scram-sha-256
 host all all samenet trust
 """
@@ -54,6 +55,7 @@ class PostgresServer:
         with socket.create_server((host, 0)) as probe:
             self.port = probe.getsockname()[1]
         self.address = f"postgresql://postgres@{host}:{self.port}/postgres"
+        self.socket_address = f"postgresql://postgres@:{self.port}/postgres?host={self.folder}"
         self._user: dict[str, Any] = (
             {"user": "postgres", "group": "postgres", "extra_groups": []} if os.getuid() == 0 else {}
         )
@@ -70,7 +72,7 @@ class PostgresServer:
 
     def start(self) -> None:
         """Start the server, retrying while the children of a killed one are still exiting."""
-        options = ["-D", str(self.folder / "data"), "-p", str(self.port), "-k", "", "-h", self._host]
+        options = ["-D", str(self.folder / "data"), "-p", str(self.port), "-k", str(self.folder), "-h", self._host]
         options += ["-c", "wal_level=logical"]
         devnull = subprocess.DEVNULL
         deadline = time.monotonic() + 30

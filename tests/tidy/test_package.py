@@ -12,6 +12,10 @@ NEEDED_AT_RUN_TIME = {
     "seriatim/py.typed": "the same",
     "seriatim/tools/bench/peers/driver.cpp": "`seriatim bench engine --peers` compiles it",
     "seriatim/tools/bench/peers/ClusterEcho.java": "`seriatim bench path --peer` runs it",
+    **{
+        f"seriatim/tools/drill/failover/porcupine/{name}": "`seriatim drill failover --linearizability` compiles it"
+        for name in ("go.mod", "go.sum", "main.go", "model.go")
+    },
 }
 """The files other than Python, its stubs and the web page, each with its reason."""
 PAGE = "seriatim/gateways/http/page/"

@@ -1,8 +1,11 @@
 """Short drills on a cluster, and tests that their checkers detect faults and that partitions drop packets."""
 
 import random
+import shutil
+import socket
 import subprocess
 import sys
+import time
 from collections import Counter
 from contextlib import ExitStack
 from dataclasses import replace
@@ -16,14 +19,17 @@ from seriatim.errors import ConfigError
 from seriatim.schemas import Outcome
 from seriatim.tools.drill.cluster_power import cut_power, trace_cluster
 from seriatim.tools.drill.failover.faults import Outage, plan_faults
+from seriatim.tools.drill.failover.linearizability import build_checker, check_linearizability
 from seriatim.tools.drill.failover.run import FailoverRecord, run_faults
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.timeline import Latencies, Timeline, explain_elections
 from seriatim.tools.drill.failover.verdict import check_record
-from seriatim.tools.drill.network import CLIENTS, Network
+from seriatim.tools.drill.network import CLIENTS, Impairment, Network
 from seriatim.tools.drill.trace import DURABLE_WHEN_DONE, RecordKind
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.output.labels import field_rows
+from seriatim.tools.supervisor.helpers import python_process
+from tests.bus.bus_help import wait_for
 from tests.recorder.recorder_help import make_journal
 
 MS = 1_000_000
@@ -45,6 +51,11 @@ def test_a_cluster_loses_nothing_in_a_drill_whose_checker_detects_each_kind_of_f
     assert len({session for trader in record.traders for session in trader.sent["session"].tolist()}) == 3
     assert [label for label, *_ in field_rows(verdict) if "_" in label] == [], "fields without a label"
 
+    if shutil.which("go"):
+        porcupine = check_linearizability(build_checker(tmp_path), record.traders, record.outages[0].start_ns)
+        assert (porcupine["linearizable"], porcupine["planted_fault_found"]) == ("yes", True), porcupine
+        assert porcupine["operations_passed"] == verdict["acknowledged"]
+
     for name, faulty in faulty_records(record, tmp_path / "other"):
         faulty_verdict, _ = check_record(faulty)
         assert faulty_verdict[name] != verdict[name], name
@@ -62,6 +73,8 @@ def faulty_records(record: FailoverRecord, other_journal: Path) -> list[tuple[st
     response = events[(events["index"] == 0) & (events["flags"] == 1) & (events["kind"] != Outcome.TEMPLATE_ID)][-1:]
     gap = np.zeros_like(response)
     gap["kind"] = EventKind.EVENTS_MISSED
+    first_makers_fill = np.argmax((trader.events["kind"] == EventKind.FILLED) & (trader.events["number"] == 0))
+    without_a_fill = trader._replace(events=np.delete(trader.events, first_makers_fill))
     never_logged = response.copy()
     never_logged["number"] += 1_000_000
     diverged = {**record.final_states[2], "state_hash": "0" * 16}
@@ -70,6 +83,9 @@ def faulty_records(record: FailoverRecord, other_journal: Path) -> list[tuple[st
         ("lost", with_event(never_logged)),
         ("repeated", with_event(response)),
         ("event_gaps", with_event(gap)),
+        ("readers", replace(record, traders=[without_a_fill, *others])),
+        ("readers", with_event(trader.events[first_makers_fill:][:1])),
+        ("readers", replace(record, readers={"http": {"orders_not_once": 1}})),
         ("hashes_agree", replace(record, final_states={**record.final_states, 2: diverged})),
         (  # a member that agrees with itself, but has another history
             "hashes_agree",
@@ -176,6 +192,44 @@ def test_a_partition_drops_the_packets_of_its_links_and_no_others():
             send(1, "one-way")
         send(1, "after")
         assert receiver.stdout.read().split() == ["before", "client", "one-way", "after"]
+
+
+ECHO = """
+import socket
+echo = socket.socket(type=socket.SOCK_DGRAM)
+echo.bind(("", 7))
+print(flush=True)
+while True:
+    echo.sendto(*echo.recvfrom(99))
+"""
+
+
+def test_an_impaired_network_delays_every_packet_and_drops_its_share():
+    round_trips_s, packets = [], 400
+
+    def ping() -> None:
+        with socket.socket(type=socket.SOCK_DGRAM) as pinger:
+            pinger.settimeout(60)
+            for _ in range(packets // 10):
+                for _ in range(10):
+                    pinger.sendto(str(time.monotonic()).encode(), (network.address(2), 7))
+                sent_at = float(pinger.recv(99))
+                round_trips_s.append(time.monotonic() - sent_at)
+
+    with ExitStack() as stack:
+        try:
+            network = Network(stack, (1, 2), Impairment(delay_ms=20, loss=0.1, seed=1))
+        except ConfigError as error:
+            pytest.skip(str(error))
+        echo = stack.enter_context(python_process("-Sc", ECHO, launcher=network.launcher(2), stdout=subprocess.PIPE))
+        assert echo.stdout is not None
+        echo.stdout.readline()
+        network.call(1, ping)
+        wait_for(lambda: network.impairment_counts()["forwarded"] > packets)
+        counts = network.impairment_counts()
+    assert min(round_trips_s) >= 0.04
+    assert counts["mean_delay_ms"] >= 20
+    assert 0.05 < counts["dropped"] / (counts["dropped"] + counts["forwarded"]) < 0.25
 
 
 def test_a_network_that_cannot_be_made_gives_the_reason(monkeypatch: pytest.MonkeyPatch, tmp_path: Path):

@@ -62,10 +62,16 @@ class TraderRecord(NamedTuple):
         """The time of each command's first complete response, in the order of `sent`; 0 if it has none."""
         responses = self.responses
         acks = responses[responses["flags"] & LAST_FLAG > 0]
-        keys, firsts = np.unique(command_keys(acks), return_index=True)
-        wanted = command_keys(self.sent)
-        positions = np.searchsorted(keys, wanted).clip(max=len(keys) - 1)
-        return np.where(keys[positions] == wanted, acks["time_ns"][firsts[positions]], 0)
+        return look_up(command_keys(acks), acks["time_ns"], command_keys(self.sent))
+
+
+def look_up(keys: np.ndarray, values: np.ndarray, wanted: np.ndarray) -> np.ndarray:
+    """The value at the first occurrence of each wanted key; 0 where there is none."""
+    distinct, firsts = np.unique(keys, return_index=True)
+    if not len(distinct):
+        return np.zeros(len(wanted), values.dtype)
+    positions = np.searchsorted(distinct, wanted).clip(max=len(distinct) - 1)
+    return np.where(distinct[positions] == wanted, values[firsts[positions]], 0)
 
 
 def command_keys(rows: np.ndarray) -> np.ndarray:

@@ -1,21 +1,38 @@
 """A private network that can be partitioned: one network namespace per member, and one with a bridge for the clients.
 
-It has no link to the machine's own network, and vanishes with the processes in it.
+With delay or loss, `switch.py` takes the place of the bridge. The network has no link to the machine's own network,
+and vanishes with the processes in it.
 """
 
+import ctypes
+import json
+import os
 import subprocess
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
+from typing import NamedTuple
 
 from seriatim.errors import ConfigError
+from seriatim.tools.supervisor.helpers import python_process
 
 CLIENTS = 0
 """The host that clients run on. The other hosts are numbered by member id."""
 NO_SUCH_MAC = "02:00:00:00:00:00"
 """A packet for this address is dropped silently, whereas a blackhole route would give its sender an error."""
+TAP_QUEUE_PACKETS = 10_000
+CLONE_NEWNET = 0x4000_0000
 
 Link = tuple[int, int]
 """A sending and a receiving host."""
+
+
+class Impairment(NamedTuple):
+    """The one-way delay and the fraction of lost packets, between any two hosts."""
+
+    delay_ms: float
+    loss: float
+    seed: int
 
 
 class Network:
@@ -23,15 +40,21 @@ class Network:
     made, as without CAP_SYS_ADMIN.
     """
 
-    def __init__(self, stack: ExitStack, member_ids: Iterable[int]) -> None:
+    def __init__(self, stack: ExitStack, member_ids: Iterable[int], impairment: Impairment | None = None) -> None:
         self._pids = {host: _hold_namespace(stack) for host in (CLIENTS, *member_ids)}
+        self._switch = self._start_switch(stack, impairment) if impairment else None
         for host, pid in self._pids.items():
-            if host == CLIENTS:
-                self._ip(host, [f"link add name eth0 address {_mac(host)} type bridge"])
+            device = f"name eth0 address {_mac(host)}"
+            if impairment:
+                self._ip(CLIENTS, [f"link set port{host} netns {pid}"])
+                self._ip(host, [f"link set port{host} {device} txqueuelen {TAP_QUEUE_PACKETS}"])
+            elif host == CLIENTS:
+                self._ip(host, [f"link add {device} type bridge"])
             else:
-                pair = f"link add name port{host} type veth peer name eth0 address {_mac(host)} netns {pid}"
+                pair = f"link add name port{host} type veth peer {device} netns {pid}"
                 self._ip(CLIENTS, [pair, f"link set port{host} master eth0 up"])
-            self._ip(host, ["link set lo up", f"address add {self.address(host)}/24 dev eth0", "link set eth0 up"])
+            setup = ["link set lo up", f"address add {self.address(host)}/24 dev eth0", "link set eth0 up"]
+            self._ip(host, setup + [self._neighbour(other, _mac(other)) for other in self._pids if other != host])
 
     @staticmethod
     def address(host: int) -> str:
@@ -42,15 +65,46 @@ class Network:
         """The prefix that runs a command on a host, without changing its PID."""
         return ["nsenter", f"--net=/proc/{self._pids[host]}/ns/net"]
 
+    def call(self, host: int, function: Callable[[], object]) -> None:
+        """Call a function in a thread of this process whose sockets are on a host."""
+
+        def enter_and_call() -> None:
+            with open(f"/proc/{self._pids[host]}/ns/net", "rb") as namespace:
+                if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), CLONE_NEWNET):
+                    raise ConfigError(f"cannot enter a network namespace: {os.strerror(ctypes.get_errno())}")
+            function()
+
+        with ThreadPoolExecutor(1) as thread:
+            thread.submit(enter_and_call).result()
+
     @contextmanager
     def dropping(self, links: Iterable[Link]) -> Iterator[None]:
         """Drop all packets on these links until the context ends."""
         with ExitStack() as heal:
             for sender, receiver in links:
-                entry = f"neighbour replace {self.address(receiver)} dev eth0 nud permanent lladdr"
-                self._ip(sender, [f"{entry} {NO_SUCH_MAC}"])
-                heal.callback(self._ip, sender, [f"{entry} {_mac(receiver)}"])
+                self._ip(sender, [self._neighbour(receiver, NO_SUCH_MAC)])
+                heal.callback(self._ip, sender, [self._neighbour(receiver, _mac(receiver))])
             yield
+
+    def impairment_counts(self) -> dict[str, float]:
+        """The packets that were `forwarded` and `dropped`, and their `mean_delay_ms`; empty without an impairment."""
+        if self._switch is None:
+            return {}
+        assert self._switch.stdout is not None
+        print(file=self._switch.stdin, flush=True)
+        return json.loads(self._switch.stdout.readline())
+
+    def _start_switch(self, stack: ExitStack, impairment: Impairment) -> subprocess.Popen[str]:
+        arguments, pipe = ("-m", "seriatim.tools.drill.switch", *impairment, *self._pids), subprocess.PIPE
+        options = {"stdin": pipe, "stdout": pipe, "stderr": pipe, "start_new_session": True}
+        switch = stack.enter_context(python_process(*arguments, launcher=self.launcher(CLIENTS), **options))
+        assert switch.stdout is not None
+        if not switch.stdout.readline():
+            raise ConfigError(switch.communicate()[1].strip())
+        return switch
+
+    def _neighbour(self, host: int, mac: str) -> str:
+        return f"neighbour replace {self.address(host)} dev eth0 nud permanent lladdr {mac}"
 
     def _ip(self, host: int, commands: list[str]) -> None:
         command = [*self.launcher(host), "ip", "-batch", "-"]

@@ -3,16 +3,21 @@
 Members, a recorder beside each, the clients and their media driver are child processes. The clients use UDP.
 """
 
+from pathlib import Path
 from typing import Any
 
 import click
 
 from seriatim.cluster.config import CLUSTER_SIZES, TIMEOUT_MS
+from seriatim.tools.drill.failover.attached import check_attachable
+from seriatim.tools.drill.failover.linearizability import build_checker, check_linearizability
+from seriatim.tools.drill.failover.plot import plot
+from seriatim.tools.drill.failover.report import report
 from seriatim.tools.drill.failover.run import run_faults
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.verdict import check_record
 from seriatim.tools.drill.options import drill, drill_folder
-from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 
@@ -37,36 +42,58 @@ def _fault_list(_context: click.Context, _option: click.Parameter, text: str | N
     show_default="that of a new cluster",
     help="The cluster's election timeout.",
 )
+@option("--delay-ms", type=Number(0, 1_000), default=0.0, help="One-way delay between any two machines.")
+@option("--loss-percent", type=Number(0, 20), default=0.0, help="Share of the packets between machines that are lost.")
+@option("--attach", is_flag=True, help="Add gateways and publishers, with QuickFIX and HTTP clients and a receiver.")
+@option("--postgres", metavar="ADDRESS", help="Add a sink into this new PostgreSQL database, over a Unix socket.")
+@option("--linearizability", is_flag=True, help="Check the clients' history with porcupine. Needs Go.")
+@option("--report", "report_file", type=NonEmptyPath(dir_okay=False), help="Write a report to this HTML file.")
+@option("--plot", "plot_file", type=NonEmptyPath(dir_okay=False), help="Write the report's plot to this SVG file.")
 @drill
-def command(**options: Any) -> dict[str, Any]:
+def command(
+    *, linearizability: bool, report_file: Path | None, plot_file: Path | None, **options: Any
+) -> dict[str, Any]:
     """Kill, pause and partition the members of a cluster on this machine under load.
 
     Three of four kills hit the leader, and the others followers or a majority. For every ten kills, the leader's whole
     machine falls silent, the leader hands over, a member is paused, and one is partitioned from its peers: fully,
     partly or one way. Each fault takes about two seconds.
 
-    Partitions need the right to make network namespaces, which root has and `unshare -Ur` grants. They leave the
-    machine's own network alone. `partitioned` reports whether they were possible.
+    Partitions, delay and loss need the right to make network namespaces, which root has and `unshare -Ur` grants.
+    They leave the machine's own network alone. `partitioned` reports whether partitions were possible.
 
     Afterwards, every acknowledged command must be in each member's journal exactly once, with the same seq and order
-    ID, and the members' hashes must agree. `failover_ms` and `machine_loss_ms` run from the fault until a session has
-    the response to a command that was due after it. `transfer_ms` is the highest latency during a transfer.
+    ID, the members' hashes must agree, and every client and store must have each of its executions once.
+
+    `failover_ms` and `machine_loss_ms` run from the fault until a session has the response to a command that was due
+    after it. `transfer_ms` is the highest latency during a transfer.
 
     \b
     Examples:
       seriatim drill failover --nodes 3 --kills 200 --json
       seriatim drill failover --faults leader_kill,transfer --sessions 1000
+      seriatim drill failover --linearizability --report drill.html
+      seriatim drill failover --attach --postgres postgresql:///drill
+      seriatim drill failover --delay-ms 20 --loss-percent 1
       unshare -Ur seriatim drill failover --nodes 5 --seed 7
     """
     settings = FailoverSettings(**options)
     if settings.sessions is not None and settings.sessions < settings.clients:
         raise click.UsageError(f"each of the {settings.clients} clients needs a session; lower --clients")
-    with drill_folder() as folder, progress("injecting faults", 1) as advance:
-        verdict, _ = check_record(run_faults(settings, folder, advance))
-    return {
-        "nodes": settings.nodes,
-        "clients": settings.clients,
-        "sessions": settings.sessions or settings.clients,
-        "seed": settings.seed,
-        **verdict,
-    }
+    check_attachable(settings)
+    for file in filter(None, (report_file, plot_file)):
+        file.open("a").close()  # fail before the run, not after it
+    with drill_folder() as folder:
+        checker = build_checker(folder) if linearizability else None
+        with progress("injecting faults", 1) as advance:
+            record = run_faults(settings, folder, advance)
+        verdict, timeline = check_record(record)
+        if checker:
+            verdict["porcupine"] = check_linearizability(checker, record.traders, record.outages[0].start_ns)
+            verdict["passed"] = verdict.pop("passed") and verdict["porcupine"]["passed"]
+    result = {**settings.summary(), **verdict}
+    if report_file:
+        report_file.write_text(report(result, timeline), encoding="utf-8")
+    if plot_file:
+        plot_file.write_text(plot(timeline, settings.nodes), encoding="utf-8")
+    return result

@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from seriatim.errors import ConfigError
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
-from seriatim.tools.drill.failover.site import Site
+from seriatim.tools.drill.failover.site import NAMESPACES, Site
 from seriatim.tools.drill.network import CLIENTS, Link
 from seriatim.tools.supervisor.cluster import SupervisedMember
 
@@ -25,7 +25,6 @@ LEADER_SHARE = 0.7
 FIRST_SIGNALS = {
     **dict.fromkeys(KILL_CYCLE, signal.SIGKILL),
     **dict.fromkeys((Fault.MACHINE_LOSS, Fault.PAUSE), signal.SIGSTOP),
-    Fault.TRANSFER: signal.SIGTERM,
 }
 
 
@@ -46,7 +45,7 @@ class Outage(NamedTuple):
 def plan_faults(settings: FailoverSettings, rng: random.Random, network_problem: str | None) -> list[Fault]:
     """The faults of one drill, in random order. Raises ConfigError if partitions are requested but impossible."""
     if network_problem and Fault.PARTITION in settings.faults:
-        raise ConfigError(f"partitions need network namespaces; run as root or under `unshare -Ur` ({network_problem})")
+        raise ConfigError(f"partitions need {NAMESPACES} ({network_problem})")
     faults = list(settings.faults) * settings.kills
     if not faults:
         others = [fault for fault in OTHER_FAULTS if fault is not Fault.PARTITION or not network_problem]
@@ -75,7 +74,10 @@ class FaultInjector:
         victim = followers[0] if spares_leader or fault is Fault.FOLLOWER_KILL else leader
         start_ns, struck_ns = self._strike(fault, victim)
         match fault:
-            case Fault.LEADER_KILL | Fault.TRANSFER:
+            case Fault.LEADER_KILL:
+                self._cluster.leader(after_term=term)
+            case Fault.TRANSFER:
+                self._site.transfer()
                 self._cluster.leader(after_term=term)
             case Fault.FOLLOWER_KILL:
                 for follower in followers[: self._rng.randint(1, len(followers) // 2)]:
@@ -95,12 +97,7 @@ class FaultInjector:
                 with self._site.network.dropping(self._links_to_cut(victim)):
                     self._hold()
         self._await_responses()
-        outage = Outage(fault, victim.id, victim is leader, start_ns, struck_ns, time.monotonic_ns())
-        if fault is Fault.TRANSFER:
-            assert leader.process is not None
-            leader.process.wait(60)
-            leader.start()
-        return outage
+        return Outage(fault, victim.id, victim is leader, start_ns, struck_ns, time.monotonic_ns())
 
     def _strike(self, fault: Fault, victim: SupervisedMember) -> tuple[int, int]:
         """Send the signal with which a fault begins, if any. Return the times before and after it."""

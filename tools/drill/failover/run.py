@@ -10,6 +10,7 @@ from typing import Any
 
 from seriatim.errors import NodeFailed
 from seriatim.tools.drill.event_record import TraderRecord
+from seriatim.tools.drill.failover.attached import Attached
 from seriatim.tools.drill.failover.faults import FaultInjector, Outage, plan_faults
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.site import Site
@@ -47,6 +48,9 @@ class FailoverRecord:
     election_timeout_ns: int
     network_problem: str | None
     """The reason why partitions were impossible; None if they were possible."""
+    impairment_counts: Mapping[str, float]
+    readers: Mapping[str, Mapping[str, int]]
+    """The tally of the executions of each attached reader."""
 
 
 def run_faults(
@@ -59,17 +63,25 @@ def run_faults(
         site.repair()
         cluster.administer(definition(1, "OAK"))
         aeron_dir = stack.enter_context(supervised_driver(launcher=site.launcher(CLIENTS)))
+        attached = Attached(stack, folder, settings, site, aeron_dir)
         traders = Traders(stack, folder, lambda: f"the members' logs:\n{cluster.log_tails()}")
         for index in range(settings.clients):
             flow = {"seed": settings.seed + index, "rate": settings.rate, "sessions": settings.sessions_of(index)}
             connection = cluster.connection(aeron_dir)
             traders.add(launcher=site.launcher(CLIENTS), connection=connection, sends_noise=index == 0, **flow)
-        traders.await_responses()
+
+        def await_responses() -> None:
+            traders.await_responses()
+            attached.await_responses()
+
+        await_responses()
         start_ns = time.monotonic_ns()
         time.sleep(BASELINE_S)
-        outages = _inject_faults(faults, site, rng, traders.await_responses, on_progress)
+        outages = _inject_faults(faults, site, rng, await_responses, on_progress)
         cluster.await_caught_up()
         end_ns, records = time.monotonic_ns(), traders.finish()
+        readers = attached.finish()
+        impairment_counts = site.network.impairment_counts() if site.network else {}
         cluster.await_caught_up()
         site.repair()
         for recorder in site.recorders.values():
@@ -88,6 +100,8 @@ def run_faults(
         wall_offset_ns=time.time_ns() - time.monotonic_ns(),
         election_timeout_ns=cluster.config.election_timeout_ns,
         network_problem=site.network_problem,
+        impairment_counts=impairment_counts,
+        readers=readers,
     )
 
 

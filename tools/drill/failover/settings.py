@@ -14,7 +14,7 @@ class Fault(StrEnum):
     MACHINE_LOSS = "machine_loss"
     """The leader and everything beside it fall silent, as in a power cut: no socket closes, no packet is refused."""
     TRANSFER = "transfer"
-    """A planned change of leader."""
+    """A planned change of leader, as by `seriatim cluster transfer`."""
     PAUSE = "pause"
     PARTITION = "partition"
 
@@ -31,6 +31,22 @@ class FailoverSettings:
     sessions: int | None = None
     rate: int = 1_000
     election_timeout_ms: int | None = None
+    delay_ms: float = 0.0
+    loss_percent: float = 0.0
+    attach: bool = False
+    postgres: str | None = None
+
+    def summary(self) -> dict[str, float]:
+        """The settings that head the drill's result."""
+        return {
+            "nodes": self.nodes,
+            "clients": self.clients,
+            "sessions": self.sessions or self.clients,
+            "commands_per_second": self.clients * self.rate,
+            "delay_ms": self.delay_ms,
+            "loss_percent": self.loss_percent,
+            "seed": self.seed,
+        }
 
     def sessions_of(self, client: int) -> int:
         """The number of sessions of the client with this index."""

@@ -4,19 +4,24 @@ import json
 import signal
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
+from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
 from seriatim.cluster.init import init_cluster
+from seriatim.cluster.operations import transfer
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.tools.drill.failover.settings import FailoverSettings
-from seriatim.tools.drill.network import CLIENTS, Network
+from seriatim.tools.drill.network import CLIENTS, Impairment, Network
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.process import SupervisedProcess, start_together
 
 SEGMENT_MIB = 2
 SNAPSHOT_EVERY = 20_000
+TRANSFER_TIMEOUT_S = 60.0
+NAMESPACES = "network namespaces; run as root or under `unshare -Ur`"
 LEADS = '"serving clients as the leader"'
 
 
@@ -30,12 +35,17 @@ class Site:
         self.network: Network | None = None
         self.network_problem: str | None = None
         """The reason why there is no `network`."""
+        is_impaired = settings.delay_ms or settings.loss_percent
+        impairment = Impairment(settings.delay_ms, settings.loss_percent / 100, settings.seed) if is_impaired else None
         try:
-            self.network = Network(stack, ids)
+            self.network = Network(stack, ids, impairment)
         except ConfigError as error:
+            if impairment:
+                raise ConfigError(f"delay and loss need {NAMESPACES} ({error})") from None
             self.network_problem = str(error)
         self.listen_options = ("--listen-beyond-loopback",) if self.network else ()
         options: dict[str, Any] = {"segment_bytes": SEGMENT_MIB << 20, "with_recorders": True}
+        options["with_publishers"] = settings.attach
         if settings.election_timeout_ms is not None:
             options["election_timeout_ms"] = settings.election_timeout_ms
         hosts = [self.network.address(member_id) for member_id in ids] if self.network else []
@@ -45,6 +55,7 @@ class Site:
         """The leader's id by term, as of the last `repair`."""
         self._stack = stack
         self._services: dict[int, list[SupervisedProcess]] = {member_id: [] for member_id in ids}
+        self._stages: tuple[list[SupervisedProcess], ...] = [], []
         stack.callback(self.cluster.close)
         for member in self.cluster.members:
             member.command[:0] = self.launcher(member.id)
@@ -57,22 +68,31 @@ class Site:
         """The prefix that runs a command on a member's machine, or on that of the `CLIENTS`."""
         return self.network.launcher(host) if self.network else []
 
-    def add_service(self, member_id: int, service: SupervisedProcess) -> None:
-        """Put a process on a member's machine. `repair` starts it."""
+    def add_service(self, member_id: int, service: SupervisedProcess, *, needs_services: bool = False) -> None:
+        """Put a process on a member's machine. `repair` starts it; if it `needs_services`, after the others."""
         service.command[:0] = self.launcher(member_id)
         self._stack.callback(service.close)
         self._services[member_id].append(service)
+        self._stages[needs_services].append(service)
 
     def repair(self) -> None:
         """Start the processes that are not running. Raises NodeFailed if one has exited by itself."""
         self.cluster.check_running()
         self._note_leaders()
-        services = [service for services in self._services.values() for service in services]
-        for service in services:
+        for service in chain(*self._stages):
             if service.process is not None and service.process.poll() not in (None, -signal.SIGKILL):
                 raise NodeFailed(f"a service has exited: {service.exit_reason()}\n{service.log_tail()}")
         self.cluster.start()
-        start_together(service for service in services if not service.is_running)
+        for stage in self._stages:
+            start_together(service for service in stage if not service.is_running)
+
+    def transfer(self) -> None:
+        """Move the leadership, as an operator on the clients' machine would."""
+        operation = partial(transfer, self.cluster.config, timeout_s=TRANSFER_TIMEOUT_S)
+        if self.network:
+            self.network.call(CLIENTS, operation)
+        else:
+            operation()
 
     @contextmanager
     def powered_off(self, member: SupervisedMember) -> Iterator[None]:

@@ -72,11 +72,12 @@ class Timeline:
 
     @classmethod
     def of(cls, record: FailoverRecord, history: JournalHistory) -> "Timeline":
-        starts_ns = [time_ns - record.wall_offset_ns for time_ns, _ in history.epochs]
+        numbers, first_epochs = np.unique(history.terms, return_index=True)
+        starts_ns = [history.epochs[index][0] - record.wall_offset_ns for index in first_epochs]
         causes = explain_elections(starts_ns, record.outages, record.election_timeout_ns)
         terms = [
             Term(number, record.leaders.get(number), start_ns, cause)
-            for number, start_ns, cause in zip(history.terms, starts_ns, causes, strict=True)
+            for number, start_ns, cause in zip(numbers.tolist(), starts_ns, causes, strict=True)
             if start_ns < record.end_ns
         ]
         first = max(sum(term.start_ns < record.start_ns for term in terms) - 1, 0)

@@ -6,11 +6,15 @@ from typing import Any
 import numpy as np
 
 from seriatim.engine import EventKind
+from seriatim.tools.drill.failover.executions import read_trades, tally_traders
 from seriatim.tools.drill.failover.run import FailoverRecord
 from seriatim.tools.drill.failover.settings import Fault
 from seriatim.tools.drill.failover.timeline import Timeline
 from seriatim.tools.drill.journal_checker import check_events, read_history
 from seriatim.tools.journal.replicas import compare_replicas
+
+VIOLATIONS = "missing", "surplus", "orders_not_once"
+"""The counts of a reader that must be 0."""
 
 
 def check_record(record: FailoverRecord) -> tuple[dict[str, Any], Timeline]:
@@ -20,6 +24,9 @@ def check_record(record: FailoverRecord) -> tuple[dict[str, Any], Timeline]:
     events = check_events(history, np.concatenate([trader.responses for trader in record.traders]))
     gaps = sum(int((trader.events["kind"] == EventKind.EVENTS_MISSED).sum()) for trader in record.traders)
     timeline = Timeline.of(record, history)
+    executions = read_trades(record.journals[replicas.shortest]).executions
+    readers = {"native": tally_traders(record.traders, executions), **record.readers}
+    is_complete = not any(tally.get(name) for tally in readers.values() for name in VIOLATIONS)
     verdict = {
         "faults": {fault.value: sum(outage.fault is fault for outage in record.outages) for fault in Fault},
         "seconds": round((record.end_ns - record.start_ns) / 1e9, 1),
@@ -35,8 +42,10 @@ def check_record(record: FailoverRecord) -> tuple[dict[str, Any], Timeline]:
         "event_gaps": gaps,
         "hashes_agree": replicas.agree,
         **_times(timeline),
+        "readers": readers,
+        **({"network": record.impairment_counts} if record.impairment_counts else {}),
         "answered_again": events.answered_again,
-        "passed": replicas.agree and not (events.lost or events.differing or events.repeated or gaps),
+        "passed": replicas.agree and is_complete and not (events.lost or events.differing or events.repeated or gaps),
     }
     return verdict, timeline
 

@@ -1,0 +1,107 @@
+"""Attached readers in child processes: the child's side and the drill's.
+
+A child is started as `python -m MODULE SETTINGS`, with the arguments of its `main` as JSON. It appends lines of a word
+and values to a file. On SIGTERM it sends no more orders, and goes on reading until it is killed.
+"""
+
+import json
+import random
+import sys
+import time
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
+from enum import StrEnum
+from pathlib import Path
+from typing import Any, NamedTuple, Protocol
+
+from seriatim.errors import NodeFailed
+from seriatim.tools.runtime.parent import die_with_parent
+from seriatim.tools.runtime.signals import stop_signals
+from seriatim.tools.supervisor.helpers import trader_process
+
+SYMBOL = "ELM"
+"""The gateways' clients have an instrument of their own, so that the native clients see the whole history of theirs."""
+ORDER_INTERVAL_S = 0.02
+RESTING_SHARE = 0.4
+"""Fraction of orders that are good till cancel. The others are immediate, so that the book stays small."""
+TIMEOUT_S = 90.0
+POLL_S = 0.02
+
+
+class Line(StrEnum):
+    """The first word of a line."""
+
+    CONNECTED = "connected"
+    SENT = "sent"
+    """Followed by the order's number, from 1, and the monotonic time in nanoseconds."""
+    ACCEPTED = "accepted"
+    """Followed by the same, and the order id."""
+    EXECUTION = "execution"
+    """Followed by the columns of an EXECUTION row that this reader knows."""
+    REFUSED = "refused"
+    """Followed by an unexpected response, as text."""
+    STOPPED = "stopped"
+
+
+class Note(Protocol):
+    """Appends a line to the child's file, from any thread."""
+
+    def __call__(self, line: Line, *values: int | str) -> None: ...
+
+
+class Order(NamedTuple):
+    """A limit order at the only price that these clients use."""
+
+    is_buy: bool
+    quantity: int
+    is_immediate: bool
+    price: str = "100"
+
+
+def random_order(rng: random.Random) -> Order:
+    """The next order of a gateway's client."""
+    return Order(rng.random() < 0.5, rng.randint(1, 100), is_immediate=rng.random() >= RESTING_SHARE)
+
+
+def run_child(main: Callable[..., None]) -> None:
+    """Call `main(note, stopped, **settings)`."""
+    settings = json.loads(sys.argv[1])
+    die_with_parent(settings.pop("parent_pid"))
+    with stop_signals() as stopped, open(settings.pop("record"), "ab", buffering=0) as file:
+
+        def note(line: Line, *values: int | str) -> None:
+            file.write(f"{' '.join(map(str, (line, *values)))}\n".encode())
+
+        main(note, stopped, **settings)
+
+
+class Child:
+    """The module of this package with that `name`, in a process that lasts as long as `stack`."""
+
+    def __init__(self, stack: ExitStack, name: str, folder: Path, launcher: Sequence[str], **settings: Any) -> None:
+        self._name, record = name, folder / f"{name}.record"
+        record.touch()
+        self._file, self._partial_line = stack.enter_context(record.open()), ""
+        self._lines: dict[str, list[tuple[int, ...]]] = defaultdict(list)
+        module = f"{__package__}.{name}"
+        self.process = stack.enter_context(trader_process(module, launcher, record=str(record), **settings))
+
+    def lines(self, line: Line) -> list[tuple[int, ...]]:
+        """The values of all such lines so far. Raises NodeFailed if the child has exited or was refused."""
+        *complete, self._partial_line = (self._partial_line + self._file.read()).split("\n")
+        for word, *values in map(str.split, complete):
+            if word == Line.REFUSED:
+                raise NodeFailed(f"the drill's {self._name} was refused: {' '.join(values)}")
+            self._lines[word].append(tuple(map(int, values)))
+        if (code := self.process.poll()) is not None:
+            raise NodeFailed(f"the drill's {self._name} exited with code {code}")
+        return self._lines[line]
+
+    def wait_for(self, line: Line, count: int = 1) -> None:
+        """Wait until there are `count` such lines. Raises NodeFailed."""
+        deadline = time.monotonic() + TIMEOUT_S
+        while len(self.lines(line)) < count:
+            if time.monotonic() > deadline:
+                raise NodeFailed(f"the drill's {self._name} has not reported `{line}` within {TIMEOUT_S:g} s")
+            time.sleep(POLL_S)

@@ -1,0 +1,57 @@
+"""Puts a FIX and an HTTP gateway on each machine of the drill's cluster, with a media driver of their own."""
+
+import secrets
+import shutil
+from contextlib import ExitStack
+from typing import NamedTuple
+
+from seriatim.cluster.addresses import LOOPBACK
+from seriatim.gateways.http.keys import hash_of
+from seriatim.tools.cluster.local import VENUE_TABLE
+from seriatim.tools.drill.failover.site import Site
+from seriatim.tools.supervisor.driver import fresh_aeron_dir
+from seriatim.tools.supervisor.helpers import free_port
+from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.tools.supervisor.services import GatewayProcess
+
+FIX_SETTINGS = """listen-beyond-loopback = true
+market-data = []
+{venue}
+[client.DRILL]
+password = "{secret}"
+"""
+HTTP_SETTINGS = """listen-beyond-loopback = true
+market-listen = "127.0.0.1:{market_port}"
+{venue}
+[key.drill]
+hash = "{hash}"
+[tls]
+certificate = "member-{id}/{member.certificate.name}"
+key = "member-{id}/{member.key.name}"
+"""
+
+
+class GatewayAccess(NamedTuple):
+    """The gateways' addresses, the leader's first, and the password or API key for all of them."""
+
+    fix: list[tuple[str, int]]
+    http: list[tuple[str, int]]
+    secret: str
+
+
+def add_gateways(stack: ExitStack, site: Site) -> GatewayAccess:
+    """Add the gateways to the site's services."""
+    cluster, access = site.cluster, GatewayAccess([], [], secrets.token_hex())
+    leader = cluster.leader()
+    for member in sorted(cluster.config.members, key=lambda member: member.id != leader.id):
+        host, aeron_dir = site.network.address(member.id) if site.network else LOOPBACK, fresh_aeron_dir()
+        stack.callback(shutil.rmtree, aeron_dir, ignore_errors=True)
+        site.add_service(member.id, SupervisedProcess(("driver", "--aeron-dir", aeron_dir), "driver started"))
+        values = {"venue": VENUE_TABLE, "secret": access.secret, "hash": hash_of(access.secret), "id": member.id}
+        for protocol, text, addresses in (("fix", FIX_SETTINGS, access.fix), ("http", HTTP_SETTINGS, access.http)):
+            file = cluster.file.with_name(f"{protocol}-{member.id}.toml")
+            file.write_text(text.format(**values, member=member, market_port=free_port()))
+            gateway = GatewayProcess(aeron_dir, "--config", str(file), protocol=protocol, host=host)
+            site.add_service(member.id, gateway, needs_services=True)
+            addresses.append((host, gateway.port))
+    return access

@@ -1,0 +1,42 @@
+"""The drill's PostgreSQL sink, which follows the cluster's recorders."""
+
+from seriatim.errors import ConfigError
+from seriatim.sinks.passwords import redact
+from seriatim.tools.supervisor.cluster import SupervisedCluster
+from seriatim.tools.supervisor.process import SupervisedProcess
+
+HAS_TABLES = "SELECT to_regclass('seriatim.trades') IS NOT NULL"
+
+
+def check_database(address: str) -> None:
+    """Raise ConfigError unless the sink can reach the database, and it is new."""
+    try:
+        import psycopg  # noqa: PLC0415 - optional
+    except ImportError:
+        raise ConfigError("--postgres needs psycopg: pip install 'psycopg[binary]'") from None
+    try:
+        with psycopg.connect(address) as connection:
+            host, is_used = connection.info.host, connection.execute(HAS_TABLES).fetchone() == (True,)
+    except psycopg.Error as error:
+        raise ConfigError(f"cannot connect to PostgreSQL: {redact(' '.join(str(error).split()), address)}") from None
+    if not host.startswith("/"):
+        raise ConfigError(
+            "the drill's network does not reach TCP ports of this machine; give --postgres the server's Unix socket, "
+            "as in postgresql:///drill?host=/var/run/postgresql"
+        )
+    if is_used:
+        raise ConfigError("the database has a sink's tables already; give --postgres a new one")
+
+
+def sink(address: str, cluster: SupervisedCluster, aeron_dir: str) -> SupervisedProcess:
+    """The sink, not started yet."""
+    source = "--cluster", str(cluster.file), "--key-file", str(cluster.key_file), "--aeron-dir", aeron_dir
+    return SupervisedProcess(("sink", "postgres", *source, "--to", address), "sink started")
+
+
+def read_executions(address: str) -> list[tuple[int, ...]]:
+    """The trade id, order id and quantity of each row of the view `executions`."""
+    import psycopg  # noqa: PLC0415 - optional
+
+    with psycopg.connect(address) as connection:
+        return connection.execute("SELECT trade_id, order_id, quantity::bigint FROM seriatim.executions").fetchall()
