@@ -6,8 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from seriatim.tools.bench import headline
+from seriatim.tools.bench import cluster_peer, headline
+from seriatim.tools.bench.cluster_path import ClusterPathSettings
 from seriatim.tools.bench.peers import cluster
+from seriatim.tools.bench.peers.replicated import echo_cluster
+from seriatim.tools.output.labels import field_rows
 
 PAGE = Path(__file__).parents[2] / "docs/reference/performance.md"
 OWN = {"durability": "fsync", "window": 64, "orders_per_second": 1_000_000, "rtt_us": {"p50": 1_000.0}}
@@ -33,6 +36,31 @@ def test_a_real_cluster_echoes_and_leaves_nothing_behind(tmp_path: Path):
     assert result["cluster"].get("messages_per_second", 0) > 0, result
     assert result["times_cluster"] == round(1_000_000 / result["cluster"]["messages_per_second"], 2)
     assert 0 < result["cluster"]["rtt_us"]["p50"] <= result["cluster"]["rtt_us"]["p99"]
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.serial
+@pytest.mark.timeout(300)
+@pytest.mark.skipif(not (shutil.which("javac") and shutil.which("mvn")), reason="needs a JDK and Maven")
+def test_three_real_members_echo_and_fail_over_with_the_given_timeout(tmp_path: Path):
+    timeout_ns = 1_000_000_000
+    with echo_cluster(cluster.build(tmp_path), tmp_path, 3, "backoff", timeout_ns) as peer:
+        per_second, latencies_ns = peer.load(4, 0.5)
+        assert per_second > 0 < min(latencies_ns)
+        assert timeout_ns / 2 < peer.fail_over() < 15 * timeout_ns, "its default timeouts take 20 s"
+    assert not list(tmp_path.glob("members-*"))
+
+
+@pytest.mark.serial
+@pytest.mark.timeout(300)
+def test_our_cluster_is_measured_over_udp_even_without_its_peer(tmp_path: Path, monkeypatch):
+    monkeypatch.setattr(cluster, "missing_tools", lambda: ["java"])
+    monkeypatch.setattr(cluster_peer, "KILLS", 1)
+    result = cluster_peer.compare_clusters(ClusterPathSettings(3, "parked", 0.2, 64, 0), tmp_path)
+    assert (result["client_transport"], result["cluster"]) == ("udp", {"not_measured": "it needs java"})
+    assert result["orders_per_second"] > 64
+    assert result["failover_ms"]["p50"] > result["rtt_us"]["p50"] / 1_000
+    assert [label for label, *_ in field_rows(result) if "_" in label] == [], "fields without a label"
     assert not list(tmp_path.iterdir())
 
 

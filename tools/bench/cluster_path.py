@@ -35,6 +35,17 @@ class ClusterPathSettings:
     window: int
     resting: int
 
+    def summary(self, client_transport: str) -> dict[str, Any]:
+        """The fields that head a result."""
+        return {
+            "nodes": self.nodes,
+            "durability": "quorum",
+            "client_transport": client_transport,
+            "idle_mode": self.idle_mode,
+            "window": self.window,
+            "resting_orders": self.resting,
+        }
+
 
 def measure_cluster(settings: ClusterPathSettings, folder: Path) -> dict[str, Any]:
     """Run the benchmark with its journals in `folder`. Raises NodeFailed if the leader changes."""
@@ -51,12 +62,7 @@ def measure_cluster(settings: ClusterPathSettings, folder: Path) -> dict[str, An
             wait_prepared(node.journal)
             single = _measure_client(settings, node.client_config(timeout_s=TIMEOUT_S))
     return {
-        "nodes": settings.nodes,
-        "durability": "quorum",
-        "client_transport": "ipc",
-        "idle_mode": settings.idle_mode,
-        "window": settings.window,
-        "resting_orders": settings.resting,
+        **settings.summary("ipc"),
         **replicated,
         "one_node": {"durability": "fsync", **single},
         "throughput_over_one_node": round(replicated["orders_per_second"] / single["orders_per_second"], 2),

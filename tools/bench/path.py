@@ -23,6 +23,7 @@ from seriatim.sequencer.node.affinity import avoiding_core
 from seriatim.tools.bench import aeron as aeron_bench
 from seriatim.tools.bench import pause
 from seriatim.tools.bench.cluster_path import ClusterPathSettings, measure_cluster
+from seriatim.tools.bench.cluster_peer import compare_clusters
 from seriatim.tools.bench.disk import PageWriter
 from seriatim.tools.bench.journal import measure_sustained
 from seriatim.tools.bench.load import CyclicFlow, fill_book, load, terms, trading, turnover, wait_prepared
@@ -174,7 +175,7 @@ def measure_ipc() -> dict[str, Any]:
     "--peer",
     "with_peer",
     is_flag=True,
-    help="Also measure a single-node Aeron Cluster echo service. Needs a JDK and Maven.",
+    help="Also measure an Aeron Cluster echo service of as many nodes. Needs a JDK and Maven.",
 )
 @benchmark("order path and baselines")
 def command(
@@ -199,6 +200,8 @@ def command(
     use of an idle node.
 
     With --nodes the members share this machine, and the client uses IPC to the leader, as it does to the single node.
+    With --peer too, both clusters' clients use UDP, and the time after a kill of the leader is compared as well. That
+    takes some minutes.
 
     \b
     Examples:
@@ -208,11 +211,15 @@ def command(
       seriatim bench path --resting 1000000
       seriatim bench path --pause 10ms
       seriatim bench path --nodes 3 --json
+      seriatim bench path --nodes 3 --peer --json
     """
     if nodes > 1:
-        if durability or pause_s is not None or core is not None or with_peer:
-            raise click.UsageError("--nodes cannot be combined with --durability, --pause, --core or --peer")
-        return measure_cluster(ClusterPathSettings(nodes, idle_mode or "parked", seconds, window, resting), folder)
+        if durability or pause_s is not None or core is not None:
+            raise click.UsageError("--nodes cannot be combined with --durability, --pause or --core")
+        if with_peer and resting:
+            raise click.UsageError("--nodes with --peer sends orders that trade; omit --resting")
+        run = compare_clusters if with_peer else measure_cluster
+        return run(ClusterPathSettings(nodes, idle_mode or "parked", seconds, window, resting), folder)
     if pause_s is not None and (resting or window != WINDOW_MAX):
         raise click.UsageError("--pause sends single orders to an empty book; omit --window and --resting")
     if pause_s is not None and (core is not None or with_peer):

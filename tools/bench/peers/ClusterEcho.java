@@ -1,7 +1,13 @@
-// A single-node Aeron Cluster with an echo service, and its client, in one JVM: 96 bytes over IPC.
+// An Aeron Cluster with an echo service, and its client, which sends 96 bytes. The first argument selects the program:
 //
-// Usage: ClusterEcho SYNC_LEVEL WINDOW SECONDS FOLDER AERON_DIR ENDPOINTS
-// ENDPOINTS are a cluster member's five endpoints, comma-separated. Prints one line of JSON.
+//   single SYNC_LEVEL FOLDER AERON_DIR MEMBERS WINDOW SECONDS   One member and its client over IPC. Prints one line.
+//   member SYNC_LEVEL FOLDER AERON_DIR MEMBERS ID               A member, until its standard input closes.
+//   client AERON_DIR INGRESS_ENDPOINTS                          A client over UDP. It prints a line when it is connected,
+//                                                               and for each request: `load WINDOW SECONDS`, or
+//                                                               `kill PID...` with the members' process ids.
+//
+// MEMBERS is Aeron's list of members and endpoints. The property `idle` selects the idle strategy of all threads, and
+// Aeron's own properties set the timeouts. Output lines are JSON.
 import io.aeron.ExclusivePublication;
 import io.aeron.Image;
 import io.aeron.archive.Archive;
@@ -18,57 +24,128 @@ import io.aeron.cluster.service.ClusteredServiceContainer;
 import io.aeron.driver.MediaDriver;
 import io.aeron.driver.ThreadingMode;
 import io.aeron.logbuffer.Header;
+import java.io.BufferedReader;
 import java.io.File;
+import java.io.IOException;
+import java.io.InputStreamReader;
 import java.util.Arrays;
 import org.agrona.DirectBuffer;
+import org.agrona.concurrent.BackoffIdleStrategy;
 import org.agrona.concurrent.IdleStrategy;
+import org.agrona.concurrent.SleepingIdleStrategy;
 import org.agrona.concurrent.UnsafeBuffer;
 import org.agrona.concurrent.YieldingIdleStrategy;
 
 public class ClusterEcho {
     static final String IPC = "aeron:ipc", ANY_PORT = "aeron:udp?endpoint=127.0.0.1:0";
-    /** Yields, because spinning costs milliseconds if the five threads share fewer cores. */
-    static final IdleStrategy IDLE = YieldingIdleStrategy.INSTANCE;
+    static final String INGRESS = "aeron:udp?term-length=16m";
     static final int MESSAGE_BYTES = 96, BATCH = 64;
+    static final long TIMEOUT_NS = 60_000_000_000L, RESEND_INTERVAL_NS = 1_000_000;
 
     final long[] latenciesNs = new long[1 << 16];
-    long echoed;
+    final UnsafeBuffer message = new UnsafeBuffer(new byte[MESSAGE_BYTES]);
+    final IdleStrategy idle = idleStrategy();
+    long echoed, lastEchoSentNs;
 
-    public static void main(String[] arguments) {
-        int syncLevel = Integer.parseInt(arguments[0]), window = Integer.parseInt(arguments[1]);
-        double seconds = Double.parseDouble(arguments[2]);
-        String folder = arguments[3], aeronDir = arguments[4], endpoints = arguments[5];
-        var driver = new MediaDriver.Context().aeronDirectoryName(aeronDir)
-            .threadingMode(ThreadingMode.SHARED).sharedIdleStrategy(IDLE).termBufferSparseFile(true);
+    public static void main(String[] arguments) throws IOException {
+        var requests = new BufferedReader(new InputStreamReader(System.in));
+        if (arguments[0].equals("client")) {
+            new ClusterEcho().serve(arguments[1], arguments[2], requests);
+            return;
+        }
+        boolean isSingle = arguments[0].equals("single");
+        int syncLevel = Integer.parseInt(arguments[1]), id = isSingle ? 0 : Integer.parseInt(arguments[5]);
+        String folder = arguments[2], aeronDir = arguments[3], members = arguments[4];
         var archive = new Archive.Context().aeronDirectoryName(aeronDir).archiveDir(new File(folder, "archive"))
-            .controlChannel("aeron:udp?endpoint=" + endpoints.split(",")[4]).replicationChannel(ANY_PORT)
+            .controlChannel("aeron:udp?endpoint=" + members.split("\\|")[id].split(",")[5]).replicationChannel(ANY_PORT)
             .localControlChannel(IPC).recordingEventsEnabled(false)
-            .threadingMode(ArchiveThreadingMode.SHARED).idleStrategySupplier(() -> IDLE)
+            .threadingMode(ArchiveThreadingMode.SHARED).idleStrategySupplier(ClusterEcho::idleStrategy)
             .fileSyncLevel(syncLevel).catalogFileSyncLevel(syncLevel);
         var toArchive = new AeronArchive.Context().aeronDirectoryName(aeronDir)
             .controlRequestChannel(IPC).controlResponseChannel(IPC);
         var consensus = new ConsensusModule.Context().aeronDirectoryName(aeronDir).clusterDir(new File(folder, "cluster"))
-            .clusterMemberId(0).clusterMembers("0," + endpoints).replicationChannel(ANY_PORT)
-            .ingressChannel("aeron:udp?term-length=1m").isIpcIngressAllowed(true)
-            .archiveContext(toArchive.clone()).idleStrategySupplier(() -> IDLE).fileSyncLevel(syncLevel);
+            .clusterMemberId(id).clusterMembers(members).replicationChannel(ANY_PORT)
+            .ingressChannel(INGRESS).isIpcIngressAllowed(isSingle)
+            .archiveContext(toArchive.clone()).idleStrategySupplier(ClusterEcho::idleStrategy).fileSyncLevel(syncLevel);
         var service = new ClusteredServiceContainer.Context().aeronDirectoryName(aeronDir).clusterDir(consensus.clusterDir())
-            .archiveContext(toArchive.clone()).idleStrategySupplier(() -> IDLE).clusteredService(new Echo());
-        var load = new ClusterEcho();
-        var toCluster = new AeronCluster.Context().aeronDirectoryName(aeronDir)
-            .ingressChannel(IPC).egressChannel(IPC).egressListener(load::onEcho).messageTimeoutNs(20_000_000_000L);
-        try (var node = ClusteredMediaDriver.launch(driver, archive, consensus);
-             var container = ClusteredServiceContainer.launch(service);
-             var client = AeronCluster.connect(toCluster)) {
-            load.run(client, window, 3); // JIT warm-up: after one second the rate is still only a third
-            long perSecond = load.run(client, window, seconds);
-            load.run(client, 1, seconds / 2);
-            System.out.println("{\"messages_per_second\": " + perSecond + ", \"rtt_ns\": " + load.latencies() + "}");
+            .archiveContext(toArchive.clone()).idleStrategySupplier(ClusterEcho::idleStrategy).clusteredService(new Echo());
+        try (var node = ClusteredMediaDriver.launch(driver(aeronDir), archive, consensus);
+             var container = ClusteredServiceContainer.launch(service)) {
+            if (isSingle) {
+                new ClusterEcho().measure(aeronDir, Integer.parseInt(arguments[5]), Double.parseDouble(arguments[6]));
+            } else {
+                requests.readLine();
+            }
         }
+    }
+
+    /** None spins, because that costs milliseconds if the threads share fewer cores. */
+    static IdleStrategy idleStrategy() {
+        return switch (System.getProperty("idle", "yield")) {
+            case "backoff" -> new BackoffIdleStrategy();
+            case "sleep" -> new SleepingIdleStrategy(50_000);
+            default -> YieldingIdleStrategy.INSTANCE;
+        };
+    }
+
+    static MediaDriver.Context driver(String aeronDir) {
+        return new MediaDriver.Context().aeronDirectoryName(aeronDir)
+            .threadingMode(ThreadingMode.SHARED).sharedIdleStrategy(idleStrategy()).termBufferSparseFile(true);
+    }
+
+    AeronCluster.Context toCluster(String aeronDir) {
+        return new AeronCluster.Context().aeronDirectoryName(aeronDir).egressListener(this::onEcho)
+            .messageTimeoutNs(TIMEOUT_NS).newLeaderTimeoutNs(TIMEOUT_NS).idleStrategy(idleStrategy());
+    }
+
+    void measure(String aeronDir, int window, double seconds) {
+        try (var client = AeronCluster.connect(toCluster(aeronDir).ingressChannel(IPC).egressChannel(IPC))) {
+            run(client, window, 3); // JIT warm-up: after one second the rate is still only a third
+            long perSecond = run(client, window, seconds);
+            run(client, 1, seconds / 2);
+            report(perSecond);
+        }
+    }
+
+    void serve(String aeronDir, String endpoints, BufferedReader requests) throws IOException {
+        var context = toCluster(aeronDir).ingressChannel(INGRESS).ingressEndpoints(endpoints).egressChannel(ANY_PORT);
+        try (var driver = MediaDriver.launch(driver(aeronDir)); var client = AeronCluster.connect(context)) {
+            System.out.println("{}");
+            for (String request; (request = requests.readLine()) != null; ) {
+                String[] words = request.split(" ");
+                if (words[0].equals("load")) {
+                    report(run(client, Integer.parseInt(words[1]), Double.parseDouble(words[2])));
+                } else {
+                    var leader = ProcessHandle.of(Long.parseLong(words[1 + client.leaderMemberId()])).orElseThrow();
+                    System.out.println("{\"failover_ns\": " + failOver(client, leader) + "}");
+                }
+            }
+        }
+    }
+
+    /** Kills the leader, and returns the time until the first echo from another. The cluster resends nothing, so this
+     *  sends a message every millisecond once it knows the new leader. */
+    long failOver(AeronCluster client, ProcessHandle leader) {
+        long term = client.leadershipTermId(), startNs = System.nanoTime(), sendNs = startNs;
+        leader.destroyForcibly();
+        while (client.leadershipTermId() == term || lastEchoSentNs < startNs) {
+            long nowNs = System.nanoTime();
+            if (nowNs - startNs > TIMEOUT_NS || client.isClosed()) {
+                throw new IllegalStateException("no new leader served the client");
+            }
+            if (nowNs >= sendNs && client.leadershipTermId() != term) {
+                message.putLong(0, nowNs);
+                client.offer(message, 0, MESSAGE_BYTES);
+                sendNs = nowNs + RESEND_INTERVAL_NS;
+            }
+            idle.idle(client.pollEgress());
+        }
+        return System.nanoTime() - startNs;
     }
 
     /** Sends for the given time with up to window messages in flight; returns the echoes per second. */
     long run(AeronCluster client, int window, double seconds) {
-        var message = new UnsafeBuffer(new byte[MESSAGE_BYTES]);
+        long term = client.leadershipTermId();
         long sent = echoed = 0, startNs = System.nanoTime(), endNs = startNs + (long) (seconds * 1e9), nowNs;
         while ((nowNs = System.nanoTime()) < endNs || echoed < sent) {
             int work = 0;
@@ -77,24 +154,35 @@ public class ClusterEcho {
                 sent++;
                 work++;
             }
-            IDLE.idle(work + client.pollEgress());
+            idle.idle(work + client.pollEgress());
+            if (client.leadershipTermId() != term) { // an election has lost the messages in flight
+                term = client.leadershipTermId();
+                sent = echoed;
+            } else if (nowNs - endNs > TIMEOUT_NS) {
+                throw new IllegalStateException("the cluster has stopped echoing");
+            }
         }
         return (long) (echoed * 1e9 / (nowNs - startNs));
     }
 
     void onEcho(long session, long time, DirectBuffer buffer, int offset, int length, Header header) {
-        latenciesNs[(int) echoed++ & latenciesNs.length - 1] = System.nanoTime() - buffer.getLong(offset);
+        lastEchoSentNs = buffer.getLong(offset);
+        latenciesNs[(int) echoed++ & latenciesNs.length - 1] = System.nanoTime() - lastEchoSentNs;
     }
 
-    /** The latencies of the last run, as JSON. */
-    String latencies() {
-        return Arrays.toString(Arrays.copyOf(latenciesNs, (int) Math.min(echoed, latenciesNs.length)));
+    /** Prints a rate, and the latest latencies of the last run. */
+    void report(long perSecond) {
+        var latest = Arrays.copyOf(latenciesNs, (int) Math.min(echoed, latenciesNs.length));
+        System.out.println("{\"messages_per_second\": " + perSecond + ", \"rtt_ns\": " + Arrays.toString(latest) + "}");
     }
 
     static class Echo implements ClusteredService {
+        final IdleStrategy idle = idleStrategy();
+
         public void onSessionMessage(ClientSession session, long time, DirectBuffer buffer, int offset, int length, Header header) {
+            idle.reset();
             while (session.offer(buffer, offset, length) < 0) {
-                IDLE.idle();
+                idle.idle();
             }
         }
 

@@ -5,7 +5,6 @@ It needs a JDK, and Maven to fetch Aeron into a temporary directory.
 
 import json
 import shutil
-import socket
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
@@ -15,6 +14,7 @@ from seriatim.tools.bench.peers import INSTALL_S, RUN_S, PeerUnavailableError, o
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.runtime.scratch import scratch_folder
 from seriatim.tools.supervisor.driver import fresh_aeron_dir
+from seriatim.tools.supervisor.helpers import free_port
 
 AERON = "io.aeron:aeron-all:1.51.0"
 SOURCE = Path(__file__).with_name("ClusterEcho.java")
@@ -39,20 +39,37 @@ def compare(own: dict[str, Any], seconds: float, folder: Path) -> dict[str, Any]
 
 
 def _measure(durability: str, window: int, seconds: float, folder: Path) -> dict[str, Any]:
-    if missing := missing_tools():
-        raise PeerUnavailableError(f"it needs {' and '.join(missing)}")
     with ExitStack() as stack:
-        scratch, aeron_dir = stack.enter_context(scratch_folder("cluster-", folder.resolve())), fresh_aeron_dir()
-        stack.callback(shutil.rmtree, aeron_dir, ignore_errors=True)
-        output(fetch_command(AERON, scratch), INSTALL_S)
-        arguments = SOURCE, SYNC_LEVELS[durability], window, seconds, scratch, aeron_dir, _free_endpoints()
-        text = output([*JAVA, "-cp", str(next(scratch.glob("*.jar"))), *map(str, arguments)], RUN_S + 2 * seconds)
+        scratch = stack.enter_context(scratch_folder("cluster-", folder.resolve()))
+        program = build(scratch)
+        arguments = "single", SYNC_LEVELS[durability], scratch, driver_folder(stack), member_list(1), window, seconds
+        text = output([*JAVA, *program, *map(str, arguments)], RUN_S + 2 * seconds)
     return json.loads(next(line for line in text.splitlines() if line.startswith("{")))
 
 
-def _free_endpoints() -> str:
-    with ExitStack() as stack:
-        sockets = [stack.enter_context(socket.socket(type=socket.SOCK_DGRAM)) for _ in range(ENDPOINTS)]
-        for probe in sockets:
-            probe.bind(("127.0.0.1", 0))
-        return ",".join("{}:{}".format(*probe.getsockname()) for probe in sockets)
+def build(folder: Path) -> list[str]:
+    """Fetch Aeron and compile the program into `folder`, and return Java's arguments to run it. Raises
+    PeerUnavailableError.
+    """
+    if missing := missing_tools():
+        raise PeerUnavailableError(f"it needs {' and '.join(missing)}")
+    output(fetch_command(AERON, folder), INSTALL_S)
+    class_path = f"{next(folder.glob('*.jar'))}:{folder}"
+    output(
+        ["java", "-m", "jdk.compiler/com.sun.tools.javac.Main", "-cp", class_path, "-d", str(folder), str(SOURCE)],
+        RUN_S,
+    )
+    return ["-cp", class_path, SOURCE.stem]
+
+
+def driver_folder(stack: ExitStack) -> str:
+    """A directory for a media driver, which is removed with `stack`."""
+    aeron_dir = fresh_aeron_dir()
+    stack.callback(shutil.rmtree, aeron_dir, ignore_errors=True)
+    return aeron_dir
+
+
+def member_list(nodes: int) -> str:
+    """Aeron's list of members: each one's id from 0 and its endpoints on loopback, the ingress first."""
+    members = ((str(index), *(f"127.0.0.1:{free_port()}" for _ in range(ENDPOINTS))) for index in range(nodes))
+    return "|".join(map(",".join, members))

@@ -1,0 +1,88 @@
+"""An Aeron Cluster echo service of several members on this machine: one JVM each, and one for a client over UDP."""
+
+import json
+import subprocess
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from typing import Any
+
+from seriatim.tools.bench.peers import PeerUnavailableError
+from seriatim.tools.bench.peers.cluster import JAVA, driver_folder, member_list
+from seriatim.tools.runtime.scratch import scratch_folder
+
+IDLE_STRATEGIES = "backoff", "yield", "sleep"
+"""Which is best depends on the number of cores."""
+DATA_SYNC_LEVEL = 1
+"""The archive flushes data but not metadata, as our members do."""
+INTERVALS_PER_TIMEOUT = 10
+DRIVER_TIMER_NS = 10_000_000
+"""The media driver's timer, whose default of a second would delay an election's new streams."""
+
+
+class EchoCluster:
+    """A running cluster with a connected client. Its methods raise PeerUnavailableError."""
+
+    def __init__(self, members: Sequence[subprocess.Popen[str]], client: subprocess.Popen[str], errors: Path) -> None:
+        self._members, self._client, self._errors = members, client, errors
+        self._response()
+
+    def load(self, window: int, seconds: float) -> tuple[float, list[int]]:
+        """Keep `window` messages in flight. Return the echoes per second, and the latest latencies in nanoseconds."""
+        result = self._request("load", window, seconds)
+        return result["messages_per_second"], result["rtt_ns"]
+
+    def fail_over(self) -> int:
+        """Kill the leader, and return the nanoseconds until the client has the echo of a later message."""
+        return self._request("kill", *(member.pid for member in self._members))["failover_ns"]
+
+    def _request(self, *words: object) -> dict[str, Any]:
+        assert self._client.stdin is not None
+        self._client.stdin.write(" ".join(map(str, words)) + "\n")
+        return self._response()
+
+    def _response(self) -> dict[str, Any]:
+        for line in self._client.stdout or ():
+            if line.startswith("{"):
+                return json.loads(line)
+        lines = [line for line in self._errors.read_text().splitlines() if line[:1].strip()]  # skip stack frames
+        raise PeerUnavailableError(lines[-1] if lines else f"its client exited with {self._client.wait()}")
+
+
+def timeout_properties(timeout_ns: int) -> dict[str, int]:
+    """Aeron's properties for a cluster that waits this long for a silent leader, and for a ballot."""
+    timeouts = ("leader.heartbeat.timeout", "election.timeout")
+    intervals = ("leader.heartbeat.interval", "election.status.interval")
+    return {
+        **{f"aeron.cluster.{name}": timeout_ns for name in timeouts},
+        **{f"aeron.cluster.{name}": timeout_ns // INTERVALS_PER_TIMEOUT for name in intervals},
+        "aeron.cluster.startup.canvass.timeout": 1_000 * timeout_ns,  # it must be a multiple
+        "aeron.timer.interval": DRIVER_TIMER_NS,
+    }
+
+
+@contextmanager
+def echo_cluster(
+    program: Sequence[str], folder: Path, nodes: int, idle: str, timeout_ns: int | None = None
+) -> Iterator[EchoCluster]:
+    """Run the `program` of `cluster.build` with this idle strategy, and with Aeron's default timeouts or that one."""
+    properties = {"idle": idle, **(timeout_properties(timeout_ns) if timeout_ns else {})}
+    java = [*JAVA, *(f"-D{name}={value}" for name, value in properties.items()), *program]
+    with ExitStack() as stack:
+        scratch, members = stack.enter_context(scratch_folder("members-", folder)), member_list(nodes)
+        errors = stack.enter_context((scratch / "errors").open("a"))
+
+        def start(*arguments: object, stdout: Any = errors) -> subprocess.Popen[str]:
+            command, pipe = [*java, *map(str, arguments)], subprocess.PIPE
+            process = subprocess.Popen(command, stdin=pipe, stdout=stdout, stderr=errors, text=True, bufsize=1)
+            stack.enter_context(process)
+            stack.callback(process.kill)
+            return process
+
+        processes = [
+            start("member", DATA_SYNC_LEVEL, scratch / str(index), driver_folder(stack), members, index)
+            for index in range(nodes)
+        ]
+        ingress = ",".join("=".join(member.split(",")[:2]) for member in members.split("|"))
+        client = start("client", driver_folder(stack), ingress, stdout=subprocess.PIPE)
+        yield EchoCluster(processes, client, Path(errors.name))
