@@ -16,6 +16,8 @@ IDLE_STRATEGIES = "backoff", "yield", "sleep"
 DATA_SYNC_LEVEL = 1
 """The archive flushes data but not metadata, as our members do."""
 INTERVALS_PER_TIMEOUT = 10
+BUFFERS = dict.fromkeys(("aeron.socket.so_rcvbuf", "aeron.socket.so_sndbuf", "aeron.rcv.initial.window.length"), "2m")
+"""With Aeron's default of 128 KiB, which we keep, a follower would flush no more than that at a time."""
 DRIVER_TIMER_NS = 10_000_000
 """The media driver's timer, whose default of a second would delay an election's new streams."""
 
@@ -66,7 +68,7 @@ def echo_cluster(
     program: Sequence[str], folder: Path, nodes: int, idle: str, timeout_ns: int | None = None
 ) -> Iterator[EchoCluster]:
     """Run the `program` of `cluster.build` with this idle strategy, and with Aeron's default timeouts or that one."""
-    properties = {"idle": idle, **(timeout_properties(timeout_ns) if timeout_ns else {})}
+    properties = {"idle": idle, **BUFFERS, **(timeout_properties(timeout_ns) if timeout_ns else {})}
     java = [*JAVA, *(f"-D{name}={value}" for name, value in properties.items()), *program]
     with ExitStack() as stack:
         scratch, members = stack.enter_context(scratch_folder("members-", folder)), member_list(nodes)
