@@ -21,6 +21,7 @@ from tests.sinks.postgres_server import PostgresServer
 S = 1_000_000_000
 
 
+@pytest.mark.serial  # thirty processes
 @pytest.mark.timeout(600)
 @pytest.mark.skipif(find_spec("quickfix") is None, reason="needs QuickFIX")
 def test_every_reader_has_each_execution_once_after_a_kill_and_a_lost_machine(tmp_path: Path):

@@ -224,7 +224,7 @@ def test_an_impaired_network_delays_every_packet_and_drops_its_share():
         echo = stack.enter_context(python_process("-Sc", ECHO, launcher=network.launcher(2), stdout=subprocess.PIPE))
         assert echo.stdout is not None
         echo.stdout.readline()
-        network.call(1, ping)
+        network.run_on(1, ping)
         wait_for(lambda: network.impairment_counts()["forwarded"] > packets)
         counts = network.impairment_counts()
     assert min(round_trips_s) >= 0.04

@@ -65,7 +65,7 @@ class Network:
         """The prefix that runs a command on a host, without changing its PID."""
         return ["nsenter", f"--net=/proc/{self._pids[host]}/ns/net"]
 
-    def call(self, host: int, function: Callable[[], object]) -> None:
+    def run_on(self, host: int, function: Callable[[], object]) -> None:
         """Call a function in a thread of this process whose sockets are on a host."""
 
         def enter_and_call() -> None:

@@ -72,7 +72,10 @@ def run_faults(
 
         def await_responses() -> None:
             traders.await_responses()
-            attached.await_responses()
+            try:
+                attached.await_responses()
+            except NodeFailed as error:
+                raise NodeFailed(f"{error}; the members' logs:\n{cluster.log_tails()}") from None
 
         await_responses()
         start_ns = time.monotonic_ns()

@@ -94,7 +94,7 @@ class Site:
         """Move the leadership, as an operator on the clients' machine would."""
         operation = partial(transfer, self.cluster.config, timeout_s=TRANSFER_TIMEOUT_S)
         if self.network:
-            self.network.call(CLIENTS, operation)
+            self.network.run_on(CLIENTS, operation)
         else:
             operation()
 

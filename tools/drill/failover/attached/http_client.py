@@ -17,6 +17,7 @@ from urllib.parse import urlencode
 from seriatim.tools.drill.failover.attached.child import ORDER_INTERVAL_S, SYMBOL, Line, Note, random_order, run_child
 
 TIMEOUT_S = 3.0
+"""It doubles when a request times out. Slow gateways would otherwise take the session from each other endlessly."""
 RETRIED = HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEWAY_TIMEOUT
 
 
@@ -33,6 +34,7 @@ class Gateways:
     def request(self, method: str, path: str, body: object = None, key: str | None = None) -> Any:
         """Repeat a request until it has a final response, and return that; None if it was refused."""
         headers = self._headers | ({"Idempotency-Key": key} if key else {})
+        timeout_s = TIMEOUT_S
         while True:
             try:
                 self._connection.request(method, path, None if body is None else json.dumps(body), headers)
@@ -40,13 +42,16 @@ class Gateways:
                 content = response.read()
                 if response.status not in RETRIED:
                     break
-            except (OSError, HTTPException):
-                pass
+            except (OSError, HTTPException) as error:
+                timeout_s *= 2 if isinstance(error, TimeoutError) else 1
             self._connection.close()
             self._connection, self._is_new = next(self._connections), True
+            self._connection.timeout = timeout_s
             time.sleep(ORDER_INTERVAL_S)
         if self._is_new:
             self._note(Line.CONNECTED)
+            if self._connection.sock:
+                self._connection.sock.settimeout(TIMEOUT_S)
             self._is_new = False
         if response.status < HTTPStatus.BAD_REQUEST:
             return json.loads(content)
