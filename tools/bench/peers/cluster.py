@@ -39,6 +39,7 @@ def compare(own: dict[str, Any], seconds: float, folder: Path) -> dict[str, Any]
 
 
 def _measure(durability: str, window: int, seconds: float, folder: Path) -> dict[str, Any]:
+    _check_tools()
     with ExitStack() as stack:
         scratch = stack.enter_context(scratch_folder("cluster-", folder.resolve()))
         program = build(scratch)
@@ -47,12 +48,16 @@ def _measure(durability: str, window: int, seconds: float, folder: Path) -> dict
     return json.loads(next(line for line in text.splitlines() if line.startswith("{")))
 
 
+def _check_tools() -> None:
+    if missing := missing_tools():
+        raise PeerUnavailableError(f"it needs {' and '.join(missing)}")
+
+
 def build(folder: Path) -> list[str]:
     """Fetch Aeron and compile the program into `folder`, and return Java's arguments to run it. Raises
     PeerUnavailableError.
     """
-    if missing := missing_tools():
-        raise PeerUnavailableError(f"it needs {' and '.join(missing)}")
+    _check_tools()
     output(fetch_command(AERON, folder), INSTALL_S)
     class_path = f"{next(folder.glob('*.jar'))}:{folder}"
     output(
