@@ -119,3 +119,51 @@ fn a_first_logon_waits_while_the_leader_s_intake_is_stopped() {
     script.run(300);
     assert_eq!((script.poll(slot), requests(&leader, logon_codec::SBE_TEMPLATE_ID).len()), (Ok(Vec::new()), 2));
 }
+
+#[test]
+fn a_link_with_a_fallback_keeps_udp_through_an_election_and_returns_only_to_the_leader() {
+    let mut script = Script::new(Config { is_cluster: true, has_fallback: true, ..Config::default() });
+    let [follower, successor, leader] =
+        [(0, Some(3)), (1, Some(3)), (2, None)].map(|(index, follows)| script.accept(Endpoint::Member(index), follows));
+    script.log_on(&leader, 1, 0, None);
+    announce(&leader, 3, 6, 0);
+    script.run(500);
+    assert_eq!((script.link.is_connected(), script.wires(Endpoint::FallbackNode).count()), (false, 0));
+    [(1, &follower), (2, &successor)].into_iter().for_each(|(member, wire)| announce(wire, member, 6, 2));
+    script.run(1);
+    assert!(leader.borrow().is_closed, "no events are awaited from the old leader");
+    open(&successor, 1, 1, None);
+    script.run(2_600); // UDP is blocked from here on
+    let grpc = script.accept(Endpoint::FallbackNode, None);
+    open(&grpc, 1, 1, None);
+    let run = |script: &mut Script, wires: &[(u64, &Shared)], milliseconds: i64| {
+        for _ in 0..milliseconds / 100 {
+            wires.iter().for_each(|(member, wire)| announce(wire, *member, 6, 2));
+            script.run(100);
+        }
+    };
+    run(&mut script, &[(2, &grpc)], 5_100);
+    let [follower, leader] =
+        [(0, Some(2)), (1, None)].map(|(index, follows)| script.accept(Endpoint::Member(index), follows));
+    run(&mut script, &[(2, &grpc), (1, &follower), (2, &leader)], 4_500);
+    assert_eq!(script.link.endpoint(), Some(Endpoint::FallbackNode));
+    run(&mut script, &[(2, &grpc), (1, &follower), (2, &leader)], 1_000);
+    assert_eq!(script.link.endpoint(), Some(Endpoint::Member(1)));
+}
+
+#[test]
+fn a_link_reaches_a_member_that_is_added_while_it_runs() {
+    let (mut script, _) = cluster(true);
+    let with = |members: &[&str]| Config {
+        members: members.iter().map(|&it| it.into()).collect(),
+        recorders: 3,
+        ..Config::default()
+    };
+    assert!(script.link.add_members(with(&["node", "node", "new"])).is_err());
+    script.link.add_members(with(&["node", "node", "node", "new"])).unwrap();
+    script.run(1);
+    let added = script.accept(Endpoint::Member(3), Some(3));
+    announce(&added, 4, 6, 4);
+    script.run(1);
+    assert_eq!(script.link.endpoint(), Some(Endpoint::Member(3)));
+}
