@@ -1,4 +1,4 @@
-"""The procedures of docs/operations/cluster.md run as printed, in the middle of a trading day.
+"""The procedures of docs/operations/cluster.md and membership.md run as printed, in the middle of a trading day.
 
 A machine is a directory, a media driver and a loopback address. The clients, gateways and sinks of `seriatim drill
 years` run on member 2's, and must equal its journal after each procedure.
@@ -39,13 +39,13 @@ KEY = "--key-file", "operator.key"
 class Machine:
     """A member's machine, with the four processes that the page prints for member 2."""
 
-    def __init__(self, operator: Operator, member: int) -> None:
+    def __init__(self, operator: Operator, member: int, source: Path = Path("venue")) -> None:
         self.folder, self.aeron_dir = Path("." if member == 2 else f"machine-{member}"), fresh_aeron_dir()
         self.journal = self.folder / f"member-{member}/journal"
         self.folder.mkdir(exist_ok=True)
         for name in ("cluster.toml", "ca.pem", "operator.key"):
-            shutil.copy(f"venue/{name}", self.folder)
-        shutil.move(f"venue/member-{member}", self.folder)
+            shutil.copy(source / name, self.folder)
+        shutil.move(source / f"member-{member}", self.folder)
         operator.stack.callback(shutil.rmtree, self.aeron_dir, ignore_errors=True)
         processes = []
         events = "driver started", "node started", "recorder found the media driver", "publisher found the media driver"
@@ -183,6 +183,46 @@ def lose_a_member(operator: Operator, venue: ClusterVenue) -> None:
         assert claims() == []
 
 
+def replace_the_lost_member(operator: Operator, venue: ClusterVenue) -> None:
+    with operator.at_noon():
+        shutil.copy("venue/ca.key", ".")
+        command, steps = operator.read("membership", "Replace a member")
+        operator.type(command, f"--timeout {TIMEOUT_S}")
+        operator.follow(steps)
+        start_new_member(operator, venue, 4)
+        operator.type(*operator.read("membership", "Transfer the leadership"), f"--timeout {TIMEOUT_S}")
+
+
+def move_a_member(operator: Operator, venue: ClusterVenue) -> None:
+    with operator.at_noon():
+        operator.type(*operator.read("membership", "Add a member"), f"--timeout {TIMEOUT_S}", replacing=NETWORK)
+        start_new_member(operator, venue, 5)
+        command, steps = operator.read("membership", "Remove a member")
+        operator.type(command, f"--timeout {TIMEOUT_S}")
+        operator.follow(steps)
+        lose(venue, 1)
+        distribute_the_file(venue)
+        assert settled_status(venue)["voters"] == [2, 4, 5]
+        # There is no newer release here; tests/cluster/test_operations.py upgrades from an older logic version.
+        command, steps = operator.read("membership", "Upgrade")
+        operator.type(command, f"--timeout {TIMEOUT_S}")
+        operator.follow(steps)
+
+
+def distribute_the_file(venue: ClusterVenue) -> None:
+    for member, machine in venue.machines.items():
+        if member != 2:
+            shutil.copy("cluster.toml", machine.folder)
+
+
+def start_new_member(operator: Operator, venue: ClusterVenue, member: int) -> None:
+    distribute_the_file(venue)
+    venue.machines[member] = Machine(operator, member, Path())
+    venue.start()
+    wait_for(lambda: member in status()["voters"], TIMEOUT_S)
+    settled_status(venue)
+
+
 def lose(venue: ClusterVenue, member: int) -> None:
     machine = venue.machines.pop(member)
     for process in (machine.publisher, machine.recorder, machine.member, machine.driver):
@@ -195,6 +235,7 @@ def lose(venue: ClusterVenue, member: int) -> None:
 def test_every_client_and_sink_continues_after_a_procedure_on_a_cluster(tmp_path: Path):
     with Operator(tmp_path) as operator:
         venue = create(operator)
-        for procedure in (restart_in_turn, repair_a_segment, skip_a_poison_command, lose_a_member):
+        repairs = restart_in_turn, repair_a_segment, skip_a_poison_command
+        for procedure in (*repairs, lose_a_member, replace_the_lost_member, move_a_member):
             procedure(operator, venue)
-    assert unfollowed(operator.followed, of_cluster=True) == []
+    assert unfollowed(operator.followed, of_cluster=True, pages=("cluster", "membership")) == []
