@@ -1,11 +1,13 @@
 """Writes a cluster file, and parts of one."""
 
+import contextlib
+import fcntl
 import json
 import os
 import re
 import shutil
 import tomllib
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from seriatim._common.text_files import open_text
@@ -19,6 +21,23 @@ def table_text(name: str, settings: Mapping[str, str | list[str]]) -> str:
     return f"[{name}]\n" + "".join(
         f"{key} = {json.dumps(value, ensure_ascii=False)}\n" for key, value in settings.items()
     )
+
+
+@contextlib.contextmanager
+def editing(file: Path) -> Iterator[ClusterConfig]:
+    """Read a cluster file, and keep other commands from changing it until the context ends. Raises ConfigError."""
+    load_cluster(file)
+    folder = os.open(file.resolve().parent, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)  # the file itself is replaced
+    try:
+        try:
+            fcntl.flock(folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise ConfigError(
+                f"another command is using the directory of {file}; try again when it has ended"
+            ) from None
+        yield load_cluster(file)
+    finally:
+        os.close(folder)
 
 
 def read_text(file: Path) -> str:
@@ -58,6 +77,8 @@ def replace_file(file: Path, text: str) -> ClusterConfig:
     try:
         with draft.open("w", encoding="utf-8") as stream:
             shutil.copymode(file, draft)
+            with contextlib.suppress(PermissionError):  # under sudo, the member's user must still be able to read it
+                os.fchown(stream.fileno(), file.stat().st_uid, file.stat().st_gid)
             stream.write(text)
             stream.flush()
             os.fsync(stream.fileno())

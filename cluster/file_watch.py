@@ -13,8 +13,8 @@ class ClusterFileWatch:
     def __init__(self, cluster: ClusterConfig, node_id: int | None = None) -> None:
         self.cluster = cluster
         self._own = None if node_id is None else cluster.node(node_id)
-        self._seen: bytes | None = None
-        self._handled: bytes | None = None
+        self._seen: bytes | str | None = None
+        self._handled: bytes | str | None = None
 
     def poll(self) -> None:
         """Read the file. A content counts once two calls have seen it, because a copy may be half written."""
@@ -22,8 +22,8 @@ class ClusterFileWatch:
             return
         try:
             previous, self._seen = self._seen, file.read_bytes()
-        except OSError:
-            return
+        except OSError as error:
+            previous, self._seen = self._seen, str(error)
         if self._seen != previous or self._seen == self._handled:
             return
         self._handled = self._seen

@@ -133,9 +133,8 @@ class ClusterMember(NodeLifecycle):
 
     def _report(self, run: MemberRun, status: dict[str, Any]) -> None:
         self._service.set_status(status, run.operate)
-        if self._service.cluster is not self.cluster:
-            self.cluster = self._service.cluster
-            run.set_cluster(self.cluster)
+        self.cluster = self._service.cluster
+        run.set_cluster(self.cluster)
 
     def _wait_for_space(self, step: Callable[[], T]) -> T | None:
         """Repeat `step` while the disk is full. Return None if the member is stopped meanwhile."""
@@ -174,6 +173,8 @@ class ClusterMember(NodeLifecycle):
         try:
             return MemberRun(self.config, self.cluster, self.member_id, replica=replica)
         except JournalDamaged as damage:
+            if len(self.cluster.members) == 1:
+                raise  # no other member has the lost blocks
             log.warning("journal damaged, fetching segments from another member", error=str(damage))
             self._repair()
         return None if self._stopping.is_set() else MemberRun(self.config, self.cluster, self.member_id)

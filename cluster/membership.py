@@ -13,12 +13,12 @@ from pathlib import Path
 
 from seriatim.cluster.addresses import AddressPlan, Settings
 from seriatim.cluster.certificates import issue
-from seriatim.cluster.config import ClusterConfig, MemberConfig, load_cluster
-from seriatim.cluster.file_edit import check_text, read_text, replace_file, table_text, without_member
+from seriatim.cluster.config import ClusterConfig, MemberConfig
+from seriatim.cluster.file_edit import check_text, editing, read_text, replace_file, table_text, without_member
 from seriatim.cluster.init import member_folder, member_paths, own_driver, write_identity
-from seriatim.cluster.operations import TIMEOUT_S, LeaderClient, transfer
+from seriatim.cluster.operations import TIMEOUT_S, LeaderClient
 from seriatim.cluster.status import Status
-from seriatim.errors import ConfigError
+from seriatim.errors import ConfigError, OperationRefused
 from seriatim.journal import SEGMENT_BYTES, JournalError, Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES, create_member_journal
 from seriatim.schemas import SCHEMA
@@ -29,8 +29,8 @@ def add(file: Path, plan: AddressPlan, ca_key: Path, *, timeout_s: float = TIMEO
     """Create the directory `member-ID` beside the cluster file, and add that member as a learner. `plan` is for one
     member, which gets a recorder and a publisher if the others have them.
     """
-    cluster = load_cluster(file)
-    return _join(file, cluster, _plan_addresses(cluster, plan), ca_key, replaced_id=None, timeout_s=timeout_s)
+    with editing(file) as cluster:
+        return _join(file, cluster, _plan_addresses(cluster, plan), ca_key, replaced_id=None, timeout_s=timeout_s)
 
 
 def replace(
@@ -40,28 +40,29 @@ def replace(
 
     The removal comes first, because a member that is down only raises the majority while it counts as a voter.
     """
-    cluster = load_cluster(file)
-    old = cluster.member(member_id)
-    if plan is None:
-        tables = tomllib.loads(read_text(file))["member"]
-        settings = next(table for name, table in tables.items() if int(name) == member_id)
-    else:
-        others = tuple(member for member in cluster.members if member is not old)
-        settings = _plan_addresses(replace_fields(cluster, members=others or cluster.members), plan)
-    return _join(file, cluster, settings, ca_key, replaced_id=member_id, timeout_s=timeout_s)
+    with editing(file) as cluster:
+        old = cluster.member(member_id)
+        if plan is None:
+            tables = tomllib.loads(read_text(file))["member"]
+            settings = next(table for name, table in tables.items() if int(name) == member_id)
+        else:
+            others = tuple(member for member in cluster.members if member is not old)
+            settings = _plan_addresses(replace_fields(cluster, members=others or cluster.members), plan)
+        return _join(file, cluster, settings, ca_key, replaced_id=member_id, timeout_s=timeout_s)
 
 
 def remove(file: Path, member_id: int, *, timeout_s: float = TIMEOUT_S) -> Status:
     """Remove a member from the cluster and its file; a leader hands over first. Return the leader's status."""
-    cluster = load_cluster(file)
-    client = LeaderClient(cluster, timeout_s)
-    if member_id not in _members(client.status()):
-        cluster.member(member_id)
-    if len(cluster.members) == 1 and cluster.members[0].id == member_id:
-        raise ConfigError(f"member {member_id} is the only one in {file}")
-    text = without_member(file, member_id)
-    leader = _leave(cluster, client, member_id, timeout_s)
-    replace_file(file, text)
+    with editing(file) as cluster:
+        client = LeaderClient(cluster, timeout_s)
+        if member_id not in _members(leader := client.status()):
+            cluster.member(member_id)
+        if unlisted := _unlisted(cluster, leader) - {member_id}:
+            raise _outdated(file, min(unlisted))
+        _check_not_sole_voter(leader, member_id)
+        text = without_member(file, member_id)
+        leader = _leave(client, member_id)
+        replace_file(file, text)
     return leader
 
 
@@ -69,9 +70,30 @@ def _members(leader: Status) -> set[int]:
     return {*leader["voters"], *leader["learners"]}
 
 
-def _leave(cluster: ClusterConfig, client: LeaderClient, member_id: int, timeout_s: float) -> Status:
-    if client.status()["id"] == member_id:
-        transfer(cluster, timeout_s=timeout_s)
+def _unlisted(cluster: ClusterConfig, leader: Status) -> set[int]:
+    return _members(leader) - {member.id for member in cluster.members}
+
+
+def _outdated(file: Path, member_id: int) -> ConfigError:
+    return ConfigError(
+        f"the cluster has a member {member_id} that {file} lacks; use the current cluster file, or remove that member"
+    )
+
+
+def _check_not_sole_voter(leader: Status, member_id: int) -> None:
+    if leader["voters"] == [member_id]:
+        raise OperationRefused(f"member {member_id} is the only voter; add another member first")
+
+
+def _check_replaceable(leader: Status, member_id: int, new_id: int) -> None:
+    """Replacing one running voter after another, before their successors vote, would leave a single disk."""
+    _check_not_sole_voter(leader, member_id)
+    running = {leader["id"], *(peer["id"] for peer in leader["peers"] if peer["connected"])}
+    if (learners := set(leader["learners"]) - {new_id}) and member_id in running & set(leader["voters"]):
+        raise OperationRefused(f"member {min(learners)} does not vote yet; start it or remove it first")
+
+
+def _leave(client: LeaderClient, member_id: int) -> Status:
     return client.carry_out(
         "remove", member_id, lambda leader: member_id not in _members(leader) and leader["membership_committed"]
     )
@@ -81,22 +103,37 @@ def _join(
     file: Path, cluster: ClusterConfig, settings: Settings, ca_key: Path, *, replaced_id: int | None, timeout_s: float
 ) -> MemberConfig:
     client = LeaderClient(cluster, timeout_s)
-    member_id = _next_id(file, cluster, client.status())
-    table = settings | member_paths(member_id)
-    if "aeron-dir" not in table and any(member.aeron_dir for member in cluster.members):
-        host = str(table["peer"]).rpartition(":")[0]
-        if any(member.peer.rpartition(":")[0] == host for member in cluster.members):
-            table["aeron-dir"] = own_driver(cluster.cluster_id, member_id)
+    member_id = _next_id(file, cluster, leader := client.status())
+    if replaced_id is not None:
+        _check_replaceable(leader, replaced_id, member_id)
     others = read_text(file) if replaced_id is None else without_member(file, replaced_id)
-    text = f"{others.rstrip()}\n\n{table_text(f'member.{member_id}', table)}"
+    text = f"{others.rstrip()}\n\n{table_text(f'member.{member_id}', _table(cluster, member_id, settings))}"
     member = check_text(file, text).member(member_id)
     if not _is_created(member.journal, cluster, member_id):
         _create(cluster, member, ca_key)
-    if replaced_id is not None:
-        _leave(cluster, client, replaced_id, timeout_s)
-    client.carry_out("add", member_id, lambda leader: member_id in _members(leader) and leader["membership_committed"])
+
+    def is_added(leader: Status) -> bool:
+        return member_id in _members(leader) and leader["membership_committed"]
+
+    was_added = member_id in _members(leader)
+    try:
+        if replaced_id is not None:
+            _leave(client, replaced_id)
+        client.carry_out("add", member_id, is_added, was_accepted=was_added)
+    except OperationRefused:
+        if not was_added:
+            shutil.rmtree(member.key.parent)
+        raise
     replace_file(file, text)
     return member
+
+
+def _table(cluster: ClusterConfig, member_id: int, settings: Settings) -> Settings:
+    """A member that shares its machine with one that has a media driver of its own gets one too."""
+    host = str(settings["peer"]).rpartition(":")[0]
+    is_shared = any(member.aeron_dir and member.peer.rpartition(":")[0] == host for member in cluster.members)
+    driver = {"aeron-dir": own_driver(cluster.cluster_id, member_id)} if is_shared else {}
+    return settings | member_paths(member_id) | ({} if "aeron-dir" in settings else driver)
 
 
 def _plan_addresses(cluster: ClusterConfig, plan: AddressPlan) -> Settings:
@@ -116,16 +153,14 @@ def _plan_addresses(cluster: ClusterConfig, plan: AddressPlan) -> Settings:
 def _next_id(file: Path, cluster: ClusterConfig, leader: Status) -> int:
     """An id that no member has had, or that of a learner whose addition from this file was interrupted."""
     listed = {node.id for node in cluster.nodes}
-    unlisted = sorted(_members(leader) - listed)
+    unlisted = sorted(_unlisted(cluster, leader))
     if not unlisted:
         first = max(leader["last_id"], *(member.id for member in cluster.members)) + 1
         return next(member_id for member_id in itertools.count(first) if member_id not in listed)
     member_id, journal = unlisted[0], file.parent / member_folder(unlisted[0]) / "journal"
     if unlisted == [leader["last_id"]] and member_id in leader["learners"] and _is_created(journal, cluster, member_id):
         return member_id
-    raise ConfigError(
-        f"the cluster has a member {member_id} that {file} lacks; use the current cluster file, or remove that member"
-    )
+    raise _outdated(file, member_id)
 
 
 def _is_created(journal: Path, cluster: ClusterConfig, member_id: int) -> bool:

@@ -45,36 +45,38 @@ class LeaderClient:
                 raise NoAnswer(f"no leader was found in {self._timeout_s:g} s; see `seriatim cluster status`")
             time.sleep(POLL_S)
 
-    def carry_out(self, operation: str, member_id: int, is_done: Callable[[Status], bool]) -> Status:
+    def carry_out(
+        self, operation: str, member_id: int, is_done: Callable[[Status], bool], *, was_accepted: bool = False
+    ) -> Status:
         """Make a request until a leader has accepted it and shows a status for which `is_done`. Return that status."""
         deadline, accepted_term, repeat_at = time.monotonic() + self._timeout_s, 0, 0.0
         refusal = None
         while time.monotonic() < deadline:
             leader = self._status(deadline)
-            if accepted_term and is_done(leader):
+            if was_accepted and is_done(leader):
                 return leader
             if leader["term"] != accepted_term or time.monotonic() > repeat_at:
-                refusal = self._request(leader["id"], operation, member_id)
+                refusal, is_temporary = self._request(leader["id"], operation, member_id)
                 if refusal is None:
-                    accepted_term, repeat_at = leader["term"], time.monotonic() + REPEAT_S
+                    was_accepted, accepted_term, repeat_at = True, leader["term"], time.monotonic() + REPEAT_S
+                elif not is_temporary and not was_accepted:
+                    break
             time.sleep(POLL_S)
-        if refusal is not None and not accepted_term:
+        if refusal is not None and not was_accepted:
             raise OperationRefused(refusal)
         raise NoAnswer(
             f"the request has not taken effect in {self._timeout_s:g} s, but still may; see `seriatim cluster status`, "
             "and repeat it"
         )
 
-    def _request(self, leader_id: int, operation: str, member_id: int) -> str | None:
-        """Return None if the request was accepted or may have been, and the reason if it may succeed later."""
+    def _request(self, leader_id: int, operation: str, member_id: int) -> tuple[str | None, bool]:
+        """Return the reason for a refusal, or None if the request may be accepted, and whether it is temporary."""
         try:
             with Source(self._cluster, leader_id, self._tls, 2 * requests.TIMEOUT_S, threading.Event()) as source:
                 result = source.operate(operation, member_id)
         except CopyFailed:
-            return None
-        if result["refused"] and not result["temporary"]:
-            raise OperationRefused(result["refused"])
-        return result["refused"]
+            return None, True
+        return result["refused"], result["temporary"]
 
 
 def transfer(cluster: ClusterConfig, to: int | None = None, *, timeout_s: float = TIMEOUT_S) -> Status:

@@ -10,6 +10,7 @@ from seriatim.schemas import MemberRole
 
 log = Log("seriatim.node")
 
+FILE_LACKS_MEMBERS = "the cluster file lacks members; copy the current one to this machine"
 OWN_COUNTERS = (
     "member id",
     "cluster members",
@@ -81,7 +82,7 @@ class MemberReports:
             if role == "removed":
                 log.warning("this member has been removed from the cluster; stop it")
         if unlisted and unlisted != self._unlisted:
-            log.warning("the cluster file lacks members; copy the current one to this machine", members=unlisted)
+            log.warning(FILE_LACKS_MEMBERS, members=unlisted)
         self._unlisted = unlisted
 
     def _set_counters(self, progress: dict[str, Any], peers: list[dict[str, Any]]) -> None:

@@ -230,6 +230,12 @@ impl Consensus {
         id == self.config.id || self.recent_status(id).is_some()
     }
 
+    /// Returns true if a peer has not missed its last report. One that has died counts as connected for much longer.
+    pub(crate) fn is_responding(&self, id: MemberId) -> bool {
+        let since_ns = self.now.steady_ns - (HEARTBEAT_TICKS as i64 + 1) * self.config.tick_ns();
+        self.report(id).and_then(|report| report.status).is_some_and(|(_, received_ns)| received_ns >= since_ns)
+    }
+
     /// Returns true if a peer has acknowledged to this leader what was committed a heartbeat ago.
     pub(crate) fn keeps_up(&self, id: MemberId) -> bool {
         self.matched(id) >= self.recent_commits[0].max(1)

@@ -11,7 +11,7 @@ pub enum Request {
     Transfer(MemberId),
     /// Add a learner, which the leader promotes once it has caught up.
     Add(MemberId),
-    /// Remove a voter or a learner.
+    /// Remove a voter or a learner. The leader itself only hands over, and its successor must be asked again.
     Remove(MemberId),
     /// Raise the log's logic version to the highest that all members support.
     Upgrade,
@@ -34,8 +34,8 @@ pub enum Refusal {
     InvalidId(MemberId),
     /// The cluster has [`MEMBERS_MAX`] members.
     Full,
-    /// The leader cannot remove itself.
-    IsLeader,
+    /// The cluster has this member already. Another operator may have added it, with another key and address.
+    Exists(MemberId),
     /// Without this member, too few of the voters would be running.
     Needed(MemberId),
     /// A member supports no newer logic version than the log's.
@@ -64,7 +64,7 @@ impl fmt::Display for Refusal {
             Self::NotAVoter(id) => format!("member {id} is not a voter, so it cannot lead"),
             Self::InvalidId(last) => format!("ids are never reused; a new member needs one from {} to 65535", last + 1),
             Self::Full => format!("a cluster has at most {MEMBERS_MAX} members; remove one first"),
-            Self::IsLeader => "the leader cannot remove itself; transfer its leadership first".into(),
+            Self::Exists(id) => format!("another command has added a member {id}; get its cluster file, and try again"),
             Self::Needed(id) => {
                 format!("without member {id}, no majority of the voters would be running; start or remove the others")
             }

@@ -6,8 +6,8 @@ import os
 from pathlib import Path
 
 from seriatim.cluster.certificates import issue
-from seriatim.cluster.config import StandbyConfig, load_cluster, split_address
-from seriatim.cluster.file_edit import read_text, replace_file, table_text
+from seriatim.cluster.config import ClusterConfig, StandbyConfig, split_address
+from seriatim.cluster.file_edit import editing, read_text, replace_file, table_text
 from seriatim.cluster.init import write_identity
 from seriatim.journal import SEGMENT_BYTES, Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN, create_member_journal
@@ -24,7 +24,12 @@ def add_standby(file: Path, peer: str, ca_key: Path, *, segment_bytes: int = SEG
 
     Raises ConfigError, and then leaves nothing behind.
     """
-    cluster, folder = load_cluster(file), file.absolute().parent
+    with editing(file) as cluster:
+        return _add(file, cluster, peer, ca_key, segment_bytes)
+
+
+def _add(file: Path, cluster: ClusterConfig, peer: str, ca_key: Path, segment_bytes: int) -> StandbyConfig:
+    folder = file.absolute().parent
     split_address(peer, "the standby's address")
     ids = itertools.count(max(FIRST_ID, *(node.id + 1 for node in cluster.nodes)))
     standby_id = next(number for number in ids if not os.path.lexists(folder / f"standby-{number}"))

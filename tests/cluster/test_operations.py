@@ -5,7 +5,7 @@ import shutil
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from threading import Event
 from typing import Any
@@ -19,15 +19,25 @@ from seriatim.cluster.addresses import AddressPlan
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.clients import client_config
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.file_edit import without_member
+from seriatim.cluster.file_edit import editing, without_member
+from seriatim.cluster.operations import LeaderClient
 from seriatim.cluster.status import cluster_status
-from seriatim.errors import ConfigError, NodeFailed
+from seriatim.errors import ConfigError, NodeFailed, OperationRefused
+from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.claims import readers
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.driver import supervised_driver
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
-from tests.cluster.cluster_help import BOUND_S, check_journals_agree, followers, new_cluster, trade, wait_logged
+from tests.cluster.cluster_help import (
+    BOUND_S,
+    check_journals_agree,
+    followers,
+    new_cluster,
+    trade,
+    wait_executed,
+    wait_logged,
+)
 from tests.cluster.traders import ClientTrader
 from tests.command_line import run_main
 
@@ -98,6 +108,7 @@ def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: S
         first, second = cluster.members
         assert (status(cluster)["voters"], status(cluster)["learners"]) == ([first.id, second.id], [4])
         assert "not a voter" in refusal(cluster, "transfer", "--to", 4)
+        assert "member 4 does not vote yet" in refusal(cluster, "replace", first.id)
         fourth = start_member(cluster, 4)
         assert operate(cluster, "transfer", "--to", 4)["leader"] == 4
         for member in (first, second):
@@ -107,8 +118,9 @@ def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: S
 
         first.kill()  # from here on, nothing is committed without member 4
         wait_for(lambda: is_silent(cluster, first.id), BOUND_S)
-        operate(cluster, "transfer", "--to", 4)
-        assert "no majority of the voters would be running" in refusal(cluster, "remove", second.id)
+        for needed in (second.id, 4):
+            assert "no majority of the voters would be running" in refusal(cluster, "remove", needed)
+        assert not fourth.counters()["leadership transfers"]
         first.start()
         assert operate(cluster, "remove", 4)["voters"] == [first.id, second.id]
         wait_logged(fourth, "has been removed")
@@ -131,7 +143,8 @@ def is_silent(cluster: SupervisedCluster, member_id: int) -> bool:
 def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing(
     cluster: SupervisedCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
-    seq, outdated = trade(cluster, 1), shutil.copy(cluster.file, cluster.file.with_name("outdated.toml"))
+    trade(cluster, 1)
+    outdated = shutil.copy(cluster.file, cluster.file.with_name("outdated.toml"))
     (other_key := tmp_path / "other.key").write_text(generate(bytes(16), [])[0].key)
     assert "is not the key of" in refusal(cluster, "add", "--ca-key", other_key)
     assert "is used twice" in refusal(cluster, "add", "--peer-port", cluster.config.members[0].address[1])
@@ -149,7 +162,35 @@ def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing
     assert operate(cluster, "add")["id"] == 4
     start_member(cluster, 4)
     assert "use the current cluster file" in refusal(cluster, "add", file=outdated)
+    assert "use the current cluster file" in refusal(cluster, "remove", 2, file=outdated)
+    with editing(cluster.file):
+        assert "another command" in refusal(cluster, "remove", 2)
+    with pytest.raises(OperationRefused, match="another command has added a member 4"):
+        LeaderClient(cluster.config, BOUND_S).carry_out("add", 4, lambda _: True)
+
+    shutil.copy(outdated, cluster.file)  # the running members keep the address of member 4
+    for member in cluster.members[:3]:
+        wait_for(lambda it=member: '"members": [1, 2, 3]' in " ".join(list(it.log)), BOUND_S)
+    wait_executed(cluster.members[3], seq := trade(cluster, 10_000))
     check_journals_agree(cluster, seq)
+
+
+def test_a_cluster_shrinks_to_one_member_which_reports_damage_that_nobody_can_repair(cluster: SupervisedCluster):
+    trade(cluster, 1)
+    for member in followers(cluster):
+        operate(cluster, "remove", member.id)
+        discard(cluster, member)
+    (last,) = cluster.members
+    assert "is the only voter" in refusal(cluster, "replace", last.id)
+    assert "tolerates no failure" in run_main("cluster", "status", cluster.file).stdout
+    last.kill()
+    last.start()
+    trade(cluster, 10_000)
+    last.stop()
+    segment_path(last.journal, scan(last.journal).segments[0]).unlink()
+    with suppress(NodeFailed):
+        last.start()
+    assert "missing" in last.exit_reason()
 
 
 def test_the_logic_version_is_raised_once_all_members_have_been_restarted(tmp_path: Path):

@@ -86,6 +86,8 @@ def _show_membership(status: Status) -> None:
         print_line(f"Member {member_id} is not in the cluster any more; stop it, and get the current cluster file.")
     for member_id in status["learners"]:
         print_line(f"Member {member_id} does not vote until it has caught up, and reaches all running voters.")
+    if 0 < len(status["voters"]) < 3:
+        print_line(f"With only {len(status['voters'])} voting, the cluster tolerates no failure of a voter.")
     supported = [member.get("logic_version_max", 0) for member in status["members"] if member["id"] in members]
     if min(supported, default=0) > (status["logic_version"] or 0) > 0:
         print_line(f"All members support logic version {min(supported)}; `seriatim cluster upgrade` switches to it.")

@@ -5,7 +5,7 @@ use crate::config::MemberId;
 use crate::error::MemberError;
 use crate::request::{Refusal, Request};
 use crate::wire::Status;
-use journal::membership::{MEMBERS_MAX, Membership};
+use journal::membership::{MEMBERS_MAX, MemberSet, Membership};
 use sequencer::node::NodeObserver;
 use sequencer::node::responses::ResponseStreams;
 
@@ -57,7 +57,7 @@ impl<A: ResponseStreams> Member<A> {
     fn add_learner(&mut self, id: MemberId) -> Result<(), Refusal> {
         let membership @ Membership { voters, learners, last_id, .. } = *self.consensus.membership();
         match id {
-            _ if membership.contains(id) => {}
+            _ if membership.contains(id) => return Err(Refusal::Exists(id)),
             _ if id <= last_id.into() || id > u16::MAX.into() => return Err(Refusal::InvalidId(last_id.into())),
             _ if membership.members().count() >= MEMBERS_MAX => return Err(Refusal::Full),
             _ => self.consensus.change_membership(voters, learners.with(id)),
@@ -68,11 +68,13 @@ impl<A: ResponseStreams> Member<A> {
     fn remove(&mut self, id: MemberId) -> Result<(), Refusal> {
         let old = *self.consensus.membership();
         let new = Membership { voters: old.voters.without(id), learners: old.learners.without(id), ..old };
-        let running = 1 + new.voters.iter().filter(|voter| self.ready_status(*voter).is_ok()).count();
-        match id {
+        let own = self.consensus.config().id;
+        let is_running = |voter: &MemberId| *voter == own || self.ready_status(*voter).is_ok();
+        let running: MemberSet = new.voters.iter().filter(is_running).collect();
+        match running.count() {
             _ if !old.contains(id) => {}
-            _ if id == self.consensus.config().id => return Err(Refusal::IsLeader),
-            _ if running < new.majority() => return Err(Refusal::Needed(id)),
+            count if count < new.majority() => return Err(Refusal::Needed(id)),
+            _ if id == own => return running.iter().next().map_or(Ok(()), |successor| self.begin_transfer(successor)),
             _ => self.consensus.change_membership(new.voters, new.learners),
         }
         Ok(())
@@ -97,7 +99,8 @@ impl<A: ResponseStreams> Member<A> {
 
     /// Returns the status of a peer that is healthy and keeps up with the log.
     fn ready_status(&self, id: MemberId) -> Result<Status, Refusal> {
-        let status = self.consensus.recent_status(id).ok_or(Refusal::Silent(id))?;
+        let status = self.consensus.recent_status(id).filter(|_| self.consensus.is_responding(id));
+        let status = status.ok_or(Refusal::Silent(id))?;
         if status.is_healthy && self.consensus.keeps_up(id) { Ok(status) } else { Err(Refusal::NotReady(id)) }
     }
 
