@@ -1,6 +1,9 @@
 """`seriatim drill failover` as a command: with attached readers, its report, and its refusals."""
 
+import json
+from importlib.util import find_spec
 from pathlib import Path
+from xml.etree import ElementTree
 
 import numpy as np
 import pytest
@@ -10,10 +13,36 @@ from seriatim.tools.drill.failover.faults import Outage
 from seriatim.tools.drill.failover.report import report
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.timeline import Latencies, Term, Timeline
-from tests.command_line import run_main
+from seriatim.tools.output.labels import field_rows
+from tests.command_line import run_main, run_process
 from tests.gateways.browser import CHROMIUM, Browser
+from tests.sinks.postgres_server import PostgresServer
 
 S = 1_000_000_000
+
+
+@pytest.mark.serial  # thirty processes
+@pytest.mark.timeout(600)
+@pytest.mark.skipif(find_spec("quickfix") is None, reason="needs QuickFIX")
+def test_every_reader_has_each_execution_once_after_a_kill_and_a_lost_machine(tmp_path: Path):
+    faults = "--faults", "machine_loss,leader_kill", "--kills", 1, "--seed", 0, "--clients", 1, "--rate", 100
+    files = "--report", "drill.html", "--plot", "drill.svg", "--json"
+    with PostgresServer() as server:
+        over_tcp = run_main("drill", "failover", "--postgres", server.address)
+        readers = "--attach", "--postgres", server.socket_address
+        completed = run_process("drill", "failover", *faults, *readers, *files, cwd=tmp_path, timeout=550)
+        used_before = run_main("drill", "failover", *readers)
+    assert completed.returncode == 0, completed.stdout + completed.stderr
+    result = json.loads(completed.stdout)
+    assert set(result["readers"]) == {"native", "recorders", "quickfix", "http", "receiver", "postgres"}
+    for name, tally in result["readers"].items():
+        assert tally["executions"] > tally["missing"] == tally["surplus"] == tally.get("orders_not_once", 0) == 0, name
+    assert [label for label, *_ in field_rows(result) if "_" in label] == [], "fields without a label"
+    assert f"{result['acknowledged']:,}" in (tmp_path / "drill.html").read_text()
+    assert len(ElementTree.parse(tmp_path / "drill.svg").findall(".//*[@class='fault']")) == 2
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["drill.html", "drill.svg"]
+    assert "Unix socket" in over_tcp.stderr
+    assert "a new one" in used_before.stderr
 
 
 @pytest.mark.parametrize(
