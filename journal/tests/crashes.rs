@@ -40,10 +40,10 @@ impl Wal {
             vote: replaced,
             commit: self.checkpointed,
             membership: Membership {
-                version: MembershipVersion { term: !(replaced as u64), number: 3 },
-                ..Membership::first([1, 2].into_iter().collect(), [replaced as u64 + 3].into_iter().collect())
+                version: MembershipVersion { term: !replaced, number: 3 },
+                ..Membership::first([1, 2].into_iter().collect(), [replaced + 3].into_iter().collect())
             },
-            participants: [replaced as u64, 65_535].into_iter().collect(),
+            participants: [replaced, 65_535].into_iter().collect(),
         };
         next.log.truncate(kept as usize);
         next.log.extend(lengths.iter().map(|length| vec![next.state.term as u8 | 1; *length]));
