@@ -35,12 +35,14 @@ class AddressPlan:
     with_recorders: bool = False
     with_publishers: bool = False
 
+    def __post_init__(self) -> None:
+        if mistakes := [host for host in self.hosts if not host or host.count(":") == 1]:
+            raise ConfigError(f"the hosts include {mistakes[0]!r}; give names or addresses, and the ports separately")
+
     def settings(self, retired: Collection[tuple[str, int]] = ()) -> list[Settings]:
         """The address keys of each member's table. None has one of the `retired` hosts and ports: a port for all
         members counts up past those. Raises ConfigError.
         """
-        if mistakes := [host for host in self.hosts if not host or host.count(":") == 1]:
-            raise ConfigError(f"the hosts include {mistakes[0]!r}; give names or addresses, and the ports separately")
         hosts = [host.strip("[]") for host in _per_member(self.hosts or [LOOPBACK], self.nodes, "hosts")]
         taken = {*self.peer_ports, *self.ingress_ports, *self.recorder_ports, *(port for _, port in retired)}
         taken |= {port + offset for port in self.publisher_ports for offset in (0, 1)}

@@ -57,7 +57,6 @@ def init_cluster(
         raise ConfigError(str(error)) from None
     folder, ids = Path(folder).expanduser().absolute(), range(1, nodes + 1)
     check_absent(folder, [CLUSTER_FILE, CA_FILE, CA_KEY_FILE, OPERATOR_KEY_FILE, *map(member_folder, ids)])
-    check_size(nodes)
     plan = AddressPlan(
         nodes=nodes,
         hosts=hosts,
@@ -68,6 +67,7 @@ def init_cluster(
         with_recorders=with_recorders,
         with_publishers=with_publishers,
     )
+    check_size(nodes)
     members = dict(zip(ids, plan.settings(), strict=True))
     text = cluster_text(secrets.token_bytes(CLUSTER_ID_BYTES), members, (election_timeout_ms, stall_timeout_ms))
     with contextlib.ExitStack() as undo:

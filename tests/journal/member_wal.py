@@ -12,7 +12,7 @@ from seriatim.journal.format.packing import stored_value
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN, create_member_journal
 from tests.journal.journal_chain import SEGMENT_BYTES
 
-PAGE_BYTES, HEADER_BYTES, SLOTS = 4096, 64, 1 << 14
+PAGE_BYTES, HEADER_BYTES, SLOTS = 4096, 128, 1 << 14
 
 
 class MemberWal:
@@ -38,8 +38,9 @@ class MemberWal:
             self._slots[block.index] = struct.pack("<4I", *slot)
             body += stored
         self._sequence += 1
-        fields = self._salt, self._sequence, blocks[-1].term, 1, 0b111, commit, blocks[0].index
-        header = struct.pack("<3I8s2Q2I2Q", crc32c(0, body), len(body), len(blocks), *fields)
+        fields = self._salt, self._sequence, blocks[-1].term, 1, commit, blocks[0].index
+        header = struct.pack("<3I8s5Q", crc32c(0, body), len(body), len(blocks), *fields)
+        header += bytes(48) + struct.pack("<8H", 1, 2, 3, 0, 0, 0, 0, 0)  # the first membership, and the participants
         record = struct.pack("<I", crc32c(0, header)) + header + body
         self.overwrite(WAL_NAME, offset, record)
         self._end += len(record) + -len(record) % PAGE_BYTES

@@ -50,7 +50,10 @@ def test_the_same_seed_gives_the_same_timeline():
 
 
 def test_every_fault_of_a_cluster_has_a_number_and_can_be_left_out():
-    with SimulatedVenue(3, nodes=3, faults=CLUSTER_FAULTS, only_faults=[]) as venue:
+    with pytest.raises(ConfigError, match="replaces all clients"):
+        SimulatedVenue(3, nodes=3, faults=CLUSTER_FAULTS)
+    faults = tuple(name for name in CLUSTER_FAULTS if name != "recover")
+    with SimulatedVenue(3, nodes=3, faults=faults, only_faults=[]) as venue:
         venue.run(10_000)
         assert venue.check().epoch == 1
         assert (venue.injected_faults, venue.outcome.exercised["crashes"]) == ({}, 0)

@@ -41,11 +41,16 @@ def test_no_seed_violates_an_invariant_of_a_cluster_and_everything_is_exercised(
 
 
 @pytest.mark.parametrize(
-    ("options", "changes"),
-    [("--steps 15000", ("fallbacks", "returns_to_udp", "events_taken_back")), ("--nodes 3", ("leaders_followed",))],
+    ("options", "seeds", "changes"),
+    [
+        ("--steps 15000", 40, ("fallbacks", "returns_to_udp", "events_taken_back")),
+        ("--nodes 3", 120, ("leaders_followed",)),
+    ],
 )
-def test_the_production_client_delivers_every_event_across_changes_of_path_and_leader(options: str, changes: tuple):
-    result = CliRunner().invoke(cli, ["sim", "--real-clients", "--seeds", "40", "--json", *options.split()])
+def test_the_production_client_delivers_every_event_across_changes_of_path_and_leader(
+    options: str, seeds: int, changes: tuple
+):
+    result = CliRunner().invoke(cli, ["sim", "--real-clients", "--seeds", str(seeds), "--json", *options.split()])
     report = json.loads(result.stdout)
     assert (result.exit_code, report["failed"]) == (0, [])
     names = (*changes, "logons_moved", "events_caught_up", "events_missed", "recorder_outages", "client_restarts")

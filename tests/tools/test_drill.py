@@ -87,7 +87,8 @@ def test_no_power_cut_loses_an_acknowledged_command(tmp_path: Path):
 
 @pytest.mark.timeout(600)
 def test_a_node_that_does_not_sync_is_detected(tmp_path: Path):
-    options = "--mutant", "nosync", "--images", 30, "--flushes", 0, "--seed", 7, "--json"
+    """Only a cut soon after a checkpoint loses anything, and the timing decides where the 25 cuts fall."""
+    options = "--mutant", "nosync", "--images", 120, "--flushes", 0, "--seed", 7, "--json"
     completed = run_process("drill", "power", *options, cwd=tmp_path, timeout=590)
     assert completed.returncode == 1, completed.stderr
     assert completed.stdout, completed.stderr
