@@ -90,7 +90,8 @@ def command(
     \b
     Examples:
       seriatim marketdata my-journal
-      seriatim marketdata member-2/journal --cluster cluster.toml --key-file operator.key --listen-beyond-loopback
+      seriatim marketdata member-2/journal --cluster cluster.toml \\
+          --key-file operator.key --listen-beyond-loopback
       seriatim marketdata my-journal --listen-beyond-loopback \\
         --channel 'aeron:udp?endpoint=224.20.30.41:9303|interface=127.0.0.1'
       seriatim marketdata my-journal --json \\

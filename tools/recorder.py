@@ -81,7 +81,8 @@ def command(
     Examples:
       seriatim recorder my-journal my-log
       seriatim recorder my-journal my-log --once --json
-      seriatim recorder member-2/journal log --cluster cluster.toml --key-file operator.key --listen-beyond-loopback
+      seriatim recorder member-2/journal log --cluster cluster.toml \\
+          --key-file operator.key --listen-beyond-loopback
       seriatim recorder my-journal my-log --key-file venue.key \\
           --serve 'aeron:udp?endpoint=127.0.0.1:9302'
     """

@@ -86,7 +86,8 @@ def postgres(address: str, **common: Any) -> None:
     Examples:
       seriatim sink postgres my-log --to postgresql://localhost/venue
       seriatim sink postgres my-log --to postgresql://localhost/venue --once
-      seriatim sink postgres --cluster cluster.toml --key-file operator.key --to postgresql://localhost/venue
+      seriatim sink postgres --cluster cluster.toml --key-file operator.key \\
+          --to postgresql://localhost/venue
     """
     with _optional_dependency("psycopg[binary]"):
         from seriatim.sinks.postgres import PostgresStore  # noqa: PLC0415 - psycopg is optional

@@ -1,7 +1,7 @@
 //! The write-ahead log against a model, under torn writes and bit flips.
 
 use journal::membership::{Membership, MembershipVersion};
-use journal::record::{HardState, PAGE_BYTES};
+use journal::record::{HEADER_BYTES, HardState, PAGE_BYTES};
 use journal::recovery::{Damage, recover};
 use journal::ring::{Record, Ring};
 use proptest::prelude::*;
@@ -146,7 +146,7 @@ fn votes_do_not_fill_the_ring_behind_an_uncommitted_block() {
 fn a_corrupt_record_before_a_torn_one_is_damage() {
     let mut wal = Wal::new();
     let offsets = [wal.append(&[100]).offset, wal.append(&[100]).offset];
-    offsets.iter().for_each(|offset| wal.file[offset + 100] ^= 1);
+    offsets.iter().for_each(|offset| wal.file[offset + HEADER_BYTES + 50] ^= 1);
     assert_eq!(wal.recover(), Err(Damage::HardState));
 }
 

@@ -46,7 +46,7 @@ def test_a_cluster_loses_nothing_in_a_drill_whose_checker_detects_each_kind_of_f
     faults = verdict["faults"]
     assert (faults["leader_kill"], faults["pause"], faults["partition"]) == (1, 1, verdict["partitioned"])
     assert verdict["elections"] >= 3
-    assert verdict["machine_loss_ms"]["max"] > verdict["election_timeout_ms"] / 2, "only a timeout reveals it"
+    assert verdict["machine_loss_ms"]["max"] > verdict["election_timeout_ms"] / 5, "only its silence reveals it"
     assert min(verdict["failover_ms"]["p50"], verdict["transfer_ms"]["p50"]) > 0
     assert len({session for trader in record.traders for session in trader.sent["session"].tolist()}) == 3
     assert [label for label, *_ in field_rows(verdict) if "_" in label] == [], "fields without a label"

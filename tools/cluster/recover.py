@@ -62,7 +62,8 @@ def recover_command(
 
     \b
     Examples:
-      seriatim cluster recover cluster.toml --hosts 10.0.0.2,10.0.0.4,10.0.0.5 --dry-run
+      seriatim cluster recover cluster.toml --dry-run \\
+          --hosts 10.0.0.2,10.0.0.4,10.0.0.5
       seriatim cluster recover cluster.toml --hosts 10.0.0.2,10.0.0.4,10.0.0.5
     """
     plan = address_plan(**addresses)
