@@ -306,7 +306,7 @@ def write_wal(venue: SupervisedNode) -> None:
         venue.stop()
         venue.start()
         trade(client, 25, count=200)
-    venue.kill()
+        venue.kill()  # before the disconnect, whose block could be on disk and not published yet
 
 
 def write_addressed(venue: SupervisedNode) -> int:

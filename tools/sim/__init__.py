@@ -56,6 +56,10 @@ A cluster has these instead of clock-back and old-streams:
   clock-skew    a member's wall clock is wrong by up to 50 s
   diverge       a member's state differs from the others'
   wipe          a member restarts from a new member's disk
+  transfer      an operator moves the leadership
+  reconfigure   an operator removes a member, or adds one
+  upgrade       members of two logic versions run, and are upgraded
+  recover       a new cluster continues from one member's disk
 """
 
 
