@@ -12,6 +12,7 @@ use crate::log::frame::{FrameError, MESSAGE_HEADER_BYTES, MessageHeader, aligned
 use crate::sequencer::CheckedCommand;
 use crate::session::users::{OPERATOR, UserName};
 use messages::boolean::Boolean;
+use messages::durability::Durability;
 use messages::logon_codec::LogonDecoder;
 use messages::refusal_reason::RefusalReason;
 use messages::{ReadBuf, SBE_SCHEMA_VERSION, command_codec, connect_codec, disconnect_codec, logon_codec};
@@ -190,7 +191,9 @@ impl<A: ResponseStreams> Node<A> {
     #[cold]
     fn connect(&mut self, connection: ConnectionId, message: &[u8]) {
         let Some(request) = read_connect(message) else { return self.bad_frame(connection, FrameError::Short) };
-        if !self.streams.is_new_connect(connection, request.correlation_id) {
+        // A single node responds to every `Connect`: its clients may use one correlation id for all.
+        let is_member = self.sequencer.durability() == Durability::Quorum;
+        if is_member && !self.streams.is_new_connect(connection, request.correlation_id) {
             return;
         }
         let is_connected = self.egress.connections.connect(connection, &request);
