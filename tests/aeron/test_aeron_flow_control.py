@@ -7,7 +7,7 @@ import pytest
 from aeron_help import wait_for
 
 from seriatim.aeron import Aeron, Channel, MediaDriver
-from tests.bus.bus_help import free_udp_port
+from seriatim.tools.supervisor.helpers import free_port
 
 TERM_BYTES = 1 << 16
 MESSAGE = bytes(1_000)
@@ -20,7 +20,7 @@ def test_the_fastest_receiver_sets_the_pace_unless_flow_control_is_min(
     with ExitStack() as stack:
         drivers = [stack.enter_context(MediaDriver(counters_buffer_bytes=1 << 20)) for _ in range(3)]
         sender, *receivers = [stack.enter_context(Aeron(driver)) for driver in drivers]
-        control = f"127.0.0.1:{free_udp_port()}"
+        control = f"127.0.0.1:{free_port()}"
         channel = Channel.mdc(control, term_length_bytes=TERM_BYTES, flow_control=flow_control)
         publication = sender.add_exclusive_publication(channel, 1)
         active, idle = (aeron.add_subscription(Channel.mdc(control, "127.0.0.1:0"), 1) for aeron in receivers)

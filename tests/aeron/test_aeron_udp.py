@@ -4,7 +4,7 @@ import pytest
 from aeron_help import offer_until_sent, receive, wait_for
 
 from seriatim.aeron import Aeron, AeronError, Channel, ImageEvent, MediaDriver
-from tests.bus.bus_help import free_udp_port
+from seriatim.tools.supervisor.helpers import free_port
 
 ANY_PORT = "127.0.0.1:0"
 
@@ -27,7 +27,7 @@ def test_unicast_goes_to_the_port_that_the_system_chose(aeron: Aeron, stream_id:
 
 
 def test_a_channel_can_be_reused_while_the_driver_is_still_closing_it(driver: MediaDriver, aeron: Aeron) -> None:
-    channel = Channel.udp(f"127.0.0.1:{free_udp_port()}")
+    channel = Channel.udp(f"127.0.0.1:{free_port()}")
     with Aeron(driver) as other:
         for _ in range(100):  # the driver refuses some of these as temporarily unavailable
             aeron.add_subscription(channel, 1).close()
@@ -51,7 +51,7 @@ def test_a_publication_sends_to_destinations_added_manually(aeron: Aeron, stream
 
 
 def test_receivers_join_a_publication_by_its_control_address(aeron: Aeron, stream_id: int) -> None:
-    control = f"127.0.0.1:{free_udp_port()}"
+    control = f"127.0.0.1:{free_port()}"
     with aeron.add_exclusive_publication(Channel.mdc(control), stream_id) as publication:
         subscriptions = [aeron.add_subscription(Channel.mdc(control, ANY_PORT), stream_id) for _ in range(2)]
         wait_for(lambda: all(subscription.is_connected for subscription in subscriptions))
@@ -60,7 +60,7 @@ def test_receivers_join_a_publication_by_its_control_address(aeron: Aeron, strea
 
 
 def test_a_subscription_receives_from_destinations_added_manually(aeron: Aeron, stream_id: int) -> None:
-    endpoints = [f"127.0.0.1:{free_udp_port()}" for _ in range(2)]
+    endpoints = [f"127.0.0.1:{free_port()}" for _ in range(2)]
     with aeron.add_subscription(Channel.mdc(), stream_id) as subscription:
         for endpoint in endpoints:
             subscription.add_destination(Channel.udp(endpoint))
@@ -73,14 +73,14 @@ def test_a_subscription_receives_from_destinations_added_manually(aeron: Aeron, 
 
 def test_a_destination_on_a_plain_channel_is_refused(aeron: Aeron, stream_id: int) -> None:
     with (
-        aeron.add_publication(Channel.udp(f"127.0.0.1:{free_udp_port()}"), stream_id) as publication,
+        aeron.add_publication(Channel.udp(f"127.0.0.1:{free_port()}"), stream_id) as publication,
         pytest.raises(AeronError, match="destination"),
     ):
         publication.add_destination(Channel.udp("127.0.0.1:4000"))
 
 
 def test_multicast_reaches_every_member(aeron: Aeron, stream_id: int) -> None:
-    channel = Channel.multicast(f"224.20.30.39:{free_udp_port()}", interface="127.0.0.1", ttl=0)
+    channel = Channel.multicast(f"224.20.30.39:{free_port()}", interface="127.0.0.1", ttl=0)
     try:
         subscriptions = [aeron.add_subscription(channel, stream_id) for _ in range(2)]
     except AeronError as error:
@@ -91,7 +91,7 @@ def test_multicast_reaches_every_member(aeron: Aeron, stream_id: int) -> None:
 
 
 def test_a_spy_reads_a_publication_of_its_own_driver(aeron: Aeron, stream_id: int) -> None:
-    channel = Channel.udp(f"127.0.0.1:{free_udp_port()}", spies_simulate_connection=True)
+    channel = Channel.udp(f"127.0.0.1:{free_port()}", spies_simulate_connection=True)
     with (
         aeron.add_publication(channel, stream_id) as publication,
         aeron.add_subscription(channel.spy(), stream_id) as spy,
@@ -102,7 +102,7 @@ def test_a_spy_reads_a_publication_of_its_own_driver(aeron: Aeron, stream_id: in
 
 @pytest.mark.parametrize("channel", ["aeron:ipc", "aeron:udp?endpoint=127.0.0.1:{port}"])
 def test_image_handlers_run_in_the_polling_thread(aeron: Aeron, stream_id: int, channel: str) -> None:
-    channel = channel.format(port=free_udp_port())
+    channel = channel.format(port=free_port())
     events: list[tuple[str, ImageEvent]] = []
     subscription = aeron.add_subscription(
         channel,

@@ -25,7 +25,7 @@ from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica, State
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.helpers import free_port, freeze
+from seriatim.tools.supervisor.helpers import freeze
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.process import SupervisedProcess
 
@@ -85,10 +85,6 @@ def small_node(journal: Path, aeron_dir: str | None = None, *options: str, **set
 def small_config(journal: Path, aeron_dir: str, **settings: Any) -> NodeConfig:
     """Return the settings of an in-process node with small segments, on a running media driver."""
     return NodeConfig(journal=journal, aeron_dir=aeron_dir, own_driver=False, segment_bytes=2 << 20, **settings)
-
-
-def free_udp_port() -> int:
-    return free_port()
 
 
 @contextmanager

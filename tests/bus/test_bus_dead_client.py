@@ -10,8 +10,9 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import Client
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import UDP_INGRESS
-from tests.bus.bus_help import counters, external_driver, free_udp_port, instrument, small_node, wait_for
+from tests.bus.bus_help import counters, external_driver, instrument, small_node, wait_for
 
 DYING_PROGRAM = """
 import mmap, os, signal, struct, sys
@@ -38,7 +39,7 @@ with Client(ClientConfig(aeron_dir=aeron_dir, ingress=ingress, key=key.encode())
 
 @pytest.mark.parametrize("over", ["ipc", "udp"])
 def test_a_client_that_dies_during_a_claim_is_disconnected_and_its_orders_are_cancelled(over: str, tmp_path: Path):
-    udp = UDP_INGRESS.format(port=free_udp_port())
+    udp = UDP_INGRESS.format(port=free_port())
     with (
         external_driver(image_liveness_timeout_ns=2_000_000_000) as driver,
         small_node(tmp_path / "journal", driver, "--ingress", udp) as venue,

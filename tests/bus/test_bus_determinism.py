@@ -12,12 +12,12 @@ from seriatim.config import IPC
 from seriatim.engine import Engine, EventKind
 from seriatim.errors import Disconnected, OutcomeUnknown
 from seriatim.schemas import CancelOrder, MassCancel, OptionalSide
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 from tests.bus.bus_help import (
     SMALL_SEGMENTS,
     counters,
     flow,
-    free_udp_port,
     instrument,
     numbers_by_session,
     order,
@@ -54,7 +54,7 @@ def expected() -> Engine:
 def test_the_same_commands_have_the_same_outcome_on_every_channel_and_in_every_durability(
     channel: str, durability: str, journal: Path, expected: Engine
 ):
-    ingress = IPC if channel == "ipc" else UDP_INGRESS.format(port=free_udp_port())
+    ingress = IPC if channel == "ipc" else UDP_INGRESS.format(port=free_port())
     with small_node(journal, durability=durability, ingress=ingress) as venue:
         events = run_commands(venue)
         state = venue.stop()
@@ -70,7 +70,7 @@ def test_the_same_commands_have_the_same_outcome_on_every_channel_and_in_every_d
 
 
 def test_a_node_accepts_commands_over_ipc_and_udp_at_once(journal: Path):
-    udp = UDP_INGRESS.format(port=free_udp_port())
+    udp = UDP_INGRESS.format(port=free_port())
     with (
         SupervisedNode(journal, options=(*SMALL_SEGMENTS, "--ingress", udp)) as venue,
         Client(venue.client_config()) as ipc_client,

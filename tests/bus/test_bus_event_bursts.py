@@ -13,8 +13,9 @@ from seriatim.config import ClientConfig
 from seriatim.engine import COMMAND, CommandKind, EventKind
 from seriatim.schemas import MissedReason, OrdType, Side, TimeInForce
 from seriatim.sequencer.node import Node
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import GatewayProcess
-from tests.bus.bus_help import counters, free_udp_port, instrument, order, send_all, small_config, wait_for
+from tests.bus.bus_help import counters, instrument, order, send_all, small_config, wait_for
 
 ORDERS = 60_000
 """The fills of this many orders take 6 MB, more than Aeron's buffer plus the total backlog of all clients."""
@@ -82,7 +83,7 @@ def test_a_slow_consumer_is_cut_off_and_learns_how_many_events_it_missed(config:
 
 
 def test_a_slow_grpc_consumer_is_cut_off_too(config: ClientConfig):
-    unreachable, fill_count = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}", 3 * ORDERS
+    unreachable, fill_count = f"aeron:udp?endpoint=127.0.0.1:{free_port()}", 3 * ORDERS
     with ExitStack() as stack:
         gateway = stack.enter_context(GatewayProcess(config.aeron_dir, protocol="grpc"))
         remote = replace(config, ingress=unreachable, fallback=f"127.0.0.1:{gateway.port}")

@@ -12,7 +12,8 @@ from seriatim.engine import EventKind
 from seriatim.errors import ConfigError, IngressTaken
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.service.channel_lock import address, has_fixed_address
-from tests.bus.bus_help import free_udp_port, instrument, order, small_config, small_node, wait_for
+from seriatim.tools.supervisor.helpers import free_port
+from tests.bus.bus_help import instrument, order, small_config, small_node, wait_for
 
 KEY = b"a key for channels that are not IPC"
 
@@ -47,7 +48,7 @@ def test_a_duplicate_ingress_channel_is_refused(config):
 
 
 def test_nodes_on_different_channels_share_a_driver(config, aeron_dir: str):
-    channels = [f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}" for _ in range(2)]
+    channels = [f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in range(2)]
     with Node(config("one", channels[0])), Node(config("two", channels[1])):
         for channel in channels:
             with Client(ClientConfig(key=KEY, aeron_dir=aeron_dir, ingress=channel)) as client:

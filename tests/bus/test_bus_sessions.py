@@ -24,12 +24,11 @@ from seriatim.schemas import (
     SessionEnd,
     decode,
 )
-from seriatim.tools.supervisor.helpers import freeze
+from seriatim.tools.supervisor.helpers import free_port, freeze
 from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 from tests.bus.bus_help import (
     SMALL_SEGMENTS,
     flow,
-    free_udp_port,
     instrument,
     numbers_by_session,
     order,
@@ -127,7 +126,7 @@ def test_a_number_closed_by_a_query_is_never_executed_but_the_next_one_is(venue:
 def test_the_last_client_to_claim_a_session_wins_and_the_other_stays_disconnected(
     channel: str, journal: Path, aeron_dir: str
 ):
-    ingress = IPC if channel == "ipc" else UDP_INGRESS.format(port=free_udp_port())
+    ingress = IPC if channel == "ipc" else UDP_INGRESS.format(port=free_port())
     venue = small_node(journal, aeron_dir, ingress=ingress)
     results: dict[str, BaseException | None] = {}
     has_traded = {"first": threading.Event(), "second": threading.Event()}
@@ -169,7 +168,7 @@ def test_the_last_client_to_claim_a_session_wins_and_the_other_stays_disconnecte
 def test_a_client_replaced_without_notice_does_not_reclaim_the_session_after_a_crash(
     channel: str, loser_first: bool, journal: Path, aeron_dir: str
 ):
-    ingress = IPC if channel == "ipc" else UDP_INGRESS.format(port=free_udp_port())
+    ingress = IPC if channel == "ipc" else UDP_INGRESS.format(port=free_port())
     venue = small_node(journal, aeron_dir, ingress=ingress)
 
     def assert_replaced(client: Client) -> None:

@@ -16,8 +16,9 @@ from seriatim.engine import EventKind
 from seriatim.errors import ConfigError, LogonRefused
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.service.response_channel import response_channel_for
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, free_udp_port, instrument, small_config, small_node, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, small_config, small_node, wait_for
 from tests.bus.raw_connection import RawConnection
 
 KEY = b"forty-two"
@@ -89,7 +90,7 @@ def test_a_key_file_is_random_private_and_never_overwritten(tmp_path: Path):
 
 
 def test_a_udp_client_without_the_key_gets_no_session(journal: Path):
-    channel = UDP_INGRESS.format(port=free_udp_port())
+    channel = UDP_INGRESS.format(port=free_port())
     with small_node(journal, ingress=channel) as venue:
         for key in (b"", venue.key[:-1]):
             with pytest.raises(LogonRefused, match="key"):
@@ -131,7 +132,7 @@ def test_a_node_refuses_remote_response_channels_from_an_unauthenticated_peer(tm
 
 
 def test_a_node_responds_beyond_loopback_when_allowed(tmp_path: Path, aeron_dir: str):
-    channel = f"aeron:udp?endpoint=224.0.1.1:{free_udp_port() | 1}|interface=127.0.0.1"
+    channel = f"aeron:udp?endpoint=224.0.1.1:{free_port() | 1}|interface=127.0.0.1"
     config = small_config(tmp_path / "journal", aeron_dir, listen_beyond_loopback=True)
     with Node(config), Aeron(aeron_dir, name="raw connection") as aeron:
         raw = RawConnection(aeron)

@@ -15,8 +15,9 @@ from seriatim.config import ClientConfig
 from seriatim.journal import JournalReader
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.process import SupervisedProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, free_port, instrument, order, popen, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, popen, wait_for
 from tests.command_line import output_of, run_main, run_process
 
 WAL_BYTES = 20 << 20

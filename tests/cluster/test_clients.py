@@ -31,9 +31,10 @@ from seriatim.recorder.follow import follow
 from seriatim.schemas import Challenge, Side
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.process import READY_TIMEOUT_S
 from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
-from tests.bus.bus_help import free_udp_port, has_logged, instrument, order, suspended, wait_for
+from tests.bus.bus_help import has_logged, instrument, order, suspended, wait_for
 from tests.bus.raw_connection import RawConnection
 from tests.cluster.cluster_help import BOUND_S, followers, new_cluster, wait_executed
 from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, LinkTrader, Trader
@@ -66,7 +67,7 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterVenue]:
     folder = tmp_path_factory.mktemp("clients")
     with ExitStack() as stack:
         aeron_dir = stack.enter_context(supervised_driver(liveness_s=NODE_SILENCE_S))
-        cluster = stack.enter_context(new_cluster(folder, recorder_ports=[free_udp_port() for _ in range(3)]))
+        cluster = stack.enter_context(new_cluster(folder, recorder_ports=[free_port() for _ in range(3)]))
         config = client_config(load_cluster(cluster.file), aeron_dir=aeron_dir, key=cluster.key, timeout_s=BOUND_S)
         key = "--key-file", str(cluster.key_file)
         recorders = []
@@ -154,7 +155,7 @@ def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(v
 def test_a_leader_that_steps_down_challenges_its_clients_again(venue: ClusterVenue):
     """They take that for the end of their logon, and need not wait for silence."""
     leader, paused = venue.cluster.leader(), followers(venue.cluster)
-    egress, term = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}", leader.counters()["term"]
+    egress, term = f"aeron:udp?endpoint=127.0.0.1:{free_port()}", leader.counters()["term"]
     with Aeron(venue.config.aeron_dir) as aeron:
         connection = RawConnection(aeron, leader.ingress[0], egress)
         connection.connect(egress)
@@ -168,7 +169,7 @@ def test_a_leader_that_steps_down_challenges_its_clients_again(venue: ClusterVen
 
 
 def test_a_member_whose_channel_aeron_refuses_is_skipped(venue: ClusterVenue):
-    refused = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}|interface=127.0.0.1/99"
+    refused = f"aeron:udp?endpoint=127.0.0.1:{free_port()}|interface=127.0.0.1/99"
     with pytest.raises(Disconnected, match="cannot reach the node"):
         Client(replace(venue.config, members=(refused,))).connect()
     with Client(replace(venue.config, members=(refused, *venue.config.members))) as client:
@@ -199,7 +200,7 @@ def test_a_client_that_knows_one_member_retries_until_it_leads_or_says_what_to_d
 def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVenue, absent: str):
     """The recorder of an absent member uses the clients' media driver, so that it stays reachable."""
     member = followers(venue.cluster)[0]
-    channel = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}"
+    channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
     options = "--key-file", str(venue.cluster.key_file), "--serve", channel, "--snapshot-every", "0"
     log = venue.cluster.file.with_name(f"extra-{absent}")
     number = 2 + (absent == "member")
@@ -234,7 +235,7 @@ def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVe
 def test_consumers_beside_a_paused_member_do_not_take_its_journal_for_current(venue: ClusterVenue):
     """Its recorder and publisher use the clients' media driver, so they stay reachable and see none of its counters."""
     member, config, folder = followers(venue.cluster)[0], venue.config, venue.cluster.file.parent
-    channel, key = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}", ("--key-file", str(venue.cluster.key_file))
+    channel, key = f"aeron:udp?endpoint=127.0.0.1:{free_port()}", ("--key-file", str(venue.cluster.key_file))
     channels, options = [channel, config.recorders[venue.cluster.leader().id - 1]], (*key, "--serve", channel)
     with (
         RecorderProcess(member.journal, folder / "extra-paused", aeron_dir=config.aeron_dir, options=options),

@@ -26,8 +26,9 @@ from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.metrics.counters import counts
 from seriatim.recorder.follow import follow
 from seriatim.sequencer.recovery.overrides import seal
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.process import SupervisedProcess
-from tests.bus.bus_help import free_port, has_logged, wait_for
+from tests.bus.bus_help import has_logged, wait_for
 from tests.cluster.cluster_help import BOUND_S, header_hashes, new_cluster, standby_process, trade, wait_shown
 from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log  # noqa: F401 - a fixture
 from tests.command_line import error_of

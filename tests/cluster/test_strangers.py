@@ -10,7 +10,8 @@ from seriatim.aeron import Aeron
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.config import load_cluster
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from tests.bus.bus_help import free_udp_port, wait_for
+from seriatim.tools.supervisor.helpers import free_port
+from tests.bus.bus_help import wait_for
 from tests.cluster.cluster_help import BOUND_S, new_cluster, trade, wait_logged
 
 STREAMS = (106, 107)
@@ -23,7 +24,7 @@ def copied_member(
     file = shutil.copytree(cluster.file.parent, folder) / cluster.file.name
     original = cluster.config.member(member_id)
     text = file.read_text().replace('aeron-dir = "', f'aeron-dir = "{folder.name}-')
-    for old, new in (*edits, (original.ingress[0], f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}")):
+    for old, new in (*edits, (original.ingress[0], f"aeron:udp?endpoint=127.0.0.1:{free_port()}")):
         text = text.replace(old, new)
     file.write_text(text)
     return SupervisedMember(file, load_cluster(file).member(member_id), ["--key-file", str(cluster.key_file)])

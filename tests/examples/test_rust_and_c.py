@@ -19,8 +19,9 @@ from seriatim import Client
 from seriatim.auth.keys import write_key
 from seriatim.engine import COMMAND, CommandKind, EventKind, OrdType, Side, TimeInForce
 from seriatim.schemas import OutcomeKind, RefusalReason
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import free_udp_port, instrument, order, small_node, suspended
+from tests.bus.bus_help import instrument, order, small_node, suspended
 from tests.examples.c_library import INCLUDE, ROOT, CClient, Failure, Library, build
 from tests.recorder.recorder_help import RecorderProcess
 
@@ -48,7 +49,7 @@ def node(library: Library, tmp_path_factory: pytest.TempPathFactory) -> Iterator
     folder = tmp_path_factory.mktemp("node")
     write_key(folder / "alice.key")
     (folder / "users.toml").write_text('[alice]\nkey-file = "alice.key"\nroles = ["trade"]\n')
-    udp = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}"
+    udp = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
     options = "--ingress", "aeron:ipc", "--users", str(folder / "users.toml")
     with small_node(folder / "journal", None, *options, ingress=udp) as node:
         node.administer(*map(instrument, range(1, 5)))

@@ -10,8 +10,8 @@ from typing import Any
 
 from websockets.sync.client import ClientConnection, connect
 
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import PublisherProcess
-from tests.bus.bus_help import free_port
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 

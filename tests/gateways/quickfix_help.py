@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests.bus.bus_help import free_port
+from seriatim.tools.supervisor.helpers import free_port
 
 HERE = Path(__file__).parent
 VERSIONS = {"FIX.4.2": {}, "FIX.4.4": {}, "FIXT.1.1": {"DefaultApplVerID": "FIX.5.0SP2"}}

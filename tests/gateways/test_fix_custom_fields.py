@@ -8,7 +8,7 @@ from seriatim.gateways.fix.client import FixClient
 
 pytest.importorskip("quickfix")
 
-from tests.bus.bus_help import free_port
+from seriatim.tools.supervisor.helpers import free_port
 from tests.gateways.deployment import deployed, order
 from tests.gateways.firms import QuickFixJ, extract_dictionaries
 

@@ -11,8 +11,9 @@ import pytest
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import encode, text_of
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import GatewayProcess
-from tests.bus.bus_help import free_port, has_logged, popen, suspended, wait_for
+from tests.bus.bus_help import has_logged, popen, suspended, wait_for
 from tests.gateways.deployment import TIME, Deployment, order
 
 

@@ -15,9 +15,10 @@ from seriatim.errors import Disconnected, FixLogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.schemas import DefineInstrument
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import PublisherProcess
 from seriatim.tools.testing import NodeProcess
-from tests.bus.bus_help import free_port, wait_for
+from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import CENT, ONE, TIME, Deployment, deployed, order, self_signed
 from tests.gateways.firms import SPECS, Firm, QuickFix
 from tests.gateways.quickfix_help import VERSIONS

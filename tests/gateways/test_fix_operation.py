@@ -13,7 +13,8 @@ from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.metrics._activity import Activity
 from seriatim.tools.metrics import CounterCollector
-from tests.bus.bus_help import free_port, wait_for
+from seriatim.tools.supervisor.helpers import free_port
+from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import Deployment, deployed, log_on, order, self_signed
 
 ORDERS = 200

@@ -19,9 +19,10 @@ from seriatim.config import ClientConfig, Fallback
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, NodeFailed
 from seriatim.gateways.grpc.connection import implies_logon, is_heartbeat
 from seriatim.schemas import Connect, Heartbeat, Leadership, Logoff, RefusalReason, SessionOpened
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, order, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, wait_for
 from tests.gateways.deployment import self_signed
 from tests.tools.known_users import with_known_users
 
@@ -52,7 +53,7 @@ def gateway(venue: SupervisedNode) -> Iterator[GatewayProcess]:
 
 def grpc_only_config(venue: SupervisedNode, fallback: Fallback | str, **settings: Any) -> ClientConfig:
     """Return the configuration of a client whose UDP does not get through."""
-    unreachable_channel = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}"
+    unreachable_channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
     return venue.client_config(
         ingress=unreachable_channel, fallback=fallback, **{"key_file": venue.key_file, **settings}
     )
@@ -77,7 +78,7 @@ def test_a_client_trades_by_grpc_and_queries_the_recorder(venue: SupervisedNode,
 
 
 def test_the_fallback_replaces_a_list_of_recorders(venue: SupervisedNode, gateway: GatewayProcess):
-    unreachable = (f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}",)
+    unreachable = (f"aeron:udp?endpoint=127.0.0.1:{free_port()}",)
     with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}", recorders=unreachable)) as client:
         assert len(client.orders().orders) == 0
 

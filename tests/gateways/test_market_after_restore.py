@@ -10,9 +10,10 @@ from seriatim.engine import BustTrade, NewOrder, Side
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.journal.maintenance.backup import backup
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import PublisherProcess
 from seriatim.tools.testing import NodeProcess
-from tests.bus.bus_help import free_port, wait_for
+from tests.bus.bus_help import wait_for
 from tests.gateways.market_venue import market
 
 TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269, 2), (146, 1), (55, "OAK")]

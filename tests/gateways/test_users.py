@@ -19,9 +19,10 @@ from seriatim.errors import Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
 from seriatim.schemas import RefusalReason
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from seriatim.tools.testing import NodeProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, has_logged, instrument, run_command, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, run_command, wait_for
 from tests.gateways.deployment import log_on, order
 from tests.gateways.http_venue import KEYS, HttpClient
 
@@ -146,7 +147,7 @@ def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alon
     target = {"channel": IPC, "aeron_dir": direct.config.aeron_dir, "user": "firm", "key": direct.config.key}
     with ExitStack() as stack:
         relay = stack.enter_context(GatewayProcess(direct.config.aeron_dir, protocol="grpc"))
-        unreachable_channel = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}"
+        unreachable_channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
         remote = stack.enter_context(
             exchange.client("firm", ingress=unreachable_channel, fallback=f"127.0.0.1:{relay.port}")
         )

@@ -12,8 +12,9 @@ import numpy as np
 import pytest
 
 from seriatim.aeron import Aeron, ExclusivePublication, FragmentAssembler, MediaDriver, Subscription
+from seriatim.tools.supervisor.helpers import free_port
 from tests import java_programs
-from tests.bus.bus_help import free_udp_port, wait_for
+from tests.bus.bus_help import wait_for
 
 HERE = Path(__file__).parent
 OPENS = [
@@ -99,6 +100,6 @@ def test_a_java_client_exchanges_messages_through_the_java_driver(class_path: st
 
 
 def test_the_two_drivers_interoperate_over_udp(class_path: str, java_dir: str) -> None:
-    outbound, inbound = (f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}|term-length=512k" for _ in range(2))
+    outbound, inbound = (f"aeron:udp?endpoint=127.0.0.1:{free_port()}|term-length=512k" for _ in range(2))
     with MediaDriver() as driver, Aeron(driver) as aeron:
         echo(class_path, java_dir, aeron, outbound, inbound)

@@ -19,8 +19,9 @@ from seriatim.engine import CancelOrder
 from seriatim.errors import ConfigError, Disconnected, NoAnswer, UsedAfterFork
 from seriatim.journal import JournalClosed
 from seriatim.marketdata import AsyncReceiver, Receiver, UpdateKind
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import RecorderProcess
-from tests.bus.bus_help import free_udp_port, wait_for
+from tests.bus.bus_help import wait_for
 from tests.marketdata.market_help import UNKNOWN_ORDER_ID, PublishingVenue, assert_same, market
 
 BOUND_S = 60.0
@@ -204,7 +205,7 @@ def test_errors_of_opening_are_raised_on_entering(tmp_path: Path):
 
 def test_waiting_for_a_silent_feed_times_out_with_the_reason(venue: PublishingVenue):
     async def main() -> None:
-        channel = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}"
+        channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
         async with AsyncReceiver(channel, aeron_dir=venue.venue.aeron_dir) as receiver:
             with pytest.raises(NoAnswer, match="no market data came"):
                 await receiver.wait_until_current(0.01)

@@ -16,9 +16,10 @@ from seriatim.errors import FeedChanged, NoAnswer, NodeFailed
 from seriatim.marketdata import Indication, Receiver, UpdateKind
 from seriatim.marketdata.settings import MARKET_STREAM, REQUEST_STREAM
 from seriatim.schemas import MarketRequest, MarketRequestKind, Side, TradingPhase
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import PublisherProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, free_udp_port, instrument, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
 from tests.marketdata.market_help import Listener, PublishingVenue, assert_same, market, publisher_counters
 
 
@@ -40,7 +41,7 @@ def routes(port: int) -> dict[str, tuple[tuple[str, ...], str, str]]:
 @contextmanager
 def venue_and_receiver(name: str, folder: Path, aeron_dir: str) -> Iterator[tuple[PublishingVenue, Receiver]]:
     """Start a venue and a receiver that use this transport."""
-    options, channel, requests = routes(free_udp_port() & ~1)[name]
+    options, channel, requests = routes(free_port() & ~1)[name]
     with (
         market(folder, aeron_dir, *options) as venue,
         Receiver(channel, requests=requests, aeron_dir=aeron_dir) as receiver,
@@ -108,7 +109,7 @@ def test_an_auction_is_indicated_while_it_runs_and_its_result_is_published(tmp_p
 
 
 def test_the_snapshot_cycle_suffices_without_a_request_channel(tmp_path: Path, aeron_dir: str):
-    port = free_udp_port()
+    port = free_port()
     channel = f"aeron:udp?endpoint=127.0.0.1:{port}"
     with market(tmp_path, aeron_dir, "--channel", channel, "--snapshot-interval", "0.2") as venue:
         venue.trade(3_000)

@@ -31,9 +31,9 @@ from seriatim.schemas import Boolean, EventsRequest, MissedReason, Roles, Side, 
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.settings import venue_settings
-from seriatim.tools.supervisor.helpers import freeze
+from seriatim.tools.supervisor.helpers import free_port, freeze
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, free_udp_port, instrument, order, send_all, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all, wait_for
 from tests.recorder.recorder_help import RecorderProcess, record_once, recording, running
 
 ORDERS = 60
@@ -424,7 +424,7 @@ def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path,
 
 
 def test_a_client_asks_another_recorder_for_events_that_one_no_longer_has(tmp_path: Path, aeron_dir: str):
-    channels = tuple(f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}" for _ in range(2))
+    channels = tuple(f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in range(2))
     config = ClientConfig(aeron_dir=aeron_dir, key=b"venue", recorders=channels, timeout_s=30.0)
     shared: dict[str, Any] = {"journal": tmp_path / "journal", "aeron_dir": aeron_dir, "key": config.key}
     with running(tmp_path, aeron_dir, is_recorded=False, key=config.key), ExitStack() as stack:

@@ -18,7 +18,8 @@ from seriatim.errors import ConfigError, FollowRefused, LogRewound, NoAnswer, Po
 from seriatim.journal.storage.bounds import first_after_epoch, journal_end, journal_start
 from seriatim.recorder.event_log import SequencedEvent
 from seriatim.schemas import Connect, FollowContent, FollowEnd, FollowRequest
-from tests.bus.bus_help import external_driver, free_udp_port, wait_for
+from seriatim.tools.supervisor.helpers import free_port
+from tests.bus.bus_help import external_driver, wait_for
 from tests.recorder.recorder_help import (
     RecorderProcess,
     caught_up,
@@ -75,15 +76,13 @@ def test_typed_errors_cross_the_wire(serving: str, recorded: Path):
     with pytest.raises(FollowRefused, match="key"):
         seriatim.follow(1, channel=IPC, aeron_dir=aeron_dir, key=b"wrong")
     with pytest.raises(NoAnswer, match="no recorder"):
-        seriatim.follow(
-            1, channel=f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}", aeron_dir=aeron_dir, timeout_s=0.5
-        )
+        seriatim.follow(1, channel=f"aeron:udp?endpoint=127.0.0.1:{free_port()}", aeron_dir=aeron_dir, timeout_s=0.5)
     with pytest.raises(NoAnswer, match="no media driver"):
         seriatim.follow(1, channel=IPC, aeron_dir=str(recorded / "no-driver"), timeout_s=0.2)
 
 
 def test_truncation_is_reported_over_the_wire(copied: Path, aeron_dir: str):
-    port = free_udp_port()
+    port = free_port()
     channel, key_file = f"aeron:udp?endpoint=127.0.0.1:{port}", copied / "key"
     key_file.write_bytes(KEY)
     options = ("--serve", channel, "--key-file", str(key_file))
@@ -97,7 +96,7 @@ def test_truncation_is_reported_over_the_wire(copied: Path, aeron_dir: str):
 
 
 def test_udp_needs_the_key(recorded: Path, tmp_path: Path, aeron_dir: str):
-    channel = f"aeron:udp?endpoint=127.0.0.1:{free_udp_port()}"
+    channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
     with pytest.raises(ConfigError, match="needs a key"):
         RecorderConfig(journal=recorded / "journal", log=tmp_path / "log", serve=(channel,))
     key_file = tmp_path / "key"

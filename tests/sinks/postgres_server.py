@@ -16,7 +16,8 @@ from typing import Any, Self
 import psycopg
 import pytest
 
-from tests.bus.bus_help import free_port, wait_for
+from seriatim.tools.supervisor.helpers import free_port
+from tests.bus.bus_help import wait_for
 
 BIN = next(iter(sorted(glob("/usr/lib/postgresql/*/bin"), reverse=True)), None)
 PGBOUNCER = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")
