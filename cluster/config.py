@@ -35,7 +35,7 @@ class MemberConfig:
 
     Attributes:
         id: The member's id, which its journal and its certificate also hold.
-        peer: Address at which the other members reach it, as HOST:PORT: UDP for Raft, TCP for the copy service.
+        peer: Address at which the other members reach it, as HOST:PORT: UDP for Raft, TCP for the peer service.
         ingress: Aeron channels on which it receives commands.
         journal: Directory of its journal.
         certificate: PEM file of its certificate.

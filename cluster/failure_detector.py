@@ -15,10 +15,10 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from seriatim._common.closeable import Closeable
-from seriatim.cluster.catch_up.protocol import CopyFailed
-from seriatim.cluster.catch_up.source import Source, Stopped
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.source import Source, Stopped
 
 PROBES_PER_ELECTION_TIMEOUT = 20
 PROBE_INTERVAL_MIN_NS = 25_000_000

@@ -2,8 +2,8 @@
 
 from pathlib import Path
 
+from seriatim.cluster.admin.init import STAGING_NAME
 from seriatim.cluster.config import ClusterConfig
-from seriatim.cluster.init import STAGING_NAME
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import NotAJournal
 from seriatim.journal.maintenance.inventory import missing_wal

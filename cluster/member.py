@@ -17,10 +17,11 @@ from typing import Any, TypeVar
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim.cluster.catch_up import CopyService, catch_up, repair
+from seriatim.cluster.catch_up import catch_up, repair
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
+from seriatim.cluster.peer_service.service import PeerService
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.journal import JournalDamaged, JournalFull
@@ -81,7 +82,7 @@ class ClusterMember(NodeLifecycle):
             check_identity(Path(self.config.journal), self.cluster, self.member_id)
             check_driver(stack, self.config)
             start_own_driver(stack, self.config)
-            self._service = stack.enter_context(CopyService(self.cluster, self.member_id))
+            self._service = stack.enter_context(PeerService(self.cluster, self.member_id))
             with suppress(JournalDamaged):  # the supervisor repairs it, which may have to wait for other members
                 self._run = MemberRun(self.config, self.cluster, self.member_id, on_replay=self._on_replay)
             self._supervisor = threading.Thread(target=self._supervise, name="seriatim-supervisor", daemon=True)

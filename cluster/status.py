@@ -1,4 +1,4 @@
-"""Queries the status of a cluster's members, through their copy services."""
+"""Queries the status of a cluster's members, through their peer services."""
 
 import os
 import ssl
@@ -7,15 +7,15 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-from seriatim.cluster.catch_up.protocol import CopyFailed
-from seriatim.cluster.catch_up.source import Source
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.source import Source
 from seriatim.errors import ConfigError
 
 TIMEOUT_S = 2.0
 STALE_MS = 2_000
-"""Age after which a running member's status means that it is paused or hung, although its copy service responds."""
+"""Age after which a running member's status means that it is paused or hung, although its peer service responds."""
 LEADER = "leader"
 
 Status = dict[str, Any]

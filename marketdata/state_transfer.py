@@ -1,7 +1,7 @@
 """Takes over the numbering of a cluster's feed from another member, for a publisher whose own journal begins too late.
 
 Message numbers follow from the whole log, and only a publisher's snapshots hold them. The other member's publisher
-claims the blocks after its oldest snapshot, so its copy service also has those between that and this journal.
+claims the blocks after its oldest snapshot, so its peer service also has those between that and this journal.
 """
 
 import threading
@@ -11,10 +11,10 @@ from pathlib import Path
 
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.cluster.catch_up.install import check_values
-from seriatim.cluster.catch_up.protocol import CopyFailed
-from seriatim.cluster.catch_up.source import Source
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, load_cluster
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.source import Source
 from seriatim.errors import RecorderFailed, SnapshotRefused
 from seriatim.journal import JournalReader
 from seriatim.journal.format.packing import restored

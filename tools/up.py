@@ -17,7 +17,7 @@ from rich.text import Text
 
 from seriatim._transport.drivers import driver_runs
 from seriatim.client import Client, administer
-from seriatim.cluster.init import CLUSTER_FILE
+from seriatim.cluster.admin.init import CLUSTER_FILE
 from seriatim.config import KEEP_ALL, ClientConfig, RetentionPolicy, driver_folder
 from seriatim.engine import Instrument
 from seriatim.errors import ConfigError

@@ -2,6 +2,5 @@
 
 from seriatim.cluster.catch_up.copier import catch_up
 from seriatim.cluster.catch_up.segment_repair import repair
-from seriatim.cluster.catch_up.service import CopyService
 
-__all__ = ["CopyService", "catch_up", "repair"]
+__all__ = ["catch_up", "repair"]

@@ -14,10 +14,10 @@ from seriatim.cluster.catch_up.install import (
     store_skips,
     write_segment,
 )
-from seriatim.cluster.catch_up.protocol import BATCH_BYTES
-from seriatim.cluster.catch_up.source import Inventory, Source, Stopped
 from seriatim.cluster.catch_up.sources import Sources
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.peer_service.protocol import BATCH_BYTES
+from seriatim.cluster.peer_service.source import Inventory, Source, Stopped
 from seriatim.config import NodeConfig
 from seriatim.journal import JournalDamaged, Meta, OutOfOrder
 from seriatim.journal.format.position import Position

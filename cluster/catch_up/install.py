@@ -11,8 +11,8 @@ from typing import Any
 import lmdb
 
 from seriatim._common.log import Log
-from seriatim.cluster.catch_up.protocol import CopyFailed
-from seriatim.cluster.catch_up.source import Inventory, Source
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.source import Inventory, Source
 from seriatim.errors import SnapshotRefused
 from seriatim.journal import Block, JournalDamaged, JournalFailed, JournalFull, Meta, OutOfOrder
 from seriatim.journal.format.layout import KEY, scan, segment_path, snapshot_path, sync_folder, unfinished_path

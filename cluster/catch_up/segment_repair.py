@@ -15,10 +15,10 @@ from seriatim.cluster.catch_up.install import (
     store_skips,
     write_segment,
 )
-from seriatim.cluster.catch_up.protocol import CopyFailed
-from seriatim.cluster.catch_up.source import Source, Stopped
 from seriatim.cluster.catch_up.sources import Sources
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.source import Source, Stopped
 from seriatim.config import NodeConfig
 from seriatim.journal import JournalDamaged, Meta
 from seriatim.journal.format.layout import scan, segment_path

@@ -7,10 +7,10 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim.cluster.catch_up.protocol import CopyFailed
-from seriatim.cluster.catch_up.source import Source, Stopped
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.source import Source, Stopped
 
 STALL_S = 3.0
 """Time without progress after which a source is given up."""

@@ -7,11 +7,11 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from seriatim._common.closeable import Closeable
-from seriatim.cluster.catch_up.protocol import CopyFailed
-from seriatim.cluster.catch_up.source import Source, Stopped
 from seriatim.cluster.catch_up.sources import STALL_S
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.source import Source, Stopped
 
 POLL_S = 0.25
 RECONNECT_S = 1.0

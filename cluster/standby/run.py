@@ -17,11 +17,12 @@ from typing import Any
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim.cluster.catch_up import CopyService, repair
+from seriatim.cluster.catch_up import repair
 from seriatim.cluster.catch_up.copier import TIMEOUT_S, Copier
-from seriatim.cluster.catch_up.source import Source, Stopped
 from seriatim.cluster.catch_up.sources import Sources
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.peer_service.service import PeerService
+from seriatim.cluster.peer_service.source import Source, Stopped
 from seriatim.cluster.standby.monitor import FRESH_S, Monitor, Progress
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError
@@ -62,7 +63,7 @@ class Standby(Closeable):
         self._target: Progress | None = None
         """An earlier report, because under load a standby is always a little behind the latest."""
         with ExitStack() as stack:
-            self._service = stack.enter_context(CopyService(self._cluster, standby_id))
+            self._service = stack.enter_context(PeerService(self._cluster, standby_id))
             self._counts = stack.enter_context(Counts("standby", str(standby_id), config.aeron_dir))
             self._retention = start_retention(stack, config, log)
             self._monitor = self._new_monitor()

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 
 from seriatim.client import Client
+from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.certificates import tls_context
-from seriatim.cluster.init import init_cluster
 from seriatim.cluster.status import query_members
 from seriatim.config import ClientConfig
 from seriatim.journal import JournalReader
@@ -70,17 +70,17 @@ def wait_shown(cluster: SupervisedCluster, text: str) -> None:
 def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMember, limit_bytes: int = 4_096) -> None:
     """Start a member that is far behind. A file size limit stops its copy, and is lifted once the status shows that."""
     pids = [popen(other).pid for other in cluster.members if other is not member]
-    copy_services = [int(Path(f"/proc/{pid}/task/{pid}/children").read_text()) for pid in pids]
+    peer_services = [int(Path(f"/proc/{pid}/task/{pid}/children").read_text()) for pid in pids]
     own = cluster.config.member(member.id)
     tls = tls_context(own.certificate, own.key, cluster.config.ca, is_server=False)
     try:
-        for pid in copy_services:
+        for pid in peer_services:
             os.kill(pid, signal.SIGSTOP)
         member.start()
         wait_for(lambda: query_members(cluster.config, [member.id], tls, BOUND_S)[0]["state"] == "catching up", BOUND_S)
         limits = resource.prlimit(popen(member).pid, resource.RLIMIT_FSIZE, (limit_bytes, resource.RLIM_INFINITY))
     finally:
-        for pid in copy_services:
+        for pid in peer_services:
             os.kill(pid, signal.SIGCONT)
     wait_shown(cluster, f"Member {member.id} does not vote until its disk has space")
     resource.prlimit(popen(member).pid, resource.RLIMIT_FSIZE, limits)

@@ -20,13 +20,13 @@ from typing import Any
 
 from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
-from seriatim.cluster.addresses import AddressPlan
+from seriatim.cluster.admin.addresses import AddressPlan
+from seriatim.cluster.admin.from_journal import init_from_journal
+from seriatim.cluster.admin.generation import replayed_instruments
+from seriatim.cluster.admin.recovery import recover_cluster
 from seriatim.cluster.certificates import issue, tls_context
 from seriatim.cluster.config import ClusterConfig, load_cluster
-from seriatim.cluster.from_journal import init_from_journal
-from seriatim.cluster.generation import replayed_instruments
 from seriatim.cluster.identity import check_identity
-from seriatim.cluster.recovery import recover_cluster
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import JournalReader, Meta, verify
 from seriatim.journal.conversion import whole_log_end

@@ -1,4 +1,4 @@
-"""Catch-up and repair between real journals and copy services, without Raft."""
+"""Catch-up and repair between real journals and peer services, without Raft."""
 
 import os
 import shutil
@@ -17,12 +17,13 @@ import pytest
 
 from seriatim._common.log import Log
 from seriatim.client import Client
-from seriatim.cluster.catch_up import CopyService, catch_up, copier, repair, sources
-from seriatim.cluster.catch_up.protocol import CopyFailed
-from seriatim.cluster.catch_up.source import Source
+from seriatim.cluster.admin.init import init_cluster
+from seriatim.cluster.catch_up import catch_up, copier, repair, sources
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, load_cluster
-from seriatim.cluster.init import init_cluster
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.service import PeerService
+from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.status import cluster_status
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.errors import ConfigError
@@ -49,7 +50,7 @@ BLOCKS = 40
 
 
 class Members:
-    """Three journals that hold parts of one log, and their copy services. Member 1 is the one that copies."""
+    """Three journals that hold parts of one log, and their peer services. Member 1 is the one that copies."""
 
     def __init__(self, folder: Path, log: list[bytes], stack: ExitStack) -> None:
         self.file = init_cluster(folder, segment_bytes=SEGMENT_BYTES, wal_bytes=MEMBER_WAL_BYTES_MIN)
@@ -82,8 +83,8 @@ class Members:
         for first in range(1, first_index, 10):
             discard(segment_path(journal, first))
 
-    def serve(self, member: int, role: str = "follower", **status: Any) -> CopyService:
-        service = self._stack.enter_context(CopyService(self.cluster, member))
+    def serve(self, member: int, role: str = "follower", **status: Any) -> PeerService:
+        service = self._stack.enter_context(PeerService(self.cluster, member))
         numbers = {"term": 2, "commit": 9, "seq": 90, "healthy": True, "peers": [], "logic_version": 7}
         numbers |= {"voters": [1, 2, 3], "learners": [], "last_id": 3, "membership_version": [0, 0]}
         service.set_status({"id": member, "role": role, "state": "running", **numbers, **status})
@@ -383,8 +384,9 @@ def test_only_members_are_served_and_strangers_do_no_harm(members: Members, tmp_
 
 def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(members: Members, events: list[str]):
     program = (
-        "import sys; from seriatim.cluster.catch_up import CopyService; from seriatim.cluster.config import *;"
-        "service = CopyService(load_cluster(sys.argv[1]), 1); print(service._child.pid, flush=True); input()"
+        "import sys; from seriatim.cluster.peer_service.service import PeerService;"
+        "from seriatim.cluster.config import *;"
+        "service = PeerService(load_cluster(sys.argv[1]), 1); print(service._child.pid, flush=True); input()"
     )
     with subprocess.Popen([sys.executable, "-c", program, members.file], stdin=-1, stdout=-1) as parent:
         child = int(parent.stdout.readline())

@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
+from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.clients import client_config
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.init import init_cluster
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
 from seriatim.gateways.settings import read_venue

@@ -14,9 +14,9 @@ from typing import Any
 import pytest
 
 from seriatim._common.ports import reserve
-from seriatim.cluster import init
+from seriatim.cluster.admin import init
+from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.config import certificate_name, load_cluster
-from seriatim.cluster.init import init_cluster
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalFull, Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN

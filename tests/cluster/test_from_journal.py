@@ -9,9 +9,9 @@ import pytest
 
 from seriatim.auth.keys import read_key
 from seriatim.client import Client
-from seriatim.cluster.addresses import AddressPlan
+from seriatim.cluster.admin.addresses import AddressPlan
+from seriatim.cluster.admin.from_journal import init_from_journal
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.from_journal import init_from_journal
 from seriatim.cluster.status import cluster_status
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.journal import JournalReader, Meta

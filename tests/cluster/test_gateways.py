@@ -17,7 +17,7 @@ from websockets.exceptions import ConnectionClosed
 pytest.importorskip("quickfix")
 
 from seriatim.client import Client, administer
-from seriatim.cluster.operations import transfer
+from seriatim.cluster.admin.operations import transfer
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient

@@ -14,13 +14,13 @@ import pytest
 
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim.client import Client, administer
-from seriatim.cluster import membership
-from seriatim.cluster.addresses import AddressPlan
+from seriatim.cluster.admin import membership
+from seriatim.cluster.admin.addresses import AddressPlan
+from seriatim.cluster.admin.file_edit import editing, without_member
+from seriatim.cluster.admin.operations import LeaderClient
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.clients import client_config
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.file_edit import editing, without_member
-from seriatim.cluster.operations import LeaderClient
 from seriatim.cluster.status import cluster_status
 from seriatim.errors import ConfigError, NodeFailed, OperationRefused
 from seriatim.journal.format.layout import scan, segment_path

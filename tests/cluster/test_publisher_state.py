@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from seriatim.cluster.addresses import publisher_settings
+from seriatim.cluster.admin.addresses import publisher_settings
 from seriatim.errors import RecorderFailed
 from seriatim.journal.format.layout import scan
 from seriatim.marketdata import MarketReplica, Publisher, PublisherConfig

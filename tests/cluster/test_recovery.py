@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import administer
-from seriatim.cluster.addresses import AddressPlan
-from seriatim.cluster.catch_up import CopyService
+from seriatim.cluster.admin.addresses import AddressPlan
+from seriatim.cluster.admin.generation import replayed_instruments
+from seriatim.cluster.admin.recovery import RecoveryRefused, recover_cluster
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.generation import replayed_instruments
-from seriatim.cluster.recovery import RecoveryRefused, recover_cluster
+from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.status import cluster_status
 from seriatim.engine import EventKind, RejectReason, SetHalt
 from seriatim.errors import ConfigError, OutcomeUnknown
@@ -152,7 +152,7 @@ def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(remains: Rema
     cluster = load_cluster(remains.file)
     own_seq = journal_end(remains.journal(101))
     other_seq = whole_log_end(remains.journal(remains.leader)).next_seq - 1
-    with CopyService(cluster, remains.leader):
+    with PeerService(cluster, remains.leader):
         with pytest.raises(RecoveryRefused, match=f"member {remains.leader} has a newer log, through seq {other_seq}"):
             recover(remains, 101)
         result = json.loads(output_of("cluster", "recover", remains.file, "--from", 101, "--force", "--json"))
@@ -167,7 +167,7 @@ def test_a_member_that_runs_but_refuses_the_query_does_not_pass_for_lost(remains
     cluster = load_cluster(remains.file)
     without_standby = remains.file.with_name("earlier.toml")
     without_standby.write_text(remains.file.read_text().partition("[standby.")[0])
-    with CopyService(load_cluster(without_standby), 1), pytest.raises(RecoveryRefused, match="member 1 runs, but"):
+    with PeerService(load_cluster(without_standby), 1), pytest.raises(RecoveryRefused, match="member 1 runs, but"):
         recover(remains, 101)
     assert load_cluster(remains.file) == cluster
 

@@ -1,4 +1,4 @@
-"""A standby: beside a real cluster, and beside copy services whose journals a test arranges."""
+"""A standby: beside a real cluster, and beside peer services whose journals a test arranges."""
 
 import re
 import threading
@@ -11,10 +11,12 @@ from typing import Any
 
 import pytest
 
-from seriatim.cluster.catch_up import CopyService, peer_claims, sources
+from seriatim.cluster.admin.init import init_cluster
+from seriatim.cluster.admin.standby import add_standby
+from seriatim.cluster.catch_up import sources
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.init import init_cluster
-from seriatim.cluster.standby.add import add_standby
+from seriatim.cluster.peer_service import peer_claims
+from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.standby.run import Standby
 from seriatim.cluster.status import cluster_status
 from seriatim.journal import Block, Meta
@@ -98,7 +100,7 @@ def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -
 
 
 @contextmanager
-def running_standby(members: Members, *services: tuple[CopyService, dict[str, Any]]) -> Iterator[None]:
+def running_standby(members: Members, *services: tuple[PeerService, dict[str, Any]]) -> Iterator[None]:
     """Run the standby in a thread, and renew the status of `services` meanwhile."""
     config, stop = replace(members.config(1), journal=members.own), threading.Event()
 
@@ -116,7 +118,7 @@ def running_standby(members: Members, *services: tuple[CopyService, dict[str, An
         running.result()
 
 
-def serving(members: Members, member: int, last_index: int) -> tuple[CopyService, dict[str, Any]]:
+def serving(members: Members, member: int, last_index: int) -> tuple[PeerService, dict[str, Any]]:
     members.store(member, last_index)
     status = {"commit": last_index, "seq": Block(members.log[last_index - 1]).next_seq - 1}
     return members.serve(member, leader=1, **status), status

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from seriatim.cluster.init import init_cluster
+from seriatim.cluster.admin.init import init_cluster
 from seriatim.errors import ConfigError, FeedChanged
 from seriatim.journal import JournalReader
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN

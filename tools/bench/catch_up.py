@@ -9,7 +9,7 @@ import click
 import numpy as np
 
 from seriatim.client import Client, administer
-from seriatim.cluster.init import init_cluster
+from seriatim.cluster.admin.init import init_cluster
 from seriatim.config import ClientConfig
 from seriatim.errors import NoAnswer
 from seriatim.metrics.counters import node_counts

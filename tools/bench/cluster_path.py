@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from seriatim.client import Client, administer
-from seriatim.cluster.init import init_cluster
+from seriatim.cluster.admin.init import init_cluster
 from seriatim.config import ClientConfig
 from seriatim.errors import NodeFailed, SeriatimError
 from seriatim.tools.bench.load import fill_book, load, terms, trading, turnover, wait_prepared

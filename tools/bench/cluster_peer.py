@@ -15,8 +15,8 @@ from typing import Any, Protocol
 import numpy as np
 
 from seriatim.client import Client, administer
+from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.clients import venue_config
-from seriatim.cluster.init import init_cluster
 from seriatim.engine import NewOrder, Side
 from seriatim.tools.bench.cluster_path import TIMEOUT_S, ClusterPathSettings
 from seriatim.tools.bench.load import INSTRUMENT, LOAD_ORDERS, load, terms, trading, wait_prepared

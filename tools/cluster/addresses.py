@@ -6,9 +6,9 @@ from typing import Any
 
 import click
 
-from seriatim.cluster.addresses import INGRESS_PORT, PEER_PORT, PUBLISHER_PORT, RECORDER_PORT, AddressPlan
+from seriatim.cluster.admin.addresses import INGRESS_PORT, PEER_PORT, PUBLISHER_PORT, RECORDER_PORT, AddressPlan
+from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
 from seriatim.cluster.config import CLUSTER_SIZES, MemberConfig, load_cluster
-from seriatim.cluster.init import OPERATOR_KEY_FILE
 from seriatim.config import PORT_MAX
 from seriatim.tools.options.param_types import IntegerList
 from seriatim.tools.options.shared import stacked

@@ -6,8 +6,8 @@ from typing import Any
 
 import click
 
-from seriatim.cluster.from_journal import init_from_journal
-from seriatim.cluster.init import CA_KEY_FILE, OPERATOR_KEY_FILE, init_cluster
+from seriatim.cluster.admin.from_journal import init_from_journal
+from seriatim.cluster.admin.init import CA_KEY_FILE, OPERATOR_KEY_FILE, init_cluster
 from seriatim.tools.cluster.addresses import address_options, address_plan, cluster_fields, print_start_commands
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import json_option, key_file_option, option

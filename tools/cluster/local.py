@@ -3,8 +3,8 @@
 from pathlib import Path
 from typing import Any
 
+from seriatim.cluster.admin.init import CLUSTER_FILE, OPERATOR_KEY_FILE, init_cluster
 from seriatim.cluster.clients import client_config
-from seriatim.cluster.init import CLUSTER_FILE, OPERATOR_KEY_FILE, init_cluster
 from seriatim.config import KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.metrics._activity import Activity

@@ -5,10 +5,10 @@ from typing import Any
 
 import click
 
-from seriatim.cluster import membership, operations
-from seriatim.cluster.addresses import INGRESS_PORT, PEER_PORT, PUBLISHER_PORT, RECORDER_PORT, AddressPlan
+from seriatim.cluster.admin import membership, operations
+from seriatim.cluster.admin.addresses import INGRESS_PORT, PEER_PORT, PUBLISHER_PORT, RECORDER_PORT, AddressPlan
+from seriatim.cluster.admin.init import CA_KEY_FILE
 from seriatim.cluster.config import MEMBER_ID_MAX, MemberConfig, load_cluster
-from seriatim.cluster.init import CA_KEY_FILE
 from seriatim.config import PORT_MAX
 from seriatim.tools.cluster.addresses import start_command
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number

@@ -6,9 +6,9 @@ from typing import Any
 
 import click
 
+from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
+from seriatim.cluster.admin.recovery import TIMEOUT_S, recover_cluster
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.init import OPERATOR_KEY_FILE
-from seriatim.cluster.recovery import TIMEOUT_S, recover_cluster
 from seriatim.tools.cluster.addresses import address_options, address_plan, cluster_fields, print_start_commands
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import json_option, key_file_option, option

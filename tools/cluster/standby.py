@@ -7,9 +7,9 @@ from typing import Any
 import click
 
 from seriatim.auth.keys import read_key
+from seriatim.cluster.admin.init import CA_KEY_FILE
+from seriatim.cluster.admin.standby import add_standby
 from seriatim.cluster.config import ClusterConfig, StandbyConfig, load_cluster
-from seriatim.cluster.init import CA_KEY_FILE
-from seriatim.cluster.standby.add import add_standby
 from seriatim.cluster.standby.run import Standby
 from seriatim.config import NodeConfig
 from seriatim.tools.options.param_types import Integer, NonEmptyPath

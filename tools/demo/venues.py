@@ -4,7 +4,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
-from seriatim.cluster.init import init_cluster
+from seriatim.cluster.admin.init import init_cluster
 from seriatim.errors import NodeFailed
 from seriatim.metrics.counters import node_counts
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember

@@ -15,8 +15,8 @@ from typing import Any
 
 import numpy as np
 
+from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.clients import venue_config
-from seriatim.cluster.init import init_cluster
 from seriatim.errors import SeriatimError
 from seriatim.journal import JournalReader
 from seriatim.tools.drill.disk import Disk
@@ -38,7 +38,7 @@ class TracedCluster:
     file: Path
     records: list[TraceRecord]
     member_ids: dict[int, int]
-    """Member id by PID. Other traced processes are copy services, which write nothing that recovery needs."""
+    """Member id by PID. Other traced processes are peer services, which write nothing that recovery needs."""
     initial: dict[int, Disk]
     """Each member's disk before its first start."""
     blocks: list[tuple[int, bytes]]

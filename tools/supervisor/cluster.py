@@ -13,8 +13,8 @@ from seriatim._common.limits import DRIVER_TIMEOUT_MS
 from seriatim.aeron.liveness import is_taken
 from seriatim.auth.keys import read_key
 from seriatim.client import Client, administer
+from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
 from seriatim.cluster.config import MemberConfig, load_cluster
-from seriatim.cluster.init import OPERATOR_KEY_FILE
 from seriatim.config import IPC, KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.metrics.counters import node_counts

@@ -13,8 +13,8 @@ from typing import Any, ClassVar, Self
 
 from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim.client import Client
+from seriatim.cluster.admin.init import CLUSTER_FILE, OPERATOR_KEY_FILE, init_cluster
 from seriatim.cluster.clients import client_config
-from seriatim.cluster.init import CLUSTER_FILE, OPERATOR_KEY_FILE, init_cluster
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, NoAnswer, NodeFailed, SeriatimError
 from seriatim.journal import JournalReader
@@ -265,7 +265,7 @@ class ClusterProcesses(FailoverVenue):
         self._paused_at.clear()
 
     def _restart(self, members: list[SupervisedMember]) -> None:
-        """Start those that are not running, once their copy services, which have a low priority, have exited."""
+        """Start those that are not running, once their peer services, which have a low priority, have exited."""
         stopped = [member for member in members if not member.is_running]
         addresses = [self._cluster.config.member(member.id).address for member in stopped]
         self.run_until(lambda: all(map(_is_free, addresses)), "the port of a killed member was not released")

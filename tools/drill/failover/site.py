@@ -9,8 +9,8 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
-from seriatim.cluster.init import init_cluster
-from seriatim.cluster.operations import transfer
+from seriatim.cluster.admin.init import init_cluster
+from seriatim.cluster.admin.operations import transfer
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.tools.drill.failover.settings import FailoverSettings
 from seriatim.tools.drill.network import CLIENTS, Impairment, Network

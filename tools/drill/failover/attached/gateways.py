@@ -5,7 +5,7 @@ import shutil
 from contextlib import ExitStack
 from typing import NamedTuple
 
-from seriatim.cluster.addresses import LOOPBACK
+from seriatim.cluster.admin.addresses import LOOPBACK
 from seriatim.gateways.http.keys import hash_of
 from seriatim.tools.cluster.local import VENUE_TABLE
 from seriatim.tools.drill.failover.site import Site

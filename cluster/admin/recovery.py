@@ -13,14 +13,14 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from seriatim.cluster.addresses import AddressPlan
-from seriatim.cluster.catch_up.protocol import CopyFailed
-from seriatim.cluster.catch_up.source import Source
+from seriatim.cluster.admin.addresses import AddressPlan
+from seriatim.cluster.admin.from_journal import Conversion
+from seriatim.cluster.admin.generation import open_generation, replayed_instruments
+from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, load_cluster
-from seriatim.cluster.from_journal import Conversion
-from seriatim.cluster.generation import open_generation, replayed_instruments
-from seriatim.cluster.init import OPERATOR_KEY_FILE
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.source import Source
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.journal import Meta

@@ -1,4 +1,4 @@
-"""The snapshots of the publisher beside a member, which the copy service offers to the other members' publishers."""
+"""The snapshots of the publisher beside a member, which the peer service offers to the other members' publishers."""
 
 from contextlib import suppress
 from pathlib import Path

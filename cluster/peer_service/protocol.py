@@ -1,4 +1,4 @@
-"""Messages of the copy service: a JSON object and a binary payload. See `docs/reference/cluster.md`."""
+"""Messages of the peer service: a JSON object and a binary payload. See `docs/reference/cluster.md`."""
 
 import json
 import socket
@@ -20,7 +20,7 @@ Fields = dict[str, Any]
 
 
 class CopyFailed(SeriatimError):
-    """Another member's copy service is unreachable, has stalled or refused, or has sent invalid data."""
+    """Another member's peer service is unreachable, has stalled or refused, or has sent invalid data."""
 
 
 def send_message(connection: socket.socket, fields: Fields, payload: bytes = b"") -> None:

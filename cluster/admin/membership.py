@@ -1,7 +1,7 @@
 """Adds, removes and replaces the members of a running cluster, and edits its cluster file to match.
 
 The file is changed last, so a call that fails or is interrupted can be repeated. The errors are those of
-`seriatim.cluster.operations`, and ConfigError.
+`seriatim.cluster.admin.operations`, and ConfigError.
 """
 
 import contextlib
@@ -11,12 +11,12 @@ import tomllib
 from dataclasses import replace as replace_fields
 from pathlib import Path
 
-from seriatim.cluster.addresses import AddressPlan, Settings
+from seriatim.cluster.admin.addresses import AddressPlan, Settings
+from seriatim.cluster.admin.file_edit import check_text, editing, read_text, replace_file, table_text, without_member
+from seriatim.cluster.admin.init import member_folder, member_paths, own_driver, write_identity
+from seriatim.cluster.admin.operations import TIMEOUT_S, LeaderClient
 from seriatim.cluster.certificates import issue
 from seriatim.cluster.config import ClusterConfig, MemberConfig
-from seriatim.cluster.file_edit import check_text, editing, read_text, replace_file, table_text, without_member
-from seriatim.cluster.init import member_folder, member_paths, own_driver, write_identity
-from seriatim.cluster.operations import TIMEOUT_S, LeaderClient
 from seriatim.cluster.status import Status
 from seriatim.errors import ConfigError, OperationRefused
 from seriatim.journal import SEGMENT_BYTES, JournalError, Meta

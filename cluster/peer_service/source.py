@@ -1,4 +1,4 @@
-"""The client of another member's copy service."""
+"""The client of another member's peer service."""
 
 import os
 import socket
@@ -9,7 +9,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from seriatim._common.closeable import Closeable
-from seriatim.cluster.catch_up.protocol import (
+from seriatim.cluster.config import ClusterConfig, certificate_name
+from seriatim.cluster.peer_service.protocol import (
     RESPONSE_BYTES_MAX,
     CopyFailed,
     Fields,
@@ -17,7 +18,6 @@ from seriatim.cluster.catch_up.protocol import (
     send_message,
     split_values,
 )
-from seriatim.cluster.config import ClusterConfig, certificate_name
 from seriatim.journal.format.position import Position
 
 POLL_S = 0.05
@@ -38,7 +38,7 @@ class Inventory:
 
 
 class Source(Closeable):
-    """A connection to one member's copy service. Every call raises CopyFailed on an error or after `timeout_s` without
+    """A connection to one member's peer service. Every call raises CopyFailed on an error or after `timeout_s` without
     progress, and Stopped once `stop` is set.
     """
 

@@ -8,11 +8,11 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from pathlib import Path
 
 from seriatim.auth.keys import KEY_BYTES
-from seriatim.cluster.addresses import AddressPlan, Settings
-from seriatim.cluster.catch_up.peer_claims import claim_for
+from seriatim.cluster.admin.addresses import AddressPlan, Settings
+from seriatim.cluster.admin.file_edit import load_draft, table_text
 from seriatim.cluster.certificates import Identity, generate
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, MemberConfig, StandbyConfig, check_size
-from seriatim.cluster.file_edit import load_draft, table_text
+from seriatim.cluster.peer_service.peer_claims import claim_for
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
 from seriatim.journal.member import MEMBER_WAL_BYTES, check_wal_bytes, create_member_journal

@@ -8,10 +8,10 @@ import threading
 import time
 from collections.abc import Callable
 
-from seriatim.cluster.catch_up import requests
-from seriatim.cluster.catch_up.protocol import CopyFailed
-from seriatim.cluster.catch_up.source import Source
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.peer_service import requests
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.status import Status, local_tls, query_members, serving_leader
 from seriatim.errors import NoAnswer, OperationRefused
 

@@ -5,10 +5,10 @@ import itertools
 import os
 from pathlib import Path
 
+from seriatim.cluster.admin.file_edit import editing, read_text, replace_file, table_text
+from seriatim.cluster.admin.init import write_identity
 from seriatim.cluster.certificates import issue
 from seriatim.cluster.config import ClusterConfig, StandbyConfig, split_address
-from seriatim.cluster.file_edit import editing, read_text, replace_file, table_text
-from seriatim.cluster.init import write_identity
 from seriatim.journal import SEGMENT_BYTES, Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN, create_member_journal
 from seriatim.schemas import SCHEMA

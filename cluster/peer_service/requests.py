@@ -1,4 +1,4 @@
-"""Relays an operator's requests from the copy service's child process to its member, and the results back."""
+"""Relays an operator's requests from the peer service's child process to its member, and the results back."""
 
 import itertools
 import json
@@ -6,7 +6,7 @@ import queue
 import socket
 import time
 
-from seriatim.cluster.catch_up.protocol import Fields
+from seriatim.cluster.peer_service.protocol import Fields
 
 OPERATIONS = ("transfer", "add", "remove", "upgrade")
 TIMEOUT_S = 5.0

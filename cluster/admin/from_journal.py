@@ -23,12 +23,12 @@ from pathlib import Path
 from typing import Any
 
 from seriatim.auth.keys import read_key
-from seriatim.cluster import init
-from seriatim.cluster.addresses import AddressPlan
-from seriatim.cluster.catch_up.peer_claims import claim_for
+from seriatim.cluster.admin import init
+from seriatim.cluster.admin.addresses import AddressPlan
+from seriatim.cluster.admin.file_edit import load_draft
+from seriatim.cluster.admin.generation import open_generation
 from seriatim.cluster.config import check_size
-from seriatim.cluster.file_edit import load_draft
-from seriatim.cluster.generation import open_generation
+from seriatim.cluster.peer_service.peer_claims import claim_for
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
 from seriatim.journal.conversion import convert_to_member, whole_log_end

@@ -1,4 +1,4 @@
-"""The child process of `CopyService`. It serves each connection on a thread, and exits when its parent does."""
+"""The child process of `PeerService`. It serves each connection on a thread, and exits when its parent does."""
 
 import contextlib
 import json
@@ -16,8 +16,9 @@ import lmdb
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim.cluster.catch_up.peer_claims import PeerClaims, StandbyClaims
-from seriatim.cluster.catch_up.protocol import (
+from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.peer_service.peer_claims import PeerClaims, StandbyClaims
+from seriatim.cluster.peer_service.protocol import (
     BATCH_BYTES,
     REQUEST_BYTES_MAX,
     CopyFailed,
@@ -26,10 +27,9 @@ from seriatim.cluster.catch_up.protocol import (
     receive_message,
     send_message,
 )
-from seriatim.cluster.catch_up.publisher_state import publisher_snapshot_path, publisher_snapshots
-from seriatim.cluster.catch_up.requests import OPERATIONS, RequestRelay
-from seriatim.cluster.catch_up.service import MESSAGE_BYTES_MAX, ServerSettings
-from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.peer_service.publisher_state import publisher_snapshot_path, publisher_snapshots
+from seriatim.cluster.peer_service.requests import OPERATIONS, RequestRelay
+from seriatim.cluster.peer_service.service import MESSAGE_BYTES_MAX, ServerSettings
 from seriatim.journal import JournalError, Meta
 from seriatim.journal.conversion import whole_log_end
 from seriatim.journal.format.layout import scan, snapshot_path
@@ -43,7 +43,7 @@ ACCEPT_PAUSE_S = 0.1
 NICENESS = 10
 
 
-class CopyServer:
+class PeerServer:
     """Serves one member's journal and status."""
 
     def __init__(self, settings: ServerSettings, parent: socket.socket) -> None:
@@ -91,7 +91,7 @@ class CopyServer:
         except (BlockingIOError, ConnectionError, ssl.SSLError):
             return
         except OSError as error:
-            self._log.warning("the copy service cannot accept a connection", error=str(error))
+            self._log.warning("the peer service cannot accept a connection", error=str(error))
             time.sleep(ACCEPT_PAUSE_S)
             return
         with self._lock:
@@ -117,7 +117,7 @@ class CopyServer:
             except (ConnectionError, TimeoutError, ssl.SSLEOFError):
                 pass
             except (OSError, CopyFailed) as error:
-                self._log.warning("the copy service has refused a connection", address=address, error=str(error))
+                self._log.warning("the peer service has refused a connection", address=address, error=str(error))
 
     def _pass_to_member(self, connection: ssl.SSLSocket, request: Fields) -> None:
         """Give a failure detector's connection to the parent, so that it closes at once when that dies."""
@@ -150,7 +150,7 @@ class CopyServer:
         try:
             return self._serve_request(request)
         except (JournalError, OSError, lmdb.Error) as error:
-            self._log.warning("the copy service cannot serve a request", error=str(error))
+            self._log.warning("the peer service cannot serve a request", error=str(error))
             return {"error": str(error)}, b""
 
     def _serve_request(self, request: Fields) -> tuple[Fields, bytes]:  # noqa: PLR0911 - one per request
@@ -198,7 +198,7 @@ def main(settings: ServerSettings) -> None:
 
     Log.handler = staticmethod(forward)
     with contextlib.suppress(ConnectionError):
-        CopyServer(settings, parent).run(socket.socket(fileno=settings.listener_fd))
+        PeerServer(settings, parent).run(socket.socket(fileno=settings.listener_fd))
     os._exit(0)  # a thread may be reading a segment, which the interpreter's cleanup would unmap
 
 

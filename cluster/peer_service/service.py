@@ -1,4 +1,4 @@
-"""Runs a member's copy service in a child process, so that serving a peer never competes for the member's
+"""Runs a member's peer service in a child process, so that serving a peer never competes for the member's
 interpreter, and a corrupt page cannot crash it.
 """
 
@@ -15,12 +15,12 @@ from typing import Any
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
-from seriatim.cluster.catch_up.protocol import Fields
-from seriatim.cluster.catch_up.requests import NOT_RUNNING
-from seriatim.cluster.catch_up.watchers import Watchers
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, certificate_name
 from seriatim.cluster.file_watch import ClusterFileWatch
+from seriatim.cluster.peer_service.protocol import Fields
+from seriatim.cluster.peer_service.requests import NOT_RUNNING
+from seriatim.cluster.peer_service.watchers import Watchers
 from seriatim.errors import ConfigError
 
 MESSAGE_BYTES_MAX = 1 << 16
@@ -47,7 +47,7 @@ class ServerSettings:
     parent_fd: int
 
 
-class CopyService(Closeable):
+class PeerService(Closeable):
     """Serves this member's segments, snapshots and status to the other members. It also holds a retention claim for
     each of them, so that journal truncation keeps the blocks that they have not stored yet.
 
@@ -93,7 +93,7 @@ class CopyService(Closeable):
                 listener_fd=fds[0],
                 parent_fd=fds[1],
             )
-            command = [sys.executable, "-m", "seriatim.cluster.catch_up.server", json.dumps(asdict(settings))]
+            command = [sys.executable, "-m", "seriatim.cluster.peer_service.server", json.dumps(asdict(settings))]
             # A separate process group shields the child from Ctrl-C. `setsid` would too, but the kernel's autogrouping
             # would then cancel the effect of its niceness.
             self._child = subprocess.Popen(
@@ -119,7 +119,7 @@ class CopyService(Closeable):
                     self._watchers.add(details["watcher"], fds[0])
         self._watchers.drain()
         if self._child.poll() is not None and time.monotonic() - self._started_at > RESTART_INTERVAL_S:
-            self._log.warning("the copy service has ended, and is restarted", exit_code=self._child.returncode)
+            self._log.warning("the peer service has ended, and is restarted", exit_code=self._child.returncode)
             self._channel.close()
             with contextlib.suppress(OSError):  # tried again after the interval
                 self._start()

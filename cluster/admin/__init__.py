@@ -1,0 +1,1 @@
+"""The operator's commands: they create, change and recover a cluster."""
