@@ -27,17 +27,22 @@ def table_text(name: str, settings: Mapping[str, str | list[str]]) -> str:
 def editing(file: Path) -> Iterator[ClusterConfig]:
     """Read a cluster file, and keep other commands from changing it until the context ends. Raises ConfigError."""
     load_cluster(file)
-    folder = os.open(file.resolve().parent, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)  # the file itself is replaced
+    with excluding_others(file.resolve().parent):  # the file itself is replaced
+        yield load_cluster(file)
+
+
+@contextlib.contextmanager
+def excluding_others(folder: Path) -> Iterator[None]:
+    """Lock a cluster file's directory against other commands. Raises ConfigError if one has it."""
+    fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         try:
-            fcntl.flock(folder, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise ConfigError(
-                f"another command is using the directory of {file}; try again when it has ended"
-            ) from None
-        yield load_cluster(file)
+            raise ConfigError(f"another command is using the directory {folder}; try again when it has ended") from None
+        yield
     finally:
-        os.close(folder)
+        os.close(fd)
 
 
 def read_text(file: Path) -> str:

@@ -8,7 +8,6 @@ the others are learners with empty journals.
 After a crash before step 2 the next attempt begins anew. After a later one it finds the note, and completes step 3.
 """
 
-import fcntl
 import hashlib
 import itertools
 import json
@@ -25,7 +24,7 @@ from typing import Any
 from seriatim.auth.keys import read_key
 from seriatim.cluster.admin import init
 from seriatim.cluster.admin.addresses import AddressPlan
-from seriatim.cluster.admin.file_edit import load_draft
+from seriatim.cluster.admin.file_edit import excluding_others, load_draft
 from seriatim.cluster.admin.generation import open_generation
 from seriatim.cluster.config import check_size
 from seriatim.cluster.peer_service.peer_claims import claim_for
@@ -100,7 +99,7 @@ class Conversion:
         conversion._check_journal()
         with ExitStack() as undo:
             init.make_folders(file.parent, undo)
-            with _excluding_others(file.parent):
+            with excluding_others(file.parent):
                 try:
                     yield conversion
                 finally:
@@ -218,16 +217,3 @@ def _keep_replaced(path: Path) -> None:
 
 def _sha256(path: Path) -> str:
     return hashlib.sha256(path.read_bytes()).hexdigest()
-
-
-@contextmanager
-def _excluding_others(folder: Path) -> Iterator[None]:
-    fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        try:
-            fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise ConfigError(f"another command is creating a cluster in {folder}; wait for it") from None
-        yield
-    finally:
-        os.close(fd)

@@ -160,23 +160,31 @@ def write_identity(node: MemberConfig | StandbyConfig, identity: Identity, undo:
 
 
 def create_journal(
-    cluster: ClusterConfig, member: MemberConfig, voters: Collection[int], *, segment_bytes: int, wal_bytes: int
+    cluster: ClusterConfig,
+    node: MemberConfig | StandbyConfig,
+    voters: Collection[int] = (),
+    *,
+    segment_bytes: int,
+    wal_bytes: int,
 ) -> None:
-    """Create the empty journal of one of a cluster's first members. Those that are not `voters` are learners."""
+    """Create an empty journal. `voters` are those of a new cluster, whose other members are learners. A member that is
+    added later, or a standby, has none.
+    """
+    first_ids = [member.id for member in cluster.members] if voters else []
     create_member_journal(
-        member.journal,
+        node.journal,
         cluster_id=cluster.cluster_id,
-        member_id=member.id,
+        member_id=node.id,
         members=voters,
-        learners=[other.id for other in cluster.members if other.id not in voters],
+        learners=[member_id for member_id in first_ids if member_id not in voters],
         schema_ir=bundled_ir(),
         schema_version=SCHEMA.version,
         segment_bytes=segment_bytes,
         wal_bytes=wal_bytes,
     )
-    for peer in cluster.members:
-        if peer is not member:  # so that truncation also waits for a member that starts late
-            claim_for(member.journal, peer.id).close()
+    for peer_id in first_ids:
+        if peer_id != node.id:  # so that truncation also waits for a member that starts late
+            claim_for(node.journal, peer_id).close()
 
 
 def write_new_file(path: Path, content: str | bytes, undo: contextlib.ExitStack, mode: int = 0o644) -> None:

@@ -13,16 +13,14 @@ from pathlib import Path
 
 from seriatim.cluster.admin.addresses import AddressPlan, Settings
 from seriatim.cluster.admin.file_edit import check_text, editing, read_text, replace_file, table_text, without_member
-from seriatim.cluster.admin.init import member_folder, member_paths, own_driver, write_identity
-from seriatim.cluster.admin.operations import TIMEOUT_S, LeaderClient
+from seriatim.cluster.admin.init import create_journal, member_folder, member_paths, own_driver, write_identity
+from seriatim.cluster.admin.operations import TIMEOUT_S, LeaderClient, check_not_sole_voter
 from seriatim.cluster.certificates import issue
 from seriatim.cluster.config import ClusterConfig, MemberConfig
 from seriatim.cluster.status import Status
 from seriatim.errors import ConfigError, OperationRefused
 from seriatim.journal import SEGMENT_BYTES, JournalError, Meta
-from seriatim.journal.member import MEMBER_WAL_BYTES, create_member_journal
-from seriatim.schemas import SCHEMA
-from seriatim.schemas.dynamic import bundled_ir
+from seriatim.journal.member import MEMBER_WAL_BYTES
 
 
 def add(file: Path, plan: AddressPlan, ca_key: Path, *, timeout_s: float = TIMEOUT_S) -> MemberConfig:
@@ -59,7 +57,7 @@ def remove(file: Path, member_id: int, *, timeout_s: float = TIMEOUT_S) -> Statu
             cluster.member(member_id)
         if unlisted := _unlisted(cluster, leader) - {member_id}:
             raise _outdated(file, min(unlisted))
-        _check_not_sole_voter(leader, member_id)
+        check_not_sole_voter(leader, member_id)
         text = without_member(file, member_id)
         leader = _leave(client, member_id)
         replace_file(file, text)
@@ -80,14 +78,9 @@ def _outdated(file: Path, member_id: int) -> ConfigError:
     )
 
 
-def _check_not_sole_voter(leader: Status, member_id: int) -> None:
-    if leader["voters"] == [member_id]:
-        raise OperationRefused(f"member {member_id} is the only voter; add another member first")
-
-
 def _check_replaceable(leader: Status, member_id: int, new_id: int) -> None:
     """Replacing one running voter after another, before their successors vote, would leave a single disk."""
-    _check_not_sole_voter(leader, member_id)
+    check_not_sole_voter(leader, member_id)
     running = {leader["id"], *(peer["id"] for peer in leader["peers"] if peer["connected"])}
     if (learners := set(leader["learners"]) - {new_id}) and member_id in running & set(leader["voters"]):
         raise OperationRefused(f"member {min(learners)} does not vote yet; start it or remove it first")
@@ -179,16 +172,7 @@ def _create(cluster: ClusterConfig, member: MemberConfig, ca_key: Path) -> None:
     with contextlib.ExitStack() as undo:
         undo.callback(shutil.rmtree, folder, ignore_errors=True)
         write_identity(member, identity, undo)
-        create_member_journal(
-            member.journal,
-            cluster_id=cluster.cluster_id,
-            member_id=member.id,
-            members=(),
-            schema_ir=bundled_ir(),
-            schema_version=SCHEMA.version,
-            segment_bytes=segment_bytes,
-            wal_bytes=wal_bytes,
-        )
+        create_journal(cluster, member, segment_bytes=segment_bytes, wal_bytes=wal_bytes)
         undo.pop_all()
 
 

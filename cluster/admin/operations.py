@@ -86,10 +86,19 @@ def transfer(cluster: ClusterConfig, to: int | None = None, *, timeout_s: float 
     return client.carry_out("transfer", successor, lambda leader: leader["id"] == successor)
 
 
+def check_not_sole_voter(leader: Status, member_id: int) -> None:
+    """Raise OperationRefused if no other member could lead."""
+    if leader["voters"] == [member_id]:
+        raise OperationRefused(f"member {member_id} is the only voter; add another member first")
+
+
 def _best_successor(leader: Status) -> int:
+    check_not_sole_voter(leader, leader["id"])
     candidates = [peer for peer in leader["peers"] if peer["id"] in leader["voters"]]
     if not candidates:
-        raise OperationRefused(f"member {leader['id']} is the only voter; add another member first")
+        raise OperationRefused(
+            f"the cluster file of member {leader['id']} lacks the other voters; give it the current one"
+        )
     return max(candidates, key=lambda peer: (peer["connected"], peer["healthy"], peer["checkpointed"]))["id"]
 
 

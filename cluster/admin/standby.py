@@ -6,13 +6,11 @@ import os
 from pathlib import Path
 
 from seriatim.cluster.admin.file_edit import editing, read_text, replace_file, table_text
-from seriatim.cluster.admin.init import write_identity
+from seriatim.cluster.admin.init import create_journal, write_identity
 from seriatim.cluster.certificates import issue
 from seriatim.cluster.config import ClusterConfig, StandbyConfig, split_address
 from seriatim.journal import SEGMENT_BYTES, Meta
-from seriatim.journal.member import MEMBER_WAL_BYTES_MIN, create_member_journal
-from seriatim.schemas import SCHEMA
-from seriatim.schemas.dynamic import bundled_ir
+from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
 
 FIRST_ID = 101
 """Leaves the lower ids to members."""
@@ -38,16 +36,8 @@ def _add(file: Path, cluster: ClusterConfig, peer: str, ca_key: Path, segment_by
     standby = StandbyConfig(id=standby_id, peer=peer, **{key: folder / path for key, path in paths.items()})
     with contextlib.ExitStack() as undo:
         write_identity(standby, issue(cluster.cluster_id, standby_id, cluster.ca, ca_key), undo)
-        create_member_journal(
-            standby.journal,
-            cluster_id=cluster.cluster_id,
-            member_id=standby_id,
-            members=(),
-            schema_ir=bundled_ir(),
-            schema_version=SCHEMA.version,
-            segment_bytes=segment_bytes,
-            wal_bytes=MEMBER_WAL_BYTES_MIN,  # it stays empty: a standby copies blocks to segments
-        )
+        # The write-ahead log stays empty: a standby copies blocks to segments.
+        create_journal(cluster, standby, segment_bytes=segment_bytes, wal_bytes=MEMBER_WAL_BYTES_MIN)
         with Meta(standby.journal) as meta:
             meta.mark_standby()
         table = table_text(f"standby.{standby_id}", {"peer": peer} | paths)
