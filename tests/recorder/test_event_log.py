@@ -40,7 +40,7 @@ def middle_row(log: Path, position: int) -> bytes:
 
 def test_the_log_holds_every_event_of_the_journal_in_order(recorded: Path):
     rows = logged(recorded / "log")
-    assert len(segments(recorded / "log")) > 4
+    assert len(segments(recorded / "log")) >= 4  # whether a fifth begins depends on the node's block boundaries
     assert np.array_equal(rows, replayed_events(recorded / "journal"))
     positions = rows["seq"].astype(object) * 2**32 + rows["index"]
     assert (np.diff(positions) > 0).all()
