@@ -17,8 +17,10 @@ use sequencer::node::leadership::Leadership;
 /// Delay before a failed connection is opened again. Its log buffers linger in both media drivers for seconds.
 const BACKOFF_MIN_NS: i64 = 50 * MS_NS;
 const BACKOFF_MAX_NS: i64 = SECOND_NS;
-/// Time without a leader before the fallback is tried, so that an election does not count as a failure of UDP.
-const ELECTION_NS: i64 = SECOND_NS;
+/// Time over which the clients spread their new connections to a former leader.
+const REOPEN_SPREAD_NS: u64 = 200 * MS_NS as u64;
+/// Time within which an election usually ends. Until then the lack of a leader does not count as a failure of UDP.
+pub const ELECTION_NS: i64 = SECOND_NS;
 
 /// An endpoint, and the connection to it unless that is in use.
 struct Candidate<C> {
@@ -101,6 +103,12 @@ impl<C: Connection> Candidate<C> {
         }
     }
 
+    /// Keeps the next connection from being opened during a change of leader. A media driver that allocates log buffers
+    /// sends nothing for milliseconds, which would delay the logon at the new leader.
+    fn postpone_reopening(&mut self, from_ns: i64) {
+        self.reopen_ns = self.reopen_ns.max(from_ns + BACKOFF_MIN_NS);
+    }
+
     /// Returns the last term in which it has announced a leader, or 0.
     fn term(&self) -> u64 {
         self.peer.as_ref().map_or(0, |peer| peer.handshake.term)
@@ -176,6 +184,9 @@ impl<C: Connection> Connector<C> {
         for candidate in &mut self.candidates {
             let is_first_choice = ![in_use, Some(candidate.endpoint)].contains(&Some(Endpoint::FallbackNode));
             let is_due = self.fallback.as_ref().is_none_or(|fallback| now_ns >= fallback.try_other_ns);
+            if in_use == Some(candidate.endpoint) && config.members.len() > 1 {
+                candidate.postpone_reopening(now_ns);
+            }
             if in_use == Some(candidate.endpoint) || !(is_first_choice || is_due) {
                 candidate.peer = None;
                 continue;
@@ -200,6 +211,10 @@ impl<C: Connection> Connector<C> {
         }
         if let Some(fallback) = self.fallback.as_mut().filter(|_| !is_on_trial) {
             fallback.end_trial();
+        }
+        if found.is_some() && self.chosen.is_some() && config.members.len() > 1 {
+            let from_ns = now_ns + (transport.random() % REOPEN_SPREAD_NS) as i64;
+            self.candidates.iter_mut().for_each(|candidate| candidate.postpone_reopening(from_ns));
         }
         found.inspect(|peer| self.on_chosen(peer.handshake.endpoint, now_ns))
     }

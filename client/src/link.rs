@@ -10,7 +10,7 @@ mod logons;
 
 use crate::catch_up::{Cycle, Recorders};
 use crate::config::{Claim, Config, EVENTS_PER_POLL, MS_NS};
-use crate::connector::{Connector, silence_ns};
+use crate::connector::{Connector, ELECTION_NS, silence_ns};
 use crate::error::{Error, snake_case};
 use crate::event_queue::SpareMemory;
 use crate::handshake::Peer;
@@ -24,10 +24,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The interval of [`Link::do_work`] while nothing is in progress.
 pub const IDLE_INTERVAL_NS: i64 = 10 * MS_NS;
-/// The interval of [`Link::do_work`] during a handshake, a catch-up or back pressure.
+/// The interval of [`Link::do_work`] during a handshake, a failover, a catch-up or back pressure.
 const BUSY_INTERVAL_NS: i64 = MS_NS;
 /// Time without a [`Link::do_work`] after which the program's calls do the periodic work themselves.
 const OVERDUE_NS: i64 = 5 * IDLE_INTERVAL_NS;
+/// The same while the link waits for a new leader. The program's calls then notice it before the next `do_work`.
+const FAILOVER_OVERDUE_NS: i64 = BUSY_INTERVAL_NS / 4;
 const NOTICES_MAX: usize = 64;
 /// How far ahead sessions are prefetched, in a message or in the ready queue.
 const PREFETCH_SESSIONS: usize = 8;
@@ -72,6 +74,8 @@ pub struct Link<T: Transport> {
     is_suspended: bool,
     /// Time of the program's first [`Link::poll_ready`] without a connection.
     outage_start_ns: Option<i64>,
+    /// Time of the last [`Link::do_work`] with a connection.
+    last_connected_ns: Option<i64>,
     last_work_ns: i64,
     last_tick_ns: i64,
     /// Time at which the program last read the connection.
@@ -170,6 +174,7 @@ impl<T: Transport> Link<T> {
             notices: Vec::new(),
             is_suspended: false,
             outage_start_ns: None,
+            last_connected_ns: None,
             last_work_ns: 0,
             last_tick_ns: 0,
             last_read_ns: 0,
@@ -283,6 +288,9 @@ impl<T: Transport> Link<T> {
         }
         self.transport.do_work(now_ns); // after the read, because it may close the streams
         self.maintain_connection(now_ns);
+        if self.active.is_some() {
+            self.last_connected_ns = Some(now_ns);
+        }
         self.maintain_logons(now_ns);
         let catching_up: Vec<_> = self.catching_up.iter().copied().collect();
         let has_turn = |slot: &&Slot| self.session(**slot).catch_up.as_ref().is_some_and(|state| state.has_turn());
@@ -294,6 +302,7 @@ impl<T: Transport> Link<T> {
         let is_busy = !self.flush() && is_program_idle
             || self.recorders.turns > 0
             || self.previous.is_some()
+            || self.awaits_new_leader(now_ns)
             || !self.sessions.requests.is_empty()
             || self.connector.as_ref().is_some_and(|connector| connector.expects_response(now_ns));
         if is_busy { BUSY_INTERVAL_NS } else { IDLE_INTERVAL_NS }
@@ -301,9 +310,17 @@ impl<T: Transport> Link<T> {
 
     #[inline]
     pub(crate) fn do_work_if_overdue(&mut self, now_ns: i64) {
-        if now_ns - self.last_work_ns > OVERDUE_NS {
+        let overdue_ns = if self.awaits_new_leader(now_ns) { FAILOVER_OVERDUE_NS } else { OVERDUE_NS };
+        if now_ns - self.last_work_ns > overdue_ns {
             self.do_work(now_ns);
         }
+    }
+
+    /// Returns true if the link has lost its leader, and an election may end at any moment.
+    #[inline]
+    fn awaits_new_leader(&self, now_ns: i64) -> bool {
+        let is_recent = |connected_ns| now_ns - connected_ns < ELECTION_NS;
+        self.active.is_none() && self.config.is_cluster && self.last_connected_ns.is_some_and(is_recent)
     }
 
     /// Lets a link that has given up after `reconnect_ns` log on again, as the program's next call would.

@@ -52,6 +52,38 @@ fn a_link_without_a_leader_ignores_one_whose_successor_a_follower_knows() {
 }
 
 #[test]
+fn a_link_that_has_lost_its_leader_looks_for_the_next_without_pause_but_not_for_ever() {
+    let (mut script, [_, successor, leader]) = cluster(false);
+    let slot = script.log_on(&leader, 1, 0, None);
+    announce(&leader, 3, 6, 0);
+    script.run(1);
+    assert_eq!(script.link.do_work(script.now_ns), MS_NS);
+    announce(&successor, 2, 6, 2);
+    script.now_ns += MS_NS / 2;
+    script.poll(slot).unwrap();
+    assert_eq!(requests(&successor, logon_codec::SBE_TEMPLATE_ID).len(), 1, "the program's call has sent it");
+
+    announce(&successor, 2, 7, 0);
+    script.run(1_400);
+    assert!((0..500).any(|_| {
+        script.run(1);
+        script.link.do_work(script.now_ns) > MS_NS
+    }));
+}
+
+#[test]
+fn a_link_connects_to_a_former_leader_again_only_after_the_change_of_leader() {
+    let (mut script, [_, successor, leader]) = cluster(false);
+    announce(&leader, 3, 6, 0);
+    script.run(40);
+    announce(&successor, 2, 6, 2);
+    script.run(40);
+    assert_eq!(script.wires(Endpoint::Member(2)).count(), 0);
+    script.run(220);
+    assert_eq!(script.wires(Endpoint::Member(2)).count(), 1);
+}
+
+#[test]
 fn a_silent_member_is_sent_the_same_connect_again_and_later_gets_a_new_connection() {
     let (mut script, [silent, alive, leader]) = cluster(false);
     let mut run = |milliseconds: i64| {
