@@ -29,6 +29,8 @@ const UNCOMMITTED_BLOCKS_MAX: u64 = 2;
 const UNACKNOWLEDGED_BLOCKS_MAX: usize = 256;
 /// Ticks without a write after which the commit index is written on its own.
 const COMMIT_RECORD_TICKS: i64 = 2;
+/// Time for which a leader waits for a block that would carry a new commit index, before it sends the index on its own.
+const COMMIT_NOTICE_NS: i64 = 500_000;
 /// Ticks by which each voter campaigns later than the one with the next lower id, so that their votes do not split.
 const RANK_DELAY_TICKS: usize = 2;
 /// Ticks by which a member with an unhealthy disk delays its campaign, so that any other can win first. It must
@@ -79,6 +81,10 @@ pub struct Consensus {
     participants: MemberSet,
     /// The commit index at the last ticks, oldest first.
     recent_commits: [u64; HEARTBEAT_TICKS],
+    /// The commit index that this leader's last broadcast carried.
+    broadcast_commit: u64,
+    /// Steady time at which a newer commit index is broadcast.
+    commit_notice_ns: Option<i64>,
     started_ns: i64,
     now: Now,
     next_tick_ns: i64,
@@ -126,6 +132,8 @@ impl Consensus {
             membership,
             participants: wal.state.participants,
             recent_commits: [u64::MAX; HEARTBEAT_TICKS],
+            broadcast_commit: 0,
+            commit_notice_ns: None,
             started_ns: now.steady_ns,
             now,
             next_tick_ns: now.steady_ns + config.tick_ns(),
@@ -301,7 +309,18 @@ impl Consensus {
         if now.steady_ns >= self.next_tick_ns {
             self.tick();
         }
+        self.broadcast_commit_if_due();
         Ok(work + self.handle_ready(peers, storage)?)
+    }
+
+    /// Raft would do this at each commit, which doubles the messages, and those compete with the clients' responses.
+    fn broadcast_commit_if_due(&mut self) {
+        if self.role() != MemberRole::Leader || self.commit() <= self.broadcast_commit {
+            self.commit_notice_ns = None;
+        } else if self.now.steady_ns >= *self.commit_notice_ns.get_or_insert(self.now.steady_ns + COMMIT_NOTICE_NS) {
+            self.raft.raft.bcast_append();
+            (self.broadcast_commit, self.commit_notice_ns) = (self.commit(), None);
+        }
     }
 
     /// Ticks once however much time has passed, so that a pause of this process does not start an election.
@@ -347,6 +366,7 @@ impl Consensus {
     pub(crate) fn propose(&mut self, stored: &[u8], peers: &mut impl Peers, storage: &mut impl Storage) {
         self.offered.push(stored.into());
         self.raft.propose(Vec::new(), Vec::new()).expect("`can_propose` was checked");
+        (self.broadcast_commit, self.commit_notice_ns) = (self.commit(), None);
         self.handle_ready(peers, storage).expect("the sequencer's block continues the log");
     }
 
@@ -407,6 +427,7 @@ fn raft_config(config: &ClusterConfig, applied: u64) -> raft::Config {
         max_inflight_msgs: UNACKNOWLEDGED_BLOCKS_MAX,
         check_quorum: true,
         pre_vote: true,
+        skip_bcast_commit: true, // see `broadcast_commit_if_due`
         ..raft::Config::new(config.id)
     }
 }

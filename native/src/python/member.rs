@@ -262,7 +262,7 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     // SAFETY: Python keeps the Aeron client open until the member is closed.
     let peers = unsafe { AeronPeers::new(node_config.client as _, peers_config)? };
 
-    let Parts { sequencer, assigned, users, connections, ingress, counters, idle, unparker, .. } =
+    let Parts { sequencer, assigned, users, connections, ingress, counters, mut idle, unparker, park_max } =
         node_config.parts(&mut replica)?;
     let cluster_config = ClusterConfig {
         cluster,
@@ -276,6 +276,7 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     };
     let epoch_config = EpochConfig { sequencer, assigned, users, listed_users_only: node_config.listed_users_only };
     let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
+    idle.park_up_to(park_max, true); // the driver wakes a member for its peers' messages, and the disk thread too
     let agent = Exclusive::new(Agent::new(member, ingress, peers, counters, idle));
     Ok(Member { control: Control::new(unparker, checkpointed.index), files, core, agent })
 }
