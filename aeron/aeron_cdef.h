@@ -64,6 +64,10 @@ int aeron_driver_context_set_ipc_mtu_length(aeron_driver_context_t *context, siz
 int aeron_driver_context_set_socket_so_rcvbuf(aeron_driver_context_t *context, size_t value);
 int aeron_driver_context_set_socket_so_sndbuf(aeron_driver_context_t *context, size_t value);
 int aeron_driver_context_set_rcv_initial_window_length(aeron_driver_context_t *context, size_t value);
+int aeron_driver_context_set_sender_io_vector_capacity(aeron_driver_context_t *context, uint32_t value);
+int aeron_driver_context_set_network_publication_max_messages_per_send(aeron_driver_context_t *context, uint32_t value);
+int aeron_driver_context_set_udp_channel_transport_poller_iteration_threshold(
+    aeron_driver_context_t *context, size_t value);
 int aeron_driver_context_set_counters_buffer_length(aeron_driver_context_t *context, size_t value);
 int aeron_driver_context_set_error_buffer_length(aeron_driver_context_t *context, size_t value);
 int aeron_driver_context_set_driver_timeout_ms(aeron_driver_context_t *context, uint64_t value);

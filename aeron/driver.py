@@ -235,13 +235,15 @@ def _configure(
         if arguments is not None:
             check(getattr(lib, f"{prefix}{agent}_idle_strategy_init_args")(context, arguments.encode()), agent)
         check(getattr(lib, f"{prefix}{agent}_idle_strategy")(context, name.encode()), agent)
+    setters = {name: getattr(lib, prefix + suffix) for name, suffix in AERON_NAMES.items()}
+    setters["udp_offload"] = lib.seriatim_driver_context_set_udp_offload
     for name, value in settings.items():
         if value is None:
             continue
-        if name not in AERON_NAMES:
+        if name not in setters:
             raise ConfigurationError(f"a media driver has no setting {name!r}")
         try:
-            result = getattr(lib, prefix + AERON_NAMES[name])(context, value)
+            result = setters[name](context, value)
         except (OverflowError, TypeError) as error:
             raise ConfigurationError(f"{name}: {value!r} cannot be used: {error}") from error
         check(result, name)

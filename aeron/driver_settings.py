@@ -22,6 +22,14 @@ class DriverSettings(TypedDict, total=False):
     """Send buffer of a socket (the system's)."""
     receiver_window_bytes: int
     """Distance by which a sender may be ahead of a receiver (128 KiB)."""
+    sender_io_vector_capacity: int
+    """Upper limit for `max_messages_per_send` (4, at most 64)."""
+    max_messages_per_send: int
+    """Datagrams that a publication sends per duty cycle (4)."""
+    poller_iteration_threshold: int
+    """Sockets up to which an agent reads each one, instead of asking epoll (5)."""
+    udp_offload: bool
+    """Let the kernel segment and join runs of unicast datagrams, where it can (False). Not a setting of Aeron's."""
     counters_buffer_bytes: int
     """Size of the buffer for counter values."""
     error_buffer_bytes: int
@@ -61,6 +69,9 @@ AERON_NAMES = {
     "socket_rcvbuf_bytes": "socket_so_rcvbuf",
     "socket_sndbuf_bytes": "socket_so_sndbuf",
     "receiver_window_bytes": "rcv_initial_window_length",
+    "sender_io_vector_capacity": "sender_io_vector_capacity",
+    "max_messages_per_send": "network_publication_max_messages_per_send",
+    "poller_iteration_threshold": "udp_channel_transport_poller_iteration_threshold",
     "counters_buffer_bytes": "counters_buffer_length",
     "error_buffer_bytes": "error_buffer_length",
     "client_liveness_timeout_ns": "client_liveness_timeout_ns",

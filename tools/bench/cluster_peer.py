@@ -1,7 +1,8 @@
 """`seriatim bench path --nodes --peer`: our cluster and an Aeron Cluster of the same size, one after the other.
 
-Both run on loopback UDP with one process per member, flush each write, and have a client with its own media driver.
-Every measurement has a new cluster. The peer only echoes, whereas our members match orders and encrypt their traffic.
+Both run on loopback UDP with the same MTU and buffers and one process per member, flush each write, and have a client
+with its own media driver. Every measurement has a new cluster. The peer only echoes, whereas our members match orders
+and encrypt their traffic.
 """
 
 import statistics
@@ -23,7 +24,7 @@ from seriatim.tools.bench.load import INSTRUMENT, LOAD_ORDERS, load, terms, trad
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.peers import PeerUnavailableError
 from seriatim.tools.bench.peers.cluster import AERON, build
-from seriatim.tools.bench.peers.replicated import IDLE_STRATEGIES, echo_cluster
+from seriatim.tools.bench.peers.replicated import IDLE_STRATEGIES, buffer_properties, echo_cluster
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.output import progress
 from seriatim.tools.runtime.scratch import scratch_folder
@@ -74,8 +75,9 @@ def own_cluster(settings: ClusterPathSettings, folder: Path) -> Iterator[OwnClus
     with ExitStack() as stack:
         file = init_cluster(stack.enter_context(scratch_folder("members-", folder)), settings.nodes)
         options = ("--low-latency",) if settings.idle_mode == "hot" else ()
-        cluster = stack.enter_context(SupervisedCluster(file, options))
-        connection = cluster.connection(stack.enter_context(supervised_driver()))
+        buffers = {name.upper().replace(".", "_"): str(size) for name, size in buffer_properties().items()}
+        cluster = stack.enter_context(SupervisedCluster(file, options, buffers))
+        connection = cluster.connection(stack.enter_context(supervised_driver(environment=buffers)))
         for member in cluster.members:
             wait_prepared(member.journal)
         client = stack.enter_context(Client(venue_config(**connection, timeout_s=TIMEOUT_S)))

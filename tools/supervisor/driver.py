@@ -4,7 +4,7 @@ import os
 import shutil
 import tempfile
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
 from seriatim._common.limits import CLIENT_LIVENESS_NS
@@ -17,14 +17,20 @@ LOSSY_FRAME_TYPES = 0xE
 
 @contextmanager
 def supervised_driver(
-    *, liveness_s: float = CLIENT_LIVENESS_NS / 1e9, loss: float = 0.0, seed: int = 1, launcher: Sequence[str] = ()
+    *,
+    liveness_s: float = CLIENT_LIVENESS_NS / 1e9,
+    loss: float = 0.0,
+    seed: int = 1,
+    launcher: Sequence[str] = (),
+    environment: Mapping[str, str] | None = None,
 ) -> Iterator[str]:
     """Run `seriatim driver` and yield its directory. It drops the fraction `loss` of incoming UDP packets.
-    `launcher` is a prefix for its command.
+    `launcher` is a prefix for its command, and `environment` is added to this process's.
     """
     aeron_dir = fresh_aeron_dir()
     arguments = ("driver", "--aeron-dir", aeron_dir, "--liveness-s", str(liveness_s))
-    driver = SupervisedProcess(arguments, "driver started", loss_environment(loss, seed) if loss else None)
+    variables = {**(environment or {}), **(loss_environment(loss, seed) if loss else {})}
+    driver = SupervisedProcess(arguments, "driver started", variables)
     driver.command[:0] = launcher
     try:
         driver.start()

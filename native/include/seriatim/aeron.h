@@ -26,6 +26,8 @@ int32_t seriatim_gate_close(seriatim_gate_t *gate);
 /* Call in the child of a fork. All existing gates then belong to the parent, and refuse calls. */
 void seriatim_gate_forked(void);
 
+/* Makes a driver use the kernel's UDP offloads (aeron/io/c/udp_offload.c). */
+int seriatim_driver_context_set_udp_offload(aeron_driver_context_t *context, bool is_on);
 /* Call between Aeron's `_init` and `_start`. Makes it survive wall clock steps and machine suspends. */
 int seriatim_driver_outlast_steps(aeron_driver_t *driver);
 int seriatim_client_outlast_steps(aeron_t *client);

@@ -18,6 +18,10 @@ use std::rc::Rc;
 /// Bytes of long frames written per receiver and duty cycle. This bounds the delay for others to about 0.1 ms.
 const LONG_FRAME_BYTES_PER_CYCLE: usize = 128 * 1024;
 
+/// The length up to which a message may span several frames. Over UDP its datagrams are equally long, so the driver can
+/// pass them to the kernel as one buffer.
+const FRAGMENTED_BYTES_MAX: usize = 32 * 1024;
+
 /// The unsent frames for one receiver, and the publication that carries them.
 pub struct Outbox {
     client: *mut aeron_t,
@@ -42,8 +46,9 @@ impl Outbox {
         let mut constants: aeron_publication_constants_t = unsafe { std::mem::zeroed() };
         // SAFETY: the publication is open.
         unsafe { aeron_exclusive_publication_constants(publication, &raw mut constants) };
-        let (registration, frames) =
-            (constants.original_registration_id, outbox::Outbox::new(constants.max_payload_length));
+        let fragments = FRAGMENTED_BYTES_MAX.min(constants.max_message_length) / constants.max_payload_length;
+        let frames = outbox::Outbox::new(fragments.max(1) * constants.max_payload_length);
+        let registration = constants.original_registration_id;
         Self { client, publication, registration, unparker: None, frames, stream_end: ptr::null(), is_abandoned: false }
     }
 

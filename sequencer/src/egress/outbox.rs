@@ -1,6 +1,5 @@
-//! Batches the frames for one receiver into messages up to the stream's maximum payload. Under load one offer carries
-//! hundreds of events; when idle each goes out at once. Events of a long frame are encoded when they reach the front of
-//! the queue.
+//! Batches the frames for one receiver into messages. Under load one offer carries hundreds of events; when idle each
+//! goes out at once. Events of a long frame are encoded when they reach the front of the queue.
 
 use crate::client::FrameOutput;
 use crate::egress::envelope::COPY_BYTES_MAX;
@@ -33,7 +32,7 @@ struct Message {
 }
 
 impl Outbox {
-    /// Creates an outbox for a stream that sends up to `message_bytes_max` without fragmenting.
+    /// Creates an outbox that fills messages up to `message_bytes_max`.
     pub fn new(message_bytes_max: usize) -> Self {
         Self { message_bytes_max, queue: VecDeque::new(), queued_bytes: 0, open: Message::default(), spare: Vec::new() }
     }
@@ -83,7 +82,7 @@ impl Outbox {
         }
     }
 
-    /// Empties the open message and shrinks it to the stream's maximum payload.
+    /// Empties the open message and shrinks it to `message_bytes_max`.
     #[inline]
     fn reopen(&mut self) {
         self.open.length = 0;
@@ -131,8 +130,7 @@ impl Outbox {
         length
     }
 
-    /// Returns an empty message. A frame above the stream's maximum payload gets a message of its own, which Aeron
-    /// fragments.
+    /// Returns an empty message. A frame above `message_bytes_max` gets a longer one.
     fn message(&mut self, bytes_max: usize) -> Message {
         let mut message = self.spare.pop().unwrap_or_default();
         message.bytes.resize(self.message_bytes_max.max(bytes_max) + FRAME_ALIGNMENT, 0);

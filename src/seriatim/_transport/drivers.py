@@ -17,6 +17,7 @@ from seriatim.aeron import (
     MediaDriver,
     is_driver_active,
 )
+from seriatim.aeron.driver_settings import AERON_NAMES
 from seriatim.aeron.liveness import is_taken
 from seriatim.config import CNC_FILE, IPC, driver_folder
 from seriatim.errors import ConfigError, Disconnected
@@ -25,6 +26,8 @@ CORES_FOR_A_SPINNING_DRIVER = 4
 STAT_BLOCK_BYTES = 512
 ASLEEP_COUNTER_TYPE_ID = lib.SERIATIM_FUTEX_WORD_TYPE_ID
 """Type of the Aeron counters that hold the futex words of parked threads: `aeron/io/src/parking.rs`."""
+UDP_BATCHING = {"sender_io_vector_capacity": 32, "max_messages_per_send": 32, "poller_iteration_threshold": 1}
+"""Settings that save system calls. They give way to Aeron's environment variables for any of them."""
 LIVENESS_SETTINGS = ("client_liveness_timeout_ns", "image_liveness_timeout_ns")
 
 
@@ -35,7 +38,8 @@ def start_driver(aeron_dir: str, spins: bool = False, liveness_s: float | None =
     """
     aeron_dir = driver_folder(aeron_dir)
     check_startable(aeron_dir)
-    settings = dict(DRIVER_SETTINGS)
+    is_tuned = any(f"AERON_{AERON_NAMES[name].upper()}" in os.environ for name in UDP_BATCHING)
+    settings = DRIVER_SETTINGS | ({} if is_tuned else UDP_BATCHING)
     if liveness_s is not None:
         settings |= dict.fromkeys(LIVENESS_SETTINGS, round(liveness_s * 1e9))
     return MediaDriver(aeron_dir, idle="spin" if spins else "backoff", **settings)

@@ -16,8 +16,9 @@ IDLE_STRATEGIES = "backoff", "yield", "sleep"
 DATA_SYNC_LEVEL = 1
 """The archive flushes data but not metadata, as our members do."""
 INTERVALS_PER_TIMEOUT = 10
-BUFFERS = dict.fromkeys(("aeron.socket.so_rcvbuf", "aeron.socket.so_sndbuf", "aeron.rcv.initial.window.length"), "2m")
-"""With Aeron's default of 128 KiB, which we keep, a follower would flush no more than that at a time."""
+BUFFER_PROPERTIES = "aeron.socket.so_rcvbuf", "aeron.socket.so_sndbuf", "aeron.rcv.initial.window.length"
+BUFFER_BYTES_MAX = 2 << 20
+"""With Aeron's default of 128 KiB, a follower would flush no more than that at a time."""
 DRIVER_TIMER_NS = 10_000_000
 """The media driver's timer, whose default of a second would delay an election's new streams."""
 
@@ -51,6 +52,12 @@ class EchoCluster:
         raise PeerUnavailableError(lines[-1] if lines else f"its client exited with {self._client.wait()}")
 
 
+def buffer_properties() -> dict[str, int]:
+    """Aeron's properties for the socket buffers and windows of both contenders, within the kernel's limits."""
+    limits = (int(Path(f"/proc/sys/net/core/{name}").read_text()) for name in ("rmem_max", "wmem_max"))
+    return dict.fromkeys(BUFFER_PROPERTIES, min(BUFFER_BYTES_MAX, *limits))
+
+
 def timeout_properties(timeout_ns: int) -> dict[str, int]:
     """Aeron's properties for a cluster that waits this long for a silent leader, and for a ballot."""
     timeouts = ("leader.heartbeat.timeout", "election.timeout")
@@ -68,7 +75,7 @@ def echo_cluster(
     program: Sequence[str], folder: Path, nodes: int, idle: str, timeout_ns: int | None = None
 ) -> Iterator[EchoCluster]:
     """Run the `program` of `cluster.build` with this idle strategy, and with Aeron's default timeouts or that one."""
-    properties = {"idle": idle, **BUFFERS, **(timeout_properties(timeout_ns) if timeout_ns else {})}
+    properties = {"idle": idle, **buffer_properties(), **(timeout_properties(timeout_ns) if timeout_ns else {})}
     java = [*JAVA, *(f"-D{name}={value}" for name, value in properties.items()), *program]
     with ExitStack() as stack:
         scratch, members = stack.enter_context(scratch_folder("members-", folder)), member_list(nodes)
