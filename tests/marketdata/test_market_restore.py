@@ -22,7 +22,7 @@ from seriatim.schemas import MarketRequest, MarketRequestEnd, MarketRequestKind,
 from seriatim.tools.drill.book_checker import digest_of_books
 from tests.bus.bus_help import flow, instrument, order, run_command, send_all, small_config, wait_for
 from tests.marketdata.market_help import wait_for_old_streams
-from tests.recorder.recorder_help import remove_segments
+from tests.recorder.recorder_help import remove_segments, short_segments
 
 NEW_FEED_MIN = 10**15
 
@@ -172,7 +172,8 @@ def test_numbers_do_not_fall_back_if_the_new_feeds_snapshot_is_lost(days: Path, 
 def test_a_request_for_removed_messages_is_refused_as_gone(days: Path, journal: Path):
     put(days / "journal", journal)
     with publisher_of(journal, segment_bytes=256 << 10, keep_bytes=0) as publisher, MarketReplica(1) as unused:
-        publisher.catch_up()
+        with short_segments(1):
+            publisher.catch_up()
         publisher.truncate_log()
         assert segments(publisher.config.log)[0] > 1
         for number, reason in ((1, MarketRequestEnd.GONE), (publisher.next_number - 1, MarketRequestEnd.DONE)):

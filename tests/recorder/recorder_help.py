@@ -9,7 +9,9 @@ from contextlib import contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Any, Self
+from unittest.mock import patch
 
+import lmdb
 import numpy as np
 
 from seriatim.client import Client
@@ -18,7 +20,8 @@ from seriatim.journal import JournalReader, Meta
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.metrics.counters import RECORDER
 from seriatim.recorder import Recorder
-from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log import EventLog, EventLogWriter
+from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.follow import Follower
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.node import Node
@@ -141,6 +144,22 @@ def running(folder: Path, aeron_dir: str, *, is_recorded: bool = True, **setting
         Node(NodeConfig(own_driver=False, segment_bytes=2 << 20, **settings)),
         recording(RecorderConfig(log=folder / "log", **settings)) if is_recorded else nullcontext(),
     ):
+        yield
+
+
+@contextmanager
+def short_segments(seqs: int) -> Iterator[None]:
+    """Make a log's segment count as full once it has this many seqs. Its capacity in bytes depends on the size of the
+    node's blocks, and so on scheduling.
+    """
+    write = EventLogWriter._write
+
+    def write_unless_full(writer: EventLogWriter) -> None:
+        if writer._pending[0][0] - segments(writer.folder)[-1] >= seqs:
+            raise lmdb.MapFullError
+        write(writer)
+
+    with patch.object(EventLogWriter, "_write", write_unless_full):
         yield
 
 

@@ -40,7 +40,7 @@ from seriatim.tools.journal.snapshot import write_snapshot
 from tests.bus.bus_help import MID_TICKS, flow, instrument, order, send_all, wait_for
 from tests.files import flip_last
 from tests.recorder.checkpoint_model import Checkpoint, replayed
-from tests.recorder.recorder_help import recording, remove_segments, running
+from tests.recorder.recorder_help import recording, remove_segments, running, short_segments
 
 ANNA, BERT, FIRM, UNNAMED, BUSY = range(1, 6)
 NAMES = {ANNA: "anna", BERT: "bert", FIRM: "firm", UNNAMED: "", BUSY: "busy"}
@@ -80,8 +80,9 @@ def trade_at_random(clients: dict[int, Client], rng: random.Random, trade_ids: l
 
 def record(folder: Path, log: str = "log", snapshot_every: int = 0) -> None:
     """Record the whole journal."""
-    settings = {"segment_bytes": 1 << 20, "snapshot_every": snapshot_every, "aeron_dir": str(folder / "no-driver")}
-    with Recorder(RecorderConfig(journal=folder / "journal", log=folder / log, **settings)) as recorder:
+    settings = {"segment_bytes": 256 << 10, "snapshot_every": snapshot_every, "aeron_dir": str(folder / "no-driver")}
+    config = RecorderConfig(journal=folder / "journal", log=folder / log, **settings)
+    with short_segments(BUSY_COMMANDS), Recorder(config) as recorder:
         recorder.catch_up()
         if snapshot_every:
             wait_for(lambda: recorder.turn() is None or recorder.snapshots.taken)

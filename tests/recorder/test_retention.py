@@ -56,6 +56,7 @@ from tests.recorder.recorder_help import (
     recording,
     replayed_events,
     run_journal,
+    short_segments,
     take_until,
 )
 from tests.sinks.sink_thread import sink_thread
@@ -81,7 +82,7 @@ def settings(folder: Path, **policy: Any) -> dict[str, Any]:
 
 def record(folder: Path, kind: type[Recorder] = Recorder, **policy: Any) -> list[int]:
     """Record the journal, truncate the log, and return its segments."""
-    with kind(RecorderConfig(**settings(folder, **policy))) as recorder:
+    with short_segments(3_000), kind(RecorderConfig(**settings(folder, **policy))) as recorder:
         recorder.catch_up()
         recorder.truncate_log()
     return segments(folder / "small")
@@ -106,7 +107,7 @@ def test_a_log_is_truncated_at_the_first_limit_and_stays_so_after_a_restart(venu
 
 
 def test_the_public_log_has_the_same_policy(venue_folder: Path):
-    with Publisher(PublisherConfig(**settings(venue_folder))) as publisher:
+    with short_segments(3_000), Publisher(PublisherConfig(**settings(venue_folder))) as publisher:
         publisher.catch_up()
     first_seqs, archive = segments(venue_folder / "small"), venue_folder / "archive"
     with Publisher(PublisherConfig(**settings(venue_folder, keep_bytes=0, archive=archive))) as publisher:
