@@ -72,6 +72,7 @@ def watch_connections(pid: int) -> int:
     return sum(link in established for link in links)
 
 
+@pytest.mark.serial
 def test_a_killed_leader_is_replaced_before_the_election_timeout(venue: Venue):
     cluster, config = venue
     with Client(config) as client:
@@ -81,6 +82,7 @@ def test_a_killed_leader_is_replaced_before_the_election_timeout(venue: Venue):
         assert time.monotonic() - started_at < 0.75 * ELECTION_TIMEOUT_S
 
 
+@pytest.mark.serial
 def test_a_leader_that_is_only_slow_is_not_replaced(venue: Venue):
     """The pause is longer than the silence after which a dead machine is given up, 0.3 election timeouts."""
     cluster, config = venue

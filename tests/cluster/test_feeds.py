@@ -203,7 +203,7 @@ def test_every_consumer_has_everything_once_although_each_machine_fails_in_turn(
         once = PostgresReader(postgres, "once")
         output_of("sink", *once.arguments, *venue.options, "--aeron-dir", venue.aeron_dir, "--once")
         book = output_of("book", *venue.options[:2], "--aeron-dir", venue.aeron_dir, "--once", "--json")
-        assert json.loads(book)["seq"] == seq
+        assert json.loads(book)["seq"] >= seq  # an election adds a frame
         assert [sink.exit_reason() for sink in sinks if not sink.is_running] == []
         journal = venue.cluster.members[0].journal
         wait_for(lambda: replayed_events(journal)["seq"][-1] == seq, BOUND_S)

@@ -37,6 +37,7 @@ from tests.cluster.cluster_help import (
     trade,
     wait_executed,
     wait_logged,
+    wait_shown,
 )
 from tests.cluster.traders import ClientTrader
 from tests.command_line import run_main
@@ -49,14 +50,20 @@ def operate(cluster: SupervisedCluster, command: str, *arguments: object) -> dic
 
 
 def refusal(cluster: SupervisedCluster, command: str, *arguments: object, file: Path | None = None) -> str:
+    """Return the error of a refused command. A temporary refusal takes the whole timeout, which is therefore short."""
     before = cluster.file.read_text()
-    done = run_main("cluster", command, file or cluster.file, *arguments, "--timeout", 4)
-    assert (done.returncode, cluster.file.read_text()) == (1, before), done
-    return " ".join(done.stderr.split())
+
+    def attempt() -> str | None:
+        done = run_main("cluster", command, file or cluster.file, *arguments, "--timeout", 4)
+        assert (done.returncode, cluster.file.read_text()) == (1, before), done
+        message = " ".join(done.stderr.split())
+        return None if "no leader was found" in message else message
+
+    return wait_for(attempt, BOUND_S)
 
 
 def status(cluster: SupervisedCluster) -> dict[str, Any]:
-    return cluster_status(load_cluster(cluster.file))
+    return cluster_status(load_cluster(cluster.file), BOUND_S)
 
 
 def start_member(cluster: SupervisedCluster, member_id: int) -> SupervisedMember:
@@ -157,7 +164,7 @@ def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing
     with monkeypatch.context() as patched, pytest.raises(KeyboardInterrupt):  # noqa: PT012
         patched.setattr(membership, "replace_file", interrupt)
         membership.add(cluster.file, AddressPlan(), cluster.file.with_name("ca.key"), timeout_s=BOUND_S)
-    assert "Member 4 is not in this cluster file" in run_main("cluster", "status", cluster.file).stdout
+    wait_shown(cluster, "Member 4 is not in this cluster file")
     wait_logged(cluster.leader(), "the cluster file lacks members")
     assert operate(cluster, "add")["id"] == 4
     start_member(cluster, 4)
@@ -182,7 +189,7 @@ def test_a_cluster_shrinks_to_one_member_which_reports_damage_that_nobody_can_re
         discard(cluster, member)
     (last,) = cluster.members
     assert "is the only voter" in refusal(cluster, "replace", last.id)
-    assert "tolerates no failure" in run_main("cluster", "status", cluster.file).stdout
+    wait_shown(cluster, "tolerates no failure")
     last.kill()
     last.start()
     trade(cluster, 10_000)

@@ -38,6 +38,9 @@ from tests.cluster.cluster_help import (
 from tests.cluster.test_from_journal import crash_at_each_step, wait_all_vote
 from tests.command_line import error_of, output_of, run_main
 
+LONG_TIMEOUT = "--timeout", BOUND_S
+"""On a loaded machine, a survivor that has just started would otherwise count as lost."""
+
 
 @dataclass(frozen=True)
 class Remains:
@@ -96,7 +99,9 @@ def remains(original: Remains, tmp_path: Path) -> Remains:
 
 
 def recover(remains: Remains, survivor: int, **options: bool) -> dict:
-    return recover_cluster(remains.file, AddressPlan(), survivor_id=survivor, wal_bytes=WAL_BYTES, **options)
+    return recover_cluster(
+        remains.file, AddressPlan(), survivor_id=survivor, wal_bytes=WAL_BYTES, timeout_s=BOUND_S, **options
+    )
 
 
 def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_members_out(
@@ -124,7 +129,7 @@ def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_mem
             event = client.call(order(2))[0]
         assert event["kind"] == EventKind.ACCEPTED
         assert event["order_id"] > remains.last_order_id + 1_000_000
-        assert cluster_status(new.config)["term"] > cluster_status(old.config)["term"] + 1_000
+        assert cluster_status(new.config, BOUND_S)["term"] > cluster_status(old.config, BOUND_S)["term"] + 1_000
         assert {state["generation"] for state in old.stop().values()} == {1}
     assert replayed_instruments(journal, new.key)[0].generation > 1
 
@@ -135,12 +140,12 @@ def test_a_recovery_refuses_while_the_old_cluster_has_a_leader_or_a_majority(rem
     with closing(cluster):
         cluster.members[1].start()
         for survivor, refusal in ((1, "members 1, 2 are a majority"), (101, "member 2 has a newer log")):
-            assert refusal in error_of("cluster", "recover", remains.file, "--from", survivor)
+            assert refusal in error_of("cluster", "recover", remains.file, "--from", survivor, *LONG_TIMEOUT)
         assert "stop it first" in error_of("cluster", "recover", remains.file, "--from", 2)
         assert "choose one with --from" in error_of("cluster", "recover", remains.file)
         cluster.members[2].start()
         wait_for(lambda: cluster_status(cluster.config)["leader"], BOUND_S)
-        dry_run = run_main("cluster", "recover", remains.file, "--from", 101, "--dry-run")
+        dry_run = run_main("cluster", "recover", remains.file, "--from", 101, "--dry-run", *LONG_TIMEOUT)
         assert dry_run.returncode == 3
         assert "Objection: the cluster still has a leader" in dry_run.stdout
         cluster.start()
@@ -155,7 +160,9 @@ def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(remains: Rema
     with PeerService(cluster, remains.leader):
         with pytest.raises(RecoveryRefused, match=f"member {remains.leader} has a newer log, through seq {other_seq}"):
             recover(remains, 101)
-        result = json.loads(output_of("cluster", "recover", remains.file, "--from", 101, "--force", "--json"))
+        result = json.loads(
+            output_of("cluster", "recover", remains.file, "--from", 101, "--force", "--json", *LONG_TIMEOUT)
+        )
     assert (result["last_seq"], [other["last_seq"] for other in result["others"]]) == (own_seq, [other_seq])
     assert len(result["unreachable"]) == 2
     new = load_cluster(remains.file)

@@ -40,7 +40,7 @@ FOLLOWER |= {"voters": [1, 2, 3], "learners": [], "last_id": 3, "membership_vers
 
 
 def standby_status(file: Path) -> dict[str, Any]:
-    return cluster_status(load_cluster(file))["standbys"][0]
+    return cluster_status(load_cluster(file), BOUND_S)["standbys"][0]
 
 
 def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(tmp_path: Path):
@@ -179,7 +179,7 @@ def test_a_standby_follows_a_changed_cluster_file_and_ignores_a_broken_one(membe
     with running_standby(members, *services):
         wait_copied(members, 20)
         members.file.write_text("[standby")
-        wait_for(lambda: cluster_status(members.cluster)["standbys"][0]["lag_commands"] > 0, BOUND_S)
+        wait_for(lambda: cluster_status(members.cluster, BOUND_S)["standbys"][0]["lag_commands"] > 0, BOUND_S)
         members.file.write_text(text)
         wait_copied(members)
     members.assert_recovers()

@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -21,6 +22,7 @@ from seriatim.marketdata import (
     PublisherConfig,
     Receiver,
     base_receiver,
+    recovery,
 )
 from seriatim.marketdata.price_history import HistoryReceiver
 from seriatim.marketdata.public_log import UncommittedPackets
@@ -103,7 +105,11 @@ def test_a_gap_is_filled_by_the_publisher_that_can(
     else:
         channels[failing] = PublisherChannels(channels[failing].channel, f"aeron:udp?endpoint=127.0.0.1:{free_port()}")
     with Receiver(publishers=channels, books=books, aeron_dir=aeron_dir) as receiver:
-        numbers = run_until(lambda: receiver.is_current, receiver, *publishers)
+        # A gap is skipped at once if the only publisher seen so far refuses it.
+        with patch.object(recovery.GapRecovery, "poll"):
+            run_until(lambda: receiver.live_publishers == 2, receiver, *publishers)
+        with patch.object(recovery, "GIVE_UP_S", BOUND_S):
+            numbers = run_until(lambda: receiver.is_current, receiver, *publishers)
         assert numbers == list(range(first_missing, good.next_number))
         assert receiver.standing.counts["skipped"] == 0
 

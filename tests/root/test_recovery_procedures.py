@@ -113,7 +113,7 @@ class GrowingVenue(DrillVenue):
 
 
 def status(folder: Path) -> dict[str, Any]:
-    return json.loads(run_main("cluster", "status", folder / FILE, "--json").stdout)
+    return json.loads(run_main("cluster", "status", folder / FILE, "--json", "--timeout", TIMEOUT_S).stdout)
 
 
 def start_learners(operator: Operator, venue: GrowingVenue, folder: Path) -> None:
@@ -149,7 +149,7 @@ def grow(operator: Operator, venue: GrowingVenue) -> None:
             file.write(f'[venue]\nkey-file = "operator.key"\ncluster = "{FILE}"\n')
         venue.run_first_member(Machine(operator, HOME, venue.aeron_dir))
     start_learners(operator, venue, HOME)
-    assert "follower" in output_of(*local(show))
+    assert "follower" in output_of(*local(show), "--timeout", TIMEOUT_S)
     assert operator.restores_noticed() == [0] * len(operator.drill.traders)
 
 

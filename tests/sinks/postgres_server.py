@@ -3,7 +3,6 @@
 import os
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
 import time
@@ -53,8 +52,7 @@ class PostgresServer:
         # Not one of pytest's temporary directories, which the user `postgres` cannot enter.
         self._scratch = tempfile.TemporaryDirectory(prefix="seriatim-postgres-")
         self.folder = Path(self._scratch.name)
-        with socket.create_server((host, 0)) as probe:
-            self.port = probe.getsockname()[1]
+        self.port = free_port()
         self.address = f"postgresql://postgres@{host}:{self.port}/postgres"
         self.socket_address = f"postgresql://postgres@:{self.port}/postgres?host={self.folder}"
         self._user: dict[str, Any] = (

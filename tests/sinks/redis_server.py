@@ -10,6 +10,7 @@ from typing import Self
 import pytest
 from redis import Redis
 
+from seriatim.tools.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 
 PROGRAM = shutil.which("redis-server")
@@ -26,8 +27,7 @@ class RedisServer:
         self._host = host
         self._scratch = tempfile.TemporaryDirectory(prefix="seriatim-redis-")
         self.folder = Path(self._scratch.name)
-        with socket.create_server((host, 0)) as probe:
-            self.port = probe.getsockname()[1]
+        self.port = free_port()
         self.address = f"redis://{host}:{self.port}"
         self._options = ("--appendonly", "yes", "--save", "", "--protected-mode", "no", *options)
         self.process: subprocess.Popen[bytes] | None = None

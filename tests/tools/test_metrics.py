@@ -1,11 +1,11 @@
 """The Prometheus metrics of a venue."""
 
-import socket
 import urllib.request
 from pathlib import Path
 
 from prometheus_client.parser import text_string_to_metric_families
 
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.process import SupervisedProcess
 from seriatim.tools.supervisor.services import RecorderProcess
 from seriatim.tools.testing import NodeProcess
@@ -13,8 +13,7 @@ from tests.bus.bus_help import instrument, order, wait_for
 
 
 def test_metrics_follow_the_venue_and_show_when_the_node_is_down(tmp_path: Path):
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        port = probe.getsockname()[1]
+    port = free_port()
 
     def scrape() -> dict[str, float]:
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as response:
