@@ -1,5 +1,5 @@
-/* Simulates a failing disk; test_bus_bad_disk.py preloads it into a node. While the file named by FAIL_WHEN exists,
- * writes and syncs of files under FAIL_UNDER fail with the errno value stored in that file. */
+/* Simulates a failing disk; tests preload it into a node. While the file named by FAIL_WHEN exists, writes and syncs
+ * of files under FAIL_UNDER fail with the errno value stored in that file, or hang if it is empty. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>
@@ -25,8 +25,12 @@ static bool fails(int fd) {
     snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     (void)!readlink(link, path, sizeof path - 1);
     bool ours = strncmp(path, under, strlen(under)) == 0;
-    errno = ours ? atoi(number) : before;
-    return ours;
+    bool hangs = ours && !*number;
+    while (hangs && access(when, F_OK) == 0) {
+        usleep(5000);
+    }
+    errno = ours && !hangs ? atoi(number) : before;
+    return ours && !hangs;
 }
 
 #define FAILING(type, name, parameters, arguments) \

@@ -2,7 +2,6 @@
 
 import errno
 import shutil
-import subprocess
 from pathlib import Path
 
 import pytest
@@ -13,31 +12,20 @@ from seriatim.errors import NodeFailed
 from seriatim.journal import JournalDamaged, JournalReader
 from seriatim.journal.format.layout import scan, segment_path
 from tests.bus.bus_help import flow, instrument, order, popen, send_all, small_node, stamped
-
-SHIM = Path(__file__).with_name("failing_disk.c")
-
-
-@pytest.fixture(scope="module")
-def shim(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The compiled fault injection library."""
-    library = tmp_path_factory.mktemp("shim") / "failing_disk.so"
-    command = ["cc", "-O1", "-Wall", "-Werror", "-fPIC", "-shared", "-o", str(library), str(SHIM), "-ldl"]
-    subprocess.run(command, check=True, timeout=60)
-    return library
+from tests.bus.failing_disk import failing_disk
 
 
 @pytest.mark.parametrize("number", [errno.EIO, errno.EROFS], ids=["input/output error", "read-only file system"])
-def test_a_disk_failure_stops_the_node_and_keeps_acknowledged_commands(
-    journal: Path, aeron_dir: str, shim: Path, number: int
-):
+def test_a_disk_failure_stops_the_node_and_keeps_acknowledged_commands(journal: Path, aeron_dir: str, number: int):
     trigger = journal.with_name("fail")
-    environment = {"LD_PRELOAD": str(shim), "FAIL_WHEN": str(trigger), "FAIL_UNDER": str(journal)}
+    environment = failing_disk(journal, trigger)
     with small_node(journal, aeron_dir, environment=environment) as venue:
         with Client(venue.client_config(timeout_s=20.0)) as client:
             client.call(instrument())
             send_all(client, flow(1, 2_000))
             answered = client.answered
-            trigger.write_text(str(number))
+            trigger.with_suffix(".new").write_text(str(number))
+            trigger.with_suffix(".new").rename(trigger)
             client.submit(order(1_000_000))
             assert popen(venue).wait(20) == 1
             assert "failed" in venue.last_log_line()

@@ -1,0 +1,95 @@
+"""Members whose writes and flushes hang, in a cluster of real processes."""
+
+import itertools
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pytest
+
+from seriatim.client import Client
+from seriatim.cluster.clients import client_config
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.tools.supervisor.driver import supervised_driver
+from tests.bus.bus_help import instrument, order
+from tests.bus.failing_disk import failing_disk
+from tests.cluster.cluster_help import BOUND_S, followers, new_cluster
+
+pytestmark = pytest.mark.serial
+
+STALL_S = 2.5
+"""Five of the default election timeouts, and more than twice the stall timeout."""
+ORDER_IDS = itertools.count(1)
+
+Venue = tuple[SupervisedCluster, Client]
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    cluster = new_cluster(tmp_path_factory.mktemp("stalls"), election_timeout_ms=500, stall_timeout_ms=1_000)
+    for member in cluster.members:
+        environment = failing_disk(member.journal, member.journal.with_name("hang"))
+        member.command[:0] = ["env", *map("=".join, environment.items())]
+    with supervised_driver() as aeron_dir, cluster:
+        config = client_config(cluster.config, aeron_dir=aeron_dir, key=cluster.key, timeout_s=BOUND_S)
+        with Client(config) as client:
+            client.call(instrument())
+            yield cluster, client
+
+
+@pytest.fixture
+def venue(running: Venue) -> Venue:
+    running[0].await_caught_up()
+    return running
+
+
+@contextmanager
+def hanging(*members: SupervisedMember) -> Iterator[None]:
+    triggers = [member.journal.with_name("hang") for member in members]
+    for trigger in triggers:
+        trigger.touch()
+    try:
+        yield
+    finally:
+        for trigger in triggers:
+            trigger.unlink()
+
+
+def terms(cluster: SupervisedCluster) -> list[int]:
+    return [member.counters()["term"] for member in cluster.members]
+
+
+@pytest.mark.parametrize("includes_leader", [False, True])
+def test_the_leader_stays_while_a_majority_of_disks_hangs(venue: Venue, includes_leader: bool):
+    cluster, client = venue
+    before = terms(cluster)
+    with hanging(*followers(cluster)):
+        with hanging(*[cluster.leader()] * includes_leader):
+            number = client.submit(order(next(ORDER_IDS)))
+            time.sleep(STALL_S)
+        time.sleep(0.3)  # a leader whose disk is the last to recover rightly hands over
+        client.poll()
+        assert client.answered < number
+    client.wait_all()
+    assert (client.answered, terms(cluster)) == (number, before)
+
+
+def test_trading_continues_while_the_disk_of_a_follower_hangs(venue: Venue):
+    cluster, client = venue
+    before, deadline = terms(cluster), time.monotonic() + STALL_S
+    with hanging(followers(cluster)[0]):
+        while time.monotonic() < deadline:
+            client.call(order(next(ORDER_IDS)))
+    assert terms(cluster) == before
+
+
+def test_a_leader_whose_disk_hangs_keeps_committing_and_hands_over_once(venue: Venue):
+    cluster, client = venue
+    leader, before, deadline = cluster.leader(), terms(cluster), time.monotonic() + STALL_S
+    with hanging(leader):
+        client.call(order(next(ORDER_IDS)))
+        assert cluster.leader() is leader
+        while time.monotonic() < deadline:
+            client.call(order(next(ORDER_IDS)))
+        assert cluster.leader() is not leader
+    assert terms(cluster) == [term + 1 for term in before]
