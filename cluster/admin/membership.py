@@ -18,7 +18,7 @@ from seriatim.cluster.admin.operations import TIMEOUT_S, LeaderClient, check_not
 from seriatim.cluster.certificates import issue
 from seriatim.cluster.config import ClusterConfig, MemberConfig
 from seriatim.cluster.status import Status
-from seriatim.errors import ConfigError, OperationRefused
+from seriatim.errors import ConfigError, NoAnswer, OperationIncomplete, OperationRefused
 from seriatim.journal import SEGMENT_BYTES, JournalError, Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES
 
@@ -37,6 +37,7 @@ def replace(
     """Remove a member, and add one with a new id. Without a `plan` that has the old one's addresses.
 
     The removal comes first, because a member that is down only raises the majority while it counts as a voter.
+    Raises OperationIncomplete if the addition then fails.
     """
     with editing(file) as cluster:
         old = cluster.member(member_id)
@@ -108,14 +109,21 @@ def _join(
     def is_added(leader: Status) -> bool:
         return member_id in _members(leader) and leader["membership_committed"]
 
-    was_added = member_id in _members(leader)
+    was_added, is_removed = member_id in _members(leader), False
     try:
         if replaced_id is not None:
             _leave(client, replaced_id)
+            is_removed = True
         client.carry_out("add", member_id, is_added, was_accepted=was_added)
-    except OperationRefused:
-        if not was_added:
+    except (OperationRefused, NoAnswer) as error:
+        was_requested = isinstance(error, NoAnswer) and (is_removed or replaced_id is None)
+        if not (was_added or was_requested):  # or a repetition could take another command's member for this one
             shutil.rmtree(member.key.parent)
+        if is_removed:
+            raise OperationIncomplete(
+                f"member {replaced_id} was removed, but adding its replacement has failed: {error}. Repeating this "
+                "command continues it"
+            ) from error
         raise
     replace_file(file, text)
     return member

@@ -7,6 +7,7 @@ if their outcome is unknown. After either, or an interruption, they can be repea
 import threading
 import time
 from collections.abc import Callable
+from enum import Enum, auto
 
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.peer_service import requests
@@ -20,6 +21,17 @@ QUERY_TIMEOUT_S = 1.0
 POLL_S = 0.05
 REPEAT_S = 2.0
 """Time after which a request that the same leader has accepted is made again."""
+
+
+class _Result(Enum):
+    """The result of one attempt to make a request."""
+
+    ACCEPTED = auto()
+    REFUSED = auto()
+    TRY_AGAIN = auto()
+    """It was not sent, or refused for the moment."""
+    LOST = auto()
+    """It was sent, but there was no response. Whatever the status shows afterwards may be another command's work."""
 
 
 class LeaderClient:
@@ -50,33 +62,49 @@ class LeaderClient:
     ) -> Status:
         """Make a request until a leader has accepted it and shows a status for which `is_done`. Return that status."""
         deadline, accepted_term, repeat_at = time.monotonic() + self._timeout_s, 0, 0.0
-        refusal = None
+        was_lost, reason = False, "the time has run out"
         while time.monotonic() < deadline:
-            leader = self._status(deadline)
+            try:
+                leader = self._status(deadline)
+            except NoAnswer as error:
+                reason = str(error)
+                break
             if was_accepted and is_done(leader):
                 return leader
             if leader["term"] != accepted_term or time.monotonic() > repeat_at:
-                refusal, is_temporary = self._request(leader["id"], operation, member_id)
-                if refusal is None:
+                result, reason = self._request(leader["id"], operation, member_id)
+                was_lost |= result is _Result.LOST
+                if result is _Result.ACCEPTED:
                     was_accepted, accepted_term, repeat_at = True, leader["term"], time.monotonic() + REPEAT_S
-                elif not is_temporary and not was_accepted:
+                elif result is _Result.REFUSED and not was_accepted:
                     break
             time.sleep(POLL_S)
-        if refusal is not None and not was_accepted:
-            raise OperationRefused(refusal)
-        raise NoAnswer(
-            f"the request has not taken effect in {self._timeout_s:g} s, but still may; see `seriatim cluster status`, "
-            "and repeat it"
-        )
+        if was_accepted:
+            raise NoAnswer(
+                f"the request has not taken effect in {self._timeout_s:g} s, but still may; see `seriatim cluster "
+                "status`, and repeat it"
+            )
+        if was_lost:
+            raise NoAnswer(
+                "the leader's response was lost, so the request may have taken effect; unless someone else is changing "
+                "the cluster too, repeat it"
+            )
+        raise OperationRefused(reason)
 
-    def _request(self, leader_id: int, operation: str, member_id: int) -> tuple[str | None, bool]:
-        """Return the reason for a refusal, or None if the request may be accepted, and whether it is temporary."""
+    def _request(self, leader_id: int, operation: str, member_id: int) -> tuple[_Result, str]:
+        """Return the result, and a text that explains it."""
         try:
-            with Source(self._cluster, leader_id, self._tls, 2 * requests.TIMEOUT_S, threading.Event()) as source:
-                result = source.operate(operation, member_id)
-        except CopyFailed:
-            return None, True
-        return result["refused"], result["temporary"]
+            source = Source(self._cluster, leader_id, self._tls, 2 * requests.TIMEOUT_S, threading.Event())
+        except CopyFailed as error:
+            return _Result.TRY_AGAIN, f"cannot connect to the leader, member {leader_id}: {error}"
+        with source:
+            try:
+                response = source.operate(operation, member_id)
+            except CopyFailed as error:
+                return _Result.LOST, str(error)
+        if response["refused"] is None:
+            return _Result.ACCEPTED, ""
+        return _Result.TRY_AGAIN if response["temporary"] else _Result.REFUSED, response["refused"]
 
 
 def transfer(cluster: ClusterConfig, to: int | None = None, *, timeout_s: float = TIMEOUT_S) -> Status:

@@ -60,6 +60,10 @@ class OperationRefused(SeriatimError):
     """A cluster cannot carry out an operator's request, such as the removal of a member. Nothing has changed."""
 
 
+class OperationIncomplete(SeriatimError):
+    """A cluster has carried out only the first step of an operator's request. Repeating the request completes it."""
+
+
 class MemberDiverged(NodeFailed):
     """A cluster member executed the same log as the others, and reached a different state hash than the majority."""
 

@@ -14,15 +14,17 @@ import pytest
 
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim.client import Client, administer
-from seriatim.cluster.admin import membership
+from seriatim.cluster.admin import membership, operations
 from seriatim.cluster.admin.addresses import AddressPlan
 from seriatim.cluster.admin.file_edit import editing, without_member
 from seriatim.cluster.admin.operations import LeaderClient
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.clients import client_config
 from seriatim.cluster.config import load_cluster
+from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.status import cluster_status
-from seriatim.errors import ConfigError, NodeFailed, OperationRefused
+from seriatim.errors import ConfigError, NoAnswer, NodeFailed, OperationIncomplete, OperationRefused
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.claims import readers
 from seriatim.tools.journal.state import journal_state
@@ -180,6 +182,49 @@ def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing
         wait_for(lambda it=member: '"members": [1, 2, 3]' in " ".join(list(it.log)), BOUND_S)
     wait_executed(cluster.members[3], seq := trade(cluster, 10_000))
     check_journals_agree(cluster, seq)
+
+
+def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
+    cluster: SupervisedCluster, monkeypatch: pytest.MonkeyPatch
+):
+    ca_key, text = cluster.file.with_name("ca.key"), cluster.file.read_text()
+    rival, operate_directly = LeaderClient(cluster.config, BOUND_S), Source.operate
+
+    def add_elsewhere(member_id: int) -> None:
+        monkeypatch.undo()
+        rival.carry_out("add", member_id, lambda it: member_id in it["learners"] and it["membership_committed"])
+
+    def fail_to_connect(*_: object) -> None:
+        add_elsewhere(4)
+        raise CopyFailed("Connection refused")
+
+    monkeypatch.setattr(operations, "Source", fail_to_connect)
+    with pytest.raises(OperationRefused, match="another command has added a member 4"):
+        membership.add(cluster.file, AddressPlan(), ca_key, timeout_s=BOUND_S)
+    assert (cluster.file.read_text(), cluster.file.with_name("member-4").exists()) == (text, False)
+    rival.carry_out("remove", 4, lambda it: not it["learners"])
+
+    def lose_the_race(source: Source, operation: str, member_id: int) -> dict[str, Any]:
+        if operation == "add":
+            add_elsewhere(member_id)
+        return operate_directly(source, operation, member_id)
+
+    lost = followers(cluster)[0]
+    discard(cluster, lost)
+    monkeypatch.setattr(Source, "operate", lose_the_race)
+    with pytest.raises(OperationIncomplete, match=f"member {lost.id} was removed, but .* has added a member 5"):
+        membership.replace(cluster.file, lost.id, None, ca_key, timeout_s=BOUND_S)
+    rival.carry_out("remove", 5, lambda it: not it["learners"])
+
+    def lose_the_response(_: Source, __: str, member_id: int) -> None:
+        add_elsewhere(member_id)
+        raise CopyFailed("the connection was closed")
+
+    monkeypatch.setattr(Source, "operate", lose_the_response)
+    with pytest.raises(NoAnswer, match="response was lost"):
+        membership.add(cluster.file, AddressPlan(), ca_key, timeout_s=BOUND_S)
+    assert cluster.file.read_text() == text
+    assert operate(cluster, "replace", lost.id)["id"] == 6
 
 
 def test_a_cluster_shrinks_to_one_member_which_reports_damage_that_nobody_can_repair(cluster: SupervisedCluster):
