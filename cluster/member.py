@@ -156,14 +156,21 @@ class ClusterMember(NodeLifecycle):
             self._service.set_status(status | progress | {"state": "catching up", "peers": []})
 
         with suppress(JournalDamaged):  # `_reopen` repairs it, such as the gap before a snapshot that filled the disk
-            catch_up(self.cluster, self.member_id, self.config, through_index, self._stopping, on_progress=report)
+            catch_up(
+                lambda: self._service.cluster,
+                self.member_id,
+                self.config,
+                through_index,
+                self._stopping,
+                on_progress=report,
+            )
 
     def _repair(self) -> None:
         def report(index: int) -> None:
             self._service.set_status({"state": "repairing", "needs_index": index})
 
         self._service.set_status({"state": "repairing"})
-        repair(self.cluster, self.member_id, self.config, self._stopping, on_progress=report)
+        repair(lambda: self._service.cluster, self.member_id, self.config, self._stopping, on_progress=report)
         self._service.set_status({"state": "starting"})
 
     def _reopen(self, replica: Replica | None) -> MemberRun | None:
@@ -178,4 +185,4 @@ class ClusterMember(NodeLifecycle):
                 raise  # no other member has the lost blocks
             log.warning("journal damaged, fetching segments from another member", error=str(damage))
             self._repair()
-        return None if self._stopping.is_set() else MemberRun(self.config, self.cluster, self.member_id)
+        return None if self._stopping.is_set() else MemberRun(self.config, self._service.cluster, self.member_id)

@@ -12,7 +12,7 @@ from seriatim._core.member import Member
 from seriatim.cluster.certificates import read_pem
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.failure_detector import FailureDetector
-from seriatim.cluster.reports import FILE_LACKS_MEMBERS, MemberReports
+from seriatim.cluster.reports import MemberReports
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
@@ -51,7 +51,7 @@ class MemberRun(Closeable):
         on_replay: Callable[[int, int], None] | None = None,
     ) -> None:
         self._is_full = self._is_moved = False
-        self._addresses, self._kept_addresses = dict(_addresses(cluster)), {}
+        self._addresses = _addresses(cluster)
         self.status: dict[str, Any] = {}
         """The last status that was reported."""
         with ExitStack() as stack:
@@ -101,15 +101,10 @@ class MemberRun(Closeable):
         return agent.result
 
     def set_cluster(self, cluster: ClusterConfig) -> None:
-        """Use the addresses in a cluster file. One that an outdated file lacks is kept while its member belongs."""
-        listed, members = dict(_addresses(cluster)), {*self.status["voters"], *self.status["learners"]}
-        kept = {member: peer for member, peer in self._addresses.items() if member in members - listed.keys()}
-        if kept and kept != self._kept_addresses:
-            log.warning(FILE_LACKS_MEMBERS, members=sorted(kept))
-        self._kept_addresses = kept
-        if listed | kept != self._addresses:
-            self._addresses = listed | kept
-            self._native.set_members(list(self._addresses.items()))
+        """Use these members' addresses."""
+        if (addresses := _addresses(cluster)) != self._addresses:
+            self._addresses = addresses
+            self._native.set_members(addresses)
         self._detector.set_peers(cluster)
 
     def operate(self, operation: str, member_id: int) -> tuple[str, bool] | None:

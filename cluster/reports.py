@@ -5,12 +5,12 @@ from typing import Any
 from seriatim._common.log import Log
 from seriatim._core.member import Member
 from seriatim.aeron import Aeron, Counter
+from seriatim.cluster.peer_addresses import FILE_LACKS_MEMBERS
 from seriatim.metrics.counters import NODE, NODE_PARTS
 from seriatim.schemas import MemberRole
 
 log = Log("seriatim.node")
 
-FILE_LACKS_MEMBERS = "the cluster file lacks members; copy the current one to this machine"
 OWN_COUNTERS = (
     "member id",
     "cluster members",

@@ -33,7 +33,7 @@ waits for.
 
 
 def catch_up(
-    cluster: ClusterConfig,
+    cluster: Callable[[], ClusterConfig],
     member_id: int,
     config: NodeConfig,
     through_index: int,

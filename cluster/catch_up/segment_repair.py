@@ -47,7 +47,7 @@ class Hole:
 
 
 def repair(
-    cluster: ClusterConfig,
+    cluster: Callable[[], ClusterConfig],
     member_id: int,
     config: NodeConfig,
     stop: threading.Event,

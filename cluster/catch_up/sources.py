@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.cluster.certificates import tls_context
-from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.config import MEMBERS_MAX, ClusterConfig
 from seriatim.cluster.peer_service.protocol import CopyFailed
 from seriatim.cluster.peer_service.source import Source, Stopped
 
@@ -23,13 +23,12 @@ instead, which leaves a gap in this member's history.
 
 
 class Sources:
-    """The other members of a cluster, as sources of a copy."""
+    """The other members of a cluster, as sources of a copy. Each round of attempts asks `cluster` for them again."""
 
-    def __init__(self, cluster: ClusterConfig, member_id: int, stop: threading.Event) -> None:
-        member = cluster.node(member_id)
-        self._cluster = cluster
-        self._peers = [other.id for other in cluster.members if other.id != member_id]
-        self._tls = tls_context(member.certificate, member.key, cluster.ca, is_server=False)
+    def __init__(self, cluster: Callable[[], ClusterConfig], member_id: int, stop: threading.Event) -> None:
+        self._current_cluster, self._cluster, self._member_id = cluster, cluster(), member_id
+        member = self._cluster.node(member_id)
+        self._tls = tls_context(member.certificate, member.key, self._cluster.ca, is_server=False)
         self._stop = stop
         self._is_vote_needed = False
         self._log = ThrottledLog("seriatim.cluster")
@@ -45,6 +44,7 @@ class Sources:
         """
         needed, progress_at = next_index(), time.monotonic()
         while (waited_s := time.monotonic() - progress_at) < timeout_s:
+            self._cluster = self._current_cluster()
             for member_id in self._ranked(needed, is_overdue=waited_s >= SNAPSHOT_DELAY_S):
                 try:
                     with self._connect(member_id) as source:
@@ -61,6 +61,7 @@ class Sources:
         return False
 
     def _ranked(self, first_index: int, *, is_overdue: bool) -> list[int]:
+        peers = [member.id for member in self._cluster.members if member.id != self._member_id]
         roles: list[str | None] = []
 
         def rank(member_id: int) -> tuple[bool, bool, int] | None:
@@ -72,12 +73,12 @@ class Sources:
                 self._report(member_id, error)
                 return None
 
-        with ThreadPoolExecutor(len(self._peers)) as pool:
-            ranks = sorted(filter(None, pool.map(rank, self._peers)))
+        with ThreadPoolExecutor(MEMBERS_MAX) as pool:
+            ranks = sorted(filter(None, pool.map(rank, peers)))
         truncated = sum(is_truncated for is_truncated, _, _ in ranks)
         # Rejoining would restart the wait for a snapshot, which then might never end.
         self._is_vote_needed = "candidate" in roles and "leader" not in roles and not truncated
-        needs_snapshot = is_overdue or truncated == len(self._peers)
+        needs_snapshot = is_overdue or truncated == len(peers)
         return [member_id for is_truncated, _, member_id in ranks if needs_snapshot or not is_truncated]
 
     def _connect(self, member_id: int) -> Source:

@@ -18,6 +18,7 @@ from seriatim._common.log import Log
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, certificate_name
 from seriatim.cluster.file_watch import ClusterFileWatch
+from seriatim.cluster.peer_addresses import PeerAddresses
 from seriatim.cluster.peer_service.protocol import Fields
 from seriatim.cluster.peer_service.requests import NOT_RUNNING
 from seriatim.cluster.peer_service.watchers import Watchers
@@ -57,6 +58,7 @@ class PeerService(Closeable):
 
     def __init__(self, cluster: ClusterConfig, member_id: int) -> None:
         self._watch = ClusterFileWatch(cluster, member_id)
+        self._addresses = PeerAddresses(cluster, member_id)
         self._member = cluster.node(member_id)
         self._log = Log("seriatim.cluster")
         tls_context(self._member.certificate, self._member.key, cluster.ca, is_server=True)
@@ -70,8 +72,8 @@ class PeerService(Closeable):
 
     @property
     def cluster(self) -> ClusterConfig:
-        """The cluster file, as of the last `set_status`."""
-        return self._watch.cluster
+        """The cluster file as of the last `set_status`, with the members that it has lost although they belong."""
+        return self._addresses.cluster
 
     def _names(self) -> dict[str, bool]:
         cluster = self.cluster
@@ -108,6 +110,7 @@ class PeerService(Closeable):
         takes over the connections of failure detectors, and restarts a child that has died.
         """
         self._watch.poll()
+        self._addresses.update(self._watch.cluster, status)
         with contextlib.suppress(OSError):
             while (received := socket.recv_fds(self._channel, MESSAGE_BYTES_MAX, 1))[0]:
                 details, fds = json.loads(received[0]), received[1]

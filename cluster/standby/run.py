@@ -151,24 +151,27 @@ class Standby(Closeable):
         except JournalDamaged as damage:
             log.warning("journal damaged, fetching segments from a member", error=str(damage))
             self._state = "repairing"
-            repair(self._cluster, self._id, self._config, self._stop)
+            repair(lambda: self._cluster, self._id, self._config, self._stop)
             return
         with closing(copier), suppress(Stopped):
             self._position, self._state = copier.position, "running"
+            sources = Sources(lambda: self._cluster, self._id, self._stop)
             while True:
-                sources = Sources(cluster := self._cluster, self._id, self._stop)
-                while cluster is self._cluster:
-                    sources.copy(copier.report_next_index, partial(self._follow, copier, cluster), TIMEOUT_S)
+                sources.copy(copier.report_next_index, partial(self._follow, copier), TIMEOUT_S)
 
-    def _follow(self, copier: Copier, cluster: ClusterConfig, source: Source) -> bool:
+    def _follow(self, copier: Copier, source: Source) -> bool:
         """Copy from one source. Return False if it has fallen behind, and True if the members have changed."""
-        current_at = time.monotonic()
+        cluster, current_at = self._cluster, time.monotonic()
+        self._source_id, is_logged = (
+            source.member_id,
+            False,
+        )  # over a slow link, `copy_from` may never run out of blocks
         try:
             while cluster is self._cluster:
                 next_index = copier.next_index()
                 copier.copy_from(source)
-                if self._source_id != source.member_id:
-                    self._source_id = source.member_id
+                if not is_logged:
+                    is_logged = True
                     log.info("copying from a member", member=source.member_id, index=copier.position.index)
                 commit = max((report.commit for report in self._monitor.reports()), default=0)
                 if copier.next_index() > min(next_index, commit):

@@ -95,10 +95,10 @@ class Members:
         wait_for(lambda: all(member["responds"] for member in cluster_status(self.cluster)["members"][1:]))
 
     def catch_up(self) -> None:
-        catch_up(self.cluster, 1, self.config(1), BLOCKS, self.stop)
+        catch_up(lambda: self.cluster, 1, self.config(1), BLOCKS, self.stop)
 
     def repair(self) -> None:
-        repair(self.cluster, 1, self.config(1), self.stop)
+        repair(lambda: self.cluster, 1, self.config(1), self.stop)
 
     def assert_recovers(self, first_index: int = 1) -> None:
         """Check that member 1 opens, holds the log from this block on, and replays to the right state."""
@@ -409,7 +409,7 @@ def test_a_member_rejoins_if_no_segment_holds_the_blocks_that_it_needs_and_at_on
     members.store(2, 20)
     members.serve(2, role)
     reported = []
-    catch_up(members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=reported.append)
+    catch_up(lambda: members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=reported.append)
     assert (reported[0], reported[-1]) == (0, 20)
 
 
@@ -428,5 +428,29 @@ def test_a_catch_up_waits_for_a_restarting_source_before_it_uses_a_snapshot(
         if len(attempts) == 3:
             members.serve(3)
 
-    catch_up(members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=serve_after_two_attempts)
+    catch_up(lambda: members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=serve_after_two_attempts)
     members.assert_recovers()
+
+
+def test_an_address_that_an_outdated_file_lacks_is_kept_while_its_member_belongs(members: Members):
+    """The member's runs, its failure detector, its catch-up and its repair all take their addresses from here."""
+    service, original = members.serve(1), members.file.read_text()
+
+    def ids_after(text: str, **status: Any) -> list[int]:
+        members.file.write_text(text)
+        for _ in range(2):
+            service.set_status(status)
+        return [member.id for member in service.cluster.members]
+
+    def membership(*voters: int) -> dict[str, Any]:
+        return {"voters": voters, "learners": [], "last_id": max(voters)}
+
+    replaced = original.replace("[member.3]", "[member.4]")
+    assert ids_after(replaced, **membership(1, 2, 3)) == [1, 2, 4]
+    assert ids_after(original, **membership(1, 2, 4)) == [1, 2, 4]
+    assert ids_after(original.partition("[member.2]")[0], state="repairing") == [1, 2, 4]
+    members.store(2, BLOCKS)
+    members.serve(2)
+    catch_up(lambda: service.cluster, 1, members.config(1), BLOCKS, members.stop)
+    members.assert_recovers()
+    assert ids_after(original, **membership(1, 2)) == [1, 2, 3]

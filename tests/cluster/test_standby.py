@@ -17,6 +17,7 @@ from seriatim.cluster.catch_up import sources
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.peer_service import peer_claims
 from seriatim.cluster.peer_service.service import PeerService
+from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.standby.run import Standby
 from seriatim.cluster.status import cluster_status
 from seriatim.journal import Block, Meta
@@ -133,6 +134,16 @@ def test_a_standby_leaves_a_member_that_responds_but_is_cut_off(members: Members
         wait_copied(members)
         assert wait_for(lambda: standby_status(members.file)["source"], BOUND_S) == 3
     members.assert_recovers()
+
+
+def test_a_standby_shows_its_source_before_it_has_caught_up(members: Members, monkeypatch: pytest.MonkeyPatch):
+    shown, blocks = threading.Event(), Source.blocks
+    monkeypatch.setattr(Source, "blocks", lambda source, first: shown.wait(BOUND_S) and blocks(source, first))
+    with running_standby(members, serving(members, 3, BLOCKS)):
+        try:
+            wait_for(lambda: standby_status(members.file).get("source") == 3, BOUND_S / 2)
+        finally:
+            shown.set()
 
 
 def test_a_standby_continues_from_a_snapshot_with_the_journal_s_age_schemas_and_skips(members: Members):

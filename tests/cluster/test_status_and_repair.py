@@ -12,6 +12,7 @@ from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster
+from seriatim.tools.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,
@@ -54,12 +55,19 @@ def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(cluster: 
 
 
 def test_a_damaged_segment_is_fetched_again_and_the_status_shows_the_repair(cluster: SupervisedCluster):
+    """The member begins the repair with wrong addresses, and gets the right ones meanwhile."""
     damaged = followers(cluster)[0]
     wait_executed(damaged, trade(cluster, 1))
     cluster.stop()
     segment_path(damaged.journal, 1).write_bytes(b"damaged")
+    current = outdated = cluster.file.read_text()
+    for other in cluster.config.members:
+        if other.id != damaged.id:
+            outdated = outdated.replace(other.peer, f"127.0.0.1:{free_port()}")
+    cluster.file.write_text(outdated)
     damaged.start()
     wait_shown(cluster, f"Member {damaged.id} does not vote until its journal is repaired; it is fetching block 1.")
+    cluster.file.write_text(current)
     cluster.start()
     wait_logged(damaged, "journal repaired")
     assert [path.read_bytes() for path in damaged.journal.glob("set-aside/*")] == [b"damaged"]
