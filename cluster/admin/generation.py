@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from seriatim._core.node import Node as NativeNode
 from seriatim.client import Client, administer
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.engine import SetHalt
@@ -10,10 +11,19 @@ from seriatim.journal import Meta
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.node.conductor import recover_replica
 from seriatim.sequencer.recovery.generation import GENERATIONS
-from seriatim.sequencer.replica import State
+from seriatim.sequencer.replica import Replica, State
 from seriatim.sequencer.settings import venue_settings
 
 TIMEOUT_S = 60.0
+
+
+class _NodeWithoutTimers(Node):
+    """Leaves the scheduled phases that have become due to the cluster. An auction would trade before the halt."""
+
+    def _build(self, replica: Replica) -> NativeNode:
+        native = super()._build(replica)
+        native.suspend_timers()
+        return native
 
 
 def replayed_instruments(journal: Path, key: bytes) -> tuple[State, tuple[InstrumentSettings, ...]]:
@@ -38,7 +48,7 @@ def open_generation(journal: Path, key: bytes, aeron_dir: Path, *, halt: bool) -
         session_expiry_ns=0,
         logic_version=max(state.logic_version, GENERATIONS) if state.logic_version else None,
     )
-    node = Node(config)
+    node = _NodeWithoutTimers(config)
     node.start()
     try:
         with Client(ClientConfig(aeron_dir=config.aeron_dir, key=key, timeout_s=TIMEOUT_S)) as operator:

@@ -111,7 +111,9 @@ def new_operator_key() -> str:
 def check_absent(folder: Path, names: Iterable[str]) -> None:
     """Raise ConfigError if one of these files exists."""
     if existing := [folder / name for name in names if os.path.lexists(folder / name)]:
-        raise ConfigError(f"{existing[0]} already exists, and is never overwritten; choose a new directory")
+        raise ConfigError(
+            f"{existing[0]} already exists, and is never overwritten; move it away, or choose a new directory"
+        )
 
 
 def make_folders(folder: Path, undo: contextlib.ExitStack) -> None:

@@ -18,7 +18,7 @@ from seriatim.cluster.admin.from_journal import Conversion
 from seriatim.cluster.admin.generation import open_generation, replayed_instruments
 from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
 from seriatim.cluster.certificates import tls_context
-from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, load_cluster
+from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, check_size, load_cluster
 from seriatim.cluster.peer_service.protocol import CopyFailed
 from seriatim.cluster.peer_service.source import Source
 from seriatim.config import NodeConfig
@@ -67,6 +67,7 @@ def recover_cluster(
     returns them. Raises RecoveryRefused, ConfigError, `JournalError` and the errors of `Node`; repeat the call then.
     """
     file = Path(file).expanduser().absolute()
+    check_size(plan.nodes)
     old = load_cluster(file)
     own = _local_node(old) if survivor_id is None else old.node(survivor_id)
     plan = replace(
@@ -148,7 +149,7 @@ def _query(
 
 def _liveness_objections(cluster: ClusterConfig, survivors: list[Survivor], own_vote: set[int]) -> list[str]:
     statuses = [survivor.status for survivor in survivors]
-    if leader := next((status["leader"] for status in statuses if status.get("leader")), None):
+    if leader := next(_live_leaders(survivors), None):
         return [f"the cluster still has a leader, member {leader}"]
     newest = max(statuses, key=lambda status: status.get("commit", -1), default={})
     voters = set(newest.get("voters") or (member.id for member in cluster.members))
@@ -156,6 +157,16 @@ def _liveness_objections(cluster: ClusterConfig, survivors: list[Survivor], own_
     if 2 * len(available) > len(voters):
         return [f"members {', '.join(map(str, available))} are a majority, which loses nothing: run them instead"]
     return []
+
+
+def _live_leaders(survivors: list[Survivor]) -> Iterator[int]:
+    """A learner never campaigns, and the status of a member that catches up is old: both may name a former leader."""
+    reporting = {survivor.id for survivor in survivors if "role" in survivor.status}
+    for survivor in survivors:
+        leader = survivor.status.get("leader")
+        connected = {peer["id"] for peer in survivor.status.get("peers", ()) if peer["connected"]}
+        if leader in {survivor.id} | (connected - reporting):
+            yield survivor.status["leader"]
 
 
 def _log_objections(survivors: list[Survivor], end: Position) -> Iterator[str]:

@@ -30,7 +30,8 @@ def _add(file: Path, cluster: ClusterConfig, peer: str, ca_key: Path, segment_by
     folder = file.absolute().parent
     split_address(peer, "the standby's address")
     ids = itertools.count(max(FIRST_ID, *(node.id + 1 for node in cluster.nodes)))
-    standby_id = next(number for number in ids if not os.path.lexists(folder / f"standby-{number}"))
+    taken = {*os.listdir(folder), *(member.journal.parent.name for member in cluster.members)}  # a promoted standby's
+    standby_id = next(number for number in ids if f"standby-{number}" not in taken)
     name = f"standby-{standby_id}"
     paths = {"journal": f"{name}/journal", "certificate": f"{name}/certificate.pem", "key": f"{name}/key.pem"}
     standby = StandbyConfig(id=standby_id, peer=peer, **{key: folder / path for key, path in paths.items()})

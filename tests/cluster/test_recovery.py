@@ -2,27 +2,32 @@
 
 import json
 import shutil
+import time
 from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
 
-from seriatim.client import administer
+from seriatim.client import Client, administer
 from seriatim.cluster.admin.addresses import AddressPlan
-from seriatim.cluster.admin.generation import replayed_instruments
+from seriatim.cluster.admin.generation import open_generation, replayed_instruments
 from seriatim.cluster.admin.recovery import RecoveryRefused, recover_cluster
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.status import cluster_status
-from seriatim.engine import EventKind, RejectReason, SetHalt
+from seriatim.config import ClientConfig, NodeConfig
+from seriatim.engine import EventKind, RejectReason, SchedulePhase, SetHalt, SetPhase, Side, TradingPhase
 from seriatim.errors import ConfigError, OutcomeUnknown
 from seriatim.journal import Block
 from seriatim.journal.conversion import whole_log_end
 from seriatim.journal.format.packing import restored
 from seriatim.journal.format.position import Position
+from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_end, last_block
 from seriatim.journal.storage.wal import logged_blocks
+from seriatim.sequencer.node import Node
+from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster
 from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, instrument, order, wait_for
 from tests.cluster.cluster_help import (
@@ -142,6 +147,8 @@ def test_a_recovery_refuses_while_the_old_cluster_has_a_leader_or_a_majority(rem
         for survivor, refusal in ((1, "members 1, 2 are a majority"), (101, "member 2 has a newer log")):
             assert refusal in error_of("cluster", "recover", remains.file, "--from", survivor, *LONG_TIMEOUT)
         assert "stop it first" in error_of("cluster", "recover", remains.file, "--from", 2)
+        two_hosts = "--hosts", "127.0.0.2,127.0.0.3", "--dry-run"
+        assert "three or five members" in error_of("cluster", "recover", remains.file, "--from", 1, *two_hosts)
         assert "choose one with --from" in error_of("cluster", "recover", remains.file)
         cluster.members[2].start()
         wait_for(lambda: cluster_status(cluster.config)["leader"], BOUND_S)
@@ -168,6 +175,10 @@ def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(remains: Rema
     new = load_cluster(remains.file)
     assert (new.members[0].journal, new.standbys) == (cluster.node(101).journal, ())
     assert "has no standby" in error_of("cluster", "standby", "run", remains.file, code=2)
+    (elsewhere := remains.file.parent.with_name("elsewhere")).mkdir()
+    for name in ("cluster.toml", "ca.pem", "ca.key"):
+        shutil.copy(remains.file.with_name(name), elsewhere)
+    assert "Created standby 102" in output_of("cluster", "standby", "add", elsewhere / "cluster.toml", "127.0.0.2:9401")
 
 
 def test_a_member_that_runs_but_refuses_the_query_does_not_pass_for_lost(remains: Remains):
@@ -177,6 +188,42 @@ def test_a_member_that_runs_but_refuses_the_query_does_not_pass_for_lost(remains
     with PeerService(load_cluster(without_standby), 1), pytest.raises(RecoveryRefused, match="member 1 runs, but"):
         recover(remains, 101)
     assert load_cluster(remains.file) == cluster
+
+
+def test_a_leader_that_a_survivor_only_remembers_is_no_objection(remains: Remains):
+    learner = {"role": "learner", "state": "running", "leader": 1, "voters": [1], "learners": [2, 3], "last_id": 3}
+    with PeerService(load_cluster(remains.file), 3) as service:
+        for is_connected in (True, False):
+            service.set_status(learner | {"peers": [{"id": 1, "connected": is_connected, "checkpointed": 0}]})
+
+            def has_leader() -> bool:
+                return any("still has a leader" in text for text in recover(remains, 2, dry_run=True)["objections"])
+
+            wait_for(lambda expected=is_connected: has_leader() == expected, BOUND_S)
+
+
+def stop_in_an_auction(journal: Path, remaining_ns: int) -> int | None:
+    """Leave a crossed book whose auction ends after this time. Return that end, or None if the node has reached it."""
+    node = Node(NodeConfig(journal=journal, aeron_dir=f"{journal}-aeron", segment_bytes=2 << 20))
+    node.start()
+    try:
+        with Client(ClientConfig(aeron_dir=node.config.aeron_dir)) as client:
+            for command in (instrument(), SetPhase(TradingPhase.OPENING_AUCTION), order(1), order(2, Side.SELL)):
+                client.call(command)
+            client.call(SchedulePhase(1, TradingPhase.CONTINUOUS, end_ns := time.time_ns() + remaining_ns))
+    finally:
+        state = node.stop()
+    return end_ns if state.time_ns < end_ns else None
+
+
+def test_an_auction_that_was_to_end_during_the_outage_does_not_trade(tmp_path: Path):
+    """The cancels of its orders may be among the lost commands."""
+    journals = ((tmp_path / f"journal-{seconds}", seconds * 10**9) for seconds in (1, 5, 25))
+    journal, end_ns = next((path, end) for path, left_ns in journals if (end := stop_in_an_auction(path, left_ns)))
+    backup(journal, copy := tmp_path / "copy")
+    wait_for(lambda: time.time_ns() > end_ns, BOUND_S)
+    open_generation(copy, b"", tmp_path / "aeron", halt=True)
+    assert journal_state(copy)["live_orders"] == 2
 
 
 def test_a_recovered_cluster_takes_no_address_of_the_old_one():

@@ -44,6 +44,14 @@ impl NodeHandle {
         detached(py, || Ok(Self(ManuallyDrop::new(Shared::new(build(&config, term, *replica)?)))))
     }
 
+    fn suspend_timers(&self, py: Python<'_>) -> PyResult<()> {
+        let node = self.0.get(py)?;
+        detached(py, || {
+            node.agent.lock().node.sequencer.suspend_timers();
+            Ok(())
+        })
+    }
+
     fn run(&self, py: Python<'_>) -> PyResult<()> {
         let node = self.0.get(py)?;
         detached(py, || node.agent.lock().run(&node.handoff))

@@ -32,6 +32,11 @@ impl Sequencer {
         Ok(())
     }
 
+    /// Stamps no more ticks as time passes, so that expiries and scheduled phase changes wait for the next epoch.
+    pub fn suspend_timers(&mut self) {
+        self.last_tick.set(u64::MAX, i64::MAX); // as if one were in flight for ever
+    }
+
     /// Stamps a tick, unless the sequencer is draining or has no capacity.
     pub(crate) fn stamp_tick(&mut self) {
         if !self.draining && self.has_capacity(NODE_COMMAND_BYTES_MAX) {

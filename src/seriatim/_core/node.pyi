@@ -12,6 +12,9 @@ class Node:
     def __new__(cls, config: dict[str, Any], term: int, replica: Replica) -> Self:
         """Take over `replica`, even on failure. `native/src/python/node_config.rs` describes `config`."""
 
+    def suspend_timers(self) -> None:
+        """Stamp no ticks, so that nothing scheduled happens. Call it before `run`."""
+
     def run(self) -> None:
         """Run in the calling thread until the node is stopped."""
 
