@@ -60,7 +60,7 @@ TESTED_ELSEWHERE = {
 
 CHANGES_THE_MACHINE = {
     *shell_lines(BLOCK.findall(SECTIONS["running", "With systemd"])[0][1]),  # tests/deploy/clean_root.py runs these
-    "ln -s member-2/journal /var/lib/seriatim/journal",
+    "ln -sfT member-2/journal /var/lib/seriatim/journal",
     "install -D --mode 644 --backup deploy/cluster/options /etc/seriatim/options",
     "systemctl enable --now seriatim.target seriatim-{driver,member,recorder,marketdata,metrics}",
     "docker compose --file deploy/compose.cluster.yaml up --build",
