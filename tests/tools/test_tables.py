@@ -18,7 +18,7 @@ from seriatim.tools.demo.stats import percentiles_us
 from seriatim.tools.demo.table import render
 from seriatim.tools.demo.venues import NodeVenue
 from seriatim.tools.main import cli
-from seriatim.tools.output.labels import LABELS, field_rows, size
+from seriatim.tools.output.labels import LABELS, field_rows, human, size
 from tests.command_line import run_process
 
 COLUMNS = 80
@@ -92,6 +92,10 @@ def test_the_read_benchmark_stays_within_the_requested_size():
 
 def test_a_size_is_formatted_in_a_suitable_unit():
     assert [size(bytes_) for bytes_ in (0, 1_968, 5 << 20, 3 << 40)] == ["0 B", "1.9 KiB", "5.0 MiB", "3.0 TiB"]
+
+
+def test_a_number_that_rounds_to_a_thousand_has_no_exponent():
+    assert [human(value) for value in (999.4, 999.6, -999.6)] == ["999", "1,000", "-1,000"]
 
 
 def test_the_hash_of_the_last_header_can_be_copied_in_one_piece(written: Written):
