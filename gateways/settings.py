@@ -18,7 +18,7 @@ from seriatim.marketdata.settings import PublisherChannels, check_fixed_port_cha
 VENUE_FIELDS = {"user", "aeron-dir", "ingress", "egress", "recorder", "members", "recorders"}
 BACKLOG = 1_024
 CLUSTER_OUTAGE_TIMEOUT_S = 10
-"""Default time without a leader after which a gateway sends its clients away. It outlasts several elections, so the
+"""Default time without a leader after which a gateway disconnects its clients. It outlasts several elections, so the
 gateway is then more likely to be cut off than the cluster to be down.
 """
 

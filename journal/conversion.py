@@ -39,7 +39,7 @@ def commit_whole_log(writer: JournalWriter, reason: str) -> None:
 
 
 def convert_to_backup(folder: Path, note: bytes) -> None:
-    """Make a journal that of a single node which opens a generation. Raises `JournalError`."""
+    """Convert a journal to a backup, on which a single node opens a generation. Raises `JournalError`."""
     with _locked(folder) as meta:
         meta.become_backup(recover(folder, meta).position.next_seq - 1, note)
         remove_wal(folder)
@@ -55,7 +55,7 @@ def convert_to_member(
     skips: Mapping[int, bytes],
     note: bytes,
 ) -> None:
-    """Make a single node's journal that of a cluster's only voter, whose first term is more than `skipped_terms` after
+    """Convert a node's journal to that of a cluster's only voter, whose first term is more than `skipped_terms` after
     the last block's. `skips` replace the stored ones. Raises `JournalError`; a single node can then still use it.
     """
     with _locked(folder) as meta:

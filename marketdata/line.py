@@ -19,7 +19,7 @@ from seriatim.marketdata.settings import (
 from seriatim.schemas import CodecError, MarketPacket, MarketRequest, MarketRequestEnd, MarketRequestKind, decode
 
 SILENCE_S = 2.0
-"""A publisher counts as gone after this much silence. By default it sends at least every tenth of a second."""
+"""A publisher counts as lost after this much silence. By default it sends at least every tenth of a second."""
 POLLS_MAX = 16
 """Maximum batches per stream and duty cycle, so that a receiver that lags still serves its other streams."""
 TERM_BYTES = 64 << 10
@@ -144,5 +144,5 @@ class Line:
         self._stack.close()
 
     def forget_requests(self) -> None:
-        """Keep a refusal, even a late one, from affecting the next gap."""
+        """Forget the pending requests, so that a refusal, even a late one, does not affect the next gap."""
         self._correlation_id, self.has_refused = 0, False

@@ -13,7 +13,7 @@ RETRY_S = 0.1
 GAPS_MAX = 32
 """Maximum number of gaps requested at a time."""
 GIVE_UP_S = 3.0
-"""A gap is given up after this long without progress, while a publisher that has it is live."""
+"""A gap is abandoned after this long without progress, while a publisher that has it is live."""
 SNAPSHOT_RETRY_S = 1.0
 """A snapshot is requested again after this long without a response, from the next publisher."""
 
@@ -29,8 +29,8 @@ NO_PROGRESS = GapProgress(0, 0.0)
 
 
 class GapRecovery:
-    """Requests missing messages and snapshots over `lines`, which may change. A gap that no line can fill is given
-    up at once.
+    """Requests missing messages and snapshots over `lines`, which may change. A gap that no line can fill is
+    abandoned at once.
     """
 
     def __init__(self, books: Books, lines: list[Line], requests_sent: int) -> None:
@@ -109,7 +109,7 @@ class GapRecovery:
         return now - progress.at < RETRY_S
 
     def _request_snapshot(self, next_number: int) -> None:
-        """Request a snapshot, unless one is in flight. That of a publisher that lags might be too old."""
+        """Request a snapshot, unless one is in flight. Lagging publishers are skipped, as theirs may be too old."""
         now = time.monotonic()
         servers = [line for line in self._lines if line.takes_requests and line.next_number >= next_number]
         if not servers or now - max(self._snapshot_requested_at, self._received_at) <= SNAPSHOT_RETRY_S:

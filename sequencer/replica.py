@@ -84,7 +84,7 @@ class Replica(Closeable):
             self._native.skip(skip.seq, skip.crc)
 
     def plan_generation(self, created_ns: int, now_ns: int) -> int | None:
-        """Make a node that continues this replica open a new generation. Return that, or None if no ids are left."""
+        """Make a node that continues this replica open a new generation. Return its number; None if no ids are left."""
         return self._native.plan_generation(created_ns, now_ns)
 
     @classmethod

@@ -1,4 +1,4 @@
-"""The faults that a test causes in a cluster, simulated or real."""
+"""The faults that a test injects into a cluster, simulated or real."""
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
@@ -65,7 +65,7 @@ class FailoverVenue(ABC):
         self._fail("pause", n)
 
     def fill_disk(self, n: int) -> None:
-        """Let no write of member `n` succeed. It keeps running, but acknowledges no block; a leader hands over."""
+        """Make all writes of member `n` fail. It keeps running, but acknowledges no block; a leader hands over."""
         self._fail("fill_disk", n)
 
     def partition(self, a: int | Iterable[int], b: int | Iterable[int]) -> None:

@@ -30,7 +30,7 @@ DEFAULT_CLUSTER_FAULTS = (
     *("loss", "delay", "duplicate", "reorder", "garbage", "partition", "one-way", "partial", "pause", "power-cut"),
     *("torn-write", "clock-skew"),
 )
-"""Likewise for a cluster. None stops a member for good, so a majority remains when the test kills one."""
+"""A cluster's default faults. They stop no member permanently, so a majority remains when the test kills one."""
 
 
 class InvariantViolation(SeriatimError):

@@ -48,7 +48,7 @@ def _first_divergent_seq(log: EventLog, proof: Proof) -> int:
 
 
 def first_event(log: EventLog, seq: int) -> Mark | None:
-    """Return the first command from `seq` on that has an event; None if the log has none."""
+    """Return the mark of the first command from `seq` on that has an event; None if the log has none."""
     while (record := log.at(seq)) is not None:
         rows = record.events.rows
         for row in rows[rows["seq"] >= seq][:1]:

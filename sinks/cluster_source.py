@@ -25,13 +25,13 @@ log = Log("seriatim.sink")
 POLL_S, CONNECTING_POLL_S = 0.01, 0.001
 RETRY_S = 1.0
 TIME_SLICE_S = 0.1
-"""The longest that one poll receives, so that a long stretch of commands without events does not delay a stop."""
+"""Time limit of one poll, so that a long stretch of commands without events does not delay a stop."""
 BESIDE_A_MEMBER = "run the sink once beside a member, with its recorder's LOG and --once in place of --cluster"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClusterRecorders:
-    """How a sink reaches a cluster's recorders: the cluster's id in hexadecimal, and the arguments of `follow`."""
+    """The settings for a cluster's recorders: the cluster's id in hexadecimal, and the arguments of `follow`."""
 
     journal: str
     find_channels: Callable[[], tuple[str, ...]]
@@ -50,7 +50,7 @@ class _Piece(NamedTuple):
 
 
 class RemoteCursor:
-    """A position in the stream of whichever recorder serves it; an `EventCursor`. It retries for ever while none does,
+    """A position in the stream of whichever recorder serves it; an `EventCursor`. It keeps retrying while none does,
     unless it runs `once`: then it raises NoAnswer or Disconnected.
     """
 

@@ -12,8 +12,8 @@ FRAGMENT = re.compile(r"\w{4,}")
 
 
 def redact(message: str, address: str) -> str:
-    """Replace everything in the message that may be a password of the address, or a part of one. Redis's variable
-    counts too, because Redis quotes the arguments of a command that it does not know.
+    """Replace everything in the message that may be a password of the address, or a part of one. REDISCLI_AUTH is
+    redacted too, because Redis quotes the arguments of a command that it does not know.
     """
     found = [*IN_URL.findall(address), *IN_PARAMETER.findall(address), os.environ.get("REDISCLI_AUTH", "")]
     passwords = {form for password in found for form in (password.strip("'"), unquote(password)) if form}

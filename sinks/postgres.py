@@ -120,7 +120,7 @@ class PostgresStore(Closeable):
             raise BatchRefused(str(error)) from error
 
     def reset(self, baseline: Baseline) -> None:
-        """Take back all events from the baseline's checkpoint on, and continue from its state, atomically."""
+        """Undo all events from the baseline's checkpoint on, and continue from its state, atomically."""
 
         def change() -> None:
             self._connection.execute(NO_TIMEOUTS)

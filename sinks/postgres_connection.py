@@ -1,4 +1,4 @@
-"""The PostgreSQL sink's connection. It keeps no state between transactions, so that a pooler may share the server's."""
+"""The PostgreSQL sink's connection. It keeps no state between transactions, so that it works behind a pooler."""
 
 import os
 import re

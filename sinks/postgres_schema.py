@@ -66,6 +66,6 @@ MIGRATIONS = (
     """,
 )
 """The tables hold ticks and lots; the views convert them to decimal prices and quantities. The table `place` holds the
-position in the event log from which the sink continues, and `busts` each side of each bust, so that it can be taken
-back.
+position in the event log from which the sink continues, and `busts` each side of each bust, so that it can be undone
+after a restore.
 """

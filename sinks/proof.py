@@ -50,7 +50,7 @@ class Proof:
 
     @property
     def first(self) -> Mark:
-        """The oldest command that it remembers."""
+        """The oldest command in the proof."""
         return self.spans[0][0]
 
     @property

@@ -36,7 +36,7 @@ BUSY_CODES = "BUSY ", "MISCONF ", "NOREPLICAS "
 INVALID_ADDRESS = (
     "invalid Redis address; expected a URL such as redis://localhost:6379/0, with special characters percent-encoded"
 )
-"""It quotes neither the address nor the parser's error, which may contain a password."""
+"""The message quotes neither the address nor the parser's error, which may contain a password."""
 
 Node = tuple[str, int]
 """Host and port."""
@@ -67,7 +67,9 @@ def connect(address: str, key: str, known_nodes: list[Node]) -> Any:
             errors[node] = error
         except RedisError as error:
             errors[node] = error
-    raise min(errors.values(), key=lambda error: isinstance(error, MovedError))  # a redirection explains least
+    raise min(
+        errors.values(), key=lambda error: isinstance(error, MovedError)
+    )  # a redirection is the least informative error
 
 
 def cluster_nodes(client: Any) -> list[Node]:

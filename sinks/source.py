@@ -1,4 +1,4 @@
-"""Where a sink reads: the interface of its sources, and the event log on its own host."""
+"""The interface of a sink's event sources, and the source that reads a local event log."""
 
 from collections.abc import Callable
 from pathlib import Path

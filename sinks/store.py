@@ -110,7 +110,7 @@ class Store(Protocol):
         """Raise StoreUnavailable if the connection is gone, or the stored checkpoint is no longer `checkpoint`."""
 
     def reset(self, baseline: Baseline) -> None:
-        """Take back all events from the baseline's checkpoint on, and continue from its state.
+        """Undo all events from the baseline's checkpoint on, and continue from its state.
 
         Must be atomic, or repeatable until the checkpoint is saved.
         """

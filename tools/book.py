@@ -3,6 +3,7 @@
 import json
 import time
 from collections.abc import Iterable
+from threading import Event
 from typing import Any
 
 import click
@@ -73,7 +74,7 @@ def command(*, instruments: tuple[int, ...], depth: int, once: bool, as_json: bo
             follow(market, instruments, depth, stopped)
 
 
-def follow(market: MarketView, instruments: tuple[int, ...], depth: int, stopped: Any) -> None:
+def follow(market: MarketView, instruments: tuple[int, ...], depth: int, stopped: Event) -> None:
     """Redraw the books until stopped."""
     with Live(console=console, auto_refresh=False) as live:
         while not stopped.is_set():

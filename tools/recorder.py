@@ -40,7 +40,7 @@ from seriatim.tools.runtime.systemd import notify_ready
     "--cluster",
     "cluster_file",
     type=FILE,
-    help="Cluster file, if JOURNAL is a member's or a standby's: also serve on the channel that it names for a member.",
+    help="Cluster file, if JOURNAL is a member's or a standby's. A member's recorder also serves on its channel there.",
 )
 @driver_option("Directory of the node's media driver, which may start later or restart")
 @channels_option("--serve", description="Aeron channel for followers' requests")
@@ -87,7 +87,7 @@ def command(
           --serve 'aeron:udp?endpoint=127.0.0.1:9302'
     """
     if cluster_file is not None:
-        serve, settings["aeron_dir"] = beside_member(cluster_file, settings["journal"], serve, settings["aeron_dir"])
+        serve, settings["aeron_dir"] = member_endpoints(cluster_file, settings["journal"], serve, settings["aeron_dir"])
     config = RecorderConfig(
         serve=() if once else serve,
         key=read_key(key_file),
@@ -100,8 +100,8 @@ def command(
         return record(config, once, lambda: stopped.is_set() or parent_exited())
 
 
-def beside_member(file: Path, journal: Path, serve: tuple[str, ...], aeron_dir: str) -> tuple[tuple[str, ...], str]:
-    """The channels and the media driver, with those that the cluster file has for the journal's member. Raises
+def member_endpoints(file: Path, journal: Path, serve: tuple[str, ...], aeron_dir: str) -> tuple[tuple[str, ...], str]:
+    """Return `serve` and `aeron_dir`, completed from the cluster file's entry for the journal's member. Raises
     ConfigError and `NotAJournal`.
     """
     cluster = load_cluster(file)

@@ -27,7 +27,7 @@ class Admission(NamedTuple):
     dictionary: int | None
     """Index among the configured dictionaries; None for the standard one of its FIX version."""
     takeover_wait_ns: int
-    """Time for which its logon may wait while the venue counts another client as logged on to the session."""
+    """Time for which its logon may wait while the session has another logon at the venue."""
 
 
 def create_gateway(config: FixConfig) -> tuple[Gateway, list[int], list[int]]:

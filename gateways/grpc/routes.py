@@ -12,7 +12,7 @@ class VenueRoutes:
         self.venue = venue
         self._recorder_index = 0
         self.last_leader = venue.ingress_channels[0]
-        """The last result of `leader` other than None."""
+        """The last known leader's ingress channel."""
         self._link = NativeLink(venue, is_shared=True) if venue.members else None
         if self._link is not None:
             self._link.open()

@@ -187,7 +187,7 @@ class RelayService:
 
 
 async def wait_for_leader(routes: VenueRoutes) -> None:
-    """Wait out an election. Raises VenueUnavailable."""
+    """Wait until the cluster has a leader. Raises VenueUnavailable."""
     deadline = time.monotonic() + LEADER_TIMEOUT_S
     while routes.leader() is None:
         if time.monotonic() > deadline:

@@ -72,7 +72,7 @@ class Connection(HttpToolsProtocol):
         self._idle_timer: asyncio.TimerHandle | None = None
 
     def connection_made(self, transport: asyncio.Transport) -> None:
-        """Start the idle timeout, and let handlers ask whether their client is still there."""
+        """Start the idle timeout, and let handlers check whether their client is still connected."""
         super().connection_made(transport)
         self.app_state = {**self.app_state, "has_hung_up": functools.partial(has_hung_up, transport)}
         self._idle_timer = self.loop.call_later(self.timeout_keep_alive, self._check_idle_timeout)

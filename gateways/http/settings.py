@@ -48,7 +48,7 @@ class HttpConfig:
         them from its cluster file.
     market_per_second: The default conflation rate: maximum messages per second and instrument.
     listen_beyond_loopback: Allow addresses other than loopback. Requires `tls`.
-    silence_s: A connection is closed if it is idle, or takes over one request, for this long.
+    silence_s: A connection is closed if it is idle for this long, or takes this long to send a request.
     tls: Certificate and key. Without them the gateway uses plain HTTP.
     origins: The origins, such as `https://app.example`, whose web pages may use the gateway (CORS).
     cluster_file: The file that `venue` comes from. The gateway also uses the members that are added to it later,

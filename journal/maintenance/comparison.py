@@ -1,5 +1,5 @@
-"""Compares a restored journal with the one that it replaces. That is often damaged, and a corrupt page may crash its
-reader, so a child process reads it.
+"""Compares a restored journal with the one that it replaces. A child process reads the latter, because it is often
+damaged and a corrupt page may crash its reader.
 """
 
 import json

@@ -1,1 +1,1 @@
-"""The journal's files: LMDB segments, the tail, metadata, locks and readers' claims."""
+"""The journal's files: LMDB segments, the write-ahead log, metadata, locks and readers' claims."""

@@ -196,7 +196,7 @@ class Meta:
         return self._optional(b"created", _DEFAULT_CREATED_NS)
 
     def adopt_origin(self, created_ns: int, schemas: Mapping[int, bytes]) -> None:
-        """Take over the age and the schemas of the journal that this one is about to copy."""
+        """Adopt the creation time and the schemas of the journal that this one is about to copy."""
         for version, ir in schemas.items():
             self.add_schema(version, ir)
         if created_ns != self.created_ns:

@@ -1,4 +1,4 @@
-"""A file whose modification time tells a journal's readers when its cluster member was last in sync with a leader.
+"""A file whose modification time shows a journal's readers when its cluster member was last in sync with a leader.
 
 An idle venue writes no blocks, so the journal itself looks the same when its member is down, paused or cut off.
 """

@@ -1,7 +1,7 @@
 """The lock by which LMDB detects a live reader: one byte of the lock file, at the offset of the process id.
 
 LMDB holds that lock for as long as an environment is open. But processes in two containers may have the same id, and
-the second could then not read. So the lock is held only during a read.
+the second would then be unable to read. So here the lock is held only during a read.
 """
 
 import fcntl

@@ -36,7 +36,7 @@ class SnapshotSchedule(Closeable):
 
     @property
     def is_enabled(self) -> bool:
-        """True if it takes snapshots at all."""
+        """True unless snapshots are disabled."""
         return self._interval_commands > 0
 
     def is_due(self, seq: int) -> bool:

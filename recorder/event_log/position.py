@@ -49,7 +49,7 @@ class History(Protocol):
         ...
 
     def seqs(self) -> range:
-        """The seqs that it holds."""
+        """The seqs that the log holds."""
         ...
 
     def span(self, seq: int) -> Span | None:

@@ -27,7 +27,7 @@ def set_aside(folder: Path, seq: int) -> Path | None:
     if not paths and not is_split:
         return None
     target = _new_quarantine(folder)
-    # A reader proves its position with the last command that stays. If none does, the histories may part anywhere.
+    # A reader proves its position with the last command that stays. If none does, the histories may diverge anywhere.
     lower_claims(folder, max(cut_seq - 2, 0) if first_seqs[0] < cut_seq else 0)
     for path in reversed(paths):
         path.rename(target / path.name)

@@ -61,8 +61,8 @@ class EventLogWriter(Closeable):
     """Appends records to an event log. Creates the directory if needed, and sets aside a log in another release's
     format.
 
-    `row` is the dtype of the rows. `what` and `who` name the log and its writer in messages, for other kinds of log in
-    the same format. `can_remake` states that the journal still has all blocks needed for a rebuild.
+    `row` is the dtype of the rows. Other kinds of log share the format, so `what` is the log's name in messages, and
+    `who` its writer's. `can_remake` states that the journal still has all blocks needed for a rebuild.
 
     One writer at a time; not thread-safe. Raises `JournalLocked`, `JournalReadOnly`, `EventLogMismatch`, `JournalFull`.
     """
@@ -166,12 +166,12 @@ class EventLogWriter(Closeable):
         any other disk error.
         """
         if self._pending:
-            self._commit(tries=COMMIT_ATTEMPTS)
+            self._commit(attempts_left=COMMIT_ATTEMPTS)
             self._pending.clear()
             self._checkpoints = []
             self.pending_bytes = 0
 
-    def _commit(self, tries: int) -> None:
+    def _commit(self, attempts_left: int) -> None:
         try:
             self.enter()
             try:
@@ -184,9 +184,9 @@ class EventLogWriter(Closeable):
             code = error.code if isinstance(error, lmdb.Error) else error.errno
             if code in NO_SPACE:
                 raise JournalFull(f"no space for the {self._log_name} in {self.folder}: {error}") from error
-            if code != errno.EIO or tries == 1:
+            if code != errno.EIO or attempts_left == 1:
                 raise JournalFailed(f"the {self._log_name} in {self.folder} cannot be written: {error}") from error
-            self._commit(tries - 1)
+            self._commit(attempts_left - 1)
 
     @property
     def _needed_bytes(self) -> int:
@@ -262,11 +262,11 @@ def _extend_sparse(path: Path, _start: int, end: int) -> None:
     os.truncate(path, end)
 
 
-def _journal_error(error: OSError, folder: Path, what: str) -> JournalError:
+def _journal_error(error: OSError, folder: Path, log_name: str) -> JournalError:
     if error.errno in NO_SPACE:
-        return JournalFull(f"no space to open the {what} in {folder}: {error.strerror}")
+        return JournalFull(f"no space to open the {log_name} in {folder}: {error.strerror}")
     if error.errno in _READ_ONLY:
         return JournalReadOnly(f"cannot write to {folder}: {error.strerror}")
     if error.errno in (errno.ENOTDIR, errno.EEXIST):
-        return EventLogMismatch(f"{folder} is not a directory; specify a new one for the {what}")
-    return JournalFailed(f"cannot open the {what} in {folder}: {error.strerror}")
+        return EventLogMismatch(f"{folder} is not a directory; specify a new one for the {log_name}")
+    return JournalFailed(f"cannot open the {log_name} in {folder}: {error.strerror}")

@@ -35,7 +35,7 @@ def check_start(
         epoch = None if epoch is None else check_integer("epoch", epoch, 1, EPOCH_MAX)
         return seq, 0 if content == "order" else index, None if epoch is None else LogPosition("", seq - 1, epoch, None)
     if (seq, index, epoch) != (1, 0, None):
-        raise ConfigError("after names the position; omit from_seq, from_index and epoch")
+        raise ConfigError("`after` already gives the position; omit from_seq, from_index and epoch")
     after = _check_after(after)
     if after.event_index is None or content == "order":
         return after.seq + 1, 0, after

@@ -1,4 +1,4 @@
-"""The client of a recorder's replay service. It reconnects when the connection is lost, and turns to the next of
+"""The client of a recorder's replay service. It reconnects when the connection is lost, and fails over to the next of
 several recorders when one makes no progress.
 """
 
@@ -36,9 +36,9 @@ log = Log("seriatim.follow")
 PAUSE_S = 0.001
 RECONNECT_PAUSE_S = 0.25
 STUCK_POSITIONS = 3
-"""Consecutive positions, a second apart, that show a recorder to have more in its journal than it sends."""
+"""Consecutive positions, a second apart, after which a recorder that sends less than it has is stuck."""
 OWN_REFUSALS = FollowEnd.GONE, FollowEnd.FAILED, FollowEnd.TOO_MANY
-"""The refusals that another recorder may not share."""
+"""The refusals that are specific to one recorder, so that another may accept the request."""
 CONTENTS = {"order": FollowContent.ORDER, "events": FollowContent.EVENTS}
 """The streams that a follower can request; "order" is the log of commands."""
 TEMPLATE_ID, BLOCK_TEMPLATE = slice(2, 4), BlockHeader.TEMPLATE_ID.to_bytes(2, "little")

@@ -47,7 +47,7 @@ class CheckpointSource(SessionResponse):
         return messages
 
     def _find(self) -> StoredCheckpoint | None:
-        """The checkpoint to send; None while records that may decide it are about to be committed."""
+        """The checkpoint to send; None while the log has yet to commit records that may hold it."""
         ledger = self._replica.ledger
         assert ledger is not None, "a recorder rebuilds a missing ledger before it serves"
         last_event = ledger.last_event(self._session)

@@ -38,17 +38,19 @@ class OrdersSource(SessionResponse):
 
     def _is_behind_client(self) -> bool:
         """True if the client has seen later events than the replica, unless a crash has rolled them back."""
-        is_later_epoch = 0 < self._epoch < self._replica.state.epoch
-        return self._replica.last_event(self._session) < self._client_event and not is_later_epoch
+        has_epoch_ended = 0 < self._epoch < self._replica.state.epoch
+        return self._replica.last_event(self._session) < self._client_event and not has_epoch_ended
 
     def _set_average_prices(self, orders: np.ndarray) -> None:
-        """The price is NaN for a filled order that is older than the ledger, which may have missed its trades."""
+        """Set each order's average price; NaN if it has fills and predates the ledger, which may have missed some."""
         ledger = self._replica.ledger
         assert ledger is not None, "a recorder rebuilds a missing ledger before it serves"
         known = np.frombuffer(ledger.orders_of(self._session), VENUE_ORDER)
         states = known["state"][known["seq"] > 0]
         values = states["value_high"] * 2.0**64 + states["value_low"]
         prices = np.divide(values, states["filled"], out=np.zeros(len(states)), where=states["filled"] > 0)
-        _, rows, known_rows = np.intersect1d(orders["order_id"], states["order_id"], True, return_indices=True)
+        _, rows, known_rows = np.intersect1d(
+            orders["order_id"], states["order_id"], assume_unique=True, return_indices=True
+        )
         orders["average_price"][orders["filled"] > 0] = np.nan
         orders["average_price"][rows] = prices[known_rows]

@@ -64,7 +64,7 @@ class Excess:
         return self.segments[: len(list(free))]
 
     def held_by(self, *holds: Hold) -> str:
-        """The reason why the oldest of the remaining segments in excess stays; empty if there is none."""
+        """The reason why the oldest remaining segment in excess cannot be removed; empty if there is none."""
         if len(self.removable(*holds)) == self.count:
             return ""
         return min(holds, key=lambda hold: hold.first_needed).reason

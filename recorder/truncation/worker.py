@@ -69,7 +69,7 @@ def truncate_once(settings: RetentionSettings, log: JsonLogger) -> None:
 
 @contextmanager
 def _archive_claim(journal: Path) -> Iterator[None]:
-    """Keep a truncation without the archive from leaving a gap in it. Raises OSError."""
+    """Claim the unarchived blocks, so that a manual truncation leaves no gap in the archive. Raises OSError."""
     with Claim(journal, ARCHIVE, lapses=False) as claim:
         yield
         claim.path.unlink(missing_ok=True)

@@ -113,7 +113,7 @@ def loadable_snapshots(folder: Path, log: WarningLogger) -> dict[int, bytes]:
 
 
 def missing_snapshot(folder: Path, log: WarningLogger) -> str | None:
-    """The problem if a truncated journal has no loadable snapshot that leads to its blocks, else None."""
+    """An error message if a truncated journal has no loadable snapshot that its blocks continue; else None."""
     contents = scan(folder)
     first_index = min(contents.segments, default=1)
     indices = [index for index in reversed(contents.snapshots) if index + 1 >= first_index]

@@ -1,4 +1,4 @@
-"""Restores with real nodes and clients: no id is issued twice, and a client that is ahead of the backup is told so."""
+"""Restores with real nodes and clients: no id is issued twice, and a client that is ahead of the backup is refused."""
 
 import json
 import os

@@ -1,6 +1,6 @@
-"""Clients that trade through the gateways as the guides tell users to, and a check of each against the journal.
+"""Clients that trade through the gateways as the guides describe, and a check of each against the journal.
 
-They only buy, each order with a quantity of its own. A seller on the bus fills their orders, also while they are away.
+They only buy, and each order has a unique quantity. A seller on the bus fills their orders, also while they are away.
 """
 
 import itertools
@@ -86,7 +86,7 @@ class FixBuyer:
 
 
 class HttpBuyer:
-    """Sends one request at a time. After any failure it repeats that at the other gateway, and its stream follows."""
+    """Sends one request at a time. After a failure it retries at the other gateway, and moves its stream there."""
 
     def __init__(self, ports: Sequence[int], timeout_s: float = BOUND_S) -> None:
         self._ports, self._timeout_s = itertools.cycle(ports), timeout_s
@@ -174,7 +174,7 @@ class FixSubscriber(FixClient):
 
 
 class WebSubscriber(ExitStack):
-    """The same over a WebSocket. With `after`, it resumes after the trade with that number."""
+    """Collects the quantities of an instrument's trades over a WebSocket, from the trade after number `after`."""
 
     def __init__(self, site: Site, symbol: str, after: int = 0) -> None:
         super().__init__()
@@ -198,7 +198,7 @@ class WebSubscriber(ExitStack):
 
 
 class Trading:
-    """Both buyers and the seller at work."""
+    """The running buyers and seller."""
 
     def __init__(self, fix: FixBuyer, http: HttpBuyer) -> None:
         self.buyers = fix, http

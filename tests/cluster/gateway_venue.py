@@ -55,7 +55,7 @@ class GatewayVenue:
     """For a client on the second site, which no test disturbs."""
 
     def start(self) -> None:
-        """Start whatever does not run, and wait until both sites reach the venue."""
+        """Start the processes that are not running, and wait until both sites reach the venue."""
         drivers, gateways = [site.driver for site in self.sites], [p for s in self.sites for p in (s.fix, s.http)]
         services = [*self.recorders.values(), *self.publishers.values(), *gateways]
         for processes in ([*self.cluster.members, *drivers], services):

@@ -90,7 +90,7 @@ class Venue:
 
     @contextmanager
     def paused(self) -> Iterator[None]:
-        """Member 3's machine stands still."""
+        """Member 3's machine is suspended."""
         with ExitStack() as stack:
             for process in (self.cluster.members[2], *self.services[3]):
                 stack.enter_context(suspended(process))
@@ -113,7 +113,7 @@ class Consumers:
         self.wait(lambda: self.live_publishers == 3 and self._is_async_current)
 
     def wait(self, condition: Callable[[], object]) -> None:
-        """Raises a consumer's error."""
+        """Wait for a condition, and raise the error of any consumer meanwhile."""
         wait_for(lambda: [run.result() for run in self._runs if run.done()] or condition(), BOUND_S)
 
     def have(self, seq: int) -> bool:
@@ -171,8 +171,8 @@ def check_rows(rows: dict[str, list[np.ndarray]], journal: Path, seq: int) -> No
 
 @pytest.mark.timeout(900)
 def test_every_consumer_has_everything_once_although_each_machine_fails_in_turn(tmp_path: Path):
-    """Followers and sinks begin at member 1's recorder, so each fault hits the one that they have turned to. They must
-    catch up while it lasts.
+    """Followers and sinks begin at member 1's recorder, so each fault hits the one that they have failed over to. They
+    must catch up while it lasts.
     """
     with ExitStack() as stack:
         postgres, redis = stack.enter_context(PostgresServer()), stack.enter_context(RedisServer())

@@ -81,7 +81,7 @@ def test_an_invalid_value_is_refused_with_its_field_name(engine, command, field)
 
 
 @pytest.mark.parametrize(
-    ("command", "takes"),
+    ("command", "expected"),
     [
         (order(price=100.5), "a 64-bit integer number of ticks"),
         (order(stop_price=100.5), "a 64-bit integer number of ticks"),
@@ -91,8 +91,8 @@ def test_an_invalid_value_is_refused_with_its_field_name(engine, command, field)
         (order(time_in_force="IOC"), "TimeInForce.DAY, "),
     ],
 )
-def test_the_error_for_a_decimal_price_or_a_textual_side_gives_the_expected_form(engine, command, takes):
-    with pytest.raises(FieldOutOfRangeError, match=f"expected {takes}"):
+def test_the_error_for_a_decimal_price_or_a_textual_side_gives_the_expected_form(engine, command, expected):
+    with pytest.raises(FieldOutOfRangeError, match=f"expected {expected}"):
         engine.apply(ME, command)
 
 
@@ -118,10 +118,10 @@ def test_a_row_can_be_written_to():
     assert row["price"] == 101
 
 
-@pytest.mark.parametrize("thing", [None, 5, NewOrder, "buy", b"bytes", (1, 2)])
-def test_a_non_command_is_a_type_error_with_an_example(engine, thing):
+@pytest.mark.parametrize("value", [None, 5, NewOrder, "buy", b"bytes", (1, 2)])
+def test_a_non_command_is_a_type_error_with_an_example(engine, value):
     with pytest.raises(TypeError, match="expected a command from"):
-        engine.apply(ME, thing)
+        engine.apply(ME, value)
 
 
 @pytest.mark.parametrize(
@@ -182,7 +182,7 @@ def test_an_argument_that_does_not_fit_is_named(call, argument):
 
 
 @pytest.mark.parametrize(
-    ("setting", "value", "most"),
+    ("setting", "value", "maximum"),
     [
         ("orders_max", "1", "4,194,304"),
         ("orders_max", 2**22 + 1, "4,194,304"),
@@ -193,8 +193,8 @@ def test_an_argument_that_does_not_fit_is_named(call, argument):
         ("logic_version", LOGIC_VERSION + 1, str(LOGIC_VERSION)),
     ],
 )
-def test_an_invalid_engine_setting_is_named_with_its_range(setting, value, most):
-    with pytest.raises(FieldOutOfRangeError, match=f"{setting}.*expected an integer from [01] to {most}$"):
+def test_an_invalid_engine_setting_is_named_with_its_range(setting, value, maximum):
+    with pytest.raises(FieldOutOfRangeError, match=f"{setting}.*expected an integer from [01] to {maximum}$"):
         Engine(**{setting: value})
 
 

@@ -189,8 +189,8 @@ def test_close_delivers_every_command(connect: Connect, node: SupervisedNode):
 
 
 def test_a_node_that_hangs_leaves_outcomes_unknown(connect: Connect, node: SupervisedNode):
-    hasty = partial(connect, timeout_ns=SECOND_NS)
-    with retried(hasty) as closing, retried(hasty) as calling:
+    connect_with_short_timeout = partial(connect, timeout_ns=SECOND_NS)
+    with retried(connect_with_short_timeout) as closing, retried(connect_with_short_timeout) as calling:
         with suspended(node), ThreadPoolExecutor(1) as pool:
             closing.send(orders(3))
             closed = pool.submit(closing.run, "close")

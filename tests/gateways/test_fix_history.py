@@ -94,7 +94,7 @@ def test_unconfirmed_reports_are_kept_until_the_firm_has_them(deployment: Deploy
     wait_for(is_deleted, BOUND_S)
 
 
-def test_a_firm_that_stays_away_for_too_long_is_told_that_its_reports_are_gone(deployment: Deployment):
+def test_a_firm_that_stays_away_for_too_long_is_notified_that_its_reports_are_gone(deployment: Deployment):
     firm = leave_with_order(deployment, "GONE", "40")
     deployment.buy("40")
     deployment.recorder.command += ["--fix-hold-days", "0"]

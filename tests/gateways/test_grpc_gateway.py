@@ -90,7 +90,7 @@ def test_a_wrong_key_is_refused_through_the_gateway(venue: SupervisedNode, gatew
     wait_for(lambda: not any(thread.name == "seriatim-relay" for thread in threading.enumerate()))
 
 
-def test_a_logon_is_recognized_behind_a_heartbeat_in_the_same_message():
+def test_a_logon_is_recognized_after_a_heartbeat_in_the_same_message():
     def message(*frames: Any) -> bytes:
         return b"".join(frame.encode() + bytes(-frame.encoded_length % 8) for frame in frames)
 
@@ -102,7 +102,7 @@ def test_a_logon_is_recognized_behind_a_heartbeat_in_the_same_message():
 
 
 @pytest.mark.parametrize(
-    ("sent", "why"),
+    ("sent", "message"),
     [
         ([b"\xff\xff"], "cut short"),
         ([b"\x0a\x7fshort"], "cut short"),
@@ -113,10 +113,10 @@ def test_a_logon_is_recognized_behind_a_heartbeat_in_the_same_message():
         ([pack([CONNECT]), b"\x0a"], "cut short"),
     ],
 )
-def test_malformed_messages_are_refused(sent: list[bytes], why: str, gateway: GatewayProcess):
+def test_malformed_messages_are_refused(sent: list[bytes], message: str, gateway: GatewayProcess):
     error = call_error(gateway, *sent)
     assert error.code() is grpc.StatusCode.INVALID_ARGUMENT
-    assert why in error.details()
+    assert message in error.details()
 
 
 def test_a_huge_message_is_refused_before_it_is_read(gateway: GatewayProcess):

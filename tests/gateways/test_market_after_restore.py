@@ -1,4 +1,4 @@
-"""After a restore, the gateways tell their market data subscribers, and serve only the new history."""
+"""After a restore, the gateways notify their market data subscribers, and serve only the new history."""
 
 from pathlib import Path
 
@@ -25,7 +25,7 @@ def trade(node: NodeProcess, price: int) -> None:
             client.call(NewOrder(name, 1, side, 1, price))
 
 
-def test_subscribers_are_told_and_get_the_restored_history(tmp_path: Path):
+def test_subscribers_are_notified_and_get_the_restored_history(tmp_path: Path):
     port = free_port()
     with market(tmp_path) as venue, venue.deployment.another_gateway("--market-data", f"127.0.0.1:{port}"):
 

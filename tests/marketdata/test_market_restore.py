@@ -1,4 +1,4 @@
-"""Market data after a truncation or a restore: the books are right, and nobody mixes two histories."""
+"""Market data after a truncation or a restore: the books are exact, and no receiver mixes two histories."""
 
 import json
 import shutil
@@ -38,8 +38,8 @@ def trade(journal: Path, aeron_dir: str, commands: int = 200) -> None:
 
 @pytest.fixture(scope="module")
 def days(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) -> Path:
-    """`journal` has six segments and a snapshot after the second. `early`, `copy` and the backup `backup` are that
-    journal after the first, and twice after the third.
+    """`journal` has six segments and a snapshot after the second. `early` is a plain copy after the first segment,
+    `copy` a plain copy after the third, and `backup` a backup after the third.
     """
     folder = tmp_path_factory.mktemp("days")
     journal = folder / "journal"
@@ -189,7 +189,7 @@ def test_a_request_for_removed_messages_is_refused_as_gone(days: Path, journal: 
 
 
 @pytest.mark.parametrize(("source", "commands"), [("backup", 200), ("copy", 100), ("copy", 200), ("copy", 400)])
-def test_a_receiver_is_told_of_a_restore_although_the_public_log_is_lost(
+def test_a_receiver_learns_of_a_restore_although_the_public_log_is_lost(
     days: Path, journal: Path, aeron_dir: str, source: str, commands: int
 ):
     """A copy by hand has the same feed id, and its publisher is behind the receiver, level with it, or ahead."""

@@ -143,13 +143,13 @@ def test_claims_and_holds_keep_segments_until_they_are_released_or_lapse(
 
 
 def test_a_claim_that_holds_nothing_back_does_not_lapse(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
-    """That of the stopped recorder is the only proof that an event log exists."""
+    """The stopped recorder's claim is the only evidence that an event log exists."""
     monkeypatch.setattr("seriatim.recorder.truncation.truncate.is_nearly_full", lambda _: True)
     assert truncate(venue_folder / "journal", log).removed
 
 
 def test_a_claim_holds_everything_after_a_restore_to_before_the_log(venue_folder: Path):
-    """A stopped sink needs the state at the backup's end to take back what followed it."""
+    """A stopped sink needs the state at the backup's end to undo the later events."""
     first_seqs, folder = record(venue_folder, keep_bytes=0), venue_folder / "small"
     with LogClaim(folder, "sink") as claim:
         claim.advance(first_seqs[-1])

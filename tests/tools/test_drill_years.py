@@ -1,6 +1,6 @@
 """A short run of `seriatim drill years`, and tests of its plan, its growth limit and its id check.
 
-tests/root/test_procedures.py has a venue at hand, and shows on it that the checks of clients and stores can fail.
+tests/root/test_procedures.py uses its running venue to show that the checks of clients and stores can fail.
 """
 
 import json
@@ -15,7 +15,7 @@ from seriatim import Client, ClientConfig, Node
 from seriatim.engine import NewOrder, Side
 from seriatim.tools.drill.years.checker import YearsChecker
 from seriatim.tools.drill.years.incidents import DECK, RESTORES, Incident, draw_incidents
-from seriatim.tools.drill.years.measurements import JUDGED_DAYS_MIN, MEASURES, Day, growing
+from seriatim.tools.drill.years.measurements import CHECKED_DAYS_MIN, MEASURES, Day, growing
 from seriatim.tools.drill.years.oracle import History, JournalOracle
 from seriatim.tools.output.labels import LABELS
 from tests.bus.bus_help import instrument, small_config
@@ -41,7 +41,9 @@ def test_clients_and_stores_equal_the_journal_after_a_restore_and_a_lost_disk(tm
     assert result["truncated_seqs"] > 0
     assert set(result) <= set(LABELS)
     lines = ElementTree.parse(tmp_path / "years.svg").findall(".//{*}polyline")
-    assert [len(line.attrib["points"].split()) for line in lines] == [len(INCIDENTS)] * (3 + 8 + 3) + [2] * 3
+    logs, processes, protocols = 3, 8, 3
+    series = [len(INCIDENTS)] * (logs + processes + protocols)
+    assert [len(line.attrib["points"].split()) for line in lines] == series + [2] * 3
     assert [path.name for path in tmp_path.iterdir()] == ["years.svg"]
 
 
@@ -57,12 +59,12 @@ def test_every_plan_has_each_incident_and_a_backup_before_any_restore():
 def test_the_growth_of_one_small_part_is_detected_and_a_peak_is_not(measure: str):
     def run(size_on: Callable[[int], float]) -> list[Day]:
         flat = {name: {"large": 10_000.0} for name in MEASURES}
-        sizes = ({"large": 10_000.0, "small": size_on(day)} for day in range(JUDGED_DAYS_MIN))
+        sizes = ({"large": 10_000.0, "small": size_on(day)} for day in range(CHECKED_DAYS_MIN))
         return [Day("none", **flat | {measure: size}) for size in sizes]
 
     (found,) = growing(run(lambda day: 100.0 + 10 * day))
     assert found.startswith(f"{measure} of small")
-    assert growing(run(lambda day: 1_000.0 if day == JUDGED_DAYS_MIN - 1 else 100.0)) == []
+    assert growing(run(lambda day: 1_000.0 if day == CHECKED_DAYS_MIN - 1 else 100.0)) == []
 
 
 def test_the_ids_that_a_journal_copied_back_by_hand_issues_again_are_detected(tmp_path: Path, aeron_dir: str):

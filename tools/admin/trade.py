@@ -18,8 +18,8 @@ def command() -> None:
 def bust_command(trade_id: int) -> BustTrade:
     """Void the trade TRADE_ID, as given in both parties' fills.
 
-    Both parties are notified and their positions are reversed. Orders and the last price do not change. Only the last
-    65,536 trades can be voided.
+    Both parties are notified and their positions are reversed. Orders do not change, nor the last price on which
+    stops trigger; market data statistics and bars are corrected. Only the last 65,536 trades can be voided.
 
     \b
     Examples:

@@ -26,7 +26,7 @@ _IPC_TERM_BYTES = 4 << 20
 _UDP_TERM_BYTES = 16 << 20
 _WARM_UP_MESSAGES = 500_000  # every page of three terms is touched before anything is timed
 _ROUND_TRIPS_MAX = 200_000
-_TRIPS = 500
+_ROUND_TRIPS_PER_CALL = 500
 SPINS = {"ipc": 2**32 - 1, "udp": 100}  # spins before yielding: only UDP needs a core for the driver
 _CONNECTED_WITHIN_S = 10.0
 
@@ -135,11 +135,11 @@ def native_ping_pong(ping: Stream, pong: Stream, seconds: float, spins_before_yi
             raise TimeoutError(f"only {done} of {count} round trips completed")
         return done
 
-    exchange(0, _TRIPS)
-    measured = exchange(0, _TRIPS)
+    exchange(0, _ROUND_TRIPS_PER_CALL)
+    measured = exchange(0, _ROUND_TRIPS_PER_CALL)
     deadline_s = time.monotonic() + seconds
-    while time.monotonic() < deadline_s and measured + _TRIPS <= _ROUND_TRIPS_MAX:
-        measured += exchange(measured, _TRIPS)
+    while time.monotonic() < deadline_s and measured + _ROUND_TRIPS_PER_CALL <= _ROUND_TRIPS_MAX:
+        measured += exchange(measured, _ROUND_TRIPS_PER_CALL)
     return {**percentiles_us(round_trips_ns[:measured]), "count": measured}
 
 

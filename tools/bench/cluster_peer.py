@@ -32,7 +32,7 @@ from seriatim.tools.supervisor.cluster import SupervisedCluster
 from seriatim.tools.supervisor.driver import supervised_driver
 
 PERIODS = 3
-"""The JVMs need the first ones to compile their code."""
+"""Measured periods. The JVMs spend the first ones on JIT compilation."""
 KILLS = 3
 BEFORE_KILL_S = 1.0
 """Single orders precede each kill for this long."""

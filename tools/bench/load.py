@@ -18,7 +18,7 @@ from seriatim.tools.synthetic import MID_TICKS, definition, limit_orders
 
 INSTRUMENT = 1
 NEIGHBOURS_INSTRUMENT = 2
-"""The neighbours' instrument, so that they never trade with the measured client."""
+"""The instrument of the other clients, so that they never trade with the measured one."""
 
 LOAD_ORDERS = 100_000
 PRICES = 50
@@ -37,7 +37,7 @@ class LoadResult:
     fills: int
     seconds: float
     latencies_ns: np.ndarray
-    """Latencies of the last 4 million commands at most, from submission to the command's last event."""
+    """Latencies of up to the last 4 million commands, from submission to the command's last event."""
 
     @property
     def per_second(self) -> float:

@@ -200,7 +200,7 @@ def command(
     use of an idle node.
 
     With --nodes the members share this machine, and the client uses IPC to the leader, as it does to the single node.
-    With --peer too, both clusters' clients use UDP, and the time after a kill of the leader is compared as well. That
+    With --peer too, both clusters' clients use UDP, and their failover times are compared as well. That
     takes some minutes.
 
     \b

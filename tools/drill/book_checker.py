@@ -28,7 +28,7 @@ DEPTH_COMPARED = 65_536
 
 
 def digest_of_engine(engine: Engine, instrument: int) -> bytes:
-    """The same digest of an engine's book."""
+    """The digest of an engine's book, comparable with that of a receiver's."""
     digest = hashlib.blake2b(digest_size=16)
     for side in SIDES:
         levels = engine.levels(instrument, side, DEPTH_COMPARED)

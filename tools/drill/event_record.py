@@ -38,7 +38,7 @@ SENT_HEADER = struct.Struct("<qqQQ")
 SENT_COMMAND = np.dtype(
     [("due_ns", "<i8"), ("sent_ns", "<i8"), ("session", "<u8"), ("number", "<u8"), ("command", COMMAND)]
 )
-"""A SENT_HEADER and a command, which is all zeros for noise. Latency counts from `due_ns`, because a client that waits
+"""A SENT_HEADER and a command, or zeros for `noise`. Latency counts from `due_ns`, because a client that waits
 for a reconnect sends late.
 """
 

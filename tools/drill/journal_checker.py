@@ -47,7 +47,7 @@ class JournalCheckResult:
     lost: int = 0
     """Acknowledged commands that are not in the journal."""
     differing: int = 0
-    """Commands acknowledged with another seq or order ID than the journal's."""
+    """Commands acknowledged with a seq or order ID that differs from the journal's."""
     repeated: int = 0
     """Commands that are in the journal twice, or whose events were delivered twice."""
     answered_again: int = 0

@@ -22,7 +22,7 @@ MAC_PREFIX = bytes.fromhex("0200000001")
 FRAME_BYTES_MAX = 2_048
 READS_PER_TURN = 64
 NICENESS = -10
-"""A real network does not wait for the processor."""
+"""The switch's priority is raised, because a real network does not compete for the CPU."""
 
 
 class Switch:

@@ -34,7 +34,7 @@ log = Log("seriatim.journal")
 
 @dataclass(frozen=True, slots=True)
 class RestoreResult:
-    """The end of the restored journal, and what became of the one that it replaces."""
+    """The end of the restored journal, and the location and end of the one that it replaces."""
 
     seq: int
     time_ns: int
@@ -144,11 +144,11 @@ def _check_replaceable(source: Path, folder: Path) -> None:
     with meta:
         check_not_member(meta)
         if meta.cluster_id != journal_id:
-            raise ConfigError(f"{source} is a backup of another journal than {folder}; move that one away first")
+            raise ConfigError(f"{source} is a backup of another journal, not of {folder}; move that one away first")
 
 
 def _make_staging_folder(source: Path, staged: Path, folder: Path) -> None:
-    """Create it with the journal's mode, which decides who may read the files."""
+    """Create the directory with the journal's mode, which decides who may read the files."""
     if staged.exists():  # left by a restore that was killed
         if source.resolve().is_relative_to(staged) or scan(staged).foreign:
             raise ConfigError(f"a restore needs the name {staged} for its copy; rename that directory")

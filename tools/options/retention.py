@@ -13,7 +13,7 @@ from seriatim.tools.options.shared import option, stacked
 
 GIB, DAY_NS = 1 << 30, 24 * 3_600 * 1_000_000_000
 KEEP_GIB_MAX, KEEP_DAYS_MAX = 1 << 30, 100_000
-"""Bytes and nanoseconds must fit into 64 bits."""
+"""Upper limits of the options, so that bytes and nanoseconds fit into 64 bits."""
 SEGMENTS_PER_LIMIT = 8
 """Whole segments are removed, so a log keeps close to its size limit only if that spans several."""
 

@@ -69,7 +69,7 @@ A cluster has these instead of clock-back and old-streams:
 @option(
     "--nodes",
     type=click.Choice([1, 3, 5]),
-    help="A single node, or the members of a cluster. [default: 1; with --mutants, a single node and a cluster]",
+    help="Number of nodes; more than one form a cluster. [default: 1; with --mutants, a single node and a cluster]",
 )
 @option(
     "--steps",
@@ -77,7 +77,7 @@ A cluster has these instead of clock-back and old-streams:
     help=f"Steps per seed before faults stop. [default: {STEPS}; {CLUSTER_STEPS} in a cluster]",
 )
 @option("--clients", type=Integer(0, CLIENTS_MAX), default=CLIENTS, help="Simulated clients.")
-@option("--real-clients", is_flag=True, help="The clients run the production client, with recorders and a fallback.")
+@option("--real-clients", is_flag=True, help="Use the production client, with recorders and a fallback.")
 @option("--faults", default="all", help="Faults to inject: all, none, or a comma-separated list of those below.")
 @option(
     "--durability",
@@ -109,9 +109,8 @@ def command(
     lost, delayed, duplicated or corrupted, and when nodes crash and disks fill up or corrupt data.
 
     After every step the simulator checks that no acknowledged command is lost or executed twice, that replicas agree,
-    and that the log has no gap. At the end it checks that all clients catch up. In a cluster it also
-    checks that each term has one leader, that only blocks on a majority of the disks are executed, and that all intact
-    members converge.
+    and that the log has no gap. At the end it checks that all clients catch up. In a cluster it also checks that each
+    term has one leader, that only blocks on a majority of the disks are executed, and that all intact members converge.
 
     A seed gives the same run on every machine. The exit code is 1 if an invariant is violated.
 

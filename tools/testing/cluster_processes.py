@@ -39,7 +39,7 @@ SMALL_SEGMENTS = ("--segment-mib", str(SEGMENT_MIB))
 PAUSE_S_MAX = CLIENT_LIVENESS_NS / 1e9 - 1
 """A longer pause may cost a member its media driver, so that it exits."""
 MEMBER_LOG_LINES = 25
-"""Lines of each member in the timeline. Of other processes it has `LOG_TAIL_LINES`."""
+"""Log lines per member in the timeline. Other processes get `LOG_TAIL_LINES`."""
 
 
 class ClusterProcesses(FailoverVenue):
@@ -265,7 +265,7 @@ class ClusterProcesses(FailoverVenue):
         self._paused_at.clear()
 
     def _restart(self, members: list[SupervisedMember]) -> None:
-        """Start those that are not running, once their peer services, which have a low priority, have exited."""
+        """Start the members that are not running, once their peer services, which have a low priority, have exited."""
         stopped = [member for member in members if not member.is_running]
         addresses = [self._cluster.config.member(member.id).address for member in stopped]
         self.run_until(lambda: all(map(_is_free, addresses)), "the port of a killed member was not released")

@@ -10,7 +10,7 @@ from seriatim.errors import ConfigError
 
 LOOPBACK = "127.0.0.1"
 FREE_PORTS = range(20_000, 32_768)
-"""It lies below Linux's ephemeral ports, which any process might take before a server starts, or while it is down."""
+"""A range below Linux's ephemeral ports, which any process might take before a server starts, or while it is down."""
 
 
 def free_ports(count: int, taken: Collection[int] = (), width: int = 1) -> list[int]:

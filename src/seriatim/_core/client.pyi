@@ -17,7 +17,7 @@ class Logon(TypedDict):
 
 @final
 class Request:
-    """One call of the program. Only one thread may use it at a time."""
+    """A client call in progress. Only one thread may use it at a time."""
 
     @property
     def number(self) -> int:
@@ -25,11 +25,11 @@ class Request:
     def step(self) -> bool:
         """Advance without blocking. Returns True if `finish` will not block now; call that before other requests."""
     def wait(self) -> bool:
-        """Block until it is over, and return True if the session has events. It takes none."""
+        """Block until the request is complete. Return True if the session has events, without consuming them."""
     def finish(self) -> bytearray | None:
-        """Block until it is over, and take its events as EVENT rows, if there are any."""
+        """Block until the request is complete, and return its events as EVENT rows, if there are any."""
     def cancel(self) -> None:
-        """Give it up, and return its events to the session, even after `finish`."""
+        """Abandon the request, and return its events to the session, even after `finish`."""
 
 @final
 class Session:
@@ -45,7 +45,7 @@ class Session:
     def last_event(self) -> tuple[int, int]: ...
     @property
     def last_known_event(self) -> tuple[int, int]:
-        """The last event that it knows of, although it may not have recovered all before it."""
+        """The newest event that the session knows of. Earlier ones may still await recovery."""
     @property
     def commands_by_path(self) -> tuple[int, int]: ...
     @property
@@ -61,15 +61,15 @@ class Session:
         self, message: object, key: str | bytes | None, key_life_s: float, next_in: int | None, awaits_response: bool, /
     ) -> Request: ...
     def events(self, limit: int, timeout_s: float, spans_outage: bool) -> Request:
-        """With `spans_outage`, time without a logon does not count."""
+        """Wait for events. With `spans_outage`, time without a logon does not count towards the timeout."""
     def all_responses(self) -> Request: ...
     def query(self, number: int) -> bool: ...
     def outcome(self, number: int, timeout_s: float) -> Request | None:
-        """None if no command has had this number."""
+        """Query a command's outcome. Returns None if no command has had this number."""
     def delivered(self, timeout_s: float) -> Request:
         """Waits until the node has all commands."""
     def is_flushed(self) -> bool:
-        """True if it is logged on, and Aeron has taken all commands."""
+        """True if the session is logged on, and Aeron has accepted all commands."""
     def close(self) -> None: ...
 
 @final
@@ -86,18 +86,18 @@ class Link:
     def connections(self) -> int: ...
     @property
     def member(self) -> int | None:
-        """The index of the member that it uses, or has used last."""
+        """The index of the member that the link uses, or used last."""
     @property
     def is_on_fallback(self) -> bool: ...
     @property
     def relay(self) -> str | None: ...
     def update_relay(self, channel: str | None) -> tuple[bool, bool]:
-        """Offer a relay's channel, if there is a new one. Returns whether it needs a relay, and whether it has one."""
+        """Offer a new relay's channel, or None. Returns whether the link needs a relay, and whether it has one."""
     def open(self) -> bool:
         """Begin to connect. Returns False if it is open already."""
     def close(self) -> None: ...
     def add_members(self, settings: tuple[Any, ...]) -> None:
-        """Adopt the members and recorders of settings whose lists begin with its own."""
+        """Add the members and recorders that `settings` append to the link's lists."""
     def session(self, claim: object, last_event: tuple[int, int] | None) -> Session: ...
     def connected(self) -> Request: ...
     def reconnected(self, timeout_s: float) -> Request: ...
@@ -112,7 +112,7 @@ class Link:
         """Make the descriptor readable when something arrives. Check the requests once more afterwards."""
 
 def encode_order(order: object, key: object, key_life_s: object, next_in: object) -> bytes | None:
-    """The command that `Session.command` sends for a `NewOrder`; None if it leaves the encoding to Python."""
+    """Encode a `NewOrder` as `Session.command` does. Returns None if the order needs the Python encoder."""
 
 def load_session(
     session: Session, rows: NDArray[Any], id_stride: int, window: int, seconds: float, latencies_ns: NDArray[Any]
@@ -127,4 +127,4 @@ def load_link(
     seconds: float,
     latencies_ns: NDArray[Any],
 ) -> tuple[int, int, int]:
-    """The same on several sessions of one link, which share `latencies_ns` equally."""
+    """Like `load_session`, on several sessions of one link, which share `latencies_ns` equally."""

@@ -46,7 +46,7 @@ class Ledger:
         """Add the engine's live orders that were accepted before the ledger's first record."""
 
     def is_partial(self) -> bool:
-        """True if it has missed orders or trades at the beginning of the log."""
+        """True if the ledger has missed orders or trades at the beginning of the log."""
 
     def last_event(self, session: int) -> int:
         """The number of a named session's last event; 0 for any other session."""

@@ -36,7 +36,7 @@ class Member:
         """Replace the ids and addresses of the members."""
 
     def transfer(self, member_id: int) -> tuple[str, bool] | None:
-        """Like the next three, an operator's request. Return None if it was accepted, and otherwise the reason and
+        """An operator's request, as are the next three. Return None if it was accepted, and otherwise the reason and
         whether that is temporary.
         """
 

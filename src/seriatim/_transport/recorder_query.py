@@ -127,17 +127,17 @@ class RecorderQuery:
         self._deadline = time.monotonic() + self._timeout_s  # the recorder is alive, though it may lag
         if isinstance(message, FollowPosition):
             return
-        is_lacking = isinstance(message, FollowEnded) and message.reason in (FollowEnd.GONE, FollowEnd.FAILED)
-        if is_lacking and self._choice.should_ask_others(self._connection.channel):
+        lacks_data = isinstance(message, FollowEnded) and message.reason in (FollowEnd.GONE, FollowEnd.FAILED)
+        if lacks_data and self._choice.should_ask_others(self._connection.channel):
             self.retry(f"the recorder on {self._connection.channel} does not have the data")
             return
         self._choice.on_response(self._connection.channel)
         payload = data[message.encoded_length :]
         if isinstance(message, FollowEnded):
-            is_complete = message.reason is FollowEnd.COMPLETE
-            self._release() if is_complete else self.retry(
-                f"the recorder ended the response: {message.reason.name.lower()}"
-            )
+            if message.reason is FollowEnd.COMPLETE:
+                self._release()
+            else:
+                self.retry(f"the recorder ended the response: {message.reason.name.lower()}")
         elif crc32c(payload) != message.crc:
             self.retry("the response has an invalid checksum")
             return

@@ -1,4 +1,4 @@
-"""The counters of a retention policy: a log's size, and who holds how much of it back."""
+"""The counters of a retention policy: a log's size, and the bytes that each holder retains."""
 
 import re
 from collections.abc import Iterable, Mapping

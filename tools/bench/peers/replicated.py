@@ -12,7 +12,7 @@ from seriatim.tools.bench.peers.cluster import JAVA, driver_folder, member_list
 from seriatim.tools.runtime.scratch import scratch_folder
 
 IDLE_STRATEGIES = "backoff", "yield", "sleep"
-"""Which is best depends on the number of cores."""
+"""The idle strategies to try; the best one depends on the number of cores."""
 DATA_SYNC_LEVEL = 1
 """The archive flushes data but not metadata, as our members do."""
 INTERVALS_PER_TIMEOUT = 10

@@ -31,10 +31,10 @@ def _fault_list(_context: click.Context, _option: click.Parameter, text: str | N
 
 @click.command("failover", short_help="Kill, pause and partition a cluster's members under load.")
 @option("--nodes", type=click.Choice(CLUSTER_SIZES), default=3, help="Number of members.")
-@option("--kills", type=Integer(1), default=10, help="Number of kills; with --faults, of each kind of fault.")
+@option("--kills", type=Integer(1), default=10, help="Number of kills. With --faults: number of faults of each kind.")
 @option("--faults", metavar="KIND,…", callback=_fault_list, help=f"Inject only these: {', '.join(Fault)}.")
 @option("--clients", type=Integer(1, 64), default=4, help="Number of client processes.")
-@option("--sessions", type=Integer(1, 10_000), show_default="one per client", help="Sessions of all clients together.")
+@option("--sessions", type=Integer(1, 10_000), show_default="one per client", help="Total number of sessions.")
 @option("--rate", type=Integer(100, 100_000), default=1_000, help="Commands per second per client.")
 @option(
     "--election-timeout-ms",
@@ -55,12 +55,12 @@ def command(
 ) -> dict[str, Any]:
     """Kill, pause and partition the members of a cluster on this machine under load.
 
-    Three of four kills hit the leader, and the others followers or a majority. For every ten kills, the leader's whole
-    machine falls silent, the leader hands over, a member is paused, and one is partitioned from its peers: fully,
-    partly or one way. Each fault takes about two seconds.
+    Three of four kills hit the leader; the rest hit followers or a majority. For every ten kills there is also one
+    loss of the leader's machine, one leadership transfer, one pause of a member, and one partition: full, partial or
+    one-way. Each fault takes about two seconds.
 
-    Partitions, delay and loss need the right to make network namespaces, which root has and `unshare -Ur` grants.
-    They leave the machine's own network alone. `partitioned` reports whether partitions were possible.
+    Partitions, delay and loss need permission to create network namespaces: run as root, or under `unshare -Ur`.
+    The host's network is not changed. `partitioned` reports whether partitions were possible.
 
     Afterwards, every acknowledged command must be in each member's journal exactly once, with the same seq and order
     ID, the members' hashes must agree, and every client and store must have each of its executions once.

@@ -49,7 +49,7 @@ def read_trades(journal: Path) -> JournalTrades:
 
 
 def tally(found: Iterable[tuple[int, ...]], expected: Iterable[tuple[int, ...]]) -> dict[str, int]:
-    """Count the journal's executions, those that were not found, and those found again or not in the journal."""
+    """Count the expected executions, the missing ones, and the surplus ones: duplicated or not expected."""
     found_counts, expected_counts = Counter(found), Counter(expected)
     return {
         "executions": expected_counts.total(),

@@ -17,7 +17,7 @@ KILL_CYCLE = (
     *(Fault.LEADER_KILL, Fault.FOLLOWER_KILL, Fault.LEADER_KILL, Fault.MAJORITY_KILL),
     *(Fault.LEADER_KILL,) * 4,
 )
-"""Kills are taken from this in turn, so that a short drill has each kind too."""
+"""The kinds of kill, used in turn, so that a short drill has each kind too."""
 OTHER_FAULTS = Fault.MACHINE_LOSS, Fault.TRANSFER, Fault.PAUSE, Fault.PARTITION
 KILLS_PER_OTHER_FAULT = 10
 LEADER_SHARE = 0.7

@@ -24,7 +24,7 @@ BASELINE_S = 2.0
 STEADY_S_MAX = 0.3
 """Longest time between a recovery and the next fault."""
 TIMED_FAULTS = Fault.LEADER_KILL, Fault.MACHINE_LOSS, Fault.TRANSFER
-"""These always wait until restarted members have caught up."""
+"""Faults whose duration is measured. They always wait until restarted members have caught up."""
 OVERLAP_SHARE = 0.5
 """Fraction of the other faults that do not."""
 
@@ -44,7 +44,7 @@ class FailoverRecord:
     end_ns: int
     """The time at which the clients stopped."""
     wall_offset_ns: int
-    """The wall clock less the monotonic one."""
+    """The wall clock minus the monotonic clock."""
     election_timeout_ns: int
     network_problem: str | None
     """The reason why partitions were impossible; None if they were possible."""

@@ -1,4 +1,4 @@
-"""The course of a drill in time: each command's latency, each fault's effect on the clients, and the elections."""
+"""A drill's timeline: each command's latency, each fault's effect on the clients, and the elections."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -11,7 +11,7 @@ import click
 from seriatim.errors import ConfigError, NodeFailed, SeriatimError
 from seriatim.tools.drill.options import drill, drill_folder
 from seriatim.tools.drill.years.incidents import draw_incidents
-from seriatim.tools.drill.years.measurements import JUDGED_DAYS_MIN
+from seriatim.tools.drill.years.measurements import CHECKED_DAYS_MIN
 from seriatim.tools.drill.years.plot import plot
 from seriatim.tools.drill.years.run import YearsDrill
 from seriatim.tools.drill.years.stores import drill_stores
@@ -50,7 +50,7 @@ def command(
 
     No id may be issued twice. After each day every store, the public book, and each client's position and live orders
     must equal the journal's, unless the client was notified of a gap that had a cause. From 30 days on, each log's
-    size, each process's memory and each kind of logon may grow by at most half from the first third of the run to the
+    size, each process's memory and each logon time may grow by at most half from the first third of the run to the
     last, plus 2 MiB of disk or 100 ms. Such a run begins with 65,536 unmeasured trades, because the venue's state grows
     until it holds that many. --json includes each day's measurements.
 
@@ -71,7 +71,7 @@ def command(
         stack.enter_context(venue).start()
         run = stack.enter_context(closing(YearsDrill(venue, orders=orders, seed=seed)))
         advance = stack.enter_context(progress("trading", days))
-        if days >= JUDGED_DAYS_MIN:
+        if days >= CHECKED_DAYS_MIN:
             run.warm_up()
         for day, incident in enumerate(draw_incidents(days, seed, has_failures=not no_failures), 1):
             try:

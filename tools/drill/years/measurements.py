@@ -9,12 +9,12 @@ from statistics import median
 
 MIB = 1 << 20
 MEASURES = "disk_mib", "venue_memory_mib", "logon_ms"
-JUDGED_DAYS_MIN = 30
+CHECKED_DAYS_MIN = 30
 SAMPLES_MIN = 3
-"""A kind of logon with fewer samples in either third is not judged."""
+"""A kind of logon with fewer samples in either third is not checked."""
 GROWTH_MAX = 1.5
 TOLERANCES = {"disk_mib": 2.0, "venue_memory_mib": 0.0, "logon_ms": 100.0}
-"""Allowed in addition: a segment, and the delays of scheduling."""
+"""Growth that is allowed beyond `GROWTH_MAX`: one segment on disk, and scheduling delays in a logon."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,11 +58,11 @@ def growth(days: Sequence[Day]) -> dict[str, dict[str, float]]:
 
 
 def growing(days: Sequence[Day]) -> list[str]:
-    """Describe each log, process and kind of logon that does not stay flat. A run that is too short to tell has none.
+    """Describe each log, process and kind of logon that keeps growing. A short run is not checked.
 
     Sizes are compared by their median. Logons are compared by their minimum, because other load only adds time.
     """
-    if len(days) < JUDGED_DAYS_MIN:
+    if len(days) < CHECKED_DAYS_MIN:
         return []
     count, found = len(days) // 3, []
     for measure in MEASURES:

@@ -26,7 +26,7 @@ from seriatim.tools.synthetic import definition
 INSTRUMENT = 2
 ACCOUNTS = {"quickfix": 1, "http": 2}
 KNOWN_COLUMNS = {"quickfix": ["order_id", "quantity", "leaves"], "http": IDENTITY}
-"""A FIX report has no trade id, but the remaining quantity tells an order's executions apart."""
+"""A FIX report has no trade id, but the remaining quantity distinguishes an order's executions."""
 CATCH_UP_S = 60.0
 POLL_S = 0.2
 

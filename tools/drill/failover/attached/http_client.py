@@ -1,6 +1,6 @@
 """A client of the standard library's `http.client` that sends orders one by one, and polls for its executions.
 
-As the guide says, it repeats a request that fails at the next gateway, with the same Idempotency-Key.
+As the guide describes, it retries a failed request at the next gateway, with the same Idempotency-Key.
 """
 
 import json
@@ -17,7 +17,7 @@ from urllib.parse import urlencode
 from seriatim.tools.drill.failover.attached.child import ORDER_INTERVAL_S, SYMBOL, Line, Note, random_order, run_child
 
 TIMEOUT_S = 3.0
-"""It doubles when a request times out. Slow gateways would otherwise take the session from each other endlessly."""
+"""Initial request timeout. It doubles on each expiry, or slow gateways would keep taking over each other's session."""
 RETRIED = HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEWAY_TIMEOUT
 
 

@@ -32,7 +32,7 @@ RESTORED, UNAVAILABLE = "Venue restored", "Messages unavailable"
 
 
 class FixTrader(Trader):
-    """With `resets_daily` it resets its sequence numbers after each logout; otherwise only after a restore."""
+    """A FIX client. It resets its sequence numbers after a restore, and with `resets_daily` after each logout."""
 
     protocol = "fix"
 

@@ -30,7 +30,7 @@ NOTICES = {"history_changed": "restore", "too_long_ago": "gap"}
 
 
 class HttpTrader(Trader):
-    """Its API key is its name."""
+    """An HTTP client whose API key is its name."""
 
     protocol = "http"
 

@@ -12,7 +12,7 @@ from seriatim.tools.drill.years.traders.base import BARRIER, INSTRUMENT, Fill, O
 
 
 class PythonTrader(Trader):
-    """It stays connected through an outage, and stores its `last_event` when it logs off."""
+    """A Python client that stays connected through an outage, and stores its `last_event` when it logs off."""
 
     protocol = "python"
 
