@@ -111,7 +111,7 @@ pub struct Node<A> {
     heartbeat_ns: i64,
     /// Time within which the clients of the previous leader can resume their logons.
     pub resume_logon_ns: i64,
-    /// Time of a new leader's first duty cycle.
+    /// Time since which a new leader has been accepting logons.
     promoted_ns: Option<i64>,
     streams: IngressStreams,
     held_refusals: HeldRefusals,
@@ -171,7 +171,7 @@ impl<A: ResponseStreams> Node<A> {
         if polls_ingress {
             self.close_lost_connections();
             if self.egress.recent.is_some() {
-                self.await_inherited_logons(now_ns);
+                self.await_inherited_logons(now_ns, journal.is_stopped());
             }
         }
         Ok(work)
@@ -248,7 +248,10 @@ impl<A: ResponseStreams> Node<A> {
 
     /// Ends the inherited logons whose clients are not back in time. The recent events are freed after the last.
     #[cold]
-    fn await_inherited_logons(&mut self, now_ns: i64) {
+    fn await_inherited_logons(&mut self, now_ns: i64, is_stopped: bool) {
+        if is_stopped {
+            self.promoted_ns = None; // logons are refused, so no client can be back
+        }
         if now_ns - *self.promoted_ns.get_or_insert(now_ns) >= self.resume_logon_ns {
             self.sequencer.disconnect(INHERITED);
         }
