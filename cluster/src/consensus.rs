@@ -6,6 +6,7 @@ mod participants;
 mod persistence;
 mod ready;
 mod receive;
+mod succession;
 mod suspicion;
 
 use crate::clock::LogClock;
@@ -85,6 +86,8 @@ pub struct Consensus {
     broadcast_commit: u64,
     /// Steady time at which a newer commit index is broadcast.
     commit_notice_ns: Option<i64>,
+    /// Ticks for which this leader has committed nothing, although a peer could.
+    stuck_ticks: usize,
     started_ns: i64,
     now: Now,
     next_tick_ns: i64,
@@ -134,6 +137,7 @@ impl Consensus {
             recent_commits: [u64::MAX; HEARTBEAT_TICKS],
             broadcast_commit: 0,
             commit_notice_ns: None,
+            stuck_ticks: 0,
             started_ns: now.steady_ns,
             now,
             next_tick_ns: now.steady_ns + config.tick_ns(),
@@ -327,8 +331,10 @@ impl Consensus {
     fn tick(&mut self) {
         self.next_tick_ns =
             (self.next_tick_ns + self.config.tick_ns()).max(self.now.steady_ns + self.config.tick_ns() / 2);
+        self.count_stuck_ticks();
         self.recent_commits.rotate_left(1);
         self.recent_commits[HEARTBEAT_TICKS - 1] = self.commit();
+        self.repeat_pre_votes();
         let is_leader = self.role() == MemberRole::Leader;
         // Abort a transfer if the successor has become unhealthy too, as happens when all disks stall.
         if self.raft.raft.lead_transferee.is_some_and(|successor| self.healthy_peers().all(|id| id != successor)) {
@@ -380,11 +386,12 @@ impl Consensus {
         self.membership.voters.iter().filter(|id| self.recent_status(*id).is_some_and(|status| status.is_healthy))
     }
 
-    /// Starts a transfer to the healthy follower with the longest log, and among equals to the one that has reported
-    /// last, because another may have died since. Returns false if there is none.
+    /// Starts a transfer to a healthy follower. It prefers one that could commit, then the longest log, and then the
+    /// latest report, because another may have died since. Returns false if there is none.
     pub(crate) fn transfer_leadership(&mut self) -> bool {
         let reported_ns = |id| Some(self.report(id)?.status?.1);
-        let successor = self.healthy_peers().max_by_key(|id| (self.matched(*id), reported_ns(*id)));
+        let successor =
+            self.healthy_peers().max_by_key(|id| (self.could_commit(*id), self.matched(*id), reported_ns(*id)));
         successor.inspect(|successor| self.transfer_to(*successor)).is_some()
     }
 

@@ -62,6 +62,14 @@ impl Consensus {
         outranks
     }
 
+    /// Repeats an early request. A follower ignores one that precedes its own evidence, and if it may not lead, it
+    /// sends no request of its own that would prompt another.
+    pub(super) fn repeat_pre_votes(&mut self) {
+        if self.suspicion.is_some() && self.raft.raft.state == StateRole::PreCandidate && self.is_eligible() {
+            self.ask_for_pre_votes();
+        }
+    }
+
     fn ask_for_pre_votes(&mut self) {
         self.raft.campaign().expect("Raft accepts its own request");
     }

@@ -74,12 +74,15 @@ impl<A: ResponseStreams> Member<A> {
         Ok(leader.node.duty_cycle(now_ns, io.ingress, &mut journal, &mut HashingObserver { hashes, observer })?)
     }
 
-    /// Transfers leadership if the disk is full or stalled, or once a stopping leader has finished its commands.
+    /// Transfers leadership if the disk is full or stalled, if only another voter could commit, or once a stopping
+    /// leader has finished its commands.
     pub(super) fn hand_over_if_ineligible(&mut self, now: Now) {
-        if self.consensus.is_eligible() || self.consensus.role() != MemberRole::Leader {
+        let is_stuck = self.consensus.is_stuck();
+        if self.consensus.is_eligible() && !is_stuck || self.consensus.role() != MemberRole::Leader {
             return;
         }
-        let is_draining = self.consensus.is_disk_healthy() && self.node().is_some_and(|node| !node.is_finished());
+        let can_drain = self.consensus.is_disk_healthy() && !is_stuck;
+        let is_draining = can_drain && self.node().is_some_and(|node| !node.is_finished());
         if !is_draining && now.steady_ns >= self.next_transfer_ns && self.consensus.transfer_leadership() {
             self.next_transfer_ns =
                 now.steady_ns + TRANSFER_INTERVAL_TIMEOUTS * self.consensus.config().election_timeout_ns;

@@ -175,6 +175,11 @@ impl Cluster {
         self.hosts[index].member()
     }
 
+    /// Like [`Cluster::member`], mutably.
+    pub fn member_mut(&mut self, index: usize) -> Option<&mut Member<Outbound>> {
+        if let Process::Running(member) = &mut self.hosts[index].process { Some(&mut member.core) } else { None }
+    }
+
     /// Returns a member's disk.
     pub fn disk(&mut self, index: usize) -> &mut MemberDisk {
         &mut self.hosts[index].disk

@@ -184,15 +184,11 @@ fn nats_7549_bit_errors_on_a_minority_lose_nothing() {
 fn tigerbeetle_2678_a_leader_lasts_exactly_as_long_as_it_reaches_a_majority() {
     let mut scenario = Scenario::new(5);
     let [leader, first, second, third] = scenario.roles();
-    let cut_off = |scenario: &mut Scenario, member| {
-        scenario.block(leader, member, FOR_EVER);
-        scenario.block(member, leader, FOR_EVER);
-    };
-    [first, second].into_iter().for_each(|member| cut_off(&mut scenario, member));
+    [first, second].into_iter().for_each(|member| scenario.cut(leader, member));
     scenario.run(FAILOVER);
     scenario.expect_progress();
     assert_eq!(scenario.count(Count::Elections), 1);
-    cut_off(&mut scenario, third);
+    scenario.cut(leader, third);
     scenario.expect_successor(leader, 2 * FAILOVER);
     scenario.expect_progress();
     scenario.finish();

@@ -1,6 +1,7 @@
 //! Directed scenarios on a simulated cluster. All checkers run after every step, as in a random run.
 
 mod bug_reports;
+mod failover_reports;
 mod scenario;
 mod suspicion;
 mod traps; // situations that Raft alone does not handle well

@@ -1,6 +1,8 @@
 //! A cluster under load whose faults the test injects. Durations are in election timeouts.
 
+use cluster::config::MemberId;
 use cluster::consensus::Consensus;
+use cluster::request::{Refusal, Request};
 use simulator::faults::{Fault, Faults};
 use simulator::report::Count;
 use simulator::servers::cluster::Cluster;
@@ -11,6 +13,11 @@ use simulator::world::{World, WorldConfig};
 pub const FOR_EVER: i64 = 10_000;
 /// Time within which a majority has a leader again.
 pub const FAILOVER: i64 = 5;
+
+/// Returns the id of a machine's first member.
+pub fn id(member: usize) -> MemberId {
+    member as MemberId + 1
+}
 
 pub struct Scenario {
     pub world: World,
@@ -74,6 +81,29 @@ impl Scenario {
     pub fn block(&mut self, from: usize, to: usize, timeouts: i64) {
         let until_ns = self.world.now_ns() + timeouts * self.timeout_ns;
         self.cluster().network.links[from][to].blocked_until_ns = until_ns;
+    }
+
+    /// Blocks both directions between two members for good.
+    pub fn cut(&mut self, first: usize, second: usize) {
+        self.block(first, second, FOR_EVER);
+        self.block(second, first, FOR_EVER);
+    }
+
+    pub fn try_request(&mut self, leader: usize, request: Request) -> Result<(), Refusal> {
+        self.cluster().member_mut(leader).expect("the member is running").request(request)
+    }
+
+    /// Repeats an operator's request until it is accepted.
+    #[track_caller]
+    pub fn request(&mut self, leader: usize, request: Request) {
+        self.until(FAILOVER, |scenario| scenario.try_request(leader, request).is_ok());
+    }
+
+    /// Returns the time for which a new leader keeps an inherited logon.
+    pub fn resume_logon_timeouts(&mut self) -> i64 {
+        let [leader] = self.roles();
+        let node = self.cluster().member(leader).and_then(|member| member.node()).expect("the leader has a node");
+        node.resume_logon_ns / self.timeout_ns + 1
     }
 
     pub fn run(&mut self, timeouts: i64) {

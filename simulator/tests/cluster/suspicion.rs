@@ -1,8 +1,9 @@
 //! Elections that begin on evidence of the leader's failure, before the election timeout.
 
-use crate::scenario::{FOR_EVER, Scenario};
+use crate::scenario::{FOR_EVER, Scenario, id};
 use simulator::faults::Fault;
 use simulator::report::Count;
+use simulator::world::World;
 
 #[test]
 fn followers_that_suspect_a_dead_leader_elect_another_in_one_early_round() {
@@ -18,6 +19,28 @@ fn followers_that_suspect_a_dead_leader_elect_another_in_one_early_round() {
         assert_eq!(scenario.consensus(successor).term(), term + 1, "seed {seed}");
         scenario.finish();
     }
+}
+
+/// It ignores the first request for its vote, and sends none itself.
+#[test]
+fn an_early_election_succeeds_if_a_follower_with_a_full_disk_gets_the_evidence_last() {
+    let mut scenario = Scenario::with(3, 0, |profile| {
+        (profile.election_timeout_ns, profile.tick_interval_ns) = (30_000_000, 1_000_000_000);
+    });
+    let [leader, healthy, full] = scenario.roles();
+    scenario.inject(Fault::FullDisk, full, FOR_EVER);
+    scenario.until(1, |scenario| !scenario.consensus(full).is_disk_healthy());
+    scenario.runs_until(1, World::step_without_faults, |_| false);
+    scenario.inject(Fault::Crash, leader, FOR_EVER);
+    let start_ns = scenario.world.now_ns();
+    for member in [healthy, full] {
+        scenario.cluster().member_mut(member).expect("it runs").consensus.suspect(id(leader), 0);
+        let next_ns = scenario.world.now_ns() + scenario.timeout_ns / 20;
+        scenario.until(1, |scenario| scenario.world.now_ns() >= next_ns);
+    }
+    assert_eq!(scenario.expect_successor(leader, 2), healthy);
+    assert!(scenario.world.now_ns() - start_ns < scenario.timeout_ns / 2);
+    scenario.finish();
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! The situations that Raft alone does not handle well.
 
-use crate::scenario::{FAILOVER, FOR_EVER, Scenario};
+use crate::scenario::{FAILOVER, FOR_EVER, Scenario, id};
+use cluster::request::{Refusal, Request};
 use simulator::checkers::consensus::decode;
 use simulator::environment::peer_network::PeerMessage;
 use simulator::faults::Fault;
@@ -146,6 +147,76 @@ fn a_member_with_a_full_disk_and_the_longest_log_is_elected_and_hands_over() {
     scenario.inject(Fault::Crash, leader, FOR_EVER);
     assert!(scenario.consensus(full).end().index > scenario.consensus(lagging).end().index);
     scenario.until(2 * FAILOVER, |scenario| scenario.cluster().leader() == Some(lagging));
+    scenario.finish();
+}
+
+/// The leader hears a majority, because the member with the hung disk responds to heartbeats. Only `hub` reaches three
+/// disks that work.
+#[test]
+fn a_leader_that_cannot_commit_hands_over_to_the_voter_that_can() {
+    for (seed, is_one_way) in (0..6).map(|seed| (seed, seed % 2 == 1)) {
+        let mut scenario = Scenario::with(5, seed, |_| {});
+        let mut members: [usize; 5] = scenario.roles();
+        members[1..].rotate_left(seed as usize % 4);
+        let [leader, paused, hung, cut_off, hub] = members;
+        scenario.inject(Fault::Pause, paused, FOR_EVER);
+        scenario.inject(Fault::StalledDisk, hung, FOR_EVER);
+        if is_one_way {
+            scenario.block(leader, cut_off, FOR_EVER);
+        } else {
+            scenario.cut(leader, cut_off);
+        }
+        assert_eq!(scenario.expect_successor(leader, 2 * FAILOVER), hub, "seed {seed}");
+        scenario.expect_progress();
+        scenario.run(FAILOVER);
+        assert_eq!(scenario.count(Count::Elections), 2, "seed {seed}");
+        scenario.finish();
+    }
+}
+
+#[test]
+fn a_leader_that_cannot_commit_stays_if_no_other_voter_could() {
+    let mut scenario = Scenario::new(5);
+    let [_, paused, first, second] = scenario.roles();
+    scenario.inject(Fault::Pause, paused, FOR_EVER);
+    [first, second].into_iter().for_each(|member| scenario.inject(Fault::StalledDisk, member, FOR_EVER));
+    scenario.run(2 * FAILOVER);
+    assert_eq!((scenario.count(Count::Transfers), scenario.count(Count::StepDowns)), (0, 0));
+    scenario.finish();
+}
+
+/// In an idle cluster the dead voter has every block, and its last report counts for three election timeouts.
+#[test]
+fn a_voter_is_not_removed_just_after_another_has_crashed() {
+    let mut scenario = Scenario::with(3, 0, |profile| profile.tick_interval_ns = 1_000_000_000);
+    let [leader, dead, needed] = scenario.roles();
+    scenario.settle();
+    scenario.runs_until(1, World::step_without_faults, |_| false);
+    scenario.inject(Fault::Crash, dead, FOR_EVER);
+    scenario.runs_until(1, World::step_without_faults, |_| false);
+    assert_eq!(scenario.consensus(leader).end().index, scenario.cluster().disk(dead).image.checkpointed);
+    assert_eq!(scenario.try_request(leader, Request::Remove(id(needed))), Err(Refusal::Needed(id(needed))));
+    assert_eq!(scenario.try_request(leader, Request::Transfer(id(dead))), Err(Refusal::Silent(id(dead))));
+    assert_eq!(scenario.try_request(leader, Request::Remove(id(dead))), Ok(()));
+    scenario.expect_progress();
+    scenario.finish();
+}
+
+/// Such a leader refuses every logon, so no client can be back in time.
+#[test]
+fn inherited_logons_wait_while_the_new_leaders_disk_is_full() {
+    let mut scenario = Scenario::with(3, 0, |profile| profile.tick_interval_ns = 1_000_000_000);
+    let ([leader], logons) = (scenario.roles(), scenario.count(Count::Logons));
+    let outage = scenario.resume_logon_timeouts() + FAILOVER;
+    (0..3).for_each(|member| scenario.inject(Fault::FullDisk, member, FOR_EVER));
+    scenario.until(2, |scenario| (0..3).all(|member| !scenario.consensus(member).is_disk_healthy()));
+    scenario.inject(Fault::Crash, leader, FOR_EVER);
+    scenario.expect_successor(leader, 2 * FAILOVER);
+    scenario.run(outage);
+    scenario.world.clear_faults();
+    scenario.expect_progress();
+    scenario.settle();
+    assert_eq!(scenario.count(Count::Logons), logons);
     scenario.finish();
 }
 
