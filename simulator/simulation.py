@@ -1,6 +1,6 @@
 """Complete simulation runs of one seed, and shrinking of failed runs."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import asdict, dataclass, field, replace
 from types import SimpleNamespace
 from typing import ClassVar, SupportsIndex
@@ -34,7 +34,7 @@ CLUSTER_COUNTS = tuple(core.count_names(3, False))
 
 def check_faults(faults: tuple[str, ...], known: tuple[str, ...] = FAULTS) -> None:
     """Raise ConfigError unless `faults` is a tuple of names from `known`."""
-    if isinstance(faults, str) or not isinstance(faults, Iterable):
+    if isinstance(faults, str) or not isinstance(faults, Collection):  # an iterator would be used up here
         raise ConfigError(f"faults is {faults!r}; it must be a tuple of names, such as ('crash', 'cut')")
     unknown = [name for name in faults if name not in known]
     if unknown:

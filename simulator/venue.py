@@ -62,6 +62,8 @@ class SimulatedVenue(FailoverVenue):
         self.simulation = _simulation(seed, nodes, faults, clients, durability)
         super().__init__(nodes)
         if only_faults is not None:
+            if not isinstance(only_faults, Iterable):
+                raise ConfigError(f"only_faults is {only_faults!r}; it must be a list of numbers, such as [3]")
             only_faults = list(only_faults)
             if not all(isinstance(number, int) and 0 < number <= STEPS_MAX for number in only_faults):
                 raise ConfigError(f"only_faults is {only_faults!r}; the number of a fault is a whole number from 1")
@@ -251,6 +253,7 @@ def _simulation(
         faults = DEFAULT_FAULTS if nodes == 1 else DEFAULT_CLUSTER_FAULTS
     if nodes == 1:
         return Simulation(seed, 0, clients, faults, "fsync" if durability is None else durability)
+    simulation = ClusterSimulation(seed, 0, clients, faults, "quorum" if durability is None else durability, nodes)
     if "recover" in faults:
         raise ConfigError("the fault 'recover' replaces all clients, so only `seriatim sim` can inject it")
-    return ClusterSimulation(seed, 0, clients, faults, "quorum" if durability is None else durability, nodes)
+    return simulation

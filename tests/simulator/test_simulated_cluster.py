@@ -112,6 +112,9 @@ def test_a_crash_or_a_restart_hits_the_leader(interrupt):
         ({"nodes": True}, "must be 1, 3 or 5, not True"),
         ({"nodes": 3, "durability": "relaxed"}, "durability must be quorum"),
         ({"nodes": 3, "faults": ("old-streams",)}, "no fault 'old-streams'"),
+        ({"nodes": 3, "faults": iter(["crash"])}, "must be a tuple of names"),
+        ({"nodes": 3, "faults": 3}, "must be a tuple of names"),
+        ({"nodes": 3, "only_faults": 3}, "must be a list of numbers"),
         ({"faults": ("partition",)}, "no fault 'partition'"),
     ],
 )
