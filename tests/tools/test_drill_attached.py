@@ -64,7 +64,8 @@ def test_the_report_shows_the_faults_the_terms_and_the_counts_in_a_browser(tmp_p
     terms = [Term(1, 1, -S, None), Term(2, 3, 5 * S, kill), Term(4, 2, 8 * S, None)]
     timeline = Timeline(0, 10 * S, [Latencies(np.ones_like(due_ns), due_ns, acknowledged_ns)], [kill], terms)
     counts = {"acknowledged": 1_000, "lost": 3, "repeated": 0, "elections": 2, "unexplained_elections": 1}
-    result = FailoverSettings(seed=1).summary() | counts | {"faults": {"leader_kill": 1}, "seconds": 10.0}
+    result = FailoverSettings(seed=1, delay_ms=20.0).summary() | counts | {"faults": {"leader_kill": 1}}
+    result |= {"seconds": 10.0, "election_timeout_ms": 500, "partitioned": False}
     page = tmp_path / "drill.html"
     page.write_text(report(result | {"not_partitioned_because": "<img src=x>", "passed": False}, timeline))
     with Browser(tmp_path / "profile") as browser:
@@ -74,6 +75,7 @@ def test_the_report_shows_the_faults_the_terms_and_the_counts_in_a_browser(tmp_p
             return browser.run(f"[...document.querySelectorAll('{selector}')].map(each => each.textContent)")
 
         assert texts("h1") == ["Failover drill: failed"]
+        assert all(text in texts("p")[0] for text in ("was 500 ms", "by 20 ms and lost 0 %", "no partitions"))
         assert texts("dd") == ["1,000", "3", "0", "2", "1"]
         assert texts(".fault") == ["leader kill, member 1: highest latency 1,001 ms"]
         assert texts(".term") == ["term 1: member 1 leads", "term 2: member 3 leads", "term 4: member 2 leads"]
@@ -89,10 +91,18 @@ def test_the_report_shows_the_faults_the_terms_and_the_counts_in_a_browser(tmp_p
         (("--faults", "leader_kill,meteor"), "'meteor' is not one of leader_kill"),
         (("--sessions", "2"), "lower --clients"),
         (("--report", "missing/drill.html"), "missing/drill.html"),
+        (("--report", "drill.html", "--plot", "missing/drill.svg"), "missing/drill.svg"),
+        (("--report", "drill.html", "--plot", "./drill.html"), "different files"),
+        (("--delay-ms", "250"), "outlasts the election timeout of 500 ms"),
+        (("--election-timeout-ms", "60000"), "10000"),
     ],
 )
-def test_a_mistake_is_reported_before_the_drill_begins(arguments: tuple[str, ...], message: str):
+def test_a_mistake_is_reported_before_the_drill_begins(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, arguments: tuple[str, ...], message: str
+):
+    monkeypatch.chdir(tmp_path)
     refused = run_main("drill", "failover", *arguments)
     assert refused.returncode != 0
     assert message in refused.stderr
     assert "Traceback" not in refused.stderr
+    assert not any(tmp_path.iterdir())

@@ -8,6 +8,7 @@ from typing import Any
 
 import click
 
+from seriatim.cluster.admin.init import ELECTION_TIMEOUT_MS
 from seriatim.cluster.config import CLUSTER_SIZES, TIMEOUT_MS
 from seriatim.tools.drill.failover.attached import check_attachable
 from seriatim.tools.drill.failover.linearizability import build_checker, check_linearizability
@@ -21,12 +22,38 @@ from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 
+ELECTION_TIMEOUT_MS_MAX = 10_000
+"""The drill waits a minute for a leader, and an election may take several timeouts."""
+
 
 def _fault_list(_context: click.Context, _option: click.Parameter, text: str | None) -> tuple[Fault, ...]:
     names = [] if text is None else text.replace("-", "_").split(",")
     if unknown := [name for name in names if name not in list(Fault)]:
         raise click.BadParameter(f"{unknown[0]!r} is not one of {', '.join(Fault)}.")
     return tuple(map(Fault, dict.fromkeys(names)))
+
+
+def _check_settings(settings: FailoverSettings) -> None:
+    if settings.sessions is not None and settings.sessions < settings.clients:
+        raise click.UsageError(f"each of the {settings.clients} clients needs a session; lower --clients")
+    timeout_ms = settings.election_timeout_ms or ELECTION_TIMEOUT_MS
+    if 2 * settings.delay_ms >= timeout_ms:
+        raise click.UsageError(
+            f"a round trip of {2 * settings.delay_ms:g} ms outlasts the election timeout of {timeout_ms} ms; "
+            "lower --delay-ms, or raise --election-timeout-ms"
+        )
+    check_attachable(settings)
+
+
+def _check_outputs(files: list[Path]) -> None:
+    """Fail before the run if a file cannot be written, and leave no empty one in case the run fails."""
+    if len({file.resolve() for file in files}) < len(files):
+        raise click.UsageError("--report and --plot need different files")
+    for file in files:
+        is_new = not file.exists()
+        file.open("a").close()
+        if is_new:
+            file.resolve().unlink()
 
 
 @click.command("failover", short_help="Kill, pause and partition a cluster's members under load.")
@@ -38,7 +65,7 @@ def _fault_list(_context: click.Context, _option: click.Parameter, text: str | N
 @option("--rate", type=Integer(100, 100_000), default=1_000, help="Commands per second per client.")
 @option(
     "--election-timeout-ms",
-    type=Integer(TIMEOUT_MS.minimum, TIMEOUT_MS.maximum),
+    type=Integer(TIMEOUT_MS.minimum, ELECTION_TIMEOUT_MS_MAX),
     show_default="that of a new cluster",
     help="The cluster's election timeout.",
 )
@@ -78,11 +105,8 @@ def command(
       unshare -Ur seriatim drill failover --nodes 5 --seed 7
     """
     settings = FailoverSettings(**options)
-    if settings.sessions is not None and settings.sessions < settings.clients:
-        raise click.UsageError(f"each of the {settings.clients} clients needs a session; lower --clients")
-    check_attachable(settings)
-    for file in filter(None, (report_file, plot_file)):
-        file.open("a").close()  # fail before the run, not after it
+    _check_settings(settings)
+    _check_outputs([file for file in (report_file, plot_file) if file])
     with drill_folder() as folder:
         checker = build_checker(folder) if linearizability else None
         with progress("injecting faults", 1) as advance:

@@ -60,11 +60,16 @@ def report(result: Mapping[str, Any], timeline: Timeline) -> str:
 
 
 def _summary(result: Mapping[str, Any]) -> str:
-    return (
+    text = (
         f"{result['nodes']} members and {result['sessions']:,} sessions at {result['commands_per_second']:,} commands "
         f"per second, through {sum(result['faults'].values()):,} faults in {result['seconds']:,.0f} s. "
-        f"The seed was {result['seed']}."
+        f"The election timeout was {result['election_timeout_ms']:,} ms, and the seed {result['seed']}."
     )
+    if result["delay_ms"] or result["loss_percent"]:
+        text += f" The network delayed packets by {result['delay_ms']:g} ms and lost {result['loss_percent']:g} %."
+    if not result["partitioned"]:
+        text += " Without network namespaces there were no partitions, and a lost machine was only frozen."
+    return text
 
 
 def _plots(timeline: Timeline, nodes: int) -> Iterator[str]:
