@@ -18,7 +18,7 @@ from seriatim.errors import ConfigError
 CLUSTER_SIZES = (3, 5)
 """The sizes of a new cluster."""
 MEMBERS_MAX = 7
-"""As in `journal/src/membership.rs`."""
+"""Maximum number of voters and learners together, as in `journal/src/membership.rs`."""
 CLUSTER_ID_BYTES = 16
 MEMBER_ID_MAX = 65_535
 TIMEOUT_MS = Range(20, 60_000)
@@ -119,7 +119,7 @@ class ClusterConfig:
         members: The members, in the order of their ids. The cluster itself knows which of them vote.
         election_timeout_ns: Time without a leader after which a follower is willing to vote.
         stall_timeout_ns: Time for which a leader's disk may hang before it hands over.
-        file: The file that they were read from, which a running member reads again when it changes.
+        file: The file that the settings were read from, which a running member reads again when it changes.
         standbys: The standbys, in the order of their ids.
     """
 

@@ -1,4 +1,4 @@
-"""Tells a dead peer from a slow one, by asking its kernel.
+"""Distinguishes a dead peer from a slow one, by TCP probes that the peer's kernel acknowledges.
 
 A member keeps a TCP connection to each peer's process, and sends a byte on it at short intervals. The peer's kernel
 closes the connection at once if the process dies, and acknowledges the bytes however slow the process is. If it does
@@ -23,9 +23,9 @@ from seriatim.cluster.peer_service.source import Source, Stopped
 PROBES_PER_ELECTION_TIMEOUT = 20
 PROBE_INTERVAL_MIN_NS = 25_000_000
 UNACKNOWLEDGED_PROBES = 6
-"""Probes after which a machine counts as dead. They outlast a delayed acknowledgement, 40 ms, and a lost packet."""
+"""Unacknowledged probes after which a machine counts as dead. They outlast a delayed ACK (40 ms) and a lost packet."""
 RECONNECT_PROBES = 40
-"""Unacknowledged probes after which the connection is replaced, because TCP retries ever more seldom."""
+"""Unacknowledged probes after which the connection is replaced, because TCP backs off exponentially."""
 SETTLE_NS = 2_000_000
 """Silence after which the last messages of a dead process are taken to have arrived."""
 CONNECT_TIMEOUT_S = 2.0
@@ -35,7 +35,7 @@ RETRY_S = 0.2
 class FailureDetector(Closeable):
     """Watches the peers of a member, each on a thread. A context manager.
 
-    It calls `suspect` with a peer that seems dead, and the silence in Raft that would confirm it.
+    It calls `suspect` with a peer that seems dead, and the time without a Raft message that would confirm it.
     """
 
     def __init__(self, cluster: ClusterConfig, member_id: int, suspect: Callable[[int, int], None]) -> None:
@@ -60,7 +60,7 @@ class FailureDetector(Closeable):
             ).start()
 
     def close(self) -> None:
-        """End the calls of `suspect`. It does not wait for a thread that is connecting."""
+        """Stop calling `suspect`. Does not wait for a thread that is connecting."""
         with self._lock:
             while self._stops:
                 self._stops.popitem()[1].set()

@@ -8,7 +8,7 @@ log = Log("seriatim.cluster")
 
 
 class ClusterFileWatch:
-    """The newest valid content of the file from which `cluster` was read, perhaps for the node `node_id`."""
+    """The newest valid content of the file from which `cluster` was read, optionally for the node `node_id`."""
 
     def __init__(self, cluster: ClusterConfig, node_id: int | None = None) -> None:
         self.cluster = cluster
@@ -17,7 +17,7 @@ class ClusterFileWatch:
         self._handled: bytes | str | None = None
 
     def poll(self) -> None:
-        """Read the file. A content counts once two calls have seen it, because a copy may be half written."""
+        """Read the file. New content applies once two calls have seen it, because a copy may be half written."""
         if (file := self.cluster.file) is None:
             return
         try:

@@ -108,7 +108,7 @@ class MemberRun(Closeable):
         self._detector.set_peers(cluster)
 
     def operate(self, operation: str, member_id: int) -> tuple[str, bool] | None:
-        """Pass on an operator's request. Return None if it is accepted, else the reason and whether that passes."""
+        """Pass on an operator's request. Return None if it is accepted, else the reason and whether it is temporary."""
         operations = {"transfer": self._native.transfer, "add": self._native.add, "remove": self._native.remove}
         return self._native.upgrade() if operation == "upgrade" else operations[operation](member_id)
 

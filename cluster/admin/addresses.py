@@ -40,8 +40,8 @@ class AddressPlan:
             raise ConfigError(f"the hosts include {mistakes[0]!r}; give names or addresses, and the ports separately")
 
     def settings(self, retired: Collection[tuple[str, int]] = ()) -> list[Settings]:
-        """The address keys of each member's table. None has one of the `retired` hosts and ports: a port for all
-        members counts up past those. Raises ConfigError.
+        """The address keys of each member's table. No `retired` address is reused: a port that is given for all
+        members is incremented past them. Raises ConfigError.
         """
         hosts = [host.strip("[]") for host in _per_member(self.hosts or [LOOPBACK], self.nodes, "hosts")]
         taken = {*self.peer_ports, *self.ingress_ports, *self.recorder_ports, *(port for _, port in retired)}

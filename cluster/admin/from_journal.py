@@ -5,7 +5,7 @@ the others are learners with empty journals.
 2. One transaction turns the journal into the first member's, and notes the digest of the staged cluster file.
 3. The files are moved into place, the cluster file last.
 
-After a crash before step 2 the next attempt begins anew. After a later one it finds the note, and completes step 3.
+After a crash before step 2 the next attempt starts over. After a later crash it finds the note, and completes step 3.
 """
 
 import hashlib
@@ -55,7 +55,7 @@ def init_from_journal(
     """Create a cluster in `folder` whose member 1 continues a stopped single node's journal, and return the path of its
     file. `key_file` has the node's key, by default `operator.key` in `folder`; a node without one gets a new key.
 
-    A backup opens a generation, as under a single node. Raises ConfigError and `JournalError`; repeat the call then.
+    A backup opens a generation, as under a single node. Raises ConfigError and `JournalError`; a retry is safe.
     """
     file = Path(folder).expanduser().absolute() / init.CLUSTER_FILE
     with Conversion.open(file, Path(journal).expanduser(), plan, key_file) as conversion:
@@ -150,7 +150,7 @@ class Conversion:
         folder, members = self._file.parent, dict(enumerate(self._plan.settings(retired), first_id))
         init.check_absent(folder, map(init.member_folder, members))
         if self._own_key_file.exists() and read_key(self._own_key_file) != self.old_key:
-            raise ConfigError(f"{self._own_key_file} has another key than {self._key_file}; remove the wrong one")
+            raise ConfigError(f"{self._own_key_file} and {self._key_file} hold different keys; remove the wrong one")
         check_complete(self.journal)
         with Meta(self.journal) as meta:
             cluster_id, segment_bytes = meta.cluster_id, meta.segment_bytes
@@ -209,7 +209,7 @@ class Conversion:
 
 
 def _keep_replaced(path: Path) -> None:
-    """Give a file that is about to be replaced a second name."""
+    """Keep a file that is about to be replaced under a second name."""
     if path.is_file():
         names = (path.with_name(f"{path.name}.replaced-{number}") for number in itertools.count(1))
         os.link(path, next(name for name in names if not name.exists()))

@@ -117,7 +117,7 @@ def check_absent(folder: Path, names: Iterable[str]) -> None:
 
 
 def make_folders(folder: Path, undo: contextlib.ExitStack) -> None:
-    """Create a directory and its parents durably, as far as they are missing."""
+    """Create a directory and its parents durably, unless they exist."""
     for missing in reversed([path for path in (folder, *folder.parents) if not path.exists()]):
         missing.mkdir()
         undo.callback(_remove_if_empty, missing)

@@ -34,7 +34,7 @@ def add(file: Path, plan: AddressPlan, ca_key: Path, *, timeout_s: float = TIMEO
 def replace(
     file: Path, member_id: int, plan: AddressPlan | None, ca_key: Path, *, timeout_s: float = TIMEOUT_S
 ) -> MemberConfig:
-    """Remove a member, and add one with a new id. Without a `plan` that has the old one's addresses.
+    """Remove a member, and add one with a new id. Without a `plan`, the new one takes the old one's addresses.
 
     The removal comes first, because a member that is down only raises the majority while it counts as a voter.
     Raises OperationIncomplete if the addition then fails.
@@ -130,7 +130,7 @@ def _join(
 
 
 def _table(cluster: ClusterConfig, member_id: int, settings: Settings) -> Settings:
-    """A member that shares its machine with one that has a media driver of its own gets one too."""
+    """The new member's table. It gets its own media driver if another member on its machine has one."""
     host = str(settings["peer"]).rpartition(":")[0]
     is_shared = any(member.aeron_dir and member.peer.rpartition(":")[0] == host for member in cluster.members)
     driver = {"aeron-dir": own_driver(cluster.cluster_id, member_id)} if is_shared else {}
@@ -138,7 +138,7 @@ def _table(cluster: ClusterConfig, member_id: int, settings: Settings) -> Settin
 
 
 def _plan_addresses(cluster: ClusterConfig, plan: AddressPlan) -> Settings:
-    """Default ports count up past those in use. A port that the operator has named is taken as it is."""
+    """Default ports are incremented past those in use. A port that the operator has named is taken as it is."""
     if not plan.hosts and not all(member.address[0].startswith("127.") for member in cluster.members):
         raise ConfigError("name the new member's host, with --host")
     plan = replace_fields(

@@ -60,7 +60,7 @@ class LeaderClient:
     def carry_out(
         self, operation: str, member_id: int, is_done: Callable[[Status], bool], *, was_accepted: bool = False
     ) -> Status:
-        """Make a request until a leader has accepted it and shows a status for which `is_done`. Return that status."""
+        """Make a request until a leader has accepted it and its status satisfies `is_done`. Return that status."""
         deadline, accepted_term, repeat_at = time.monotonic() + self._timeout_s, 0, 0.0
         was_lost, reason = False, "the time has run out"
         while time.monotonic() < deadline:

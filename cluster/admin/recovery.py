@@ -39,7 +39,7 @@ class RecoveryRefused(SeriatimError):
 
 @dataclass(frozen=True, slots=True)
 class Survivor:
-    """Another member or standby that runs."""
+    """Another member or standby that is still running."""
 
     name: str
     id: int
@@ -64,7 +64,7 @@ def recover_cluster(
     `survivor_id`, by default the one on this machine. Return what is kept and what the others have.
 
     The new cluster has recorders and publishers if the old one had. `force` overrides the objections; `dry_run` only
-    returns them. Raises RecoveryRefused, ConfigError, `JournalError` and the errors of `Node`; repeat the call then.
+    returns them. Raises RecoveryRefused, ConfigError, `JournalError` and the errors of `Node`; a retry is safe.
     """
     file = Path(file).expanduser().absolute()
     check_size(plan.nodes)

@@ -44,7 +44,7 @@ def catch_up(
     """Append blocks from the other members to this member's journal, whose writer must be closed.
 
     Returns once the segments reach block `through_index` and are close to the end of a source's, or once `stop` is set.
-    It also returns if no member has supplied a block for `TIMEOUT_S`, or none does while they have no leader.
+    It also returns after `TIMEOUT_S` without a block, or sooner if the others need this member's vote for an election.
     `on_progress` gets the index of the last block several times a second. After a crash the journal opens, or `repair`
     completes it.
 
@@ -105,8 +105,9 @@ class Copier:
             short_batches = short_batches + 1 if sum(map(len, values)) < BATCH_BYTES // 2 else 0
 
     def _prepare_for(self, source: Source, values: list[bytes]) -> None:
-        """Store what these blocks need, before them. It is requested after them, because the source may be copying too.
-        So no journal ever has a block without its skip.
+        """Store the origin and the skips before the blocks, so that no journal ever has a block without its skip.
+
+        They are requested after the blocks, because the source may still be copying them itself.
         """
         self._adopt_origin(source)
         meta, skips = self._writer.meta, source.inventory().skips

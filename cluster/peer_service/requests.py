@@ -10,7 +10,7 @@ from seriatim.cluster.peer_service.protocol import Fields
 
 OPERATIONS = ("transfer", "add", "remove", "upgrade")
 TIMEOUT_S = 5.0
-"""Time after which the child gives a request up. The member then ignores it too."""
+"""Time after which the child abandons a request. The member then ignores it too."""
 NOT_RUNNING: Fields = {"refused": "the leader has changed or is hung; try again", "temporary": True}
 
 

@@ -120,7 +120,7 @@ class PeerServer:
                 self._log.warning("the peer service has refused a connection", address=address, error=str(error))
 
     def _pass_to_member(self, connection: ssl.SSLSocket, request: Fields) -> None:
-        """Give a failure detector's connection to the parent, so that it closes at once when that dies."""
+        """Give a failure detector's connection to the parent, so that it closes as soon as the parent dies."""
         if not isinstance(member_id := request.get("member"), int):
             raise CopyFailed("its watch request names no member")
         socket.send_fds(self._parent, [json.dumps({"watcher": member_id}).encode()], [connection.fileno()])

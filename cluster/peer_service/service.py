@@ -43,7 +43,7 @@ class ServerSettings:
     certificate: str
     key: str
     names: dict[str, bool]
-    """The certificate names in the cluster file, each with True for a member's, which may also make requests."""
+    """The certificate names in the cluster file, mapped to True for members, which may also make requests."""
     listener_fd: int
     parent_fd: int
 

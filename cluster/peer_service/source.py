@@ -74,7 +74,7 @@ class Source(Closeable):
         return fields["created_ns"], dict(zip(fields["schemas"], split_values(payload), strict=True))
 
     def operate(self, operation: str, member_id: int) -> Fields:
-        """Make an operator's request. In the result, `refused` is the reason or None, and `temporary` qualifies it."""
+        """Make an operator's request. Return `refused`, a reason or None, and `temporary`, true if a retry may work."""
         return self._request(do=operation, member=member_id)[0]
 
     def log_end(self) -> Position:

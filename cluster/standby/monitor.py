@@ -16,7 +16,7 @@ from seriatim.cluster.peer_service.source import Source, Stopped
 POLL_S = 0.25
 RECONNECT_S = 1.0
 FRESH_S = 2.0
-"""Age up to which a member's report counts."""
+"""Age after which a member's report is ignored."""
 
 
 class Progress(NamedTuple):

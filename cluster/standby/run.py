@@ -1,4 +1,4 @@
-"""A running standby: the copier of a member's catch-up, without an end.
+"""A running standby: the copier of a member's catch-up, run continuously.
 
 main thread        reports the status and the counters five times a second
 copier thread      appends one member's blocks to the journal, and changes to another if that one fails or falls behind
@@ -123,7 +123,7 @@ class Standby(Closeable):
             self._retention.do_work()
 
     def _mark_if_in_sync(self) -> None:
-        """Show a recorder beside the standby that it has what a leader had committed a moment ago."""
+        """Mark the journal as in sync, for a recorder, once it has all that a leader has recently committed."""
         target = self._target
         if target is not None and time.monotonic() - target.at < FRESH_S:
             if self._position.index < target.commit:

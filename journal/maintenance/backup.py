@@ -50,8 +50,8 @@ BATCH_BYTES = 32 << 20
 NO_END = 1 << 62
 """Greater than every block index."""
 SNAPSHOTS_PINNED = 3
-"""The newest snapshots are opened before a copy begins. By its end a recorder may have replaced them all with ones that
-lie beyond the copy, and a truncated journal cannot be replayed without one.
+"""Number of the newest snapshots that are opened before a copy begins. By its end a recorder may have replaced them all
+with ones that lie beyond the copy, and a truncated journal cannot be replayed without one.
 """
 
 
@@ -334,7 +334,7 @@ def segment_snapshots(folder: Path) -> dict[int, int]:
 
 def _copy_snapshots(folder: Path, target: Path, indices: list[int], pinned: Mapping[int, BinaryIO]) -> int:
     """Replace the copy's snapshots with `indices`, and return how many it has. The oldest of each segment stays, so
-    that no moment needs a long replay, and a copy that does not begin with block 1 can be replayed at all.
+    that no seq needs a long replay, and a copy that does not begin with block 1 can be replayed at all.
     """
     existing = scan(target).snapshots
     for index in indices:

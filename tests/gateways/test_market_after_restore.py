@@ -21,8 +21,8 @@ TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269,
 
 def trade(node: NodeProcess, price: int) -> None:
     with node.client() as client:
-        for name, side in enumerate((Side.BUY, Side.SELL), 1):
-            client.call(NewOrder(name, 1, side, 1, price))
+        for cl_ord_id, side in enumerate((Side.BUY, Side.SELL), 1):
+            client.call(NewOrder(cl_ord_id, 1, side, 1, price))
 
 
 def test_subscribers_are_notified_and_get_the_restored_history(tmp_path: Path):

@@ -9,6 +9,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from seriatim._common.ports import free_ports
 from seriatim.aeron import Aeron
 from seriatim.client import Client
 from seriatim.engine import NewOrder, ReduceOrder, SetPhase
@@ -41,7 +42,7 @@ def routes(port: int) -> dict[str, tuple[tuple[str, ...], str, str]]:
 @contextmanager
 def venue_and_receiver(name: str, folder: Path, aeron_dir: str) -> Iterator[tuple[PublishingVenue, Receiver]]:
     """Start a venue and a receiver that use this transport."""
-    options, channel, requests = routes(free_port() & ~1)[name]
+    options, channel, requests = routes(free_ports(1, width=2)[0])[name]
     with (
         market(folder, aeron_dir, *options) as venue,
         Receiver(channel, requests=requests, aeron_dir=aeron_dir) as receiver,

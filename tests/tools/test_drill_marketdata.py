@@ -6,12 +6,12 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from seriatim._common.ports import free_ports
 from seriatim.engine import Engine
 from seriatim.marketdata import Books
 from seriatim.tools.bench import engine_flow
 from seriatim.tools.drill.book_checker import BookChecker, BookSample, digest_of_books, digest_of_engine
 from seriatim.tools.drill.marketdata import CHANNELS, MarketDataDrillOptions, marketdata_drill
-from seriatim.tools.supervisor.helpers import free_port
 from tests.command_line import output_of
 
 OPERATIONS = 6_000
@@ -19,7 +19,7 @@ OPERATIONS = 6_000
 
 @pytest.mark.parametrize("channel", CHANNELS)
 def test_under_packet_loss_every_book_matches_the_engine(channel: str, tmp_path: Path):
-    options = MarketDataDrillOptions(channel, loss=0.05, seed=7, rate=5_000, port=free_port() & ~1)
+    options = MarketDataDrillOptions(channel, loss=0.05, seed=7, rate=5_000, port=free_ports(1, width=2)[0])
     verdict = marketdata_drill(options, engine_flow.generate(OPERATIONS, lambda _: None), engine_flow.TERMS, tmp_path)
     assert verdict["passed"], verdict
     assert verdict["gaps"] > 0
@@ -30,7 +30,7 @@ def test_under_packet_loss_every_book_matches_the_engine(channel: str, tmp_path:
 
 
 def test_snapshots_alone_rebuild_the_book_after_each_loss(tmp_path: Path):
-    options = MarketDataDrillOptions("ipc", loss=0.02, seed=7, rate=5_000, asks=False, port=free_port() & ~1)
+    options = MarketDataDrillOptions("ipc", loss=0.02, seed=7, rate=5_000, asks=False, port=free_ports(1, width=2)[0])
     verdict = marketdata_drill(options, engine_flow.generate(OPERATIONS, lambda _: None), engine_flow.TERMS, tmp_path)
     assert verdict["passed"], verdict
     assert verdict["requests"] == 0
@@ -55,7 +55,7 @@ def test_the_checker_finds_a_wrong_book_and_a_book_from_another_seq():
 def test_the_command_prints_its_result_and_leaves_nothing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
-    port = free_port() & ~1
+    port = free_ports(1, width=2)[0]
     options = "--channel", "udp", "--operations", 2_000, "--port", port, "--json"
     assert json.loads(output_of("drill", "marketdata", *options))["passed"]
     assert list(tmp_path.iterdir()) == []

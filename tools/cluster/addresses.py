@@ -31,31 +31,31 @@ address_options = stacked(
         type=IntegerList(1, PORT_MAX),
         metavar="PORT,...",
         show_default=f"{PEER_PORT} with --hosts",
-        help="Port, UDP and TCP, at which each member is reached by the others. Given one port, members that share a "
-        "host count up from it.",
+        help="Port, UDP and TCP, at which each member is reached by the others. Given one port, members on the same "
+        "host get consecutive ones.",
     ),
     click.option(
         "--ingress-ports",
         type=IntegerList(1, PORT_MAX),
         metavar="PORT,...",
         show_default=f"{INGRESS_PORT} with --hosts",
-        help="UDP port on which each member receives commands, or one port as above.",
+        help="UDP port on which each member receives commands; a list or one port, like --peer-ports.",
     ),
     click.option(
         "--recorder-ports",
         type=IntegerList(1, PORT_MAX),
         metavar="PORT,...",
         show_default=f"no recorders; after a recovery, {RECORDER_PORT} if there were any",
-        help="UDP port on which the recorder beside each member serves clients, or one port as above. Gateways need "
-        "recorders.",
+        help="UDP port on which the recorder beside each member serves clients; a list or one port, like "
+        "--peer-ports. Gateways need recorders.",
     ),
     click.option(
         "--publisher-ports",
         type=IntegerList(1, PORT_MAX - 1),
         metavar="PORT,...",
         show_default=f"no publishers; after a recovery, {PUBLISHER_PORT} if there were any",
-        help="UDP port from which the publisher beside each member sends market data, or one port as above. It "
-        "receives requests on the next port.",
+        help="UDP port from which the publisher beside each member sends market data; a list or one port, like "
+        "--peer-ports. It receives requests on the next port.",
     ),
 )
 """The keyword arguments of `address_plan`."""

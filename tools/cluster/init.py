@@ -35,8 +35,8 @@ def init_command(folder: Path, *, journal: Path | None, key_file: Path | None, a
     Nothing is overwritten. Each machine needs cluster.toml, ca.pem, operator.key and its own member-N directory, which
     must then exist nowhere else.
 
-    With --from, member 1 trades alone at first. The others copy its log, and each becomes a voter when it has caught
-    up. No single node can run on JOURNAL afterwards. If the command is interrupted, run it again.
+    With --from, member 1 is the only voter at first. The others copy its log, and each becomes a voter when it has
+    caught up. No single node can run on JOURNAL afterwards. If the command is interrupted, run it again.
 
     \b
     Examples:

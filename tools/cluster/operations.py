@@ -39,7 +39,7 @@ new_member_options = stacked(
             type=Integer(1, PORT_MAX - 1),
             show_default=f"the first unused one from {port}",
             metavar="PORT",
-            help=f"Its {name} port, as in `seriatim cluster init`.",
+            help=f"The new member's {name} port, as in `seriatim cluster init`.",
         )
         for name, port in PORTS.items()
     ),
@@ -114,14 +114,14 @@ def replace_command(
     _show_new_member(file, member, member_id, as_json=as_json)
 
 
-@click.command("remove", short_help="Remove a member for good.")
+@click.command("remove", short_help="Remove a member permanently.")
 @file_argument
 @member_argument
 @request_options
 def remove_command(file: Path, member_id: int, *, timeout_s: float, as_json: bool) -> None:
     """Remove member ID from the running cluster in FILE, and from FILE. A leader hands over first.
 
-    It is refused if no majority of the remaining voters runs. The id is never used again.
+    The removal is refused unless a majority of the remaining voters is running. The id is never used again.
 
     \b
     Example:

@@ -33,7 +33,9 @@ WOULD_REFUSE = 3
 @address_options
 @key_file_option(f"Operator's key, which the new cluster keeps. [default: {OPERATOR_KEY_FILE} beside FILE]")
 @option("--dry-run", is_flag=True, help="Only report what would be kept. Exits with 3 if the command would refuse.")
-@option("--force", is_flag=True, help="Recover although the old cluster could run, or another survivor has more.")
+@option(
+    "--force", is_flag=True, help="Recover although the old cluster could run, or another survivor has a newer log."
+)
 @option(
     "--timeout",
     "timeout_s",
@@ -54,7 +56,7 @@ def recover_command(
     as_json: bool,
     **addresses: Any,
 ) -> None:
-    """Replace the cluster in FILE, whose majority is lost for good, by one that continues a survivor's journal.
+    """Replace the cluster in FILE, whose majority is lost for good, with one that continues a survivor's journal.
 
     Commands that only the lost members had are lost, even if they were acknowledged. The new cluster opens a
     generation, with every instrument halted. It has new certificates, member ids and addresses: a port that the old
