@@ -22,7 +22,7 @@ class PeerAddresses:
         self._member_ids: set[int] = set()
 
     def update(self, listed: ClusterConfig, status: dict[str, Any]) -> None:
-        """Apply the file's content and the node's status. One without a membership leaves the last one in force."""
+        """Apply the file's content and the node's status. A status without a membership keeps the previous one."""
         member_ids = {*status["voters"], *status["learners"]} if "voters" in status else self._member_ids
         if listed is self._listed and member_ids == self._member_ids:
             return
@@ -34,7 +34,7 @@ class PeerAddresses:
             log.warning(FILE_LACKS_MEMBERS, members=[member.id for member in kept])
 
     def _merged(self, listed: ClusterConfig, kept: list[MemberConfig]) -> ClusterConfig:
-        """Of two members with the same address, the one with the higher id has replaced the other."""
+        """Add `kept` to `listed`. If two members share an address, the higher id has replaced the other."""
         merged = replace(listed, members=(listed.member(self._node_id),))
         for member in sorted((*listed.members, *kept), key=lambda member: -member.id):
             with suppress(ConfigError):

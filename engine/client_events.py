@@ -30,7 +30,7 @@ class Outcome:
     number: int
     """The number of the command in its session."""
     executed: bool
-    """Whether the command is in the log. If not, it never will be: the query has consumed its number."""
+    """True if the command is in the log. If not, it never will be: the query has consumed its number."""
     seq: int
     """The position in the log of the command or, if it was not executed, of the query."""
     time_ns: int

@@ -17,7 +17,7 @@ STALL_S = 3.0
 RETRY_S = 0.2
 """Pause after all sources were tried."""
 SNAPSHOT_DELAY_S = 10.0
-"""How long to wait for an unreachable member that may still have the next block. After that a snapshot is copied
+"""Time to wait for an unreachable member that may still have the next block. After that a snapshot is copied
 instead, which leaves a gap in this member's history.
 """
 

@@ -22,7 +22,7 @@ MakeRequest = Callable[[int, bytes], Request]
 IDLE_TIMEOUT_S = 2.0
 """Idle time after which a pooled connection is discarded, because the recorder will soon close it."""
 DISCOVERY_TIMEOUT_S = 2.0
-"""How long a client without a configured recorder looks for one."""
+"""Time for which a client without a configured recorder looks for one."""
 
 
 def recorder_channel(config: ClientConfig) -> str:

@@ -55,7 +55,7 @@ class Link:
 
     @property
     def waits(self) -> bool:
-        """Whether calls may wait for the node or for room."""
+        """True if calls may wait for the node or for send capacity."""
         return self._link.core.waits
 
     @waits.setter

@@ -20,7 +20,7 @@ class NamedSession(NamedTuple):
     client_tag: bytes
     """The tag that a logon set last; zeros for none."""
     has_orders: bool
-    """Whether it has a live order."""
+    """True if the session has a live order."""
 
 
 def named_sessions(config: ClientConfig) -> list[NamedSession]:
