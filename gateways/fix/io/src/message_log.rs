@@ -1,7 +1,7 @@
 //! The human-readable message log: one line per message, with its time, and `|` for SOH. Passwords are masked. Market
 //! data is omitted, because that of hundreds of clients would fill a disk.
 
-use fix::wire::frames::{SOH, ScanResult, find};
+use fix::wire::frames::{SOH, ScanResult, find, number};
 use fix::wire::message::Parser;
 use fix::wire::tags::{LOGON, Tag};
 use fix::wire::time::write_time;
@@ -62,7 +62,8 @@ impl MessageLog {
             self.lines.extend_from_slice(&write_time(now_ns));
             self.lines.extend_from_slice(direction);
             match self.parser.read(frame).filter(|message| is_message && message.kind() == LOGON) {
-                None => self.lines.extend(frame.iter().map(|byte| printable(*byte))),
+                None if is_message => self.lines.extend(frame.iter().map(|byte| printable(*byte))),
+                None => self.add_garbled(frame),
                 Some(logon) => {
                     for (tag, value) in logon.fields() {
                         let value = if SECRET_TAGS.contains(&tag) { b"***" } else { value };
@@ -74,6 +75,18 @@ impl MessageLog {
                 }
             }
             self.lines.push(b'\n');
+        }
+    }
+
+    /// Adds bytes that are not a message. They may be a logon with a wrong length or checksum.
+    fn add_garbled(&mut self, bytes: &[u8]) {
+        for field in bytes.split_inclusive(|byte| *byte == SOH) {
+            let tag = field.split(|byte| *byte == b'=').next().unwrap_or_default();
+            if number(tag).is_some_and(|tag| SECRET_TAGS.contains(&(tag as Tag))) {
+                self.lines.extend(tag.iter().chain(b"=***|"));
+            } else {
+                self.lines.extend(field.iter().map(|byte| printable(*byte)));
+            }
         }
     }
 }
@@ -121,5 +134,12 @@ mod tests {
         assert!(lines[0].contains("|58=two?lines|554=***|10="), "{}", lines[0]);
         assert!(lines[1].contains("|554=secret|"), "only a logon has a password there");
         assert_eq!(lines[2], "19700101-00:00:01.000 < rubbish");
+    }
+
+    #[test]
+    fn the_password_of_a_garbled_logon_is_masked() {
+        let mut log = MessageLog::new(true);
+        log.received(b"8=FIX.4.4\x019=16\x0135=A\x01554=secret\x0110=999\x01", 0);
+        assert_eq!(log.take(), b"19700101-00:00:00.000 < 8=FIX.4.4|9=16|35=A|554=***|10=999|\n");
     }
 }
