@@ -19,6 +19,7 @@ impl IssuedIds {
         }
         events.iter().try_for_each(|event| match event {
             Event::Accepted(accepted) => issue("order", &mut self.order, accepted.order_id),
+            Event::AcceptedExtended(accepted) => issue("order", &mut self.order, accepted.order_id),
             Event::Filled(fill) => issue("trade", &mut self.trade, fill.trade_id),
             _ => Ok(()),
         })
