@@ -109,8 +109,8 @@ impl<C: Connection> CatchUp<C> {
         self.turn.is_some()
     }
 
-    /// Takes one step, unless the queue holds `queue_limit` events. Returns true once it has all through `last`, or a
-    /// report of their loss.
+    /// Takes one step, unless the queue holds `queue_limit` events. Returns true once it has all events through
+    /// `last`, or a report of their loss.
     pub fn poll(
         &mut self,
         queue: &mut EventQueue,

@@ -109,7 +109,7 @@ impl<C: Connection> Candidate<C> {
         self.reopen_ns = self.reopen_ns.max(from_ns + BACKOFF_MIN_NS);
     }
 
-    /// Returns the last term in which it has announced a leader, or 0.
+    /// Returns the last term in which the member has announced a leader, or 0.
     fn term(&self) -> u64 {
         self.peer.as_ref().map_or(0, |peer| peer.handshake.term)
     }

@@ -7,7 +7,7 @@ use std::fmt;
 /// A failure of a link or a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Error {
-    /// It was closed, or has never connected.
+    /// The client was closed, or has never connected.
     NotConnected,
     /// The node is unreachable, and no command is pending.
     Disconnected(String),
@@ -19,7 +19,7 @@ pub enum Error {
     Restored {
         /// The session's id; 0 if the logon gave only its name.
         session: u32,
-        /// The last of the client's events that still holds; 0 if none does.
+        /// The last of the client's events that the backup has; 0 if it has none.
         last_event: u64,
     },
     /// The node is of a release that supports one session per connection.

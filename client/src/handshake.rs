@@ -16,7 +16,7 @@ const RESEND_MIN_NS: i64 = SECOND_NS;
 const RESEND_MAX_NS: i64 = 4 * SECOND_NS;
 
 /// A member that was restarted does not know a connection until it reads a `Connect`. The last one is thus repeated
-/// unchanged at this interval while a member is silent. One that has read it before ignores it.
+/// unchanged at this interval while a member is silent. A member ignores a duplicate.
 const REPEAT_NS: i64 = 100 * MS_NS;
 /// Silence after which a member has missed an announcement.
 const OVERDUE_NS: i64 = 300 * MS_NS;
@@ -41,7 +41,7 @@ pub struct Handshake {
     pub silent_ns: i64,
     /// The last term for which the member has announced a leader, or 0.
     pub term: u64,
-    /// The last frame that it has announced as executed.
+    /// The last frame that the member has announced as executed.
     pub seq: u64,
     /// Time of the last `Connect`, new or repeated.
     repeated_ns: i64,

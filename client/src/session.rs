@@ -21,7 +21,7 @@ use sequencer::session::drop_copies::CopyPosition;
 pub(crate) enum State {
     /// The program has not connected it, or has closed it.
     Closed,
-    /// It logs on once there is a connection, and not before this time.
+    /// The session logs on once there is a connection, and not before this time.
     Waiting {
         retry_ns: i64,
     },
@@ -30,7 +30,7 @@ pub(crate) enum State {
         correlation_id: u64,
         sent_ns: i64,
     },
-    /// It is logged on over a new path, and reads the old one to its end first.
+    /// The session is logged on over a new path, and drains the old one first.
     Moving {
         opened: Opened,
         until_ns: i64,
@@ -38,7 +38,7 @@ pub(crate) enum State {
     LoggedOn,
     /// The node has refused to take it back. The program's next call tries again.
     Refused,
-    /// Another client has it. Trying again would make the two take it from each other for ever.
+    /// Another client has taken the session over. With a retry, the two would keep taking it from each other.
     TakenOver,
 }
 
@@ -153,8 +153,8 @@ impl<C: Connection> Session<C> {
         self.protocol.as_ref().map_or(self.queue.last_received(), ClientSession::last_event)
     }
 
-    /// Returns the last event for a logon to name, so that the node can tell whether a restore has lost it. A node that
-    /// does not number events may not know that field's message.
+    /// Returns the last event for a logon to name, so that the node can detect whether a restore has lost it. A node
+    /// that does not number events may not know that field's message.
     pub(crate) fn position(&self) -> Option<u64> {
         let last_event = self.last_known_event().number;
         (self.has_history && self.logon.map_or(last_event != 0, |logon| logon.next_event != 0)).then_some(last_event)

@@ -242,7 +242,7 @@ impl Consensus {
         id == self.config.id || self.recent_status(id).is_some()
     }
 
-    /// Returns true if a peer has not missed its last report. One that has died counts as connected for much longer.
+    /// Returns true if a peer has not missed its last report. This detects a death sooner than `is_connected`.
     pub(crate) fn is_responding(&self, id: MemberId) -> bool {
         let since_ns = self.now.steady_ns - (HEARTBEAT_TICKS as i64 + 1) * self.config.tick_ns();
         self.report(id).and_then(|report| report.status).is_some_and(|(_, received_ns)| received_ns >= since_ns)

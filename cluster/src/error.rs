@@ -41,7 +41,7 @@ pub enum MemberError {
         /// The first seq at which it is known to differ.
         seq: u64,
     },
-    /// The log has been upgraded to a logic version that this member does not agree to.
+    /// The log has been upgraded to a logic version above the highest that this member supports.
     NewerLogic {
         /// The log's version.
         logic_version: u32,

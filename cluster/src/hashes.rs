@@ -16,7 +16,7 @@ struct PeerHash {
     pending: Option<(u64, u64)>,
     /// The first seq at which the hashes differed, unless they have agreed since.
     differs_at: Option<u64>,
-    /// True if they have agreed since the peer was last silent.
+    /// True if the hashes have agreed since the peer was last silent.
     has_agreed: bool,
 }
 

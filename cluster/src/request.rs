@@ -24,13 +24,13 @@ pub enum Refusal {
     NotLeader,
     /// A change of the membership, a transfer or an upgrade is in progress.
     Busy,
-    /// This member has not reported recently.
+    /// The member with this id has not reported recently.
     Silent(MemberId),
-    /// This member lags, or its disk is full or stalled.
+    /// The member with this id lags, or its disk is full or stalled.
     NotReady(MemberId),
-    /// This member is a learner, or not in the cluster.
+    /// The member with this id is a learner, or not in the cluster.
     NotAVoter(MemberId),
-    /// The id is out of range, or not above this one, the highest ever used.
+    /// The id is out of range, or not above the highest id ever used, which is given here.
     InvalidId(MemberId),
     /// The cluster has [`MEMBERS_MAX`] members.
     Full,

@@ -55,13 +55,13 @@ pub struct Status {
     pub state_hash: u64,
     /// See [`crate::config::ClusterConfig::settings_digest`].
     pub settings_digest: u64,
-    /// The highest logic version that it supports.
+    /// The highest logic version that the sender supports.
     pub logic_version_max: u32,
-    /// The membership on its disk.
+    /// The membership on the sender's disk.
     pub membership: Membership,
     /// See [`journal::record::HardState::participants`].
     pub participants: MemberSet,
-    /// The members whose reports it receives, and itself.
+    /// The sender, and the members whose reports it receives.
     pub connected: MemberSet,
     /// False while it is stopping, or its disk is full or stalled.
     pub is_healthy: bool,
@@ -87,9 +87,9 @@ pub enum Received<'a> {
 /// The reason for which a message is dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rejection {
-    /// It is not a valid message.
+    /// The message is malformed.
     Malformed,
-    /// It names another cluster.
+    /// The message names another cluster.
     WrongCluster,
     /// Its sender is not another member.
     UnknownSender,

@@ -71,7 +71,7 @@ impl fmt::Debug for MemberSet {
     }
 }
 
-/// The age of a membership. The greater one is newer, and the term counts first.
+/// The version of a membership, ordered by term and then by number. The greater one is newer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct MembershipVersion {
     /// Term of the last leader that has created or confirmed the membership.

@@ -1,4 +1,4 @@
-//! Trading days, and the part of each day's statistics that no bust can change any more.
+//! Trading days, and the part of each day's statistics that no bust can change.
 
 use crate::message::Statistics;
 use engine::RecentTrade;

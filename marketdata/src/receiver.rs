@@ -48,7 +48,7 @@ pub struct Counts {
     pub foreign: u64,
     /// Messages that were inconsistent with the book, and invalidated it.
     pub wrong: u64,
-    /// Packets of a redundant publisher that another had overtaken.
+    /// Packets that another, redundant publisher had already delivered.
     pub late: u64,
 }
 

@@ -18,7 +18,7 @@ pub type Fields = Box<[u8]>;
 pub struct SessionCheckpoint {
     /// Number of the last event that it includes.
     pub last_event: u64,
-    /// The seq of that event. If `is_partial`, it may be that of a later command, as may its time and epoch.
+    /// The seq of that event. If `is_partial`, the seq, time and epoch may be those of a later command.
     pub seq: u64,
     /// Timestamp of that event.
     pub time_ns: i64,

@@ -246,7 +246,7 @@ impl<A: ResponseStreams> Node<A> {
         Ok(executed)
     }
 
-    /// Ends the inherited logons whose clients are not back in time. The recent events are freed after the last.
+    /// Ends the inherited logons whose clients are not back in time. Frees the recent events once none is left.
     #[cold]
     fn await_inherited_logons(&mut self, now_ns: i64, is_stopped: bool) {
         if is_stopped {

@@ -210,7 +210,7 @@ impl Replica {
         self.epoch_settings
     }
 
-    /// Returns true if the logons stay open when this epoch follows: it is only that of a cluster's next leader.
+    /// Returns true if the logons stay open in this next epoch, because it only marks a change of leader.
     pub fn keeps_logons(&self, epoch: u32, durability: Durability) -> bool {
         let is_cluster = [self.epoch_settings.durability, durability] == [Durability::Quorum; 2];
         is_cluster && Some(epoch) == self.position.epoch.checked_add(1)

@@ -1,7 +1,7 @@
 //! Statistics of a run, and its trace hash.
 
-/// Coverage counters, which show that a passing run actually exercised something. Those from `Elections` on need a
-/// cluster, and those from `Fallbacks` on need production clients instead.
+/// Coverage counters, which show that a passing run actually exercised something. `Elections` up to
+/// `Fallbacks` apply only to a cluster; `Fallbacks` and later ones apply only to production clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(usize)]
 pub enum Count {
@@ -183,7 +183,7 @@ pub enum Count {
     DivergencesFound,
     /// Wiped members that stopped.
     WipesFound,
-    /// Operator's requests that a member refused.
+    /// Operator requests that a member refused.
     RequestsRefused,
     /// Machines that were given an empty disk and a new id.
     NewMembers,
@@ -195,7 +195,7 @@ pub enum Count {
     Upgrades,
     /// New clusters that continued from one survivor.
     Recoveries,
-    /// Committed blocks that such a survivor lacked.
+    /// Committed blocks that a recovery's survivor lacked.
     BlocksAbandoned,
     /// Changes from UDP to the fallback.
     Fallbacks,

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 /// Entries that are kept.
 const ENTRIES_MAX: usize = 1_000;
 
-/// Something that has happened. A leading `usize` is the index of a client, unless stated otherwise.
+/// One entry of the timeline. A leading `usize` is the index of a client, unless stated otherwise.
 #[derive(Clone, Debug)]
 pub enum Entry {
     /// The schedule's fault with this number was injected, into the member with this index if it has one.

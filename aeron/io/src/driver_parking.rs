@@ -36,7 +36,7 @@ static WAKES: AtomicI64 = AtomicI64::new(0);
 
 /// True if a driver with sockets may be waiting for [`SEND_EVENT`].
 static IS_SENDER_PARKED: AtomicBool = AtomicBool::new(false);
-/// An eventfd, or -1 if there is none, which `ppoll` ignores. Then only timeouts end a park.
+/// An eventfd, or -1 if there is none, which `ppoll` ignores. Then a node cannot end a park.
 // SAFETY: `eventfd` takes no pointers.
 static SEND_EVENT: LazyLock<RawFd> =
     LazyLock::new(|| unsafe { libc::eventfd(0, libc::EFD_CLOEXEC | libc::EFD_NONBLOCK) });

@@ -519,11 +519,12 @@ typedef struct SeriatimError {
     SeriatimStatus status;
     // The `SeriatimRefusalReason` of a refused logon or command.
     uint8_t reason;
-    // The number of the first command that was refused or lost, or whose outcome is unknown.
+    // The number of the first command that was refused or lost, or whose outcome is unknown. For a logon that is
+    // refused after a restore: the session's last event that the backup has.
     uint64_t first;
     // The number of the last such command.
     uint64_t last;
-    // What has happened and what to do; UTF-8 that ends with NUL.
+    // The cause and the remedy, as NUL-terminated UTF-8.
     char message[1024];
 } SeriatimError;
 

@@ -48,11 +48,12 @@ pub struct SeriatimError {
     pub status: SeriatimStatus,
     /// The `SeriatimRefusalReason` of a refused logon or command.
     pub reason: u8,
-    /// The number of the first command that was refused or lost, or whose outcome is unknown.
+    /// The number of the first command that was refused or lost, or whose outcome is unknown. For a logon that is
+    /// refused after a restore: the session's last event that the backup has.
     pub first: u64,
     /// The number of the last such command.
     pub last: u64,
-    /// What has happened and what to do; UTF-8 that ends with NUL.
+    /// The cause and the remedy, as NUL-terminated UTF-8.
     pub message: [c_char; 1024],
 }
 
@@ -60,7 +61,7 @@ const NO_ERROR: SeriatimError =
     SeriatimError { status: SeriatimStatus::Ok, reason: 0, first: 0, last: 0, message: [0; 1024] };
 
 thread_local! {
-    /// It has no destructor, so it is usable while its thread exits.
+    /// This thread's last failure. The type has no destructor, so it is usable while the thread exits.
     static LAST_ERROR: Cell<SeriatimError> = const { Cell::new(NO_ERROR) };
 }
 

@@ -299,7 +299,7 @@ struct Poll<'a> {
 
 /// Aeron's callback for each reassembled message.
 unsafe extern "C" fn on_message(poll: *mut c_void, buffer: *const u8, length: usize, _: *mut aeron_header_t) -> c_int {
-    // SAFETY: `poll` has pointed the box at a live `Poll`, and Aeron's buffer is valid during the callback.
+    // SAFETY: `AeronConnection::poll` has set the box to a live `Poll`, and Aeron's buffer is valid during the call.
     let (poll, message) = unsafe { (&mut **poll.cast::<*mut Poll>(), std::slice::from_raw_parts(buffer, length)) };
     match catch_unwind(AssertUnwindSafe(|| poll.panic.is_none() && (poll.take)(message))) {
         Ok(true) => {

@@ -122,7 +122,7 @@ impl SharedLink {
         Ok(true)
     }
 
-    /// Adds members and recorders; see [`Link::add_members`]. It may block, because it looks host names up.
+    /// Adds members and recorders; see [`Link::add_members`]. May block on host name resolution.
     pub fn add_members(&self, config: Config, channels: Channels) -> Result<(), Error> {
         let (routes, mut link) = (channels.routes(), self.lock()?);
         link.add_members(config)?;

@@ -148,7 +148,7 @@ impl<T: Transport> Link<T> {
         self.sessions.get(slot).is_ready = false;
         if let Some(&later) = self.sessions.ready.get(PREFETCH_SESSIONS) {
             self.sessions.prefetch(later);
-            // The address of this one's frames is cached by now.
+            // The address of this session's frames is in the CPU cache by now.
             self.session(self.sessions.ready[PREFETCH_SESSIONS / 2]).inbox.prefetch();
         }
         self.sessions.ready.pop_front()

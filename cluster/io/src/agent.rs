@@ -28,9 +28,9 @@ const LINGER_NS: i64 = 50_000_000;
 /// The reason for which a member's agent has ended without an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ended {
-    /// It was asked to stop.
+    /// The member was asked to stop.
     Stopped,
-    /// It must copy the blocks through this index from another member's segments.
+    /// The member must copy the blocks through this index from another member's segments.
     Behind(u64),
 }
 

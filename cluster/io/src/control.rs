@@ -62,9 +62,9 @@ pub struct Progress {
     pub status: Status,
     /// True while it serves clients.
     pub is_serving: bool,
-    /// True if it leads, and a majority has its membership.
+    /// True if this member leads, and a majority has stored its membership.
     pub is_membership_committed: bool,
-    /// The logic version of the log, as far as it has executed that.
+    /// The logic version at the last executed block.
     pub logic_version: u32,
     /// Percentage of the write-ahead log that is in use.
     pub wal_used_percent: u64,

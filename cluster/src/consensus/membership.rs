@@ -22,7 +22,7 @@ impl Consensus {
         &self.membership
     }
 
-    /// Returns the membership to send to peers, which count on its being durable.
+    /// Returns the membership to send to peers, which assume that it is durable.
     pub(crate) fn durable_membership(&self) -> &Membership {
         &self.persistence.durable_state.membership
     }
@@ -56,8 +56,8 @@ impl Consensus {
         }
     }
 
-    /// Adopts a peer's membership if it is newer. A leader can only hear of a newer one that its successor has made,
-    /// and keeps its own until it has stepped down.
+    /// Adopts a peer's membership if it is newer. For a leader, a newer one can only be its successor's,
+    /// and it keeps its own until it has stepped down.
     pub(super) fn merge_membership(&mut self, status: &Status) {
         if status.membership.version <= self.membership.version || self.role() == MemberRole::Leader {
             return;

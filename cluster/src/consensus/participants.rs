@@ -42,8 +42,8 @@ impl Consensus {
         Ok(())
     }
 
-    /// Joins once the membership names it and all other members have reported. A cluster must be able to start without
-    /// a minority, so after an election timeout a majority of the voters, this member included, is enough.
+    /// Joins once the membership names this member and all other members have reported. A cluster must be able to start
+    /// without a minority, so after an election timeout a majority of the voters, this member included, is enough.
     pub(super) fn join_if_new(&mut self) {
         let own = self.config.id;
         if self.participants.contains(own) || !self.membership.contains(own) {

@@ -21,7 +21,7 @@ pub(super) struct Suspicion {
 
 impl Consensus {
     /// Reports evidence that a member has failed. If that is the leader, then for the next election timeout this member
-    /// gives it up after only `silence_ns` without a message.
+    /// treats it as failed after only `silence_ns` without a message.
     pub fn suspect(&mut self, member: MemberId, silence_ns: i64) {
         if member == self.leader() && member != self.config.id {
             let expiry_ns = self.now.steady_ns + self.config.election_timeout_ns;
@@ -29,7 +29,7 @@ impl Consensus {
         }
     }
 
-    /// Gives up a suspected leader that is silent.
+    /// Forgets a suspected leader that is silent, and asks for pre-votes.
     #[inline]
     pub(super) fn check_suspicion(&mut self) {
         let Some(Suspicion { leader, term, silence_ns, expiry_ns }) = self.suspicion else { return };

@@ -96,7 +96,7 @@ impl Busts {
         Ok(())
     }
 
-    /// Returns the trade with this ordinal number, from 1, which must still be in the ring.
+    /// Returns the trade with this id or ordinal number (both map to the same slot), which must still be in the ring.
     pub(crate) fn trade(&self, number: u64) -> &Trade {
         &self.ring[index_of(number)]
     }

@@ -25,7 +25,7 @@ pub const TRADES_KEPT: usize = 1_000;
 /// Retained trades of all instruments together. They take 60 MB.
 pub const ALL_TRADES_KEPT: usize = 1_000_000;
 
-/// Trades that are buffered while the price history is in transit: a second's at the highest rates. They take 56 MB.
+/// Trades that are buffered while the price history is in transit: one second at the highest rates. They take 56 MB.
 pub const PENDING_TRADES_MAX: usize = 1_000_000;
 
 /// Recent trades in the first snapshot of a subscriber that names no last trade.

@@ -17,7 +17,7 @@ pub struct Published {
     pub last_index: Option<u64>,
     /// The blocks, unpacked and concatenated.
     pub blocks: Vec<u8>,
-    /// True if the block after them has been overwritten, and so is in a segment, or else is corrupt.
+    /// True if the next block is unreadable: either it was overwritten after its move to a segment, or it is corrupt.
     pub is_overwritten: bool,
 }
 

@@ -124,7 +124,8 @@ pub unsafe extern "C" fn seriatim_bench_throughput(
 /// measured.
 ///
 /// # Safety
-/// The gates are live and connected pairwise (there, back), and `round_trips_ns` has `count` entries.
+/// The gates are live and connected (`there` to `there_end`, `back` to `back_end`), and `round_trips_ns` has
+/// `count` entries.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_bench_ping_pong(
     there: *const Gate,

@@ -1,6 +1,6 @@
 //! The memory of a Python object, such as `bytes` or a NumPy array, as a slice.
 //!
-//! PyO3's own buffer type asks for a format string, which NumPy builds anew for each structured array.
+//! PyO3's own buffer type asks for a format string, which NumPy rebuilds for each structured array.
 
 use engine::rows::{CommandRow, EventRow};
 use pyo3::exceptions::PyValueError;

@@ -20,18 +20,18 @@ const HASHES_KEPT: usize = 1 << 20;
 /// A session's progress in the current blocks.
 #[derive(Clone, Copy, Default)]
 struct Seen {
-    /// The call in which it last had a command.
+    /// The last call of `record` that had a command of the session.
     command: u64,
-    /// The call in which it last had an event.
+    /// The last call of `record` that had an event of the session.
     event: u64,
-    /// Its events in the current frame.
+    /// The number of the session's events in the current frame.
     count: u64,
 }
 
-/// The output of one call's blocks.
+/// The output of one call of `record`.
 #[derive(Default)]
 pub struct Recorded {
-    /// By seq, then index.
+    /// The events, ordered by seq and index.
     pub events: Vec<EventRow>,
     /// The instruments that were defined.
     pub terms: Vec<InstrumentRow>,

@@ -35,7 +35,7 @@ pub enum EgressFrame {
     Session(u32),
     /// The next frame is a drop copy for this session, whichever session its header names.
     CopyTo(u32),
-    /// The response to a successful logon, for [`Opened::read`]. Its fields here would slow every other frame down.
+    /// The response to a successful logon, for [`Opened::read`]. Inline fields would slow down all other frames.
     Opened,
     /// A command or a logon was refused.
     Refused {

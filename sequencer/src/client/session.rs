@@ -70,7 +70,7 @@ pub struct ClientSession {
     ended: bool,
     last_event: LastEvent,
     missed: Option<Missed>,
-    /// Its position in its drop copies. Each copy that is read sets it.
+    /// The session's position in its drop copies. Each copy that is read sets it.
     pub copies: CopyPosition,
     /// True if the log numbers events.
     has_event_numbers: bool,

@@ -15,11 +15,11 @@ use std::collections::BTreeMap;
 /// The point up to which a client has received its session's stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ResendFrom {
-    /// The correlation id of its logon.
+    /// The correlation id of the client's logon.
     pub correlation_id: u64,
-    /// The number of its last event.
+    /// The number of the client's last event.
     pub last_event: u64,
-    /// Its position in its drop copies.
+    /// The client's position in its drop copies.
     pub copies: CopyPosition,
 }
 
@@ -111,7 +111,7 @@ impl RecentEvents {
         self.next = if slot + 1 == self.capacity { 0 } else { slot + 1 };
     }
 
-    /// Returns the number of steps from one slot to a later one; a full turn if they are the same.
+    /// Returns the number of steps from one slot to a later one; the capacity if they are the same.
     #[inline]
     fn distance(&self, from: usize, to: usize) -> usize {
         if from < to { to - from } else { to + self.capacity - from }

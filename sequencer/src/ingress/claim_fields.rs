@@ -30,7 +30,7 @@ pub struct ClaimFields {
     pub tag: ClientTag,
     /// The last event that the client has, if it continues from one.
     pub last_event: Option<u64>,
-    /// Its position in its drop copies, if it asks a new leader to resend what it has missed.
+    /// The client's position in its drop copies, if it asks a new leader to resend what it has missed.
     pub copies: Option<CopyPosition>,
 }
 

@@ -65,7 +65,7 @@ pub struct Claim {
     pub tag: ClientTag,
     /// The last event that the client has, if it continues from one.
     pub last_event: Option<u64>,
-    /// Its position in its drop copies, if it asks a new leader to resend what it has missed.
+    /// The client's position in its drop copies, if it asks a new leader to resend what it has missed.
     pub copies: Option<CopyPosition>,
 }
 
@@ -139,7 +139,7 @@ impl Intake {
         for (id, _) in sessions.iter().filter(|(_, session)| session.open) {
             let Some(overlay) = self.overlays.get_mut(id) else { continue };
             let QuotaHolder { user, tenant } = overlay.holder;
-            // The log does not say who has authenticated.
+            // The log does not record who has authenticated.
             (overlay.connection, overlay.principals) = (INHERITED, [user, user, tenant.unwrap_or(OPERATOR)]);
             self.attached.transfer(id, 0, INHERITED);
         }
@@ -330,7 +330,7 @@ impl Intake {
         self.ids.1 = end;
     }
 
-    /// Returns the id of the claim's user's session with the claim's name.
+    /// Returns the id of the session that has the claim's user and name.
     pub fn find_by_name(&self, claim: &Claim) -> Option<u32> {
         self.names.get(&(claim.user.name, claim.name?)).copied()
     }

@@ -1,4 +1,4 @@
-//! The `Leadership` message, with which every member of a cluster tells its clients who leads.
+//! The `Leadership` message, with which every member of a cluster announces the leader to its clients.
 
 use super::responses::ResponseStreams;
 use super::streams::IngressStreams;
@@ -31,14 +31,14 @@ impl Leadership {
         Some(Self { member: fields.member(), term: fields.term(), leader: fields.leader(), seq: fields.seq() })
     }
 
-    /// Encodes it, and returns its length.
+    /// Encodes the message, and returns its length.
     pub fn write(&self, buffer: &mut [u8]) -> usize {
         message!(leadership_codec::LeadershipEncoder, buffer, |fields| {
             fields.member(self.member).term(self.term).leader(self.leader).seq(self.seq)
         })
     }
 
-    /// Queues it for every client, at the start of a message: clients look for it only there.
+    /// Queues the frame for every client, at the start of a message: clients look for it only there.
     pub(super) fn push_to_all(&self, streams: &IngressStreams, connections: &mut impl ResponseStreams) {
         streams.connections().for_each(|connection| connections.end_message(connection));
         connections.push_to_all(LEADERSHIP_BYTES, |buffer| self.write(buffer));

@@ -108,7 +108,7 @@ impl<A: ResponseStreams> Node<A> {
         while self.sequencer.positions().executed < self.sequencer.positions().released {
             self.execute(0, observer).map_err(NodeError::Frame)?;
         }
-        // A second challenge tells a client that its logon is gone, long before it would notice the closed stream.
+        // A second challenge shows a client that its logon is gone, long before it would notice the closed stream.
         self.egress.connections.push_to_all(CHALLENGE_BYTES, |buffer| write_challenge(buffer, 0, &[0; 32]));
         self.flush();
         let Self { sequencer, egress: Egress { mut connections, recent, .. }, mut streams, .. } = self;

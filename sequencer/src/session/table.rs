@@ -43,7 +43,7 @@ pub struct Session {
     pub event_count: u64,
     /// The gateway's sequence numbers.
     pub numbers: GatewayNumbers,
-    /// Its last event before a restore, until its next logon. A client with a later event has it from the lost log.
+    /// The session's last event before a restore, until its next logon. Any later event is from the lost log.
     pub restored_after: Option<u64>,
     /// Time at which the last logon ended.
     pub(crate) detached_ns: i64,

@@ -31,7 +31,7 @@ const RETRY_NS: i64 = 2_000_000;
 pub struct Application {
     /// Its session.
     pub slot: Slot,
-    /// It makes no call before this time.
+    /// The application makes no call before this time.
     pub idle_until_ns: i64,
     /// Its last logon was refused because its user is disabled. It keeps trying, and the run does not wait for it.
     pub is_locked_out: bool,

@@ -12,7 +12,7 @@ pub struct MemberList {
     current: usize,
     /// The node to try next, because another one has named it as the leader.
     pub hint: Option<usize>,
-    /// Time without any message, heartbeats included, after which a node counts as gone.
+    /// Time without any message, heartbeats included, after which a node counts as lost.
     pub silence_ns: i64,
 }
 

@@ -17,7 +17,7 @@ use sequencer::replica::Replica;
 use sequencer::sequencer::{Sequencer, SequencerConfig};
 
 const HEARTBEAT_INTERVAL_NS: i64 = 20_000_000;
-/// The time on a client's clock that it has in production.
+/// The production timeout for resuming a logon, scaled to the simulated clients' clock.
 const RESUME_LOGON_NS: i64 = sequencer::limits::RESUME_LOGON_NS / CLOCK_RATE;
 /// Small, so that ordinary frames exercise the path for long frames.
 const LONG_FRAME_EVENTS: usize = 4;

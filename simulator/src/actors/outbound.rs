@@ -23,7 +23,7 @@ const SETUP_NS: (i64, i64) = (100_000, 1_500_000);
 pub struct Outbound {
     streams: BTreeMap<ConnectionId, StreamState>,
     random: Random,
-    /// Time of the network.
+    /// The network's virtual time.
     now_ns: i64,
     /// Messages sent in this duty cycle, each with the node's and the network's id of its connection.
     pub sent: Vec<(ConnectionId, ChannelId, Vec<u8>)>,

@@ -17,11 +17,11 @@ const ROWS_PER_STEP: u64 = 16;
 /// A fault of a recorder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outage {
-    /// It is not running.
+    /// The recorder is not running.
     Absent,
     /// Its connections stay open, but it reads and sends nothing.
     Stalled,
-    /// It responds, but does not get the log's newest blocks.
+    /// The recorder responds, but does not get the log's newest blocks.
     Lagging,
 }
 

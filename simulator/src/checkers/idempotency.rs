@@ -27,7 +27,7 @@ pub struct IdempotencyChecker {
     numbers: BTreeMap<u32, GatewayNumbers>,
     /// The generation of the last frame.
     generation: u32,
-    /// The sessions whose numbering has restarted in that generation. After a restore the others' is stale.
+    /// The sessions whose numbering has restarted in that generation. After a restore, all others are stale.
     restarted: BTreeSet<u32>,
 }
 

@@ -20,7 +20,7 @@ impl MembershipChecker {
         Self { committed: first, newest: first, allowed_votes: BTreeSet::new() }
     }
 
-    /// Returns the newest membership that no later leader can be without.
+    /// Returns the newest membership that every later leader must have.
     pub fn committed(&self) -> Membership {
         self.committed
     }
@@ -30,7 +30,7 @@ impl MembershipChecker {
         self.newest
     }
 
-    /// Records a request for a vote that its membership does not rule out.
+    /// Records a vote request whose membership is not older than the voter's.
     pub fn allow_vote(&mut self, voter: MemberId, candidate: MemberId, term: u64) {
         self.allowed_votes.insert((voter, candidate, term));
     }
@@ -72,7 +72,7 @@ impl MembershipChecker {
         self.on_committed(old, disks)
     }
 
-    /// Checks a membership that its leader takes for committed.
+    /// Checks a membership that its leader considers committed.
     pub fn on_committed(&mut self, membership: Membership, disks: &DurabilityChecker) -> Result<(), String> {
         if membership.version > self.committed.version {
             disks.check_membership(&membership)?;

@@ -54,7 +54,7 @@ const AIMED: [Fault; 11] = [
 ];
 /// The faults that lead clients, or an operator, to a superseded leader.
 const AIMED_AT_STALE_LEADER: [Fault; 3] = [Fault::Ghost, Fault::Rival, Fault::Reconfigure];
-/// A running member reads a changed cluster file in one of so many duty cycles.
+/// A running member reads a changed cluster file once in this many duty cycles, on average.
 const READS_FILE_ONE_IN: u64 = 32;
 
 enum Process {
@@ -62,7 +62,7 @@ enum Process {
         until_ns: i64,
     },
     Running(Box<SimulatedMember>),
-    /// It copies segments through block `through`. After `until_ns` it gives up if no member has further blocks.
+    /// The member copies segments through block `through`. After `until_ns` it gives up if no peer has further blocks.
     CatchingUp {
         through: u64,
         until_ns: i64,
@@ -82,9 +82,9 @@ enum Condition {
         heartbeat: Heartbeat,
         until_ns: i64,
     },
-    /// It runs from a new member's disk.
+    /// The member runs from a new member's disk.
     Wiped,
-    /// It has stopped, and waits to be replaced.
+    /// The member has stopped, and waits to be replaced.
     Out,
 }
 

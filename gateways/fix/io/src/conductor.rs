@@ -30,7 +30,7 @@ pub struct Admission {
     pub cancel_after_ns: i64,
     /// See [`Profile`].
     pub day_began_ns: i64,
-    /// Time from the client's `Logon` for which it may wait while the venue counts another as logged on.
+    /// Time from the client's `Logon` for which it may wait while the session has another logon.
     pub takeover_wait_ns: i64,
 }
 

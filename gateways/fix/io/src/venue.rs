@@ -7,7 +7,7 @@ use client::transport::Endpoint;
 use client_io::transport::{AeronTransport, Channels, Routes};
 use std::sync::mpsc::Sender;
 
-/// Interval at which the conductor is told why there is no connection.
+/// Interval between reports to the conductor while there is no connection.
 const REPORT_INTERVAL_NS: i64 = SECOND_NS;
 
 /// The order entry loop's link, which no other thread uses.
@@ -23,9 +23,9 @@ pub struct VenueLink {
 }
 
 impl VenueLink {
-    /// Begins to connect. It may block, because it looks host names up.
+    /// Begins to connect. May block on host name resolution.
     pub fn open(config: Config, channels: &Channels, now_ns: i64) -> Self {
-        // FIX clients have their own timeouts, and stay for as long as they like.
+        // The link never gives up reconnecting, because FIX clients have their own timeouts.
         let config = Config { is_shared: true, has_fallback: false, reconnect_ns: i64::MAX, ..config };
         let mut link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
         link.transport.open_routes(channels.routes());

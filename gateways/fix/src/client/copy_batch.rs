@@ -37,7 +37,7 @@ impl CopyBatch {
     }
 
     /// Queues the command that copies the message of an event, if that is a report or a notice. The notice of a
-    /// restore is not copied but written anew at the logon: it must precede the reports that it has the client discard.
+    /// restore is not copied but rewritten at the logon: it makes the client discard reports, so it must come first.
     pub fn copy(&mut self, event: u64, sent: &SentMessage, next_in: u64, commands: &mut SliceQueue) {
         let is_report = [EXECUTION_REPORT, CANCEL_REJECT, MASS_CANCEL_REPORT].contains(&sent.kind)
             || (sent.kind == NEWS && !news::is_restored(sent.fields));

@@ -19,7 +19,7 @@ use recorder::encoding::{Decoder, Encoder};
 pub struct Delivery {
     /// The event up to which the last receipt in the log confirms messages.
     logged: u64,
-    /// The time at which the log last got a receipt that confirmed more.
+    /// The time of the newest receipt in the log that advanced the confirmed position.
     receipt_ns: i64,
     /// The client has confirmed all messages up to here. The next message of the session layer logs it.
     confirmed: u64,
@@ -88,7 +88,7 @@ impl Delivery {
         self.logged.max(self.confirmed)
     }
 
-    /// Returns the time of the newest receipt in the log that confirmed more than the one before it; 0 for none.
+    /// Returns the time of the newest receipt in the log that advanced the confirmed position; 0 for none.
     pub fn receipt_ns(&self) -> i64 {
         self.receipt_ns
     }

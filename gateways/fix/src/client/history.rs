@@ -31,7 +31,7 @@ pub struct HistoryRead {
     /// The messages of the events up to here are not needed.
     last_skippable: u64,
     checkpoint: CheckpointQuery,
-    /// The first event of the last query whose events were gone.
+    /// The first event of the last query for which the recorder no longer had the events.
     first_gone: u64,
 }
 

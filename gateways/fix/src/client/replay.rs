@@ -10,7 +10,7 @@ use engine::rows::EventRow;
 pub enum Purpose {
     /// The client has requested them.
     Resend(Resender),
-    /// They predate a sequence reset, and the client may lack them.
+    /// The messages predate a sequence reset, and the client may lack them.
     CarryOver,
 }
 

@@ -69,7 +69,7 @@ pub enum MissingData {
     Order(u64),
 }
 
-/// Generates reports. Does not allocate once it has grown.
+/// Generates reports. Does not allocate once its buffers have grown.
 pub struct ReportGenerator {
     version: Version,
     /// The epoch of the log in which the next event was emitted.
@@ -156,7 +156,7 @@ impl ReportGenerator {
     }
 
     /// Sets a permanently unique `ExecID` (17), from the trade id and side or else from the event's position in the
-    /// log. A restored log repeats seqs, so there the position includes the epoch.
+    /// log. A restored log repeats seqs, so after a restore the position includes the epoch.
     fn set_exec_id(&mut self, event: &EventRow) {
         let side: &[u8] = if event.side == Side::Buy as u8 { b"B" } else { b"S" };
         self.exec_id.clear();

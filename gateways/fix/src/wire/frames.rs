@@ -26,8 +26,8 @@ pub enum ScanResult<'a> {
     Incomplete,
 }
 
-/// Returns the index of the first SOH. It tests eight bytes at a time: most values end within them, too soon for a call
-/// of `memchr` to pay.
+/// Returns the index of the first SOH. It tests eight bytes at a time: most values are shorter than that, so
+/// `memchr` would be slower.
 #[inline(always)]
 pub fn find_soh(bytes: &[u8]) -> Option<usize> {
     const ONES: u64 = u64::from_le_bytes([1; 8]);

@@ -1,4 +1,4 @@
-//! One call of the program, from its start until the program has its events.
+//! A client call in progress, from its start until the program has its events.
 //!
 //! Events stay in the session's queue until [`Request::finish`], which keeps a reference to them. If an exception such
 //! as `KeyboardInterrupt` is raised before the caller has the result, [`Request::cancel`] puts them back.

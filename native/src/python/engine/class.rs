@@ -20,9 +20,9 @@ import_exception!(seriatim.engine.errors, SnapshotError);
 /// The bytes of rows, for `numpy.frombuffer`.
 pub type Rows<'py> = PyResult<Bound<'py, PyByteArray>>;
 
-// SAFETY: `repr(C)` structs of numbers without padding.
+// SAFETY: a `repr(C)` struct of numbers without padding.
 unsafe impl Plain for InstrumentRow {}
-// SAFETY: as above.
+// SAFETY: a `repr(C)` struct of numbers without padding.
 unsafe impl Plain for LiveOrderRow {}
 // SAFETY: an array has no padding of its own.
 unsafe impl<const N: usize> Plain for [u64; N] {}
@@ -67,8 +67,8 @@ impl EngineHandle {
     #[new]
     fn new(py: Python<'_>, orders_max: u32) -> PyResult<Self> {
         if orders_max > limits::ORDERS_MAX {
-            let why = format!("an engine holds at most {} live orders, not {orders_max}", limits::ORDERS_MAX);
-            return Err(EngineFault::new_err(why));
+            let message = format!("an engine holds at most {} live orders, not {orders_max}", limits::ORDERS_MAX);
+            return Err(EngineFault::new_err(message));
         }
         Ok(py.detach(|| Self::of(Engine::with_orders_max(orders_max))))
     }

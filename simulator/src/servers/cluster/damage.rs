@@ -117,7 +117,7 @@ impl Cluster {
     }
 
     /// Restarts a member from a new member's disk, if all intact members have stored that it has taken part. Peers that
-    /// have never heard of it cannot tell it from a new member, and a cluster's sole first voter waits for no peer.
+    /// do not know it cannot distinguish it from a new member, and a cluster's sole first voter waits for no peer.
     pub(super) fn wipe(&mut self, index: usize, until_ns: i64, context: &mut Context) {
         let id = self.hosts[index].id;
         let remembers = |host: &Host| host.disk.image.recover().is_ok_and(|wal| wal.state.participants.contains(id));

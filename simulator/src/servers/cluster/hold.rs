@@ -1,10 +1,10 @@
-//! Faults that a test causes. They last until it heals the cluster, whatever the seed's faults do meanwhile.
+//! Faults that a test injects. They last until the test heals the cluster, regardless of the seed's faults.
 
 use super::{Cluster, Process};
 use crate::context::Context;
 use std::fmt;
 
-/// A fault without an end. Each `usize` is the index of a member.
+/// A fault that lasts until the cluster is healed. Each `usize` is the index of a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Held {
     /// The member's process is killed, and does not start again.
@@ -29,7 +29,7 @@ impl fmt::Display for Held {
 }
 
 impl Cluster {
-    /// Starts a fault, or renews it after another one has set its own end. [`Cluster::clear_faults`] ends it.
+    /// Starts a fault, or renews it after a seeded fault has set an end time. [`Cluster::clear_faults`] ends it.
     pub fn hold(&mut self, held: Held, context: &mut Context) {
         match held {
             Held::Killed(index) => {

@@ -13,7 +13,7 @@ use cluster::ports::Lane;
 const SKEW_NS_MAX: i64 = 50_000_000_000;
 
 impl Cluster {
-    /// Injects a fault. Without a `target` it hits the leader half of the time. A lasting one ends at `end_ns`.
+    /// Injects a fault. Without a `target` it hits the leader half of the time. A lasting fault ends at `end_ns`.
     pub fn inject(&mut self, fault: Fault, target: Option<usize>, end_ns: i64, context: &mut Context) {
         let random = &mut context.random;
         let leader = self.leader().filter(|_| random.one_in(2));
@@ -68,7 +68,7 @@ impl Cluster {
         }
     }
 
-    /// Gives every member evidence, true or false, that this one has failed.
+    /// Gives every member evidence, true or false, that the member with this index has failed.
     pub fn suspect(&mut self, index: usize, silence_ns: i64) {
         let id = self.hosts[index].id;
         for host in &mut self.hosts {

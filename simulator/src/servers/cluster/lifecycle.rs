@@ -151,7 +151,7 @@ impl Cluster {
                 return self.end_process(index, Interrupted::Kept, next, context);
             }
             (MemberError::Behind { .. }, Condition::RolledBack { .. }) => return self.end_rollback(index, context),
-            // Nobody has asked a learner that joins after an upgrade. It is started again with the new release.
+            // An upgrade does not check a learner that joins later, so restart it with the new release.
             (MemberError::NewerLogic { logic_version }, _) if !self.checker.was_upgraded_with(self.hosts[index].id) => {
                 self.hosts[index].release = *logic_version;
                 return self.end_process(index, Interrupted::Kept, Process::Down { until_ns: 0 }, context);

@@ -141,7 +141,7 @@ table! {
         804 NoNestedPartySubIDs, 805 NestedPartySubIDType, 898 MarginRatio, 913 AgreementDesc, 914 AgreementID,
         915 AgreementDate, 916 StartDate, 917 EndDate, 918 AgreementCurrency, 919 DeliveryType
     ];
-    // Attributes that select another instrument than the symbol alone does.
+    // Attributes that would select a different instrument from the symbol alone.
     Rejected => [
         65 SymbolSfx, 200 MaturityMonthYear, 201 PutOrCall, 202 StrikePrice, 205 MaturityDay, 206 OptAttribute,
         223 CouponRate, 224 CouponPaymentDate, 225 IssueDate, 226 RepurchaseTerm, 227 RepurchaseRate, 228 Factor,
