@@ -1,10 +1,19 @@
-"""Notices the changes to a cluster file while a member, a standby or a gateway runs."""
+"""Notices the changes to a cluster file. Every long-running reader of that file, member or client, uses this."""
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from typing import Any, TypeVar
 
 from seriatim._common.log import Log
 from seriatim.cluster.config import ClusterConfig, load_cluster
 from seriatim.errors import ConfigError
 
+T = TypeVar("T")
 log = Log("seriatim.cluster")
+
+POLL_INTERVAL_S = 0.25
+"""Interval at which `current` reads the file. One that has not been modified for as long counts as complete."""
 
 
 class ClusterFileWatch:
@@ -15,18 +24,29 @@ class ClusterFileWatch:
         self._own = None if node_id is None else cluster.node(node_id)
         self._seen: bytes | str | None = None
         self._handled: bytes | str | None = None
+        self._polled_at = time.monotonic()
+
+    def current(self) -> ClusterConfig:
+        """Return `cluster`, after a `poll` if one is due. Any thread may call it."""
+        if time.monotonic() - self._polled_at >= POLL_INTERVAL_S:
+            self._polled_at = time.monotonic()
+            self.poll()
+        return self.cluster
 
     def poll(self) -> None:
-        """Read the file. New content applies once two calls have seen it, because a copy may be half written."""
+        """Read the file. Recent content applies once two calls have seen it, because a copy may be half written."""
         if (file := self.cluster.file) is None:
             return
         try:
-            previous, self._seen = self._seen, file.read_bytes()
+            content, is_settled = file.read_bytes(), time.time() - file.stat().st_mtime >= POLL_INTERVAL_S
         except OSError as error:
-            previous, self._seen = self._seen, str(error)
-        if self._seen != previous or self._seen == self._handled:
-            return
-        self._handled = self._seen
+            content, is_settled = str(error), False
+        previous, self._seen = self._seen, content
+        if content != self._handled and (is_settled or content == previous):
+            self._handled = content
+            self._load(file)
+
+    def _load(self, file: Path) -> None:
         try:
             cluster = load_cluster(file)
             if cluster.cluster_id != self.cluster.cluster_id:
@@ -39,3 +59,27 @@ class ClusterFileWatch:
         if cluster != self.cluster:
             self.cluster = cluster
             log.info("cluster file read again", members=[member.id for member in cluster.members])
+
+
+class ClusterView(Sequence[T]):
+    """The items that `select` finds in a watched cluster file. It keeps the last ones while the file has none."""
+
+    def __init__(self, watch: ClusterFileWatch, select: Callable[[ClusterConfig], tuple[T, ...]]) -> None:
+        self._watch, self._select = watch, select
+        self._items = select(watch.cluster)
+
+    def _current(self) -> tuple[T, ...]:
+        self._items = self._select(self._watch.current()) or self._items
+        return self._items
+
+    def __iter__(self) -> Iterator[T]:
+        return iter(self._current())
+
+    def __len__(self) -> int:
+        return len(self._current())
+
+    def __getitem__(self, index: Any) -> Any:
+        return self._current()[index]
+
+    def __repr__(self) -> str:
+        return f"ClusterView({self._items!r})"

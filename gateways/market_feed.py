@@ -77,10 +77,6 @@ class MarketFeed:
             self._thread = threading.Thread(target=self._run, name="seriatim-market", daemon=True)
             self._thread.start()
 
-    def set_publishers(self, publishers: Sequence[PublisherChannels]) -> None:
-        """Change to a cluster's current publishers, unless there are none. The books continue."""
-        self._publishers = publishers or self._publishers
-
     def close(self) -> None:
         """Stop the thread and wait for it."""
         self._stopped.set()
@@ -90,11 +86,10 @@ class MarketFeed:
     def _run(self) -> None:
         books, last_error = SharedBooks(self._share, self._changed), ""
         while not self._stopped.is_set():
-            publishers = self._publishers
             try:
-                with HistoryReceiver(publishers=publishers, aeron_dir=self._aeron_dir, books=books) as receiver:
+                with HistoryReceiver(publishers=self._publishers, aeron_dir=self._aeron_dir, books=books) as receiver:
                     last_error = ""
-                    self._follow(receiver, books, publishers)
+                    self._follow(receiver, books)
             except FeedChanged as error:
                 log.warning("market data come from a restored venue or from another one", error=str(error))
                 books = SharedBooks(self._share, self._changed)
@@ -104,9 +99,9 @@ class MarketFeed:
                 last_error = str(error)
                 self._stopped.wait(RETRY_S)
 
-    def _follow(self, receiver: HistoryReceiver, books: SharedBooks, publishers: Sequence[PublisherChannels]) -> None:
+    def _follow(self, receiver: HistoryReceiver, books: SharedBooks) -> None:
         next_check_at, skipped = 0.0, receiver.standing.counts["skipped"]
-        while not self._stopped.is_set() and publishers == self._publishers:
+        while not self._stopped.is_set():
             if time.monotonic() >= next_check_at:
                 next_check_at = time.monotonic() + LOSS_CHECK_S
                 if receiver.standing.counts["skipped"] > skipped:

@@ -2,7 +2,7 @@
 
 import re
 import socket
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import ip_address
 from pathlib import Path
@@ -10,7 +10,8 @@ from typing import Annotated, Any
 
 from seriatim._common.validation import Range, check_keys, check_types, from_table, path_in
 from seriatim.auth.keys import check_channel
-from seriatim.cluster.clients import venue_config
+from seriatim.cluster.clients import venue_config, watch_of
+from seriatim.cluster.file_watch import ClusterView
 from seriatim.config import IPC, ClientConfig
 from seriatim.errors import ConfigError
 from seriatim.marketdata.settings import PublisherChannels, check_fixed_port_channel, publishers_of
@@ -105,7 +106,7 @@ def read_venue(path: Path, settings: Mapping[str, Any], aeron_dir: str) -> Clien
     try:
         if "cluster" in table and table.keys() & {"ingress", "members"}:
             raise ConfigError("cluster names the members; remove ingress and members")
-        cluster_file = read_cluster_file(path, settings)
+        cluster_file = _read_cluster_file(path, settings)
         venue = venue_config(cluster_file, key_file=key_file, **{"aeron_dir": aeron_dir, **overrides})
         check_channel("ingress", venue.ingress)
         for name, channel in (("egress", venue.egress), ("recorder", venue.recorder)):
@@ -116,7 +117,7 @@ def read_venue(path: Path, settings: Mapping[str, Any], aeron_dir: str) -> Clien
         raise ConfigError(f"[venue]: {error}") from None
 
 
-def read_cluster_file(path: Path, settings: Mapping[str, Any]) -> Path | None:
+def _read_cluster_file(path: Path, settings: Mapping[str, Any]) -> Path | None:
     """Return the path of the cluster file that [venue] names, if any."""
     table = settings.get("venue", {})
     return path_in(path.parent, "cluster", table["cluster"]) if "cluster" in table else None
@@ -126,7 +127,7 @@ def read_publishers(path: Path, settings: Mapping[str, Any]) -> tuple[PublisherC
     """Return the publishers of the cluster that [venue] names, unless the file has a `market-channel`. Call it after
     `read_venue`. Raises ConfigError.
     """
-    file = read_cluster_file(path, settings)
+    file = _read_cluster_file(path, settings)
     return () if file is None or "market-channel" in settings else publishers_of(file)
 
 
@@ -136,6 +137,15 @@ def check_market_source(channel: str, publishers: tuple[PublisherChannels, ...])
         raise ConfigError("both market_channel and publishers are set; name all publishers in publishers")
     for each in publishers or (PublisherChannels(channel),):
         check_fixed_port_channel("market-channel", each.channel)
+
+
+def market_source(
+    channel: str, publishers: tuple[PublisherChannels, ...], venue: ClientConfig
+) -> Sequence[PublisherChannels]:
+    """Return the publishers to follow. If they are those of the venue's cluster file, they change with it."""
+    if publishers and (watch := watch_of(venue)) is not None and publishers == publishers_of(watch.cluster):
+        return ClusterView(watch, publishers_of)
+    return publishers or (PublisherChannels(channel),)
 
 
 def read_tls(path: Path, settings: Mapping[str, Any]) -> Tls | None:

@@ -3,7 +3,7 @@
 import os
 import time
 from collections.abc import Sequence
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from pathlib import Path
 
 import numpy as np
@@ -11,6 +11,8 @@ import numpy as np
 from seriatim._common.log import Log
 from seriatim._transport.drivers import check_running
 from seriatim.aeron import Aeron
+from seriatim.cluster.config import load_cluster
+from seriatim.cluster.file_watch import ClusterFileWatch, ClusterView
 from seriatim.config import IPC, default_aeron_dir, driver_folder
 from seriatim.engine import Instrument
 from seriatim.errors import ConfigError, Disconnected, NoAnswer, UsedAfterFork
@@ -29,8 +31,7 @@ from seriatim.sequencer.service.opening import ChannelOpenGuard
 
 log = Log("seriatim.receiver")
 
-REREAD_S = 5.0
-"""Interval at which a cluster file is read again, for the publishers of new members."""
+PUBLISHERS_CHECK_S = 0.5
 
 
 class BaseReceiver:
@@ -49,13 +50,12 @@ class BaseReceiver:
         cluster: Path | str | None = None,
     ) -> None:
         self._asks, self._response_channel = asks, response_channel
-        self._channels = self._channels_of(_publishers(PublisherChannels(channel, requests), publishers, cluster))
-        self._cluster_file = None if cluster is None else Path(cluster).expanduser().absolute()
-        self._reread_at = time.monotonic() + REREAD_S
+        self._publishers = _publishers(PublisherChannels(channel, requests), publishers, cluster)
+        self._channels, self._check_publishers_at = self._channels_of(self._publishers), 0.0
         self._aeron_dir = driver_folder(aeron_dir or default_aeron_dir())
         self.books = Books() if books is None else books
         """The books built so far."""
-        if len(self._channels) > 1 or cluster is not None:
+        if len(self._channels) > 1 or isinstance(self._publishers, ClusterView):
             self.books.native().enable_arbitration()
         self._open_guard = ChannelOpenGuard(f"market data cannot be received over {self._channel_names}")
         self._link = DriverLink(self._aeron_dir, "receiver", self._open)
@@ -79,13 +79,12 @@ class BaseReceiver:
 
     def _maintain_lines(self) -> None:
         """Follow changes of the cluster file, and open the lines that the driver has refused. That may block."""
-        if self._cluster_file is not None and time.monotonic() >= self._reread_at:
-            self._reread_at = time.monotonic() + REREAD_S
-            with suppress(ConfigError):  # it may be half copied
-                if (channels := self._channels_of(publishers_of(self._cluster_file))) and channels != self._channels:
-                    self._channels = channels
-                    log.info("the cluster's publishers have changed", channels=self._channel_names)
-                    self._link.attempt(lambda streams: streams.change_lines(channels), None)
+        if time.monotonic() >= self._check_publishers_at:
+            self._check_publishers_at = time.monotonic() + PUBLISHERS_CHECK_S
+            if (channels := self._channels_of(self._publishers)) != self._channels:
+                self._channels = channels
+                log.info("the cluster's publishers have changed", channels=self._channel_names)
+                self._link.attempt(lambda streams: streams.change_lines(channels), None)
         self._link.attempt(ReceiverStreams.open_lines, None)
 
     def _connect(self) -> None:
@@ -183,17 +182,17 @@ def _publishers(
     if cluster is not None:
         if not isinstance(cluster, Path | str):
             raise ConfigError(f"cluster is {cluster!r}; it must be the path of a cluster file")
-        if not (several := publishers_of(cluster)):
+        if not (several := ClusterView(ClusterFileWatch(load_cluster(cluster)), publishers_of)):
             raise ConfigError(f"{cluster} names no publisher; {NO_PUBLISHER}")
     publishers = [single] if several is None else several
-    is_list = isinstance(publishers, list | tuple) and all(isinstance(each, PublisherChannels) for each in publishers)
+    is_list = isinstance(publishers, Sequence) and all(isinstance(each, PublisherChannels) for each in publishers)
     if not is_list or not publishers:
         raise ConfigError(f"publishers is {several!r}; it must be a list of at least one PublisherChannels")
     for each in publishers:
         check_fixed_port_channel("channel", each.channel)
     if len({each.channel for each in publishers}) < len(publishers):
         raise ConfigError("publishers names a channel twice; each publisher needs one of its own")
-    return publishers
+    return publishers if isinstance(publishers, ClusterView) else tuple(publishers)
 
 
 def _request_channel(publisher: PublisherChannels) -> str | None:

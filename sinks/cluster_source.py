@@ -2,7 +2,7 @@
 
 import time
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from threading import Event
 from typing import NamedTuple
@@ -34,8 +34,7 @@ class ClusterRecorders:
     """The settings for a cluster's recorders: the cluster's id in hexadecimal, and the arguments of `follow`."""
 
     journal: str
-    find_channels: Callable[[], tuple[str, ...]]
-    """Called whenever no recorder has responded for a while, because members may have been replaced."""
+    channels: Sequence[str]
     aeron_dir: str
     key: bytes = field(repr=False)
     user: str = ""
@@ -70,7 +69,7 @@ class RemoteCursor:
         last = self._proof.last if self._proof.spans else Mark(0, 0, 0)
         after = LogPosition(recorders.journal, last.seq, last.epoch, last.time_ns if last.seq else None)
         address, position = (
-            (recorders.aeron_dir, recorders.find_channels(), None),
+            (recorders.aeron_dir, recorders.channels, None),
             (last.seq + (not event), event, after),
         )
         return RemoteSource(
@@ -109,7 +108,7 @@ class RemoteCursor:
             return None
         try:
             return self._open()
-        except (NoAnswer, Disconnected, ConfigError) as error:
+        except (NoAnswer, Disconnected) as error:
             if self._once:
                 raise
             log.warning("no recorder serves this sink; what is missed comes later", error=str(error))

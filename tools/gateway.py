@@ -98,9 +98,7 @@ def fix(
         config = read_config(config_file, aeron_dir)
     else:
         venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user)
-        config = FixConfig(
-            venue=venue, cluster_file=cluster_file, publishers=publishers_of(cluster_file) if cluster_file else ()
-        )
+        config = FixConfig(venue=venue, publishers=publishers_of(cluster_file) if cluster_file else ())
     file = checked_settings_file(config_file, config.venue, aeron_dir)
     warn(*file.overrides("listen", "--listen", listen), *file.overrides("market-data", "--market-data", market_data))
     config = replace(config, listen=listen or config.listen, market_data=market_data or config.market_data)
@@ -151,7 +149,6 @@ def http(
         config = HttpConfig(
             venue=venue,
             keys=(api_key,),
-            cluster_file=cluster_file,
             publishers=publishers_of(cluster_file) if cluster_file else (),
         )
     file = checked_settings_file(config_file, config.venue, aeron_dir)
@@ -199,7 +196,7 @@ def grpc(
         refuse_venue_options(cluster_file, None, "")
         config = read_grpc_config(config_file, aeron_dir)
     else:
-        config = GrpcConfig(venue=venue_config(cluster_file, aeron_dir=aeron_dir), cluster_file=cluster_file)
+        config = GrpcConfig(venue=venue_config(cluster_file, aeron_dir=aeron_dir))
     warn(*checked_settings_file(config_file, config.venue, aeron_dir).overrides("listen", "--listen", listen))
     if config.venue.key or config.venue.user:
         warn(f"user and key-file in {config_file} have no effect: each client logs on with its own key")

@@ -185,10 +185,9 @@ def _source(
         raise click.UsageError("--take-back needs a recorder's LOG; run it beside a member, without --cluster.")
     check_user_name(user)
     config, aeron_dir = load_cluster(cluster), driver_folder(options["aeron_dir"])
-    recorders_of(config)  # a file without any is refused at once
     return ClusterRecorders(
         journal=config.cluster_id.hex(),
-        find_channels=partial(recorders_of, cluster.absolute()),
+        channels=recorders_of(config),
         aeron_dir=aeron_dir,
         key=read_key(key_file),
         user=user,

@@ -28,7 +28,6 @@ from seriatim.client._instruments import instruments
 from seriatim.client._native_link import link_settings
 from seriatim.config import IPC, check_settings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
-from seriatim.gateways.cluster_watch import ClusterWatch
 from seriatim.gateways.fix.admission import Admit, Logon, NotAdmitted, admission
 from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLookup
 from seriatim.gateways.fix.message_file import MessageFile
@@ -38,8 +37,7 @@ from seriatim.gateways.fix.session_queries import SessionQueries
 from seriatim.gateways.fix.settings import FixConfig
 from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REFUSED, Entry, Status, now
 from seriatim.gateways.market_feed import MarketFeed
-from seriatim.gateways.settings import address_of, check_user, outage_timeout
-from seriatim.marketdata import PublisherChannels
+from seriatim.gateways.settings import address_of, check_user, market_source, outage_timeout
 from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.fix")
@@ -87,7 +85,8 @@ class FixGateway:
         """Settings for recorder queries. A recorder is required, so the gateway waits for it as long as for the
         node.
         """
-        self._cluster = ClusterWatch(config.cluster_file, config.venue)
+        self._venue = config.venue
+        """The settings of the native link, with the members that have joined."""
         self._admit = admission(config) if admit is None else admit
         self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
         self._custom_dictionary_comp_ids = [
@@ -124,7 +123,7 @@ class FixGateway:
             self._queries = SessionQueries(self._recorder_config, self._recorder_pool, self._gateway)
             self._failure = ""
             self._market = MarketFeed(
-                self.config.publishers or (PublisherChannels(self.config.market_channel),),
+                market_source(self.config.market_channel, self.config.publishers, self.config.venue),
                 self.config.venue.aeron_dir,
                 self._gateway.set_books,
                 self._gateway.books_changed,
@@ -177,8 +176,7 @@ class FixGateway:
             self._queries.poll()
             self._admit_pending()
             self._check_outage()
-            if self._cluster.poll():
-                self._add_members()
+            self._add_members()
             if time.monotonic() >= self._next_status_at:
                 self._next_status_at = time.monotonic() + STATUS_INTERVAL_S
                 self._end_day()
@@ -210,7 +208,7 @@ class FixGateway:
     def _handle_venue(self, request: Request) -> None:
         match request:
             case Request.VenueConnected(connection, member):
-                self._on_connected(connection, self._cluster.venue.ingress_channels[member])
+                self._on_connected(connection, self._venue.ingress_channels[member])
             case Request.VenueLost():
                 self._lost_at = time.monotonic()
                 if self.config.venue.members:
@@ -222,16 +220,15 @@ class FixGateway:
                 self._update_routes()
 
     def _update_routes(self) -> None:
-        self._gateway.update_routes(link_settings(self._cluster.venue, is_shared=True))
+        self._gateway.update_routes(link_settings(self._venue, is_shared=True))
 
     def _add_members(self) -> None:
-        self._update_routes()
-        self._lookup.config = self._queries.config = self._cluster.venue
-        if self.config.publishers:
-            self._market.set_publishers(self._cluster.publishers)
+        if (venue := self._venue.current()) is not self._venue:
+            self._venue = venue
+            self._update_routes()
 
     def _on_connected(self, connection: int, channel: str) -> None:
-        prefer_recorder_of(self._cluster.venue, channel)
+        prefer_recorder_of(self._venue, channel)
         # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
         if not (self._has_started and self.config.venue.members):
             self._load_instruments()
@@ -360,7 +357,7 @@ class FixGateway:
     def _load_instruments(self) -> None:
         """Load the instruments. This blocks, so that no client is served over a new connection without them."""
         try:
-            terms = instruments(self._cluster.venue)
+            terms = instruments(self._venue)
         except SeriatimError as error:
             log.warning("the instruments cannot be asked for", error=str(error))
             terms = NO_INSTRUMENTS

@@ -34,7 +34,7 @@ class InstrumentLookup:
     def __init__(
         self, config: ClientConfig, lines: RecorderConnectionPool, deliver: Callable[[np.ndarray], None]
     ) -> None:
-        self.config, self._lines, self._deliver = config, lines, deliver
+        self._config, self._lines, self._deliver = config, lines, deliver
         self._query: RecorderQuery | None = None
         self._chunks: list[np.ndarray] = []
         self._rows: np.ndarray | None = None
@@ -72,7 +72,7 @@ class InstrumentLookup:
         now = time.monotonic()
         if self._query is None and (self._is_requested or self._is_unavailable) and now >= self._next_query_at:
             self._query = RecorderQuery(
-                self.config, "the instruments", self._build_request, self.config.timeout_s, self._lines
+                self._config, "the instruments", self._build_request, self._config.timeout_s, self._lines
             )
         try:
             rows = None if self._query is None else self._receive(self._query)
@@ -95,7 +95,7 @@ class InstrumentLookup:
 
     def _build_request(self, correlation_id: int, proof: bytes) -> InstrumentsRequest:
         self._chunks.clear()  # a new connection starts over
-        return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=self.config.user)
+        return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=self._config.user)
 
     def _receive(self, query: RecorderQuery) -> np.ndarray | None:
         """Return all rows once the response has ended. Only then can the connection be reused."""

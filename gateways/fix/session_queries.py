@@ -18,7 +18,7 @@ class SessionQueries:
     """Runs each client's requests in order, and delivers the results to `gateway`."""
 
     def __init__(self, config: ClientConfig, pool: RecorderConnectionPool, gateway: Gateway) -> None:
-        self.config, self._pool, self._gateway = config, pool, gateway
+        self._config, self._pool, self._gateway = config, pool, gateway
         self._requests: dict[int, deque[Request.Events | Request.Checkpoint]] = {}
         self._histories: dict[int, SessionHistory] = {}
         self._checkpoints: dict[int, CheckpointQuery] = {}
@@ -69,7 +69,7 @@ class SessionQueries:
 
         if client not in self._histories:
             span = request.session, request.first, request.last
-            self._histories[client] = SessionHistory(self.config, *span, deliver, lines=self._pool)
+            self._histories[client] = SessionHistory(self._config, *span, deliver, lines=self._pool)
         try:
             if not self._histories[client].poll():
                 return False
@@ -81,7 +81,7 @@ class SessionQueries:
     def _poll_checkpoint(self, request: Request.Checkpoint) -> bool:
         client = request.client
         if client not in self._checkpoints:
-            self._checkpoints[client] = CheckpointQuery(self.config, request.session, request.event, lines=self._pool)
+            self._checkpoints[client] = CheckpointQuery(self._config, request.session, request.event, lines=self._pool)
         if (checkpoint := self._checkpoints[client].poll()) is None:
             return False
         self._checkpoints.pop(client).close()

@@ -20,7 +20,6 @@ from seriatim.gateways.settings import (
     check_distinct,
     check_market_source,
     is_beyond_loopback,
-    read_cluster_file,
     read_publishers,
     read_tls,
     read_venue,
@@ -100,7 +99,6 @@ class FixConfig:
     tls: Require TLS from all clients.
     hours: The session schedule; by default clients may always be logged on.
     messages: The message log: a file with one line per message, without passwords and market data.
-    cluster_file: The file that `venue` comes from. The gateway also uses the members that are added to it later.
     outage_timeout_s: Time without the venue after which order entry connections are closed, so that clients try
         another gateway. By default 10 for a cluster, and no limit for a single node.
     """
@@ -116,7 +114,6 @@ class FixConfig:
     tls: Tls | None = None
     hours: Hours | None = None
     messages: Path | None = None
-    cluster_file: Path | None = None
     outage_timeout_s: OutageTimeout = None
 
     def open_messages(self) -> BinaryIO | None:
@@ -174,7 +171,6 @@ def read_config(path: Path, aeron_dir: str) -> FixConfig:
             path.parent,
             tables=("venue", "client", "tls", "hours"),
             venue=read_venue(path, table, aeron_dir),
-            cluster_file=read_cluster_file(path, table),
             publishers=read_publishers(path, table),
             hours=read_hours(table["hours"]) if "hours" in table else None,
             tls=read_tls(path, table),

@@ -9,7 +9,7 @@ class VenueRoutes:
     """The channels of a venue. It follows a cluster's leader over a link without sessions, which needs no key."""
 
     def __init__(self, venue: ClientConfig) -> None:
-        self.venue = venue
+        self._venue = venue
         self._recorder_index = 0
         self.last_leader = venue.ingress_channels[0]
         """The last known leader's ingress channel."""
@@ -17,11 +17,10 @@ class VenueRoutes:
         if self._link is not None:
             self._link.open()
 
-    def add_members(self, venue: ClientConfig) -> None:
-        """Adopt settings with further members and recorders."""
-        self.venue = venue
-        if self._link is not None:
-            self._link.add_members(venue)
+    @property
+    def venue(self) -> ClientConfig:
+        """The venue's settings, with the members that have joined."""
+        return self._venue if self._link is None else self._link.config
 
     @property
     def _recorders(self) -> tuple[str, ...]:

@@ -19,7 +19,6 @@ from seriatim._transport.drivers import driver_runs
 from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, unpack
 from seriatim.aeron import Aeron, AeronError
 from seriatim.errors import ConfigError, SeriatimError
-from seriatim.gateways.cluster_watch import ClusterWatch
 from seriatim.gateways.grpc.connection import VenueConnection, is_heartbeat, read_connect
 from seriatim.gateways.grpc.quota import ConnectionQuota, QuotaExceeded
 from seriatim.gateways.grpc.routes import VenueRoutes
@@ -65,7 +64,6 @@ def serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str
 
 
 async def _serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str], None]) -> None:
-    cluster = ClusterWatch(config.cluster_file, config.venue)
     server = grpc.aio.server(options=server_options())
     address = listen(server, config)
     with Counts("grpc", address, config.venue.aeron_dir) as counts, closing(VenueRoutes(config.venue)) as routes:
@@ -79,8 +77,6 @@ async def _serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callab
             on_start(address)
             while not ended():
                 counts.write()
-                if cluster.poll():
-                    routes.add_members(cluster.venue)
                 await asyncio.sleep(POLL_INTERVAL_S)
         finally:
             await server.stop(SHUTDOWN_TIMEOUT_S)

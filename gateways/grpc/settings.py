@@ -7,7 +7,7 @@ from typing import Annotated, Any
 from seriatim._common.validation import Range, check_types, from_table, read_toml
 from seriatim.config import ClientConfig, check_settings
 from seriatim.errors import ConfigError
-from seriatim.gateways.settings import Tls, is_beyond_loopback, read_cluster_file, read_tls, read_venue
+from seriatim.gateways.settings import Tls, is_beyond_loopback, read_tls, read_venue
 
 LISTEN = "127.0.0.1:9321"
 CONNECTIONS_MAX = 64
@@ -22,7 +22,6 @@ class GrpcConfig:
     listen_beyond_loopback: Allow an address other than loopback. Requires `tls`.
     tls: Certificate and key. With `authorities`, clients need certificates too.
     connections_max: Maximum number of connections. Each takes 6 MiB in the media driver's directory.
-    cluster_file: The file that `venue` comes from. The gateway also uses the members that are added to it later.
     """
 
     venue: ClientConfig = field(default_factory=ClientConfig)
@@ -30,7 +29,6 @@ class GrpcConfig:
     listen_beyond_loopback: bool = False
     tls: Tls | None = None
     connections_max: Annotated[int, Range(1)] = CONNECTIONS_MAX
-    cluster_file: Path | None = None
 
     def __post_init__(self) -> None:
         check_settings(self.venue, ClientConfig)
@@ -48,7 +46,6 @@ def read_config(path: Path, aeron_dir: str) -> GrpcConfig:
 
     def read(table: dict[str, Any]) -> GrpcConfig:
         venue, tls = read_venue(path, table, aeron_dir), read_tls(path, table)
-        given = {"venue": venue, "tls": tls, "cluster_file": read_cluster_file(path, table)}
-        return from_table(GrpcConfig, table, "the file", path.parent, tables=("venue", "tls"), **given)
+        return from_table(GrpcConfig, table, "the file", path.parent, tables=("venue", "tls"), venue=venue, tls=tls)
 
     return read_toml(path, read)

@@ -55,7 +55,7 @@ def make_app(
     market = MarketRoutes(auth, market_data, config)
     app.include_router(market.router, dependencies=input_checks)
     app.include_router(StreamRoutes(auth, venue).router)
-    operations = OperationRoutes(auth, config.venue.aeron_dir, config.cluster_file)
+    operations = OperationRoutes(auth, config.venue)
     app.include_router(operations.router, dependencies=input_checks)
     app.include_router(PageRoutes(market.address).router)
     app.add_api_route("/ready", _ready(venue), responses={503: {"model": schema.Problem}}, tags=["operation"])

@@ -23,9 +23,8 @@ from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.settings import LISTEN, MARKET_LISTEN, HttpConfig
 from seriatim.gateways.market_feed import MarketFeed
-from seriatim.gateways.settings import address_of
+from seriatim.gateways.settings import address_of, market_source
 from seriatim.gateways.sockets import nonblocking_listener, raise_open_file_limit, tls_pems
-from seriatim.marketdata import PublisherChannels
 
 log = Log("seriatim.http")
 
@@ -64,7 +63,7 @@ class MarketDataServer:
         descriptor = None if listener is None else listener.detach()
         self._gateway = MarketGateway(descriptor, tls, key_hashes, config.market_per_second)
         self._feed = MarketFeed(
-            config.publishers or (PublisherChannels(config.market_channel),),
+            market_source(config.market_channel, config.publishers, config.venue),
             config.venue.aeron_dir,
             self._gateway.set_books,
             self._gateway.books_changed,
@@ -111,11 +110,6 @@ class MarketDataServer:
                     return None
                 log.error("market data have failed, and begin anew; clients come back", error=str(error))
             time.sleep(RESTART_PAUSE_S)
-
-    def set_publishers(self, publishers: tuple[PublisherChannels, ...]) -> None:
-        """Change to a cluster's current publishers, unless the settings name another source."""
-        if self._config.publishers:
-            self._feed.set_publishers(publishers)
 
     def subscriber_counts(self) -> tuple[int, int]:
         """Return the number of subscribers, and the number disconnected as slow consumers."""

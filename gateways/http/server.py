@@ -14,7 +14,6 @@ import uvicorn
 import uvloop
 
 from seriatim._common.log import Log
-from seriatim.gateways.cluster_watch import ClusterWatch
 from seriatim.gateways.http.app import make_app
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.connection import connection_class
@@ -79,7 +78,6 @@ async def _serve(
 ) -> None:
     logging.getLogger("uvicorn.error").setLevel(logging.ERROR)  # do not log malformed requests
     venue, bodies = VenueLink(config.venue, outage_timeout(config.outage_timeout_s, config.venue)), BodyReader()
-    cluster = ClusterWatch(config.cluster_file, config.venue)
     await venue.start()
     try:
         await venue.find_key_sessions(config.keys)
@@ -117,9 +115,6 @@ async def _serve(
         while not (serving.done() or ended()):
             await asyncio.sleep(POLL_INTERVAL_S)
             bodies.cancel_timed_out()
-            if cluster.poll():
-                await asyncio.to_thread(venue.add_members, cluster.venue)
-                market_data.set_publishers(cluster.publishers)
             counts["subscribers"], counts["subscribers let go"] = market_data.subscriber_counts()
             counts["connected"] = not venue.is_unreachable
             counts.write()

@@ -16,7 +16,6 @@ from seriatim.gateways.settings import (
     check_market_source,
     check_user,
     is_beyond_loopback,
-    read_cluster_file,
     read_publishers,
     read_tls,
     read_venue,
@@ -51,8 +50,6 @@ class HttpConfig:
     silence_s: A connection is closed if it is idle for this long, or takes this long to send a request.
     tls: Certificate and key. Without them the gateway uses plain HTTP.
     origins: The origins, such as `https://app.example`, whose web pages may use the gateway (CORS).
-    cluster_file: The file that `venue` comes from. The gateway also uses the members that are added to it later,
-        and `GET /cluster` finds them in it.
     outage_timeout_s: Time without the venue for which requests wait. After it they are refused and order streams are
         closed, so that clients try another gateway. By default 10 for a cluster; with a single node, requests are
         refused at once and streams stay open.
@@ -70,7 +67,6 @@ class HttpConfig:
     listen_beyond_loopback: bool = False
     tls: Tls | None = None
     origins: tuple[str, ...] = ()
-    cluster_file: Path | None = None
     outage_timeout_s: OutageTimeout = None
 
     def __post_init__(self) -> None:
@@ -130,7 +126,6 @@ def read_config(path: Path, aeron_dir: str) -> HttpConfig:
             path.parent,
             tables=("venue", "key", "tls"),
             venue=read_venue(path, table, aeron_dir),
-            cluster_file=read_cluster_file(path, table),
             publishers=read_publishers(path, table),
             tls=read_tls(path, table),
             keys=[_read_key(path, name, key) for name, key in named_tables(table, "key")],

@@ -124,11 +124,6 @@ class VenueLink:
                         reason=str(refusal),
                     )
 
-    def add_members(self, config: ClientConfig) -> None:
-        """Adopt settings with further members and recorders. It may block, and any thread may call it."""
-        self._config = config
-        self._link.add_members(config)
-
     async def stop(self) -> None:
         """Disconnect from the venue. Orders stay live."""
         self._timeout_timer.cancel()

@@ -65,9 +65,9 @@ def follow(
 
     On the node's host pass its `journal`, a recorder's event `log`, or both. Commands are read from the journal. Events
     are read from the event log if given, and otherwise computed by a private engine. On other hosts pass the `channel`
-    of a recorder's replay service, or a list with those of a cluster's recorders (`recorders_of` in
-    `seriatim.cluster.clients`): it fails over if one is unreachable, makes no progress or lacks the position. The
-    stream arrives on `response_channel`, by default at the local address that routes to the recorder.
+    of a recorder's replay service, or those of a cluster's recorders: it fails over if one is unreachable, makes no
+    progress or lacks the position. `recorders_of` in `seriatim.cluster.clients` keeps them in step with a cluster file.
+    The stream arrives on `response_channel`, by default at the local address that routes to the recorder.
 
     `key_file` (or `key`, as bytes) holds the operator's key, or the key of a `user` with the role `observe`. The replay
     service requires it, and a journal's overrides are authenticated with the operator's key.

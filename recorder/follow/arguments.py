@@ -2,6 +2,7 @@
 
 import operator
 import re
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -66,9 +67,10 @@ def check_sources(journal: Any, log: Any, channel: Any) -> None:
         raise ConfigError("channel is for following remotely, journal and log locally: specify one or the other")
 
 
-def check_channels(channel: Any) -> list[str]:
-    """One channel or several, as a list. Raises ConfigError."""
-    channels: list[Any] = list(channel) if isinstance(channel, list | tuple) and channel else [channel]
+def check_channels(channel: Any) -> Sequence[str]:
+    """One channel or several, as a sequence; not a copy, because it may follow a cluster file. Raises ConfigError."""
+    is_sequence = isinstance(channel, Sequence) and not isinstance(channel, str | bytes) and len(channel) > 0
+    channels: Sequence[Any] = channel if is_sequence else [channel]
     for each in channels:
         check_channel("channel", each)
     return channels

@@ -5,7 +5,7 @@ several recorders when one makes no progress.
 import time
 from collections import deque
 from collections.abc import Iterator, Sequence
-from itertools import count, cycle
+from itertools import count
 from typing import Any
 
 from seriatim._common.limits import NODE_SILENCE_S, RECORDER_LAG_S
@@ -58,7 +58,7 @@ REFUSALS = {
 class RemoteSource:
     """A follower's source that streams from a recorder. It tracks the position up to which everything was received, and
     resumes there on each connection, without gaps or duplicates. `next_seq` is the position up to which batches were
-    returned. Each attempt to connect goes to the next of the channels in `address`.
+    returned. Each attempt to connect goes to the next of the channels in `address`, which may change meanwhile.
     """
 
     def __init__(
@@ -72,10 +72,8 @@ class RemoteSource:
         timeout_s: float,
         reconnect_s: float,
     ) -> None:
-        self._aeron_dir, channels, self._response_channel = address
-        self._channels, self._channel = cycle(channels), channels[0]
-        self._has_others = len(channels) > 1
-        self._silence_s = RECORDER_LAG_S if self._has_others else NODE_SILENCE_S
+        self._aeron_dir, self._channels, self._response_channel = address
+        self._channel = ""
         self._refused_by: set[str] = set()  # since the last progress
         self._stuck_positions = 0
         self._goal_seq: int | None = None  # the end of the journal when this connection began
@@ -86,7 +84,7 @@ class RemoteSource:
         self._epoch, self._time_ns = after.epoch, after.time_ns  # of the last command received
         self.next_seq = self._seq
         self._key, self._user = key, user
-        self._timeout_s, self._reconnect_s = timeout_s / len(channels), reconnect_s
+        self._timeout_s, self._reconnect_s = timeout_s / len(self._channels), reconnect_s
         self._end_seq = 0  # as last reported by the service
         self._returned_seq = 0  # last seq returned to the caller
         self._cluster = bytes.fromhex(after.journal_id) or NO_CLUSTER
@@ -102,8 +100,12 @@ class RemoteSource:
                 self._connect()
                 return
             except (NoAnswer, Disconnected):
-                if attempt >= len(channels) * (2 if self._refused_by else 1):  # a repeated refusal is raised
+                if attempt >= len(self._channels) * (2 if self._refused_by else 1):  # a repeated refusal is raised
                     raise
+
+    @property
+    def _has_others(self) -> bool:
+        return len(self._channels) > 1
 
     @property
     def end_seq(self) -> int:
@@ -147,8 +149,10 @@ class RemoteSource:
                 self._received_at = time.monotonic()
             elif self._connection is None or not self._connection.is_connected:
                 self._lost_reason = "the stream has ended"
-            elif time.monotonic() - self._received_at > self._silence_s:
-                self._lost_reason = f"nothing was received for {self._silence_s} s"
+            elif (silent_s := time.monotonic() - self._received_at) > RECORDER_LAG_S and (
+                self._has_others or silent_s > NODE_SILENCE_S
+            ):
+                self._lost_reason = f"nothing was received for {silent_s:.0f} s"
         except AeronError as error:
             self._lost_reason = str(error)
 
@@ -255,7 +259,9 @@ class RemoteSource:
     def _connecting(self) -> Iterator[str]:
         """Connect step by step. Whenever it must wait, yields the message to report if that wait times out."""
         self._is_streaming, self._lost_reason, self._stuck_positions, self._goal_seq = False, None, 0, None
-        self._channel = next(self._channels)
+        channels = list(self._channels)
+        index = channels.index(self._channel) + 1 if self._channel in channels else 0
+        self._channel = channels[index % len(channels)]
         self._connection = RecorderConnection(self._aeron_dir, self._channel, self._response_channel, self._on_message)
         for timeout_message in self._connection.connecting(self._key, self._request):
             if self._lost_reason is not None:

@@ -1,6 +1,7 @@
 """Configuration classes of node, client and recorder. The defaults work on one machine."""
 
 import os
+from abc import ABC, abstractmethod
 from dataclasses import InitVar, dataclass, field
 from numbers import Real
 from pathlib import Path
@@ -220,6 +221,14 @@ class Fallback:
             raise ConfigError("a fallback with a certificate needs authorities, to verify the gateway")
 
 
+class MemberSource(ABC):
+    """A source of the members that join a cluster while a client runs."""
+
+    @abstractmethod
+    def extend(self, config: "ClientConfig") -> "ClientConfig":
+        """Return `config` itself, or a copy with further `members` and `recorders` appended."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClientConfig:
     """Settings of a client, such as `ClientConfig(user="alice", key_file="alice.key")`.
@@ -238,6 +247,7 @@ class ClientConfig:
         fallback: Transport to the node and its recorder for when UDP is blocked: a `Fallback`, or its address.
         members: For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
         recorders: For a cluster, in place of `recorder`: the channels of several recorders, which are tried in turn.
+        member_source: Adds the members that join later. `seriatim.cluster.clients` sets it, to follow a cluster file.
     """
 
     aeron_dir: str = field(default_factory=default_aeron_dir)
@@ -252,6 +262,7 @@ class ClientConfig:
     fallback: Fallback | str | None = None
     members: tuple[str, ...] = ()
     recorders: tuple[str, ...] = ()
+    member_source: MemberSource | None = field(default=None, repr=False, compare=False)
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
@@ -279,6 +290,10 @@ class ClientConfig:
     def ingress_channels(self) -> tuple[str, ...]:
         """The channels on which the venue may receive commands: `members`, or else `ingress`."""
         return self.members or (self.ingress,)
+
+    def current(self) -> "ClientConfig":
+        """Return these settings, or a copy with the members and recorders that have joined since."""
+        return self if self.member_source is None else self.member_source.extend(self)
 
 
 FIX_HOLD_NS = 7 * 24 * 3_600 * 1_000_000_000

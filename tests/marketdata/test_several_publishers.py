@@ -21,7 +21,6 @@ from seriatim.marketdata import (
     PublisherChannels,
     PublisherConfig,
     Receiver,
-    base_receiver,
     recovery,
 )
 from seriatim.marketdata.price_history import HistoryReceiver
@@ -136,9 +135,8 @@ def test_snapshots_and_bars_come_from_the_publisher_that_works(publishers: list[
 
 
 def test_a_receiver_follows_its_cluster_file_to_another_publisher(
-    publishers: list[Publisher], aeron_dir: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    publishers: list[Publisher], aeron_dir: str, tmp_path: Path
 ):
-    monkeypatch.setattr(base_receiver, "REREAD_S", 0.05)
     file = init_cluster(tmp_path / "cluster", segment_bytes=2 << 20, wal_bytes=MEMBER_WAL_BYTES_MIN)
     text = file.read_text()
 

@@ -239,7 +239,7 @@ def test_a_proof_is_bounded_and_tells_histories_apart():
 def write_remotely(histories: Histories, name: str, database: PostgresReader, aeron_dir: str) -> None:
     """Write through a recorder's replay service, in batches so small that many end within a command."""
     log = histories.log(name)
-    recorders = ClusterRecorders(journal=journal_id_of(log), find_channels=lambda: (IPC,), aeron_dir=aeron_dir, key=b"")
+    recorders = ClusterRecorders(journal=journal_id_of(log), channels=(IPC,), aeron_dir=aeron_dir, key=b"")
 
     def open_store(journal: str) -> PostgresStore:
         store = PostgresStore(database.address, journal)

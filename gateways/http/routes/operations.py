@@ -4,13 +4,13 @@ import asyncio
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import Any
 
 from fastapi import APIRouter, Request, Response
 
-from seriatim.cluster.config import load_cluster
+from seriatim.cluster.clients import watch_of
 from seriatim.cluster.status import cluster_status
+from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.status import running
 from seriatim.gateways.http import schema
@@ -41,10 +41,10 @@ class SharedSample:
 
 
 class OperationRoutes:
-    """The operational request handlers. `aeron_dir` is the directory of the venue's media driver."""
+    """The operational request handlers."""
 
-    def __init__(self, auth: Authenticator, aeron_dir: str, cluster_file: Path | None = None) -> None:
-        self._auth, self._activity, self._cluster_file = auth, Activity(aeron_dir), cluster_file
+    def __init__(self, auth: Authenticator, venue: ClientConfig) -> None:
+        self._auth, self._activity, self._watch = auth, Activity(venue.aeron_dir), watch_of(venue)
         self._activity_sample, self._cluster_sample = SharedSample(self._take_sample), SharedSample(self._query_cluster)
         self._leader_dir: str | None = None
         """The media driver of the last known leader, if the cluster file names one."""
@@ -69,10 +69,10 @@ class OperationRoutes:
         return JsonResponse(await self._cluster_sample.get())
 
     def _query_cluster(self) -> dict[str, Any]:
-        if self._cluster_file is None:
+        if self._watch is None:
             return {"leader": None, "nodes": [], "error": None}
+        cluster = self._watch.current()
         try:
-            cluster = load_cluster(self._cluster_file)
             status = cluster_status(cluster)
         except (ConfigError, OSError) as error:
             return {"leader": None, "nodes": [], "error": str(error)}

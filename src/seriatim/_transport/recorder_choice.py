@@ -23,7 +23,7 @@ class RecorderChoice:
     """Tries the recorders in turn. Its timeouts double with each round, so that slow ones have time to respond."""
 
     def __init__(self, config: ClientConfig) -> None:
-        self._channels = config.recorders or (recorder_channel(config),)
+        self._channels = config.current().recorders or (recorder_channel(config),)
         self.channel = _preferred.get(self._channels, self._channels[0])
         """The recorder to ask; empty if the client has none."""
         self._timeouts = 0

@@ -107,13 +107,6 @@ class Link:
         if errors:
             raise errors[0]
 
-    def add_members(self, config: ClientConfig) -> None:
-        """Reach the members and recorders that a cluster has gained, without disturbing the sessions. `config` must be
-        the link's, with them appended to `members` and `recorders`. Raises ConfigError.
-        """
-        self._link.add_members(config)
-        self.config = config
-
     def session(self, session: int = 0, **named: Any) -> "LinkSession":
         """Log a session on over this link. The arguments are those of `Client`."""
         created = LinkSession(self, session=session, **named)

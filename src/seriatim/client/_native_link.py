@@ -2,6 +2,7 @@
 
 import threading
 import weakref
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from typing import NamedTuple
@@ -17,6 +18,7 @@ from seriatim.config import ClientConfig, Fallback, check_settings
 from seriatim.errors import ConfigError
 
 RELAY_CHECK_S = 0.05
+MEMBERS_CHECK_S = 0.5
 
 
 class LinkSettings(NamedTuple):
@@ -55,17 +57,19 @@ def link_settings(config: ClientConfig, *, is_shared: bool) -> LinkSettings:
 
 
 class NativeLink:
-    """The native link, and the thread that provides its gRPC relay."""
+    """The native link, and the threads that provide its gRPC relay and add a cluster's new members."""
 
     def __init__(self, config: ClientConfig | None, *, is_shared: bool) -> None:
-        self.config = config = ClientConfig() if config is None else config
+        config = ClientConfig() if config is None else config
         check_settings(config, ClientConfig)
+        self.config = config = config.current()
         if config.fallback is not None:
             if is_shared:
                 raise ConfigError("a link has no fallback; leave it out, or use a Client for each session")
             load_grpc()
         self.core = core.Link(link_settings(config, is_shared=is_shared))
-        self._relay_thread: tuple[threading.Thread, threading.Event] | None = None
+        self._relay_thread: threading.Thread | None = None
+        self._closed = threading.Event()
 
     def open(self) -> bool:
         """Begin to connect. Returns False if the link is open already."""
@@ -75,42 +79,51 @@ class NativeLink:
             open_channel(fallback).close()  # reports unreadable certificates before they are needed
         if not self.core.open():
             return False
+        self._closed = closed = threading.Event()
         if isinstance(fallback, Fallback):
-            stopping = threading.Event()
-            arguments = self.core, fallback, self.config.aeron_dir, stopping
-            thread = threading.Thread(target=_provide_relay, args=arguments, name="seriatim-fallback", daemon=True)
-            self._relay_thread = thread, stopping
-            weakref.finalize(self, stopping.set)
-            thread.start()
+            weakref.finalize(self, closed.set)
+            self._relay_thread = _start("fallback", _provide_relay, self.core, fallback, self.config.aeron_dir, closed)
+        if self.config.member_source is not None:
+            _start("members", _add_members_until, weakref.ref(self), closed)
         return True
 
-    def add_members(self, config: ClientConfig) -> None:
-        """Adopt settings whose `members` and `recorders` begin with the current ones."""
-        previous, self.config = self.config, config  # first, because the link may change to a new member at once
-        try:
+    def add_members(self) -> None:
+        """Adopt the members and recorders that have joined. It may block, because it looks host names up."""
+        if (config := self.config.current()) is not self.config:
+            self.config = config  # first, because the link may change to a new member at once
             self.core.add_members(link_settings(config, is_shared=False))
-        except ConfigError:
-            self.config = previous
-            raise
 
     def close(self, *, waits: bool = True) -> None:
         """Close the connection without waiting for responses. If `waits`, let the relay forward the last messages."""
         self.core.close()
-        running, self._relay_thread = self._relay_thread, None
-        if running is not None:
-            thread, stopping = running
-            stopping.set()
+        self._closed.set()
+        thread, self._relay_thread = self._relay_thread, None
+        if thread is not None:
             thread.join(None if waits else 0)
 
     def recorder_config(self) -> ClientConfig:
         """Return the settings for recorder queries over the current transport, and prefer the leader's recorder."""
-        config, member, relay = self.config, self.core.member, self.core.relay
+        member, relay, config = self.core.member, self.core.relay, self.config  # it has the member by then
         if member is not None:
             prefer_recorder_of(config, config.ingress_channels[member])
         elif relay is not None:
             recorder = relay if config.recorder or config.recorders else config.recorder
             return replace(config, ingress=relay, egress=None, recorder=recorder, members=(), recorders=())
         return config
+
+
+def _start(name: str, target: Callable[..., None], *arguments: object) -> threading.Thread:
+    thread = threading.Thread(target=target, args=arguments, name=f"seriatim-{name}", daemon=True)
+    thread.start()
+    return thread
+
+
+def _add_members_until(reference: weakref.ref[NativeLink], closed: threading.Event) -> None:
+    """Follow the cluster whatever the program does: an idle client must reach a new leader too, or its logon ends."""
+    while not closed.is_set() and (link := reference()) is not None:
+        link.add_members()
+        del link  # a program may drop its client without closing it
+        closed.wait(MEMBERS_CHECK_S)
 
 
 def _provide_relay(link: core.Link, fallback: Fallback, aeron_dir: str, stopping: threading.Event) -> None:
