@@ -6,7 +6,7 @@ import gc
 import logging
 import socket
 import ssl
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
@@ -14,6 +14,8 @@ import uvicorn
 import uvloop
 
 from seriatim._common.log import Log
+from seriatim._transport.recorder_connection import recorder_channel
+from seriatim.errors import NoAnswer
 from seriatim.gateways.http.app import make_app
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.connection import connection_class
@@ -55,7 +57,7 @@ class _Server(uvicorn.Server):
 
 def serve(config: HttpConfig, ended: Callable[[], bool], on_start: Callable[[str], None] = lambda _: None) -> None:
     """Serve until `ended()` is true, and pass the address to `on_start`. Raises ConfigError if it cannot listen,
-    SeriatimError if the venue is unreachable.
+    SeriatimError if a single node is unreachable. It waits for a cluster's leader, and for a recorder.
     """
     with (
         open_listening_socket(config.listen) as listener,
@@ -65,6 +67,19 @@ def serve(config: HttpConfig, ended: Callable[[], bool], on_start: Callable[[str
         host, port = listener.getsockname()[:2]
         with Counts("http", f"{host}:{port}", config.venue.aeron_dir) as counts:
             runner.run(_serve(config, listener, ended, on_start, market_data=market_data, counts=counts))
+
+
+async def _complete(step: Callable[[], Awaitable[None]], ended: Callable[[], bool], *, retries: bool) -> bool:
+    """Run a step of the start, and if `retries`, again after each timeout. Return False if `ended()` comes first."""
+    while not ended():
+        try:
+            await step()
+            return True
+        except NoAnswer as error:
+            if not retries:
+                raise
+            log.warning("the gateway cannot start yet", error=str(error))
+    return False
 
 
 async def _serve(
@@ -78,9 +93,12 @@ async def _serve(
 ) -> None:
     logging.getLogger("uvicorn.error").setLevel(logging.ERROR)  # do not log malformed requests
     venue, bodies = VenueLink(config.venue, outage_timeout(config.outage_timeout_s, config.venue)), BodyReader()
-    await venue.start()
+    if not await _complete(venue.start, ended, retries=bool(config.venue.members)):
+        return
     try:
-        await venue.find_key_sessions(config.keys)
+        has_recorder = bool(config.venue.recorders or recorder_channel(config.venue))
+        if not await _complete(functools.partial(venue.load, config.keys), ended, retries=has_recorder):
+            return
         tls = config.tls
         authorities = None if tls is None else tls.authorities
         app, fast_path = make_app(config, venue, bodies, market_data)

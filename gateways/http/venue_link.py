@@ -91,15 +91,17 @@ class VenueLink:
         """The last connection on which the sessions were checked for a restore."""
 
     async def start(self) -> None:
-        """Connect. Raises SeriatimError if the node or the recorder is unreachable."""
+        """Connect. Raises SeriatimError if the node is unreachable."""
         self._loop = asyncio.get_running_loop()
         await self._run_blocking(self._link.connect)
         self._checked_connection = self._link.connections
-        await self.refresh_instruments()
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
 
-    async def find_key_sessions(self, keys: tuple[ApiKey, ...]) -> None:
-        """Find the session of each key without a user, and warn of live orders that no key owns."""
+    async def load(self, keys: tuple[ApiKey, ...]) -> None:
+        """Query a recorder for the instruments and for the session of each key without a user, and warn of live orders
+        that no key owns. Raises SeriatimError, after which it can be repeated.
+        """
+        await self.refresh_instruments()
         self._key_sessions, unclaimed = assign_sessions(keys, await asyncio.to_thread(named_sessions, self._config))
         for session in unclaimed:
             if session.has_orders:

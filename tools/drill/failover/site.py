@@ -3,7 +3,7 @@
 import json
 import signal
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, nullcontext, suppress
+from contextlib import ExitStack, contextmanager, nullcontext
 from functools import partial
 from itertools import chain
 from pathlib import Path
@@ -21,7 +21,6 @@ from seriatim.tools.supervisor.process import SupervisedProcess, start_together
 SEGMENT_MIB = 2
 SNAPSHOT_EVERY = 20_000
 TRANSFER_TIMEOUT_S = 60.0
-START_ATTEMPTS = 3
 NAMESPACES = "network namespaces; run as root or under `unshare -Ur`"
 LEADS = '"serving clients as the leader"'
 
@@ -84,11 +83,8 @@ class Site:
             if service.process is not None and service.process.poll() not in (None, -signal.SIGKILL):
                 raise NodeFailed(f"a service has exited: {service.exit_reason()}\n{service.log_tail()}")
         self.cluster.start()
-        services, dependants = self._stages
-        start_together(service for service in services if not service.is_running)
-        for dependant in dependants:
-            if not dependant.is_running:
-                _start_patiently(dependant)
+        for stage in self._stages:
+            start_together(service for service in stage if not service.is_running)
 
     def transfer(self) -> None:
         """Move the leadership, as an operator on the clients' machine would."""
@@ -114,11 +110,3 @@ class Site:
     def _note_leaders(self) -> None:
         for member in self.cluster.members:
             self.leaders |= {json.loads(line)["term"]: member.id for line in list(member.log) if LEADS in line}
-
-
-def _start_patiently(service: SupervisedProcess) -> None:
-    """Repeat a failed start, as systemd would: a gateway exits if its first query of a recorder times out."""
-    for _ in range(START_ATTEMPTS - 1):
-        with suppress(NodeFailed):
-            return service.start()
-    return service.start()
