@@ -1,12 +1,17 @@
 """The settings by which clients and gateways name a cluster."""
 
+import os
+import pickle
+import re
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from seriatim.cluster import file_watch
 from seriatim.cluster.admin.init import init_cluster
-from seriatim.cluster.clients import client_config
+from seriatim.cluster.clients import client_config, recorders_of, venue_config
 from seriatim.cluster.config import load_cluster
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
@@ -27,6 +32,29 @@ def test_the_cluster_file_supplies_members_and_recorders_unless_a_recorder_is_gi
     config = client_config(load_cluster(file), user="alice")
     assert (config.members, config.recorders, config.user) == (MEMBERS, RECORDERS, "alice")
     assert client_config(load_cluster(file), recorder="aeron:ipc").recorders == ()
+
+
+def test_settings_gain_the_channels_that_their_file_gains_unless_they_are_the_programs_own(
+    file: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(file_watch, "POLL_INTERVAL_S", 0)
+    copy, text = tmp_path / file.name, file.read_text()
+
+    def write(text: str, without: int = 0) -> None:
+        copy.write_text(re.sub(rf"\[member\.{without}\](\n.+)+", "", text))
+        os.utime(copy, (0, 0))
+
+    write(text, without=3)
+    config, recorders = pickle.loads(pickle.dumps(venue_config(copy))), recorders_of(copy)
+    own_members, own_recorders = replace(config, members=MEMBERS[1:2]), venue_config(copy, recorders=RECORDERS[:1])
+    for unusable in ("id = ", text.replace(load_cluster(file).cluster_id.hex(), "f" * 32)):
+        write(unusable)
+        assert (config.current() is config, tuple(recorders)) == (True, RECORDERS[:2])
+    write(text, without=1)
+    assert (config.current().members, config.current().recorders) == (MEMBERS, RECORDERS)
+    assert tuple(recorders) == RECORDERS[1:]
+    assert own_members.current() is own_members
+    assert (own_recorders.current().members, own_recorders.current().recorders) == (MEMBERS, RECORDERS[:1])
 
 
 def test_a_gateways_file_names_the_cluster_file_or_the_lists(file: Path):

@@ -1,6 +1,7 @@
 """Clients, gateways and recorders of a cluster of real processes, while its leader fails."""
 
 import json
+import re
 import subprocess
 import sys
 import time
@@ -9,6 +10,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
+from pathlib import Path
 from threading import Event
 
 import pytest
@@ -18,10 +20,11 @@ from seriatim._transport.recorder_choice import RecorderChoice
 from seriatim.aeron import Aeron
 from seriatim.client import Client, Link, administer
 from seriatim.client._instruments import instruments
-from seriatim.cluster.clients import client_config
+from seriatim.cluster.admin.operations import transfer
+from seriatim.cluster.clients import client_config, recorders_of, venue_config
 from seriatim.cluster.config import load_cluster
 from seriatim.config import ClientConfig
-from seriatim.engine import EventKind
+from seriatim.engine import CancelOn, ConfigureSession, EventKind
 from seriatim.errors import Disconnected, NoAnswer
 from seriatim.gateways.fix.client import FixClient
 from seriatim.marketdata import Receiver
@@ -40,6 +43,7 @@ from tests.cluster.cluster_help import BOUND_S, followers, new_cluster, wait_exe
 from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, LinkTrader, Trader
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import HttpClient, write_http_config
+from tests.recorder.recorder_help import take_until
 
 FAILOVER_BOUND_S = 20.0
 """Far above a failover on an idle machine, for the sake of a loaded one."""
@@ -150,6 +154,31 @@ def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(v
         for session in (link.session(), client):
             assert session.call(order(1, quantity=10**6))["kind"].tolist() == [EventKind.ACCEPTED]
     assert RecorderChoice(venue.config).channel == venue.config.recorders[venue.cluster.leader().id - 1]
+
+
+def test_an_idle_client_and_a_follower_reach_a_member_that_is_added_to_their_cluster_file(
+    venue: ClusterVenue, tmp_path: Path
+):
+    cluster, file = venue.cluster, tmp_path / "cluster.toml"
+    text, added = cluster.file.read_text(), followers(cluster)[0]
+    file.write_text(re.sub(rf"\[member\.{added.id}\](\n.+)+", "", text))
+    settings = {"aeron_dir": venue.config.aeron_dir, "key": cluster.key, "reconnect_s": BOUND_S}
+    config = venue_config(file, timeout_s=BOUND_S, **settings)
+    with Client(config) as client, ExitStack() as stack:
+        client.call(ConfigureSession(CancelOn.DISCONNECT))
+        seq = int(client.call(order(1, price=1, quantity=10**6))["seq"][0])
+        follower = stack.enter_context(follow(seq, channel=recorders_of(file), **settings))
+        file.write_text(text)
+        for member, recorder in zip(cluster.members, venue.recorders, strict=True):
+            if member is not added:
+                stack.enter_context(suspended(recorder))
+        transfer(cluster.config, added.id)
+        wait_for(lambda: client._link.core.member == 2 and client._link.core.is_connected, BOUND_S)
+        last_seq = int(client.call(order(2, price=1, quantity=10**6))["seq"][0])
+        assert (len(client.orders().orders), client.epoch) == (2, 1)
+        assert take_until(follower, last_seq, BOUND_S)["seq"].tolist() == list(range(seq, last_seq + 1))
+        with Client(config) as late:
+            assert len(late.config.members) == 3
 
 
 def test_a_leader_that_steps_down_challenges_its_clients_again(venue: ClusterVenue):
