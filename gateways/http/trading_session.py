@@ -47,6 +47,16 @@ class PendingCommand:
         )
         self.submitted_at = time.monotonic()
 
+    def add_callback(self, on_result: ResultCallback) -> None:
+        """Pass the result to `on_result` too."""
+        first = self.on_result
+
+        def call_both(result: CommandResult | HttpError) -> None:
+            first(result)
+            on_result(result)
+
+        self.on_result = call_both
+
 
 class TradingSession:
     """A logged-on session, with its order state."""
@@ -134,7 +144,9 @@ class TradingSession:
     def send(self, pending: PendingCommand) -> None:
         """Write a pending command to the link."""
         if isinstance(pending.message, int):
-            if self.session.query(pending.message):
+            if (earlier := self._in_flight.get(pending.message)) is not None:
+                earlier.add_callback(pending.on_result)
+            elif self.session.query(pending.message):
                 self._in_flight[pending.message] = pending
             else:
                 pending.on_result(HttpError(404, "unknown_command", "you have sent no command with this number"))

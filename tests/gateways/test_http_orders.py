@@ -6,14 +6,20 @@ import socket
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing
+from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
 
+from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
-from seriatim.gateways.http.settings import read_config
+from seriatim.gateways.http.server import serve
+from seriatim.gateways.http.settings import HttpConfig, read_config
+from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from tests.bus.bus_help import has_logged, wait_for
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue, write_http_config
 
@@ -354,6 +360,40 @@ def test_a_missing_recorder_is_reported_and_the_gateway_recovers(crashing: tuple
     assert web.order("buy", 1, "50.00").status == 201
     deployment.recorder.start()
     assert web.order("buy", 1, "50.00", instrument="ELM").status == 404
+
+
+def test_a_starting_gateway_waits_for_a_recorder(crashing: tuple[Deployment, HttpClient]):
+    deployment, web = crashing
+    gateway = deployment.gateway
+    deployment.recorder.kill()
+    gateway.spawn()
+    wait_for(lambda: has_logged(gateway, "cannot start yet", "seriatim recorder") or not gateway.is_running, 60)
+    deployment.recorder.start()
+    assert gateway.wait_ready(60)
+    assert web.order("buy", 1, "50.00").status == 201
+
+
+def test_a_starting_gateway_waits_for_a_leader_until_it_is_stopped(crashing: tuple[Deployment, HttpClient]):
+    members = [f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in range(3)]
+    venue = ClientConfig(aeron_dir=crashing[0].aeron_dir, members=members, timeout_s=0.1)
+    stops = iter([False, False, True])
+    serve(HttpConfig(venue=venue, listen="127.0.0.1:0"), lambda: next(stops), pytest.fail)
+    assert list(stops) == []
+
+
+def test_concurrent_queries_of_one_outcome_all_get_a_response(crashing: tuple[Deployment, HttpClient]):
+    deployment, web = crashing
+    assert web.order("buy", 1, "50.00", who="bob").status == 201
+    with ExitStack() as stack:
+        connections = [stack.enter_context(closing(HTTPConnection("127.0.0.1", web.port, 20))) for _ in range(2)]
+        deployment.node.pause()
+        for connection in connections:
+            connection.request("GET", "/outcomes/1", headers={"Authorization": f"Bearer {KEYS['bob']}"})
+        for _ in range(5):  # the gateway has read both queries by then
+            web.request("GET", "/key")
+        deployment.node.resume()
+        first, second = (connection.getresponse().read() for connection in connections)
+    assert first == second
 
 
 def test_a_relaxed_node_is_refused(tmp_path: Path):
