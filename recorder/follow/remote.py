@@ -35,6 +35,8 @@ log = Log("seriatim.follow")
 
 PAUSE_S = 0.001
 RECONNECT_PAUSE_S = 0.25
+CONNECT_POLLS_MIN = 12
+"""A connection advances only when it is polled, so an attempt times out after no fewer polls than this."""
 STUCK_POSITIONS = 3
 """Consecutive positions, a second apart, after which a recorder that sends less than it has is stuck."""
 OWN_REFUSALS = FollowEnd.GONE, FollowEnd.FAILED, FollowEnd.TOO_MANY
@@ -94,6 +96,7 @@ class RemoteSource:
         self._blocks: list[bytes] = []
         self._lost_reason: str | None = None
         self._connect_steps: Iterator[str] | None = None
+        self._connect_polls = 0
         self._connect_deadline = self._retry_at = self._reconnect_deadline = 0.0
         for attempt in count(1):
             try:
@@ -311,10 +314,12 @@ class RemoteSource:
             if self._connect_steps is None:
                 self.close()
                 self._connect_steps, self._connect_deadline = self._connecting(), now + self._timeout_s
+                self._connect_polls = 0
             timeout_message = next(self._connect_steps, None)
+            self._connect_polls += 1
             if timeout_message is None:
                 self._connect_steps, self._reconnect_deadline = None, 0.0
-            else:
+            elif self._connect_polls >= CONNECT_POLLS_MIN:
                 self._check_deadline(timeout_message, self._connect_deadline)
         except (NoAnswer, Disconnected) as error:
             self._schedule_retry(error)

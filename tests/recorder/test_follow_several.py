@@ -1,7 +1,10 @@
 """A follower of several recorders leaves one that responds, but cannot supply what it needs."""
 
 import shutil
+import time
+from contextlib import ExitStack
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -10,7 +13,7 @@ from seriatim.config import RecorderConfig
 from seriatim.errors import PositionGone
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
-from seriatim.recorder.follow import follow
+from seriatim.recorder.follow import follow, remote
 from seriatim.tools.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 from tests.recorder.recorder_help import recording, remove_segments, replayed_events, take_until
@@ -45,6 +48,29 @@ def test_a_recorder_whose_log_has_stopped_growing_is_left(
         follow(1, "events", channel=channels, aeron_dir=aeron_dir, key=KEY, timeout_s=60) as follower,
     ):
         assert np.array_equal(take_until(follower, journal_end(journal), 60), replayed_events(journal))
+
+
+def test_a_follower_that_is_polled_seldom_reaches_the_next_recorder(
+    venue_folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    """Connecting takes several polls. On this follower's clock they are two seconds apart."""
+    journal = venue_folder / "journal"
+    first, second = (config(journal, venue_folder / name, aeron_dir) for name in ("first", "log"))
+    settings = {"aeron_dir": aeron_dir, "key": KEY, "reconnect_s": 1e6}
+    with recording(second), ExitStack() as stack:
+        with recording(first):
+            follower = stack.enter_context(follow(channel=[*first.serve, *second.serve], **settings))
+        clock = SimpleNamespace(now_s=time.monotonic(), monotonic=lambda: clock.now_s)
+        monkeypatch.setattr(remote, "time", clock)
+        wait_for(lambda: follower.poll() is None and follower._source.is_reconnecting, 60)
+
+        def has_reconnected() -> bool:
+            clock.now_s += 2
+            time.sleep(0.05)
+            follower.poll()
+            return not follower._source.is_reconnecting
+
+        wait_for(has_reconnected)
 
 
 def test_a_position_is_gone_only_if_no_recorder_has_it(venue_folder: Path, aeron_dir: str):
