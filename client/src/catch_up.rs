@@ -27,10 +27,11 @@ const RETRY_NS: i64 = 50 * MS_NS;
 const UNREAD_NS: i64 = SECOND_NS;
 /// Sessions of a link that have a connection to a recorder at once. Each takes 24 MiB of shared memory.
 const CONNECTIONS_MAX: usize = 8;
+/// Time for which a shared link keeps an idle connection for its next catch-up. A recorder closes it after 5 s.
+const IDLE_NS: i64 = SECOND_NS;
 
 /// The state that the catch-ups of a link share.
-#[derive(Default)]
-pub struct Recorders {
+pub struct Recorders<C> {
     /// The index of the recorder to ask first.
     pub preferred: usize,
     /// True while the link uses its fallback.
@@ -40,9 +41,34 @@ pub struct Recorders {
     /// The reason that a recorder gave for refusing a session, until it is logged.
     pub refusal: Option<(u32, FollowEnd)>,
     absent_until_ns: i64,
+    /// The connections of completed catch-ups. Opening one takes far longer than most responses.
+    idle: Vec<IdleConnection<C>>,
 }
 
-impl Recorders {
+struct IdleConnection<C> {
+    peer: Peer<C>,
+    /// True if the end of its last response has not been read.
+    awaits_end: bool,
+    since_ns: i64,
+}
+
+impl<C> Default for Recorders<C> {
+    fn default() -> Self {
+        Self { preferred: 0, is_over_fallback: false, turns: 0, refusal: None, absent_until_ns: 0, idle: Vec::new() }
+    }
+}
+
+impl<C> Recorders<C> {
+    /// Closes the connections that have been idle for too long.
+    pub fn close_idle(&mut self, now_ns: i64) {
+        self.idle.retain(|idle| now_ns - idle.since_ns < IDLE_NS);
+    }
+
+    /// Takes an idle connection to `endpoint`. It closes the others that it finds, to stay within the limit.
+    fn take_idle(&mut self, endpoint: Endpoint) -> Option<IdleConnection<C>> {
+        std::iter::from_fn(|| self.idle.pop()).find(|idle| idle.peer.handshake.endpoint == endpoint)
+    }
+
     /// Returns the number of recorders on the current path. The fallback's gateway knows its own.
     fn count(&self, config: &Config) -> usize {
         if self.is_over_fallback {
@@ -54,9 +80,9 @@ impl Recorders {
 }
 
 /// The link's resources for one step of a catch-up.
-pub struct Cycle<'a, T> {
+pub struct Cycle<'a, T: Transport> {
     pub transport: &'a mut T,
-    pub recorders: &'a mut Recorders,
+    pub recorders: &'a mut Recorders<T::Connection>,
     pub config: &'a Config,
     pub now_ns: i64,
 }
@@ -74,6 +100,9 @@ pub struct CatchUp<C> {
 /// A catch-up's state while it may connect to a recorder.
 struct Turn<C> {
     peer: Option<Peer<C>>,
+    /// True until the connection has delivered the end of the previous session's response. A recorder would ignore a
+    /// request before that.
+    awaits_end: bool,
     is_requested: bool,
     recorder: usize,
     started_ns: i64,
@@ -115,12 +144,16 @@ impl<C: Connection> CatchUp<C> {
         &mut self,
         queue: &mut EventQueue,
         queue_limit: usize,
-        cycle: Cycle<impl Transport<Connection = C>>,
+        Cycle { transport, recorders, config, now_ns }: Cycle<impl Transport<Connection = C>>,
     ) -> bool {
         if !self.is_complete(queue) {
-            self.advance(queue, queue_limit, cycle);
+            self.advance(queue, queue_limit, Cycle { transport, recorders, config, now_ns });
         }
         let is_complete = self.is_complete(queue);
+        if let Some(mut turn) = self.turn.take_if(|_| is_complete) {
+            recorders.turns = recorders.turns.saturating_sub(1);
+            turn.release(true, recorders, config, now_ns);
+        }
         if is_complete && self.has_missed_copies {
             queue.push_missed(self.session, 0, MissedReason::Copies);
         }
@@ -154,6 +187,7 @@ impl<C: Connection> CatchUp<C> {
         match turn.poll(self.session, self.last, queue, Cycle { transport, recorders, config, now_ns }) {
             Some((reason, event)) => self.on_end(reason, event, queue, recorders),
             None if now_ns > turn.give_up_ns => {
+                turn.peer = None;
                 recorders.absent_until_ns = if config.is_shared { now_ns + ABSENT_NS } else { 0 };
                 self.give_up(queue, MissedReason::NoRecorder);
             }
@@ -161,7 +195,7 @@ impl<C: Connection> CatchUp<C> {
         }
     }
 
-    fn on_end(&mut self, reason: FollowEnd, event: u64, queue: &mut EventQueue, recorders: &mut Recorders) {
+    fn on_end(&mut self, reason: FollowEnd, event: u64, queue: &mut EventQueue, recorders: &mut Recorders<C>) {
         match reason {
             FollowEnd::Complete => {
                 queue.set_last_received(LastEvent { epoch: 0, ..queue.last_received() });
@@ -220,6 +254,7 @@ impl<C: Connection> Turn<C> {
     fn new(recorder: usize, config: &Config, now_ns: i64) -> Self {
         Self {
             peer: None,
+            awaits_end: false,
             is_requested: false,
             recorder,
             started_ns: now_ns,
@@ -231,6 +266,45 @@ impl<C: Connection> Turn<C> {
             position: (0, 0),
             full_since_ns: None,
         }
+    }
+
+    /// Passes the connection on to the link's next catch-up, once the response has all its events.
+    fn release(&mut self, awaits_end: bool, recorders: &mut Recorders<C>, config: &Config, now_ns: i64) {
+        if let Some(peer) = self.peer.take().filter(|_| config.is_shared && self.is_requested) {
+            recorders.idle.push(IdleConnection { peer, awaits_end, since_ns: now_ns });
+        }
+    }
+
+    /// Reads the messages that have arrived. Returns the one that ends the response.
+    fn receive(
+        &mut self,
+        session: u32,
+        queue: &mut EventQueue,
+        recorders: &mut Recorders<C>,
+        config: &Config,
+        now_ns: i64,
+    ) -> Option<Received> {
+        let (Peer { connection, handshake }, mut end) = (self.peer.as_mut()?, None);
+        let full_len = queue.len() + EVENTS_PER_POLL;
+        connection.poll(|message| {
+            if end.is_some() || queue.len() >= full_len {
+                return false;
+            }
+            handshake.silent_ns = 0;
+            match read(message, session, handshake, &mut self.position, queue) {
+                Received::Nothing => {}
+                Received::Progress => self.give_up_ns = now_ns + patience_ns(config),
+                Received::Events => {
+                    (self.give_up_ns, self.asked_ns) = (now_ns + patience_ns(config), now_ns);
+                    recorders.preferred = self.recorder;
+                }
+                Received::Ended(FollowEnd::Complete, _) if self.awaits_end => self.awaits_end = false,
+                _ if self.awaits_end => end = Some(Received::Invalid),
+                ended => end = Some(ended),
+            }
+            true
+        });
+        end
     }
 
     /// Connects, requests and reads. Returns the end of a response: its reason, and the event that it names.
@@ -247,26 +321,15 @@ impl<C: Connection> Turn<C> {
         let count = recorders.count(config);
         let endpoint =
             if recorders.is_over_fallback { Endpoint::FallbackRecorder } else { Endpoint::Recorder(self.recorder) };
-        let peer = self.peer.get_or_insert_with(|| Peer::open(transport, endpoint, now_ns));
-        let (Peer { connection, handshake }, mut end) = (&mut *peer, None);
-        let full_len = queue.len() + EVENTS_PER_POLL;
-        connection.poll(|message| {
-            if end.is_some() || queue.len() >= full_len {
-                return false;
-            }
-            handshake.silent_ns = 0;
-            match read(message, session, handshake, &mut self.position, queue) {
-                Received::Nothing => {}
-                Received::Progress => self.give_up_ns = now_ns + patience_ns(config),
-                Received::Events => {
-                    (self.give_up_ns, self.asked_ns) = (now_ns + patience_ns(config), now_ns);
-                    recorders.preferred = self.recorder;
-                }
-                ended => end = Some(ended),
-            }
-            true
-        });
-        if let (Some(nonce), false) = (handshake.nonce, self.is_requested) {
+        if self.peer.is_none() {
+            let idle = recorders.take_idle(endpoint);
+            self.awaits_end = idle.as_ref().is_some_and(|idle| idle.awaits_end);
+            self.peer = Some(idle.map_or_else(|| Peer::open(transport, endpoint, now_ns), |idle| idle.peer));
+        }
+        let end = self.receive(session, queue, recorders, config, now_ns);
+        let peer = self.peer.as_mut()?;
+        let Peer { connection, handshake } = &mut *peer;
+        if let (Some(nonce), false) = (handshake.nonce, self.is_requested || self.awaits_end || end.is_some()) {
             let LastEvent { number, epoch } = queue.last_received();
             let missed = Missed { first: number + 1, last, epoch };
             connection.push_message(&requests::events(handshake.correlation_id, session, missed, config, &nonce));
@@ -277,10 +340,13 @@ impl<C: Connection> Turn<C> {
         let is_reached = matches!(status, Status::Sending | Status::Connected);
         let timeout_ns = (if is_reached { LAGGING_NS } else { UNREACHED_NS }) << (self.timeouts / count as u32).min(8);
         let is_overdue = count > 1 && now_ns - self.asked_ns > timeout_ns;
-        let is_lost =
-            matches!(status, Status::Failed(_)) || self.is_requested && peer.handshake.silent_ns > NODE_SILENCE_NS;
+        let is_silent = (self.is_requested || self.awaits_end) && peer.handshake.silent_ns > NODE_SILENCE_NS;
+        let is_lost = is_silent || matches!(status, Status::Failed(_));
         if end.is_none() && !is_overdue && !is_lost {
             return None;
+        }
+        if matches!(end, Some(Received::Ended(FollowEnd::Complete, _))) {
+            self.release(false, recorders, config, now_ns);
         }
         let bit = 1 << (self.recorder % 64);
         let (end, moves_on) = match end {

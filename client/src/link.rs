@@ -58,7 +58,7 @@ pub struct Link<T: Transport> {
     /// `None` while the link is closed.
     pub(crate) connector: Option<Connector<T::Connection>>,
     sessions: Sessions<T::Connection>,
-    recorders: Recorders,
+    recorders: Recorders<T::Connection>,
     /// The sessions that recover missed events.
     catching_up: BTreeSet<Slot>,
     /// The transport.
@@ -454,6 +454,7 @@ impl<T: Transport> Link<T> {
     /// Runs the resend timers of each session that has no unread responses, and recounts the unread bytes.
     fn tick(&mut self, now_ns: i64) {
         (self.last_tick_ns, self.sessions.unread_bytes) = (now_ns, 0);
+        self.recorders.close_idle(now_ns);
         for slot in 0..self.sessions.all.len() {
             let Some(session) = &mut self.sessions.all[slot] else { continue };
             self.sessions.unread_bytes += session.inbox.len_bytes();

@@ -6,6 +6,7 @@ from contextlib import closing
 from typing import TypeVar
 
 from seriatim._common.limits import FIRST_GENERATION, RESTORED_GENERATION_MIN
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client.checkpoint import CheckpointQuery
 from seriatim.client.history import SessionHistory
 from seriatim.config import ClientConfig
@@ -21,12 +22,14 @@ NO_EPOCH = 2**32 - 1
 POLL_PAUSE_S = 0.0005
 
 
-def load_session(config: ClientConfig, trader: TradingSession, session: int, last_event: int) -> None:
+def load_session(
+    config: ClientConfig, pool: RecorderConnectionPool, trader: TradingSession, session: int, last_event: int
+) -> None:
     """Bring `trader.orders` up to the last event before the logon. Blocks, and raises SeriatimError."""
     orders = trader.orders
     restored_epoch = NO_EPOCH if trader.generation == FIRST_GENERATION else RESTORED_GENERATION_MIN
     if last_event:
-        with closing(CheckpointQuery(config, session, max(last_event - RESUMABLE_EVENTS, 0))) as query:
+        with closing(CheckpointQuery(config, session, max(last_event - RESUMABLE_EVENTS, 0), lines=pool)) as query:
             checkpoint = _wait_for(query.poll, trader)
         if checkpoint.last_event > last_event:
             raise Disconnected("the event log was truncated during the logon")
@@ -38,7 +41,7 @@ def load_session(config: ClientConfig, trader: TradingSession, session: int, las
             orders.mark_restored()
         orders.replay(rows, commands)
 
-    with closing(SessionHistory(config, session, orders.last_event + 1, last_event, replay)) as history:
+    with closing(SessionHistory(config, session, orders.last_event + 1, last_event, replay, lines=pool)) as history:
         _wait_for(history.poll, trader)
     if trader.generation != FIRST_GENERATION:
         orders.mark_restored()

@@ -17,6 +17,7 @@ from starlette.requests import HTTPConnection
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.session_claim import check_session_name
 from seriatim.client import Link, LinkSession
 from seriatim.client._instruments import instruments
@@ -75,6 +76,7 @@ class VenueLink:
         self._outage_end: asyncio.Future[None] | None = None
         """Set while requests wait for the venue; done when it is back, or the outage has timed out."""
         self._link = Link(config, waits=False)
+        self._recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession]] = {}
         self._key_sessions: dict[str, KeySession] = {}
         self._refused_at: dict[Owner, float] = {}
@@ -136,6 +138,7 @@ class VenueLink:
             self._watch(False)
             with contextlib.suppress(OutcomeUnknown):  # their requests have ended without a response
                 self._link.close()
+        self._recorder_pool.close()
 
     def _check_timeouts(self) -> None:
         for trader in self._by_session.values():
@@ -146,6 +149,8 @@ class VenueLink:
         if self._has_lost_connection():  # also while a logon holds the link
             self._on_disconnect()
         self._poll()
+        if self._recorder_pool.has_expired:
+            self._loop.run_in_executor(None, self._recorder_pool.close)
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
 
     @property
@@ -266,7 +271,9 @@ class VenueLink:
         if session.last_event.epoch:
             raise ConfigError("the node's durability is `relaxed`, so a crash could lose acknowledged orders")
         self._by_session[session] = trader = TradingSession(session, self._link.connections, self._enqueue, self.codec)
-        await asyncio.to_thread(load_session, self._config, trader, session.session, session.last_event.number)
+        await asyncio.to_thread(
+            load_session, self._config, self._recorder_pool, trader, session.session, session.last_event.number
+        )
         return trader
 
     def _enqueue(self, pending: PendingCommand) -> None:

@@ -12,6 +12,7 @@ use engine::rows::EventRow;
 use messages::boolean::Boolean;
 use messages::durability::Durability;
 use messages::event_flags::EventFlags;
+use messages::follow_end::FollowEnd;
 use messages::missed_reason::MissedReason;
 use messages::refusal_reason::RefusalReason;
 use messages::{connect_codec, disconnect_codec, event_codec, logon_codec};
@@ -283,6 +284,45 @@ fn the_sessions_of_a_link_ask_a_recorder_a_few_at_a_time() {
     (1..=30).for_each(|session| _ = script.log_on(&wire, session, 5, None));
     script.run(10);
     assert_eq!(script.wires(Endpoint::Recorder(0)).count(), 8);
+}
+
+#[test]
+fn a_session_reuses_the_recorder_connection_of_another_once_that_response_has_ended() {
+    let mut script = Script::new(Config { is_shared: true, recorders: 1, ..Config::default() });
+    let node = script.accept(NODE, None);
+    let first = script.log_on(&node, 1, 1, None);
+    let recorder = script.accept(Endpoint::Recorder(0), None);
+    let respond = |message: Vec<u8>| recorder.borrow_mut().responses.push_back(message);
+    let requested = || requests(&recorder, messages::events_request_codec::SBE_TEMPLATE_ID).len();
+    let row = [0; size_of::<EventRow>()];
+    let events = |session| {
+        let mut header = encoded(64, |buffer| {
+            message!(session_events_codec::SessionEventsEncoder, buffer, |it| {
+                it.first_event(1).session(session).rows(1).row_bytes(row.len() as u32).crc(crc32c::crc32c(&row))
+            })
+        });
+        header.truncate(MESSAGE_HEADER_BYTES + usize::from(messages::session_events_codec::SBE_BLOCK_LENGTH));
+        [&header, &row[..]].concat()
+    };
+    let complete = encoded(64, |buffer| {
+        message!(follow_ended_codec::FollowEndedEncoder, buffer, |it| it.reason(FollowEnd::Complete))
+    });
+    respond(events(1));
+    let second = script.log_on(&node, 2, 1, None);
+    script.run(10);
+    assert_eq!((script.poll(first).unwrap().len(), requested()), (1, 1), "the recorder would ignore a request");
+    respond(complete.clone());
+    script.run(1);
+    assert_eq!((script.link.session(second).is_catching_up(), requested()), (true, 2));
+    respond(events(2));
+    respond(complete);
+    let third = script.log_on(&node, 3, 1, None);
+    respond(events(3));
+    script.run(1);
+    assert_eq!([second, third].map(|slot| script.poll(slot).unwrap().len()), [1, 1]);
+    assert_eq!((script.wires(Endpoint::Recorder(0)).count(), requested()), (1, 3));
+    script.run(1_100);
+    assert!(recorder.borrow().is_closed);
 }
 
 #[test]

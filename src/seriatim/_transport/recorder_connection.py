@@ -1,5 +1,6 @@
 """A connection to a recorder's replay service, opened step by step so that the caller never blocks."""
 
+import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -132,28 +133,39 @@ class RecorderConnection:
 
 
 class RecorderConnectionPool:
-    """Idle recorder connections that queries reuse, because connecting takes longer than most responses."""
+    """Idle recorder connections, which any thread may reuse: connecting takes longer than most responses."""
 
     def __init__(self) -> None:
         self._idle: list[tuple[float, RecorderConnection]] = []
+        self._lock = threading.Lock()
 
     def acquire(self, channel: str) -> RecorderConnection | None:
         """Return an idle connection to the recorder on `channel`, or None. Closes the unusable ones that it finds."""
-        while self._idle:
-            since, connection = self._idle.pop()
+        while True:
+            with self._lock:
+                if not self._idle:
+                    return None
+                since, connection = self._idle.pop()
             is_fresh = time.monotonic() - since < IDLE_TIMEOUT_S
             with suppress(AeronError):
                 if is_fresh and connection.channel == channel and connection.is_connected:
                     return connection
             connection.close()
-        return None
 
     def release(self, connection: RecorderConnection) -> None:
         """Add a connection whose response is complete."""
-        self._idle.append((time.monotonic(), connection))
+        with self._lock:
+            self._idle.append((time.monotonic(), connection))
+
+    @property
+    def has_expired(self) -> bool:
+        """True if there are connections, and all have been idle for too long."""
+        with self._lock:
+            return bool(self._idle) and time.monotonic() - self._idle[-1][0] >= IDLE_TIMEOUT_S
 
     def close(self) -> None:
-        """Close the idle connections."""
-        for _, connection in self._idle:
+        """Close the idle connections, which blocks. The pool stays usable."""
+        with self._lock:
+            idle, self._idle = self._idle, []
+        for _, connection in idle:
             connection.close()
-        self._idle.clear()
