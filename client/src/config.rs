@@ -10,7 +10,8 @@ pub const SECOND_NS: i64 = 1_000 * MS_NS;
 
 /// Silence after which a single node or a recorder counts as lost. They send a heartbeat every second.
 pub const NODE_SILENCE_NS: i64 = 5 * SECOND_NS;
-/// Silence after which a member counts as lost. It announces the leader five times per second.
+/// Silence after which a member counts as lost, unless it is an undisputed leader. It announces the leader five times
+/// per second.
 pub const MEMBER_SILENCE_NS: i64 = 1_500 * MS_NS;
 /// Silence after which a client with a fallback gives up UDP.
 pub const UDP_SILENCE_NS: i64 = 2_500 * MS_NS;

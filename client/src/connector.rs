@@ -6,7 +6,7 @@
 use crate::config::{Config, MEMBER_SILENCE_NS, MS_NS, NODE_SILENCE_NS, SECOND_NS, UDP_SILENCE_NS};
 use crate::error::{Error, Seconds};
 use crate::fallback::Fallback;
-use crate::handshake::Peer;
+use crate::handshake::{Handshake, Peer};
 use crate::transport::{Connection, Endpoint, Status, Transport};
 use messages::refusal_reason::RefusalReason;
 use messages::{ReadBuf, refused_codec};
@@ -228,6 +228,20 @@ impl<C: Connection> Connector<C> {
         }
     }
 
+    /// Returns the silence after which the link gives its active connection up. If that member still leads afterwards,
+    /// the logons end as disconnects. So it gets as long as a single node, unless there is a fallback to try or another
+    /// member has given it up too.
+    pub fn active_silence_ns(&self, active: &Handshake, config: &Config) -> i64 {
+        let disputes = |candidate: &Candidate<C>| {
+            let has_responded = candidate.peer.as_ref().is_some_and(|peer| peer.handshake.nonce.is_some());
+            has_responded && (candidate.follows == Some(0) || candidate.term() > active.term)
+        };
+        match config.has_fallback || self.candidates.iter().any(disputes) {
+            true => silence_ns(config, active.endpoint),
+            false => NODE_SILENCE_NS,
+        }
+    }
+
     /// Returns true if a handshake is likely to advance soon.
     pub fn expects_response(&self, now_ns: i64) -> bool {
         self.candidates
@@ -271,7 +285,7 @@ impl<C: Connection> Connector<C> {
 }
 
 /// Returns the silence after which the node on `endpoint` counts as lost.
-pub fn silence_ns(config: &Config, endpoint: Endpoint) -> i64 {
+fn silence_ns(config: &Config, endpoint: Endpoint) -> i64 {
     match endpoint {
         _ if config.is_cluster => MEMBER_SILENCE_NS,
         Endpoint::Member(_) if config.has_fallback => UDP_SILENCE_NS,

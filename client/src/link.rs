@@ -10,7 +10,7 @@ mod logons;
 
 use crate::catch_up::{Cycle, Recorders};
 use crate::config::{Claim, Config, EVENTS_PER_POLL, MS_NS};
-use crate::connector::{Connector, ELECTION_NS, silence_ns};
+use crate::connector::{Connector, ELECTION_NS};
 use crate::error::{Error, snake_case};
 use crate::event_queue::SpareMemory;
 use crate::handshake::Peer;
@@ -350,13 +350,13 @@ impl<T: Transport> Link<T> {
     }
 
     fn maintain_connection(&mut self, now_ns: i64) {
-        if let Some(peer) = &mut self.active {
+        if let (Some(peer), Some(connector)) = (&mut self.active, &self.connector) {
             let status = peer.maintain(&mut self.transport, false, now_ns);
             if self.config.is_cluster {
                 peer.repeat_connect(now_ns);
             }
             if status != Status::Connected
-                || peer.handshake.silent_ns > silence_ns(&self.config, peer.handshake.endpoint)
+                || peer.handshake.silent_ns > connector.active_silence_ns(&peer.handshake, &self.config)
             {
                 self.on_connection_ended(now_ns);
             }

@@ -102,6 +102,21 @@ fn a_silent_member_is_sent_the_same_connect_again_and_later_gets_a_new_connectio
 }
 
 #[test]
+fn a_silent_leader_is_left_early_only_if_another_member_has_given_it_up() {
+    for (named_leader, limit_ms) in [(None, 5_000), (Some(3), 5_000), (Some(0), 1_500)] {
+        let (mut script, [follower, _, leader]) = cluster(false);
+        script.log_on(&leader, 1, 0, None);
+        let mut silent_ms = 0;
+        while !leader.borrow().is_closed && silent_ms < 10_000 {
+            named_leader.inspect(|named| announce(&follower, 1, 5, *named));
+            script.run(100);
+            silent_ms += 100;
+        }
+        assert!((limit_ms..=limit_ms + 100).contains(&silent_ms), "{named_leader:?}: {silent_ms} ms");
+    }
+}
+
+#[test]
 fn resent_events_continue_the_stream_and_only_incomplete_drop_copies_are_reported() {
     for (copies, rows) in [(Boolean::True, 2), (Boolean::False, 3)] {
         let (mut script, [_, successor, leader]) = cluster(false);
