@@ -294,8 +294,9 @@ fn a_session_reuses_the_recorder_connection_of_another_once_that_response_has_en
     let recorder = script.accept(Endpoint::Recorder(0), None);
     let respond = |message: Vec<u8>| recorder.borrow_mut().responses.push_back(message);
     let requested = || requests(&recorder, messages::events_request_codec::SBE_TEMPLATE_ID).len();
-    let row = [0; size_of::<EventRow>()];
-    let events = |session| {
+    let events = |session: u32| {
+        let mut row = [0; size_of::<EventRow>()];
+        row[std::mem::offset_of!(EventRow, session)..][..4].copy_from_slice(&session.to_le_bytes());
         let mut header = encoded(64, |buffer| {
             message!(session_events_codec::SessionEventsEncoder, buffer, |it| {
                 it.first_event(1).session(session).rows(1).row_bytes(row.len() as u32).crc(crc32c::crc32c(&row))
