@@ -69,11 +69,14 @@ def check_sources(journal: Any, log: Any, channel: Any) -> None:
 
 def check_channels(channel: Any) -> Sequence[str]:
     """One channel or several, as a sequence; not a copy, because it may follow a cluster file. Raises ConfigError."""
-    is_sequence = isinstance(channel, Sequence) and not isinstance(channel, str | bytes) and len(channel) > 0
-    channels: Sequence[Any] = channel if is_sequence else [channel]
+    channels: Sequence[Any] = channel if _is_sequence(channel) and len(channel) else [channel]
     for each in channels:
         check_channel("channel", each)
     return channels
+
+
+def _is_sequence(value: object) -> bool:
+    return isinstance(value, Sequence) and not isinstance(value, str | bytes)
 
 
 def check_connection(settings: dict[str, Any]) -> None:
