@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Self
 
 from operations_manual import SECTIONS, instructions, shell_lines
+from order_flow import OrderFlow
 from page_reader import Block, Reader, blocks
 
 from seriatim import Client
@@ -39,6 +40,7 @@ class Operator(Reader):
         self.environment |= POISON
         self.followed: set[tuple[tuple[str, str], str]] = set()
         """Each instruction with its page and heading."""
+        self.flow = OrderFlow()
         self._section = "", ""
 
     def __enter__(self) -> Self:
@@ -68,6 +70,18 @@ class Operator(Reader):
         except BaseException:
             print(self.venue.log_tails())
             raise
+
+    @contextmanager
+    def under_load(self) -> Iterator[None]:
+        """Like `at_noon`, while a further client keeps sending orders. None may be lost or repeated."""
+        with self.at_noon():
+            try:
+                self.flow.start(self.venue.client_config())
+                yield
+                self.flow.finish()
+            finally:
+                self.flow.abandon()
+            self.flow.check(self.venue.journal)
 
     def read(self, page: str, heading: str) -> list[str]:
         """Turn to a section, and return its instructions."""

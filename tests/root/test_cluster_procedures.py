@@ -1,4 +1,4 @@
-"""The procedures of docs/operations/cluster.md and membership.md run as printed, in the middle of a trading day.
+"""The procedures of docs/operations/cluster.md and membership.md run as printed, while orders keep arriving.
 
 A machine is a directory, a media driver and a loopback address. The clients, gateways and sinks of `seriatim drill
 years` run on member 2's, and must equal its journal after each procedure.
@@ -34,6 +34,7 @@ from tests.command_line import output_of, run_main, run_process
 NETWORK = "10.0.0.", "127.0.31."
 IDS = 1, 2, 3
 KEY = "--key-file", "operator.key"
+OLD_LOGIC = ["--logic-version", "6"]
 
 
 class Machine:
@@ -93,12 +94,13 @@ def status() -> dict[str, Any]:
 
 
 def settled_status(venue: ClusterVenue) -> dict[str, Any]:
-    """Wait until there is a leader, and all of the venue's members run without lag."""
+    """Wait until there is a leader, and all of the venue's members run and have executed what any has now."""
+    seq = max(member.get("seq", 0) for member in status()["members"])
 
     def settled() -> dict[str, Any] | None:
         found = status()
         members = [member for member in found["members"] if member["id"] in venue.machines]
-        is_settled = all(member.get("state") == "running" and member["lag_commands"] == 0 for member in members)
+        is_settled = all(member.get("state") == "running" and member["seq"] >= seq for member in members)
         return found if found["leader"] and is_settled else None
 
     return wait_for(settled, TIMEOUT_S)
@@ -114,27 +116,41 @@ def create(operator: Operator) -> ClusterVenue:
     file.write_text(text.replace("timeout-ms = 500", "timeout-ms = 3000").replace("-ms = 1000", "-ms = 20000"))
     venue = operator.stack.enter_context(ClusterVenue(operator))
     operator.stack.enter_context(patch.dict(os.environ, AERON_DIR=venue.aeron_dir))
+    for machine in venue.machines.values():
+        machine.member.command += OLD_LOGIC
     venue.start()
     operator.open(venue)
     return venue
 
 
-def restart_in_turn(operator: Operator, venue: ClusterVenue) -> None:
-    with operator.at_noon():
+def upgrade_in_turn(operator: Operator, venue: ClusterVenue) -> None:
+    """A member with `--logic-version` stands in for the previous release."""
+    with operator.under_load():
         operator.type(operator.read("cluster", "Start")[-1], f"--timeout {TIMEOUT_S}")
         operator.type(*operator.read("cluster", "Watch"), f"--timeout {TIMEOUT_S}")
+        output_of("journal", "backup", venue.journal, "before-upgrade")
         operator.read("cluster", "Stop and restart")
         operator.follow("3 steps")
         leader = settled_status(venue)["leader"]
         for member in sorted(IDS, key=lambda member: member == leader):
-            venue.machines[member].member.stop()
+            machine = venue.machines[member]
+            for process in (machine.publisher, machine.recorder, machine.member):
+                process.stop()
+            del machine.member.command[-len(OLD_LOGIC) :]
             venue.start()
-            settled_status(venue)
+            assert settled_status(venue)["logic_version"] == 6
+        for process in (venue.fix, venue.http, *venue.sinks.values()):
+            assert process.terminate(TIMEOUT_S)
+        venue.start()
+        command, steps = operator.read("membership", "Upgrade")
+        operator.type(command, f"--timeout {TIMEOUT_S}")
+        operator.follow(steps)
+        assert settled_status(venue)["logic_version"] == 7
 
 
 def repair_a_segment(operator: Operator, venue: ClusterVenue) -> None:
     machine = venue.machines[1]
-    with operator.at_noon():
+    with operator.under_load():
         machine.member.stop()
         segment_path(machine.journal, scan(machine.journal).segments[0]).rename("damaged-segment")
         machine.member.start()
@@ -145,7 +161,7 @@ def repair_a_segment(operator: Operator, venue: ClusterVenue) -> None:
 
 def skip_a_poison_command(operator: Operator, venue: ClusterVenue) -> None:
     """A member stops once it learns that the command is committed, which may need another one's restart."""
-    with operator.at_noon(), operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
+    with operator.under_load(), operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
         seq = operator.send_poison(venue.machines[settled_status(venue)["leader"]].member)
         skip, steps = operator.read("cluster", "A poison command")
         operator.follow(skip), operator.follow(steps)
@@ -167,7 +183,7 @@ def skip_a_poison_command(operator: Operator, venue: ClusterVenue) -> None:
 
 
 def lose_a_member(operator: Operator, venue: ClusterVenue) -> None:
-    with operator.at_noon():
+    with operator.under_load():
         lose(venue, 3)
         settled_status(venue)
         (release,) = operator.read("cluster", "Back up and truncate")
@@ -184,7 +200,7 @@ def lose_a_member(operator: Operator, venue: ClusterVenue) -> None:
 
 
 def replace_the_lost_member(operator: Operator, venue: ClusterVenue) -> None:
-    with operator.at_noon():
+    with operator.under_load():
         shutil.copy("venue/ca.key", ".")
         command, steps = operator.read("membership", "Replace a member")
         operator.type(command, f"--timeout {TIMEOUT_S}")
@@ -194,8 +210,10 @@ def replace_the_lost_member(operator: Operator, venue: ClusterVenue) -> None:
 
 
 def move_a_member(operator: Operator, venue: ClusterVenue) -> None:
-    with operator.at_noon():
+    with operator.under_load():
         operator.type(*operator.read("membership", "Add a member"), f"--timeout {TIMEOUT_S}", replacing=NETWORK)
+        operator.flow.finish()  # a client is restarted to read the new file
+        operator.flow.start(venue.client_config())
         start_new_member(operator, venue, 5)
         command, steps = operator.read("membership", "Remove a member")
         operator.type(command, f"--timeout {TIMEOUT_S}")
@@ -203,10 +221,6 @@ def move_a_member(operator: Operator, venue: ClusterVenue) -> None:
         lose(venue, 1)
         distribute_the_file(venue)
         assert settled_status(venue)["voters"] == [2, 4, 5]
-        # There is no newer release here; tests/cluster/test_operations.py upgrades from an older logic version.
-        command, steps = operator.read("membership", "Upgrade")
-        operator.type(command, f"--timeout {TIMEOUT_S}")
-        operator.follow(steps)
 
 
 def distribute_the_file(venue: ClusterVenue) -> None:
@@ -235,7 +249,7 @@ def lose(venue: ClusterVenue, member: int) -> None:
 def test_every_client_and_sink_continues_after_a_procedure_on_a_cluster(tmp_path: Path):
     with Operator(tmp_path) as operator:
         venue = create(operator)
-        repairs = restart_in_turn, repair_a_segment, skip_a_poison_command
+        repairs = upgrade_in_turn, repair_a_segment, skip_a_poison_command
         for procedure in (*repairs, lose_a_member, replace_the_lost_member, move_a_member):
             procedure(operator, venue)
     assert unfollowed(operator.followed, of_cluster=True, pages=("cluster", "membership")) == []

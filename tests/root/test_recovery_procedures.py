@@ -1,4 +1,4 @@
-"""The procedures of docs/operations/growing.md and disaster-recovery.md run as printed, in the middle of a trading day.
+"""The procedures of docs/operations/growing.md and disaster-recovery.md run as printed, while orders keep arriving.
 
 A machine is a directory, a media driver and a loopback address. The clients, gateways and sinks of `seriatim drill
 years` run in the first one, and must equal the journal after each procedure.
@@ -116,12 +116,11 @@ def status(folder: Path) -> dict[str, Any]:
     return json.loads(run_main("cluster", "status", folder / FILE, "--json", "--timeout", TIMEOUT_S).stdout)
 
 
-def start_learners(operator: Operator, venue: GrowingVenue, folder: Path) -> None:
-    """The last steps of growing, while the clients trade."""
+def start_learners(venue: GrowingVenue, folder: Path) -> None:
+    """The last steps of growing."""
     members = load_cluster(folder / FILE).members
-    with operator.at_noon():
-        for stage in ("driver", "node"):
-            start_together(machine.processes[stage] for machine in venue.others)
+    for stage in ("driver", "node"):
+        start_together(machine.processes[stage] for machine in venue.others)
     wait_for(lambda: status(folder)["voters"] == [member.id for member in members], TIMEOUT_S)
     start_together(machine.processes[name] for machine in venue.others for name in ("recorder", "marketdata"))
 
@@ -133,9 +132,10 @@ def stop_clients(operator: Operator) -> None:
 
 
 def grow(operator: Operator, venue: GrowingVenue) -> None:
-    with operator.at_noon():
+    with operator.under_load():
         stop_clients(operator)
         venue.stop()
+        operator.flow.abandon()
         init, show, steps = operator.read("growing", "Grow")
         operator.follow(steps), operator.follow(show)
         with operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
@@ -148,7 +148,8 @@ def grow(operator: Operator, venue: GrowingVenue) -> None:
         with Path("http.toml").open("a") as file:
             file.write(f'[venue]\nkey-file = "operator.key"\ncluster = "{FILE}"\n')
         venue.run_first_member(Machine(operator, HOME, venue.aeron_dir))
-    start_learners(operator, venue, HOME)
+        operator.flow.start(venue.client_config())
+        start_learners(venue, HOME)
     assert "follower" in output_of(*local(show), "--timeout", TIMEOUT_S)
     assert operator.restores_noticed() == [0] * len(operator.drill.traders)
 
@@ -175,13 +176,15 @@ def await_standby(operator: Operator, venue: GrowingVenue, machine: Machine) -> 
         wait_for(lambda: "Standby 101 copies from member" in run_main(*local(operator.follow(show))).stdout, TIMEOUT_S)
 
 
-def recover(operator: Operator, venue: GrowingVenue, survivor: Machine, hosts: str = "") -> None:
-    """Steps 3 to 8, without the learners."""
+def recover(operator: Operator, venue: GrowingVenue, survivor: Machine, hosts: str = "") -> int:
+    """Steps 3 to 8, without the learners. Return the number of acknowledged orders that are reported as lost."""
+    operator.flow.abandon()
     dry_run, command, resume, steps = operator.read("disaster-recovery", "Recover")
     operator.follow(steps)
     with chdir(survivor.folder):
-        for line in (dry_run, command):
-            assert "is lost in a recovery" in output_of(*local(operator.follow(line), hosts))
+        outputs = [output_of(*local(operator.follow(line), hosts)) for line in (dry_run, command)]
+    (last_seq,) = {int(re.findall(r"after seq (\d+) is lost in a recovery", output)[0]) for output in outputs}
+    lost = operator.flow.forget_after(last_seq)
     for path in survivor.folder.glob("*.replaced-1"):  # the drill would take them for replaced journals
         path.unlink()
     if survivor.folder != HOME:
@@ -190,10 +193,12 @@ def recover(operator: Operator, venue: GrowingVenue, survivor: Machine, hosts: s
         operator.drill.expect_notice(kind)
     venue.run_first_member(survivor, take_back=True)
     operator.type(resume, f"--timeout {TIMEOUT_S}")
+    operator.flow.start(venue.client_config())
+    return lost
 
 
 def lose_the_majority(operator: Operator, venue: GrowingVenue) -> None:
-    with operator.at_noon():
+    with operator.under_load():
         stop_clients(operator)
         seq = max(member.get("seq", 0) for member in status(HOME)["members"])
         wait_for(lambda: journal_end(venue.journal) >= seq, TIMEOUT_S)
@@ -202,18 +207,18 @@ def lose_the_majority(operator: Operator, venue: GrowingVenue) -> None:
         venue.stop()
         with operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
             recover(operator, venue, Machine(operator, HOME, venue.aeron_dir))
-    start_learners(operator, venue, HOME)
+        start_learners(venue, HOME)
 
 
 def lose_the_site(operator: Operator, venue: GrowingVenue) -> None:
     """The standby is cut off for a day first, so the clients have orders and trades that the recovery loses."""
-    standby = add_a_standby(operator, venue)
-    with operator.at_noon():
+    with operator.under_load():
+        standby = add_a_standby(operator, venue)
         await_standby(operator, venue, standby)
         for name in ("recorder", "cluster"):
             standby.processes[name].stop()
         kept = operator.drill.oracle.catch_up().copy()
-    with operator.at_noon():
+    with operator.under_load():
         stop_clients(operator)
         venue.kill()
         for machine in venue.others:
@@ -222,7 +227,7 @@ def lose_the_site(operator: Operator, venue: GrowingVenue) -> None:
             sink.command[sink.command.index(str(venue.log))] = str(standby.folder / "log")
         venue.log = standby.folder / "log"
         with operator.drill.replacing_journal(kept):
-            recover(operator, venue, standby, "10.1.0.1,10.1.0.2,10.1.0.3")
+            assert recover(operator, venue, standby, "10.1.0.1,10.1.0.2,10.1.0.3") > 0
     assert all(operator.restores_noticed())
 
 
