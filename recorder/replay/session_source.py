@@ -14,6 +14,10 @@ from seriatim.sequencer.replica import Replica
 
 COMMAND_BYTES_MAX = 256 << 10
 """Maximum size of the commands in one message, which keeps it below Aeron's limit together with its events."""
+BYTES_PER_EVENT = 16 << 10
+"""Log read ahead for each further event of a request. Most sessions miss only a few, and a full batch costs ten times
+as much as one record.
+"""
 
 
 class SessionResponse(Response):
@@ -68,16 +72,17 @@ class SessionSource(SessionResponse):
             self._epoch = 0
         if self._epoch or self.is_complete:
             return []
-        batch = self._read_batch(self._next_event)
+        batch_bytes = min(READ_BATCH_BYTES, (self._to_event - self._next_event) * BYTES_PER_EVENT)
+        batch = self._read_batch(self._next_event, batch_bytes)
         if batch is None:
             return []
         requested = batch.between(self._next_event, self._to_event)
         self._next_event = requested.next_event
         return [self._message(piece) for piece in requested.pieces(rows_max, COMMAND_BYTES_MAX)]
 
-    def _read_batch(self, event: int) -> SessionEventBatch | None:
+    def _read_batch(self, event: int, batch_bytes: int = READ_BATCH_BYTES) -> SessionEventBatch | None:
         try:
-            batch = self._log.told(self._session, event, READ_BATCH_BYTES)
+            batch = self._log.told(self._session, event, batch_bytes)
         except HistoryTruncated as error:
             raise PositionGone(str(error), error.first_index) from error
         last = self._replica.last_event(self._session)
