@@ -2,12 +2,13 @@
 
 import subprocess
 import sys
+import threading
 from contextlib import redirect_stderr, redirect_stdout
 from io import StringIO
 from typing import Any
 from unittest.mock import patch
 
-from seriatim._common.log import Log
+from seriatim._common.log import Handler, Log, emit_to_structlog
 from seriatim.tools.main import main
 
 SERIATIM = sys.executable, "-m", "seriatim"
@@ -22,13 +23,26 @@ def run_process(*arguments: object, **options: Any) -> subprocess.CompletedProce
 def run_main(*arguments: object) -> subprocess.CompletedProcess[str]:
     """Run the command in this process, which saves a child's imports."""
     command, stdout, stderr, code = ["seriatim", *map(str, arguments)], StringIO(), StringIO(), 0
-    handler = patch.object(Log, "handler", Log.handler)  # Restores the handler, which a command replaces.
+    handler = patch.object(Log, "handler", staticmethod(_own_thread_handler()))  # also undoes a command's own
     with patch("sys.argv", command), handler, redirect_stdout(stdout), redirect_stderr(stderr):
         try:
             main()
         except SystemExit as exit_request:
             code = int(exit_request.code or 0)
     return subprocess.CompletedProcess(command, code, stdout.getvalue(), stderr.getvalue())
+
+
+def _own_thread_handler() -> Handler:
+    """The log's handler, except that the test's other threads, such as a client's, stay out of the command's output."""
+    handler, thread, stream = Log.handler, threading.get_ident(), sys.stderr
+
+    def emit(name: str, level: str, event: str, details: dict[str, Any]) -> None:
+        if handler is emit_to_structlog and threading.get_ident() != thread:
+            print(name, level, event, details, file=stream)
+        else:
+            handler(name, level, event, details)
+
+    return emit
 
 
 def output_of(*arguments: object) -> str:

@@ -212,8 +212,6 @@ def replace_the_lost_member(operator: Operator, venue: ClusterVenue) -> None:
 def move_a_member(operator: Operator, venue: ClusterVenue) -> None:
     with operator.under_load():
         operator.type(*operator.read("membership", "Add a member"), f"--timeout {TIMEOUT_S}", replacing=NETWORK)
-        operator.flow.finish()  # a client is restarted to read the new file
-        operator.flow.start(venue.client_config())
         start_new_member(operator, venue, 5)
         command, steps = operator.read("membership", "Remove a member")
         operator.type(command, f"--timeout {TIMEOUT_S}")
