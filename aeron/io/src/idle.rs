@@ -26,6 +26,8 @@ pub struct IdleStrategy {
     park_min: Duration,
     park_max: Duration,
     idle_cycles: u32,
+    /// The value of `idle_cycles` after work.
+    first_idle_cycle: u32,
     park: Duration,
     /// Parks left from the last backlog.
     backlog_parks: u32,
@@ -36,7 +38,16 @@ impl IdleStrategy {
     /// Creates a strategy. With `hot` it spins and yields while messages arrive singly; otherwise parks grow to
     /// `park_max`, and senders end them early.
     pub fn new(hot: bool, park_max: Duration, parker: Parker) -> Self {
-        Self { hot, park_min: PARK_MIN, park_max, idle_cycles: 0, park: PARK_MIN, backlog_parks: 0, parker }
+        Self {
+            hot,
+            park_min: PARK_MIN,
+            park_max,
+            idle_cycles: 0,
+            first_idle_cycle: 0,
+            park: PARK_MIN,
+            backlog_parks: 0,
+            parker,
+        }
     }
 
     /// Sets the longest park, and raises the shortest one if `senders_wake`: if every sender wakes this loop.
@@ -45,12 +56,18 @@ impl IdleStrategy {
         self.park_max = park_max;
     }
 
+    /// Makes a loop that is not hot park without spinning or yielding first. That suits one which waits for disks and
+    /// networks: the response takes longer than any spin, and the threads that fetch it may need this core.
+    pub fn park_at_once(&mut self) {
+        self.first_idle_cycle = if self.hot { 0 } else { SPINS + YIELDS };
+    }
+
     /// Ends a duty cycle: resets the backoff if there was `work`, and idles otherwise.
     #[inline]
     pub fn after(&mut self, work: usize) {
         if work > 0 {
             self.parker.set_running();
-            self.idle_cycles = 0;
+            self.idle_cycles = self.first_idle_cycle;
             self.park = PARK_MIN;
             if work >= BACKLOG_WORK {
                 self.backlog_parks = BACKLOG_PARKS;
