@@ -92,7 +92,7 @@ class Members:
 
     def wait_served(self) -> None:
         """Wait until members 2 and 3 respond."""
-        wait_for(lambda: all(member["responds"] for member in cluster_status(self.cluster)["members"][1:]))
+        wait_for(lambda: all(member["responds"] for member in cluster_status(self.cluster, 10)["members"][1:]), 60)
 
     def catch_up(self) -> None:
         catch_up(lambda: self.cluster, 1, self.config(1), BLOCKS, self.stop)

@@ -11,7 +11,7 @@ from seriatim.client import Client
 from seriatim.cluster.clients import client_config
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.driver import supervised_driver
-from tests.bus.bus_help import instrument, order
+from tests.bus.bus_help import instrument, order, wait_for
 from tests.bus.failing_disk import failing_disk
 from tests.cluster.cluster_help import BOUND_S, followers, new_cluster
 
@@ -92,4 +92,5 @@ def test_a_leader_whose_disk_hangs_keeps_committing_and_hands_over_once(venue: V
         while time.monotonic() < deadline:
             client.call(order(next(ORDER_IDS)))
         assert cluster.leader() is not leader
+    wait_for(lambda: min(terms(cluster)) > max(before), BOUND_S)
     assert terms(cluster) == [term + 1 for term in before]

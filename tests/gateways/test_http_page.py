@@ -10,6 +10,7 @@ from urllib.request import urlopen
 import pytest
 
 from seriatim.client import administer
+from seriatim.cluster.config import load_cluster
 from seriatim.engine import BustTrade
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.page import PAGE_DIR
@@ -94,7 +95,8 @@ def test_the_operator_sees_the_members_and_a_change_of_leader(tmp_path: Path, br
             browser.screenshot(tmp_path / "members.png")
         finally:
             os.kill(pid, signal.SIGCONT)
-        (folder / "cluster.toml").write_text("<b>")
+        for member in load_cluster(folder / "cluster.toml").members:
+            member.key.unlink()
         browser.until("document.querySelector('#members p').textContent.includes('cannot be queried')")
         assert rows() == {}
 

@@ -16,8 +16,11 @@ impl Consensus {
     }
 
     /// Returns the set to send to peers. It names this member only once that is durable, or a crash would make it look
-    /// wiped.
+    /// wiped. It goes with the durable membership, whose members a newer one may already have made this member forget.
     pub(crate) fn reported_participants(&self) -> MemberSet {
+        if self.durable_membership().version != self.membership.version {
+            return self.persistence.durable_state.participants;
+        }
         if self.has_joined() { self.participants } else { self.participants.without(self.config.id) }
     }
 

@@ -455,6 +455,7 @@ impl Overlay {
         while self.closed.remove(&self.next_number) {
             self.crcs.push_back(None);
             self.next_number += 1;
+            self.refused = None; // the client's next burst begins at the new number
         }
     }
 

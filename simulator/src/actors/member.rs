@@ -135,6 +135,7 @@ impl SimulatedMember {
                 scale_down(node, heartbeat_interval_ns);
                 self.leadership = Some(NodeChecker::new(node.sequencer.replica(), &context.checker));
                 cluster.time.promoted(member, self.core.consensus.time_ns(now), context.now_ns);
+                cluster.on_promoted(&self.core.consensus);
                 context.report.count(Count::Promotions);
             }
             (None, Some(_)) => {

@@ -39,6 +39,8 @@ pub struct ConsensusChecker {
     leaders: BTreeMap<u64, (MemberId, Membership)>,
     /// The voters of which a majority must hold the committed log.
     holders: MemberSet,
+    /// The members with which each term's leader last opened an epoch.
+    epoch_members: BTreeMap<u64, MemberSet>,
     /// The members at the time of an upgrade.
     upgraded: MemberSet,
     /// The checker of the membership.
@@ -59,6 +61,7 @@ impl ConsensusChecker {
     pub fn new(members: usize, first: Membership) -> Self {
         Self {
             holders: first.voters,
+            epoch_members: BTreeMap::new(),
             upgraded: MemberSet::default(),
             membership: MembershipChecker::new(first),
             leaders: BTreeMap::new(),
@@ -84,6 +87,11 @@ impl ConsensusChecker {
     /// Returns true if a member belonged to the cluster when its logic version was raised, and so must support that.
     pub fn was_upgraded_with(&self, id: MemberId) -> bool {
         self.upgraded.contains(id)
+    }
+
+    /// Records that a leader opens an epoch. It may add a learner before that is committed.
+    pub fn on_promoted(&mut self, consensus: &Consensus) {
+        self.epoch_members.insert(consensus.term(), consensus.membership().members().collect());
     }
 
     /// Records that a machine has an empty disk for a new member.
@@ -171,7 +179,7 @@ impl ConsensusChecker {
         let is_upgraded = logic_version != 0 && context.checker.follower().logic_version() > logic_version;
         if is_upgraded {
             context.report.count(Count::Upgrades);
-            self.upgraded = self.leaders.get(&end.term).into_iter().flat_map(|(_, it)| it.members()).collect();
+            self.upgraded = self.epoch_members.get(&end.term).copied().unwrap_or_default();
         }
         self.unpacked.push(block.to_vec());
         let is_empty = end.next_seq == self.end().next_seq;

@@ -4,6 +4,7 @@ import os
 import shutil
 from collections.abc import Iterable
 from pathlib import Path
+from typing import Any
 
 from seriatim._common.limits import CLIENT_BYTES, CLIENT_TERM_BYTES, DRIVER_BYTES, DRIVER_SETTINGS, DRIVER_TIMEOUT_MS
 from seriatim._native import lib
@@ -39,7 +40,7 @@ def start_driver(aeron_dir: str, spins: bool = False, liveness_s: float | None =
     aeron_dir = driver_folder(aeron_dir)
     check_startable(aeron_dir)
     is_tuned = any(f"AERON_{AERON_NAMES[name].upper()}" in os.environ for name in UDP_BATCHING)
-    settings = DRIVER_SETTINGS | ({} if is_tuned else UDP_BATCHING)
+    settings: dict[str, Any] = DRIVER_SETTINGS | ({} if is_tuned else UDP_BATCHING)
     if liveness_s is not None:
         settings |= dict.fromkeys(LIVENESS_SETTINGS, round(liveness_s * 1e9))
     return MediaDriver(aeron_dir, idle="spin" if spins else "backoff", **settings)
