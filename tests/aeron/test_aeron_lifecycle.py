@@ -254,9 +254,14 @@ def handler(view, header):
     seen.append((bytes(view), header.position))
 assert subscription.poll(handler) == 3
 assert seen == [(b"a", 64), (b"b", 128), (b"c", 192)]
+if {target} is driver:
+    wait_for(lambda: aeron.closed)
+    raises(DriverTimeoutError, lambda: subscription.poll(handler))
+else:
+    aeron.close()
+    raises(ClosedError, lambda: subscription.poll(handler))
 aeron.close()
 driver.close()
-raises(ClosedError, lambda: subscription.poll(handler))
 """)
 
 

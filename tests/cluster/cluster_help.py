@@ -54,7 +54,12 @@ def followers(cluster: SupervisedCluster) -> list[SupervisedMember]:
 
 def wait_executed(member: SupervisedMember, seq: int) -> None:
     """Wait until a member has executed `seq`."""
-    wait_for(lambda: member.counters().get("executed seq", 0) >= seq, BOUND_S)
+    try:
+        wait_for(lambda: member.counters().get("executed seq", 0) >= seq, BOUND_S)
+    except AssertionError as error:
+        error.add_note(f"member {member.id} has not reached seq {seq}: {member.counters() or 'it is not running'}")
+        error.add_note("\n".join(member.log))
+        raise
 
 
 def wait_logged(member: SupervisedMember, text: str) -> str:

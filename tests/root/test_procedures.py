@@ -201,7 +201,8 @@ PROCEDURES = (
 @pytest.fixture(scope="module")
 def operator(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Operator]:
     folder = tmp_path_factory.mktemp("procedures")
-    with supervised_driver() as aeron_dir, Operator(folder) as operator:
+    with Operator(folder) as operator:
+        aeron_dir = operator.stack.enter_context(supervised_driver())  # ends while the ports are still locked
         with patch.dict(os.environ, POISON):
             venue = DrillVenue(folder / "my-journal", folder / "my-log", aeron_dir, operator.stores, snapshot_every=30)
         venue.node.command += OLD_LOGIC
