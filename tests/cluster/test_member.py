@@ -11,11 +11,14 @@ from pathlib import Path
 import pytest
 
 from seriatim._transport.drivers import start_driver
+from seriatim.aeron import MediaDriver, ThreadingMode
+from seriatim.cluster import member_run
 from seriatim.cluster.member import ClusterMember
 from seriatim.cluster.member_run import MemberRun
 from seriatim.config import NodeConfig
 from seriatim.errors import NodeFailed, OutcomeUnknown
 from seriatim.journal import Meta
+from seriatim.sequencer.node.resources import NodeResources
 from seriatim.sequencer.replica import State
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.process import start_together
@@ -59,6 +62,22 @@ def test_a_member_can_report_before_its_agent_has_run(tmp_path: Path):
     config = NodeConfig(journal=member.journal, aeron_dir=member.aeron_dir, segment_bytes=2 << 20)
     with start_driver(member.aeron_dir), MemberRun(config, cluster.config, member.id) as run:
         assert run._reports.publish(run._native)["role"] == "joining"
+
+
+def test_a_member_waits_for_its_peer_socket_while_the_driver_closes_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """After a catch-up, the driver closes the previous run's socket at any moment. A slow receiver prolongs that."""
+    cluster = new_cluster(tmp_path)
+    member, create = cluster.members[0], member_run._create
+
+    def create_after_a_close(resources: NodeResources, *arguments, **options):
+        resources.aeron.add_subscription(f"aeron:udp?endpoint={cluster.config.member(member.id).peer}", 1).close()
+        return create(resources, *arguments, **options)
+
+    monkeypatch.setattr(member_run, "_create", create_after_a_close)
+    config = NodeConfig(journal=member.journal, aeron_dir=member.aeron_dir, segment_bytes=2 << 20)
+    driver = MediaDriver(member.aeron_dir, threading_mode=ThreadingMode.DEDICATED, receiver_idle="sleeping:500000000")
+    with driver, MemberRun(config, cluster.config, member.id) as run:
+        assert run._reports.publish(run._native)["state"] == "running"
 
 
 def test_a_stop_waits_for_the_agent_after_an_interrupted_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):

@@ -5,8 +5,8 @@ use super::mesh::{LANES, Mesh, Source};
 use super::notices::Topic;
 use super::publication::{Publication, channel, stream_id};
 use aeron_io::sys::{
-    aeron_async_add_subscription, aeron_async_add_subscription_poll, aeron_header_context, aeron_header_t,
-    aeron_image_constants, aeron_image_constants_t, aeron_subscription_close, aeron_subscription_poll,
+    aeron_async_add_subscription, aeron_async_add_subscription_poll, aeron_errcode, aeron_header_context,
+    aeron_header_t, aeron_image_constants, aeron_image_constants_t, aeron_subscription_close, aeron_subscription_poll,
     aeron_subscription_t, aeron_t,
 };
 use cluster::config::MemberId;
@@ -16,7 +16,7 @@ use sequencer_io::secret::secret;
 use std::any::Any;
 use std::ffi::{CStr, c_void};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{fmt, ptr};
 
 /// Frames read per lane and duty cycle: about one receiver window.
@@ -24,6 +24,10 @@ const FRAGMENT_LIMIT: usize = 96;
 /// In a driver that outlives a member, the dead process's subscription must not hold back its successor's.
 const SUBSCRIPTION_PARAMETERS: &str =
     "tether=false|untethered-window-limit-timeout=100ms|untethered-linger-timeout=100ms";
+/// Aeron's error code for an endpoint that the driver is still closing.
+const TEMPORARILY_UNAVAILABLE: i32 = -10;
+/// Time for which a member waits for such an endpoint.
+const CLOSING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A member's connections to its peers, over Aeron UDP.
 pub struct AeronPeers {
@@ -110,25 +114,34 @@ struct Poll<'a> {
 }
 
 impl Subscription {
-    /// Adds the subscription, and waits for the driver's response or the client's timeout.
+    /// Adds the subscription, and waits for the driver's response or the client's timeout. It tries again while the
+    /// driver is closing the socket of this member's previous run.
     ///
     /// # Safety
     /// `client` has a conductor thread, and stays allocated until the result is dropped.
     unsafe fn add(client: *mut aeron_t, endpoint: &str, lane: Lane) -> Result<Self, Error> {
         let uri = channel(endpoint, SUBSCRIPTION_PARAMETERS)?;
         let (mut adding, mut raw, null) = (ptr::null_mut(), ptr::null_mut(), ptr::null_mut());
-        // SAFETY: the client is allocated, and Aeron copies the URI.
-        let mut code = unsafe {
-            aeron_async_add_subscription(&raw mut adding, client, uri.as_ptr(), stream_id(lane), None, null, None, null)
-        };
-        while code == 0 {
-            std::thread::sleep(Duration::from_millis(1));
-            // SAFETY: `adding` is valid until a poll returns other than 0.
-            code = unsafe { aeron_async_add_subscription_poll(&raw mut raw, adding) };
+        let (stream, deadline) = (stream_id(lane), Instant::now() + CLOSING_TIMEOUT);
+        loop {
+            // SAFETY: the client is allocated, and Aeron copies the URI.
+            let mut code = unsafe {
+                aeron_async_add_subscription(&raw mut adding, client, uri.as_ptr(), stream, None, null, None, null)
+            };
+            while code == 0 {
+                std::thread::sleep(Duration::from_millis(1));
+                // SAFETY: `adding` is valid until a poll returns other than 0.
+                code = unsafe { aeron_async_add_subscription_poll(&raw mut raw, adding) };
+            }
+            if code > 0 {
+                return Ok(Self(raw));
+            }
+            // SAFETY: `aeron_errcode` only reads this thread's last error, that of the call above.
+            if unsafe { aeron_errcode() } != TEMPORARILY_UNAVAILABLE || Instant::now() >= deadline {
+                let advice = "check that it is an address of this machine, and that this member is not running already";
+                return Err(Error::aeron(&format!("cannot listen for peers on {endpoint}; {advice}")));
+            }
         }
-        let advice = "check that it is an address of this machine, and that this member is not running already";
-        let failed = || Error::aeron(&format!("cannot listen for peers on {endpoint}; {advice}"));
-        if code > 0 { Ok(Self(raw)) } else { Err(failed()) }
     }
 
     fn poll(&mut self, handle: &mut dyn FnMut(&[u8], &Source)) -> usize {
