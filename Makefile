@@ -4,9 +4,9 @@ PYTHON ?= python3
 SECONDS ?= 20
 NODES ?= 3
 BIN := .venv/bin
-PARTS := aeron cluster engine gateways journal marketdata recorder schemas sequencer simulator sinks tools
+PARTS := aeron cluster dataset engine gateways journal marketdata recorder schemas sequencer simulator sinks tools
 SOURCES := pyproject.toml constraints.txt CMakeLists.txt Cargo.toml Cargo.lock \
-           $(shell find aeron client cluster engine gateways journal marketdata native recorder schemas sequencer simulator tools/load -name '*.rs' -o -name '*.c' -o -name '*.h' -o -name 'Cargo.*' -o -name 'build_cffi.py')
+           $(shell find aeron client cluster dataset engine gateways journal marketdata native recorder schemas sequencer simulator tools/load -name '*.rs' -o -name '*.c' -o -name '*.h' -o -name 'Cargo.*' -o -name 'build_cffi.py')
 
 PIP := $(BIN)/python -m pip install --disable-pip-version-check --constraint constraints.txt
 requirements = $(BIN)/python -c 'import tomllib; print(*tomllib.load(open("pyproject.toml", "rb"))["project"]$(1), sep="\n")'

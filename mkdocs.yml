@@ -54,6 +54,9 @@ nav:
       - guides/market-data.md
       - guides/recorder.md
       - guides/sinks.md
+      - guides/journal-questions.md
+      - guides/moments.md
+      - guides/importing.md
       - guides/simulator.md
       - guides/failover-tests.md
       - guides/failover-drill.md
@@ -78,6 +81,7 @@ nav:
       - reference/engine-limits.md
       - reference/protocol.md
       - reference/rows.md
+      - reference/tables.md
       - reference/cluster.md
       - reference/performance.md
   - Internals:
@@ -86,5 +90,6 @@ nav:
       - internals/dependencies.md
       - internals/journal-format.md
       - internals/snapshot-format.md
+      - internals/seal-format.md
       - internals/event-log-format.md
       - internals/checkpoint-format.md

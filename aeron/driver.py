@@ -34,7 +34,7 @@ _PATH_BYTES_MAX = 300  # Aeron builds file names below the directory in buffers 
 
 
 class ThreadingMode(IntEnum):
-    """The threads that a driver uses."""
+    """The threads that a driver uses. Except with ``INVOKER``, one more allocates log buffers and resolves names."""
 
     DEDICATED = 0
     """Three: conductor, sender, receiver. For four cores and more."""
@@ -52,7 +52,7 @@ class MediaDriver:
     Without `dir` it creates a private directory in shared memory, which is removed at close. Idle strategies are
     ``noop``, ``spin``, ``yield``, ``sleeping``, ``backoff``, ``backoff:spins,yields,min_ns,max_ns`` and
     ``sleeping:ns``. The default strategy parks for up to 2 ms, and takes under 2 % of a core when idle. Plain
-    ``backoff`` parks for up to 1 ms. While a single-threaded driver has no socket, ``backoff`` neither spins nor
+    ``backoff`` parks for up to 1 ms. While a shared-mode driver has no socket, ``backoff`` neither spins nor
     yields: it parks for 0.1 ms at first, and for up to 2 ms (8 ms if a node runs in the same process). With sockets
     it ends a park when a datagram arrives. `idle` applies to all agents, and the other `*_idle` arguments to one each.
     `settings` are those of :class:`DriverSettings`.
@@ -113,6 +113,8 @@ class MediaDriver:
             if lib.aeron_driver_init(driver, context[0]) < 0:
                 raise self._launch_error(last_error(f"media driver in {self._dir}"), context[0])
             try:
+                if mode is ThreadingMode.SHARED:
+                    check(lib.seriatim_driver_add_resource_thread(driver[0]), f"media driver in {self._dir}")
                 # Survive steps of the wall clock; see io/c/clock_steps.c.
                 check(lib.seriatim_driver_outlast_steps(driver[0]), f"media driver in {self._dir}")
                 if mode is ThreadingMode.SHARED and strategies["shared"] == ("backoff", None):

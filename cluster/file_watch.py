@@ -13,7 +13,7 @@ T = TypeVar("T")
 log = Log("seriatim.cluster")
 
 POLL_INTERVAL_S = 0.25
-"""Interval at which `current` reads the file. One that has not been modified for as long counts as complete."""
+"""Interval at which `current` reads the file. A file unmodified for this long counts as fully written."""
 
 
 class ClusterFileWatch:
@@ -52,7 +52,7 @@ class ClusterFileWatch:
             if cluster.cluster_id != self.cluster.cluster_id:
                 raise ConfigError(f"{file} names another cluster, which needs a restart")
             if self._own is not None and self._own not in cluster.nodes:
-                raise ConfigError(f"{file} has other settings for id {self._own.id}, or none; they need a restart")
+                raise ConfigError(f"{file} changes or removes this node (id {self._own.id}), which needs a restart")
         except ConfigError as error:
             log.warning("the changed cluster file is not used", error=str(error))
             return

@@ -6,7 +6,7 @@ from numbers import Integral
 from typing import SupportsIndex
 
 from seriatim.engine.errors import FieldOutOfRangeError
-from seriatim.engine.sizes import SIZE, size_parts
+from seriatim.engine.sizes import VALID_SIZE, size_parts
 from seriatim.engine.values import I64, checked_int
 
 _EXACT = Context(prec=40, Emin=-999, Emax=999, traps=[Inexact, InvalidOperation])
@@ -36,4 +36,4 @@ def amount_of(field: str, count: SupportsIndex, size_field: str, size: Decimal) 
 def _check_size(field: str, size: Decimal) -> None:
     mantissa, _ = size_parts(field, size)
     if mantissa <= 0:
-        raise FieldOutOfRangeError(field, size, SIZE)
+        raise FieldOutOfRangeError(field, size, VALID_SIZE)

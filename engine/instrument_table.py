@@ -31,7 +31,7 @@ class InstrumentTable:
         name = f"the symbol {key!r}" if isinstance(key, str) else f"the id {key}"
         if found:
             listed = ", ".join(f"{instrument.id} ({instrument.symbol})" for instrument in found)
-            raise InstrumentLookupError(f"several instruments have {name}: {listed}; use the key that differs")
+            raise InstrumentLookupError(f"several instruments have {name}: {listed}; use a symbol or id that is unique")
         similar = get_close_matches(str(key).upper(), [instrument.symbol for instrument in self], n=1)
         advice = f"did you mean {similar[0]!r}?" if similar else "if it is new, fetch the instruments again"
         raise InstrumentLookupError(f"no instrument has {name}; {advice}")

@@ -123,7 +123,7 @@ class AssignedSettings:
 
 @dataclass(frozen=True, slots=True)
 class UserSettings:
-    """A tenant, or a user that is or was listed or has a status."""
+    """The status of a tenant, or of a user that was ever in the node's user list or has been disabled or killed."""
 
     name: str
     """A tenant's name contains a space."""
@@ -156,7 +156,7 @@ class Settings:
     assigned: tuple[AssignedSettings, ...] = ()
     """Assignments of accounts and self-trade groups, by user."""
     users: tuple[UserSettings, ...] = ()
-    """Users with a status and tenants, by name."""
+    """All tenants, and the users that have a status, by name."""
 
     def instrument(self, number: int) -> InstrumentSettings | None:
         """Return the settings of an instrument, or None if it is not defined."""

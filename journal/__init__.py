@@ -55,7 +55,8 @@ from seriatim.journal.errors import (
 )
 from seriatim.journal.format.block import Block, Frame, FrameTable
 from seriatim.journal.format.position import Position
-from seriatim.journal.maintenance.verification import Report, SegmentReport, verify
+from seriatim.journal.maintenance.segment_check import SegmentReport
+from seriatim.journal.maintenance.verification import Report, verify
 from seriatim.journal.reader import JournalReader
 from seriatim.journal.storage.meta import Meta, Vote
 from seriatim.journal.writer import SEGMENT_BYTES, JournalWriter

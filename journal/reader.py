@@ -3,28 +3,29 @@
 import bisect
 import os
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, NoReturn
-
-import lmdb
 
 from seriatim._common.closeable import Closeable
 from seriatim.journal.errors import HistoryTruncated, JournalClosed, JournalDamaged, JournalError, OutOfOrder
 from seriatim.journal.format.block import Block
-from seriatim.journal.format.layout import scan
+from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.format.position import START, Position
-from seriatim.journal.format.run import Run
-from seriatim.journal.maintenance.damage import find_damage
-from seriatim.journal.maintenance.inventory import Gap, raise_first_gap, take_inventory
+from seriatim.journal.format.run import RUN_BYTES, Run
+from seriatim.journal.maintenance.damage import DamageMap
+from seriatim.journal.maintenance.inventory import SALVAGE_HINT, Gap, MetaReport, raise_first_gap, take_inventory
+from seriatim.journal.maintenance.segment_check import check_segments
 from seriatim.journal.storage.bounds import journal_start
+from seriatim.journal.storage.lock import is_locked, preventing_truncation
 from seriatim.journal.storage.meta import Meta
+from seriatim.journal.storage.meta_pages import entry_count
 from seriatim.journal.storage.recent import NO_LIMIT, first_block, read_recent, recent_block, recent_path
 from seriatim.journal.storage.segment import Segment
 
-RUN_BYTES = 64 << 10
-"""Maximum bytes copied out of the journal at once, but always at least one block."""
 # A directory's mtime can miss the second of two changes within one clock tick.
 _POLLS_PER_SCAN = 64
+_MAPS_MAX = 3
 
 
 class JournalReader(Closeable):
@@ -36,8 +37,9 @@ class JournalReader(Closeable):
     Between calls a reader holds no lock that could block a writer or another reader.
 
     If the journal has lost blocks, the reader returns those before the gap and then raises `JournalDamaged`, even if
-    the gap is at the end; `check_complete` raises at once. With `salvage` it first checks every block, and then skips
-    the missing or damaged ones, which `gaps` lists.
+    the gap is at the end; `after_damage` tells where to continue. It reads the intact blocks of a file that is cut
+    short or has damaged pages, and raises at that file's end at the latest. `check_complete` raises at once for a
+    missing or short file. With `salvage` it first checks every block, and then skips the lost ones, which `gaps` lists.
 
     Raises `NotAJournal`, `NotReadable`, `UnknownFormat`; stepping raises `JournalDamaged`, `HistoryTruncated` and
     `TooManyReaders`.
@@ -48,11 +50,15 @@ class JournalReader(Closeable):
         self.meta = Meta(self.folder)
         try:
             self._inventory = take_inventory(self.folder, self.meta)
-            self._damage = find_damage(self.folder, self._inventory.gaps) if salvage else []
+            self._damage = self._map_journal() if salvage else None
+            """The intact blocks: in a salvage all of them, otherwise those of the damaged segment being read."""
         except BaseException:
             self.meta.close()
             raise
         self._salvage = salvage
+        self._error: JournalDamaged | None = None
+        """The error that follows the intact blocks of that segment."""
+        self._scanned: tuple[object, DamageMap] | None = None
         self._beyond_commit = beyond_commit
         self._segment: Segment | None = None
         self._end_index: int | None = None
@@ -76,19 +82,38 @@ class JournalReader(Closeable):
         self._idle_polls = 0
         self._first_indices: list[int] = []
         self._scan()
-        self._next_index = min([*self._first_indices[:1], *(gap.first_index for gap in self.gaps)], default=1)
+        lost = (gap.first_index for gap in self._inventory.gaps)
+        self._next_index = min([*self._first_indices[:1], *lost], default=1)
         self._position = START if self._next_index == 1 else None
+
+    def _map_journal(self) -> DamageMap:
+        """Check every block; again if a writer has started or stopped meanwhile, which moves the newest blocks."""
+        with preventing_truncation(self.folder):
+            attempts = 0
+            while True:
+                # First: its segments and commit position must predate the scan.
+                was_live, meta = is_locked(self.folder), MetaReport.of(self.meta)
+                damage = DamageMap(self.folder, meta, check_segments(self.folder, scan(self.folder).segments))
+                is_settled = was_live == is_locked(self.folder) and meta == MetaReport.of(self.meta)
+                if is_settled or (damage.is_growing and not damage.gaps) or (attempts := attempts + 1) == _MAPS_MAX:
+                    return damage
+                damage.close()
 
     @property
     def gaps(self) -> list[Gap]:
-        """The journal's lost blocks, as of opening this reader or its last check at the end of the log."""
-        if not self._damage:
-            return self._inventory.gaps
-        return sorted([*self._inventory.gaps, *self._damage], key=lambda gap: gap.first_index)
+        """The journal's lost blocks, as of opening this reader or its last check at the end of the log. Without
+        `salvage`, they are only those of missing or short files, and a short one counts as lost altogether.
+        """
+        return self._damage.gaps if self._salvage and self._damage is not None else self._inventory.gaps
 
     def check_complete(self) -> None:
         """Raise `JournalDamaged` if the journal has lost blocks anywhere."""
         raise_first_gap(self.gaps)
+
+    @property
+    def is_closed(self) -> bool:
+        """True after `close`."""
+        return self._closed
 
     @property
     def next_index(self) -> int:
@@ -106,46 +131,101 @@ class JournalReader(Closeable):
         self._reset()
         self._scan()
         first = self._first_indices[0] if self._first_indices else 1
-        if index < first and self._gap_at(index) is None:
-            raise HistoryTruncated(
-                f"block {index} was truncated; the journal in {self.folder} begins with block {first}", first
-            )
+        if index < first and not any(gap.covers(index) for gap in self._inventory.gaps):
+            raise self._truncated(index)
         self._next_index = index
         self._position = START if index == 1 else self._position_before(index)
+
+    def _truncated(self, index: int) -> HistoryTruncated:
+        first = min(self._first_indices, default=1)
+        return HistoryTruncated(
+            f"block {index} was truncated; the journal in {self.folder} begins with block {first}", first
+        )
 
     def seek_seq(self, seq: int) -> None:
         """Move to the block that holds `seq`, or to the end if it does not exist yet. Raises `HistoryTruncated`."""
         self._reset()
         self._scan()
-        if self._damage:  # a binary search may hit a damaged block
-            return self._scan_to_seq(seq, self.first_index)
+        while True:
+            try:
+                return self._seek_seq(seq)
+            except FileNotFoundError:
+                if not self._have_segments_changed():
+                    raise
+
+    def _seek_seq(self, seq: int) -> None:
+        if self._salvage and self._damage is not None and self.gaps:
+            stretches = reversed(self._damage.stretches)
+            start = next((stretch.blocks.start for stretch in stretches if stretch.start.next_seq <= seq), None)
+            return self._scan_to_seq(seq, start or min(self.gaps[0].first_index, self.first_index))
         slot = bisect.bisect_right(self._first_indices, seq, key=self._first_seq_of_segment) - 1
         if slot < 0:
-            first = self._first_indices[0] if self._first_indices else 1
-            if (gap := self._gap_at(first - 1)) is not None:
-                return self._scan_to_seq(seq, gap.first_index)
-            if self._first_indices and seq >= 1 and first > 1:
-                start = f"block {first}, at seq {journal_start(self.folder)}"
-                raise HistoryTruncated(
-                    f"seq {seq} was truncated; the journal in {self.folder} begins with {start}", first
-                )
-            return self._scan_to_seq(seq, first)
+            return self._seek_before_segments(seq)
         first = self._first_indices[slot]
+        with suppress(JournalDamaged):
+            return self._seek_in_segment(seq, first, self._segment_end(slot))
+        stretches = self._map_segment(first).stretches
+        starts = [stretch.blocks.start for stretch in stretches if stretch.start.next_seq <= seq]
+        return self._scan_to_seq(seq, max(starts, default=first))
+
+    def _seek_before_segments(self, seq: int) -> None:
+        first = self._first_indices[0] if self._first_indices else 1
+        if (gap := self._gap_at(first - 1)) is not None:
+            return self._scan_to_seq(seq, gap.first_index)
+        if first > 1 and 1 <= seq < (start := journal_start(self.folder)):
+            raise HistoryTruncated(
+                f"seq {seq} was truncated; the journal in {self.folder} begins with block {first}, at seq {start}",
+                first,
+            )
+        return self._scan_to_seq(seq, first)
+
+    def _seek_in_segment(self, seq: int, first: int, end_index: int | None) -> None:
         with Segment(self.folder, first) as segment:
-            last = segment.last(self._segment_end(slot))
+            last = segment.last(end_index)
             if last is None or seq >= last.next_seq:
                 return self._scan_to_seq(seq, last.index + 1 if last is not None else first)
-            block_count = bisect.bisect_right(range(first, last.index + 1), seq, key=segment.first_seq)
-        return self.seek(first + block_count - 1)
+            index = first + bisect.bisect_right(range(first, last.index + 1), seq, key=segment.first_seq) - 1
+            block = segment.get(index)
+        if block is None or not block.first_seq <= seq < block.next_seq:  # the search reads unchecked headers
+            raise JournalDamaged("a block's header is corrupt", segment.path)
+        return self.seek(index)
 
     def _scan_to_seq(self, seq: int, index: int) -> None:
         """Move to the block that holds `seq` by scanning forward from block `index`."""
         self.seek(index)
-        while (block := self.step()) is not None:
-            index = block.index
-            if block.next_seq > seq:
-                return self.seek(index)
+        while (run := self.run()) is not None:
+            if run.end.next_seq > seq:
+                return self.seek(next(block.index for block in run if block.next_seq > seq))
         return None
+
+    def after_damage(self) -> Position | None:
+        """After a step has raised `JournalDamaged`: the position before the next intact block, from which a reader can
+        continue; None if there is none.
+        """
+        self._scan()
+        slot = max(bisect.bisect_right(self._first_indices, self._next_index) - 1, 0)
+        for first in self._first_indices[slot:]:
+            for stretch in self._map_segment(first).stretches:
+                if stretch.blocks.start >= self._next_index:
+                    is_refused = stretch.blocks.start == self._next_index and not self._continues(stretch.start)
+                    return stretch.after_first if is_refused else stretch.start
+        return None
+
+    def last_intact(self) -> Position:
+        """The position after the last intact block of a journal whose end is damaged."""
+        self._scan()
+        maps = map(self._map_segment, reversed(self._first_indices))
+        return next((damage.stretches[-1].end for damage in maps if damage.stretches), START)
+
+    def _map_segment(self, first_index: int) -> DamageMap:
+        """Scan a segment. The last result is kept while no file changes, because a search returns to it many times."""
+        paths = (self.folder, segment_path(self.folder, first_index), recent_path(self.folder))
+        key = first_index, [path.exists() and path.stat().st_ctime_ns for path in paths]
+        if self._scanned is None or self._scanned[0] != key:
+            if self._scanned is not None:
+                self._scanned[1].close()
+            self._scanned = key, DamageMap.of_segment(self.folder, self.meta, first_index)
+        return self._scanned[1]
 
     def step(self) -> Block | None:
         """The next block, or None if there is none yet. Invalidates the previous block."""
@@ -204,35 +284,76 @@ class JournalReader(Closeable):
 
     def _read(self) -> bool:
         """Buffer and check the next blocks. Return False if there are none yet."""
-        if not (self._may_read() and self._skip_gaps()):
+        if not self._may_read():
             return False
+        if self._salvage:
+            return self._read_salvaged()
+        if self._damage is None:
+            try:
+                return self._read_undamaged()
+            except JournalDamaged as error:
+                slot = bisect.bisect_right(self._first_indices, self._next_index) - 1
+                if slot < 0:
+                    raise
+                self._close_segment()
+                self._damage, self._error = self._map_segment(self._first_indices[slot]), error
+        return self._read_damaged(self._damage)
+
+    def _read_undamaged(self) -> bool:
+        self._check_gaps(lambda gap: gap.covers(self._next_index))
         was_writer_gone = self._is_writer_gone
         if self._read_stored() or self._buffer_recoverable():
             return True
-        if was_writer_gone or not self._is_writer_gone:
-            return False
-        # The writer has just gone, and a file may have been lost since the last inventory.
-        self._inventory = take_inventory(self.folder, self.meta)
-        return self._skip_gaps() and self._buffer_recoverable()
+        if self._is_writer_gone and not was_writer_gone:
+            # The writer has just gone, and a file may have been lost since the last inventory.
+            self._inventory = take_inventory(self.folder, self.meta)
+            if self._buffer_recoverable():
+                return True
+        self._check_gaps(lambda gap: gap.end_index is None or gap.end_index > self._next_index)
+        return False
+
+    def _check_gaps(self, is_reached: Callable[[Gap], bool]) -> None:
+        """Raise `JournalDamaged` if the reader has reached a gap."""
+        if any(map(is_reached, self._inventory.gaps)):
+            self._inventory = take_inventory(self.folder, self.meta)  # the file may have been restored
+            raise_first_gap(list(filter(is_reached, self._inventory.gaps)))
+
+    def _read_damaged(self, damage: DamageMap) -> bool:
+        """Buffer the next blocks of a damaged segment, or raise if they are lost or it ends."""
+        stretch = damage.stretch_from(self._next_index)
+        if stretch is not None and self._next_index in stretch.blocks:
+            run = damage.read(stretch, self._next_index, self._readable_end)
+            if self._continues(Position.before(run.block_at(0))):
+                return self._buffer_run(run)
+        error, index = self._error, self._next_index
+        self._reset()
+        assert error is not None
+        if error.index == index:
+            raise error
+        problem = error.detail.removesuffix(f"; {SALVAGE_HINT}")
+        raise JournalDamaged(f"{problem}; reading stops before block {index}; {SALVAGE_HINT}", error.path, index)
+
+    def _read_salvaged(self) -> bool:
+        """Buffer the next intact blocks, skipping any gap."""
+        assert self._damage is not None
+        if (stretch := self._damage.stretch_from(self._next_index)) is None:
+            return self._damage.is_growing and self._gap_at(self._next_index) is None and self._read_undamaged()
+        self._next_index = max(self._next_index, stretch.blocks.start)
+        try:
+            return self._may_read() and self._buffer_run(
+                self._damage.read(stretch, self._next_index, self._readable_end)
+            )
+        except FileNotFoundError:
+            if self._next_index < self.first_index:
+                raise self._truncated(self._next_index) from None
+            raise
+
+    def _continues(self, start: Position) -> bool:
+        """True unless a block with this start contradicts the reader's position."""
+        return self._position is None or (self._position.hash, self._position.next_seq) == (start.hash, start.next_seq)
 
     def _gap_at(self, index: int) -> Gap | None:
         return next((gap for gap in self.gaps if gap.covers(index)), None)
-
-    def _skip_gaps(self) -> bool:
-        """Raise `JournalDamaged` if the next block is lost. In salvage mode skip to the next readable block instead,
-        and return False if there is none.
-        """
-        if not self.gaps or self._gap_at(self._next_index) is None:
-            return True
-        if not self._salvage:
-            self._inventory = take_inventory(self.folder, self.meta)  # the file may have been restored
-            raise_first_gap([gap for gap in self.gaps if gap.covers(self._next_index)])
-        while (gap := self._gap_at(self._next_index)) is not None:
-            if gap.end_index is None:
-                return False
-            self._reset()
-            self._next_index, self._position = gap.end_index, None
-        return True
 
     def _buffer_recoverable(self) -> bool:
         """Buffer the next block if it is one that a crashed writer left outside the segments."""
@@ -251,12 +372,7 @@ class JournalReader(Closeable):
         self.has_read_all = False
         previous_data = None if self._is_writer_gone else b""
         while True:
-            try:
-                data = self._find()
-            except lmdb.Error as error:  # LMDB does not validate its pages, but detects some corruption
-                path = self._segment.path if self._segment is not None else None
-                raise JournalDamaged(f"its pages are damaged: {error}", path, self._next_index) from error
-            if data:
+            if data := self._find():
                 position = self._position or Position.before(self._next_block())
                 return self._buffer_run(Run.check(data, position) or self._raise_damaged(position))
             data = self._read_recent()
@@ -268,6 +384,8 @@ class JournalReader(Closeable):
             # Either its space was reused, perhaps during the read, and the block is in a segment by now, or it is
             # corrupt.
             if data is not None and data == previous_data:
+                if self._next_index - self._inventory.first_recoverable in range(len(self._inventory.recoverable)):
+                    return False  # only its slot in `wal-index` is corrupt
                 raise JournalDamaged("a block is corrupt", recent_path(self.folder), self._next_index)
             previous_data = data
             self._close_segment()  # forces a directory scan, whatever the mtime
@@ -328,21 +446,21 @@ class JournalReader(Closeable):
     def _reads_to_end(self) -> bool:
         return self._beyond_commit or self._is_all_committed
 
-    def _find(self) -> bytes:
+    @property
+    def _readable_end(self) -> int:
+        return NO_LIMIT if self._reads_to_end else self._committed_index + 1
+
+    def _find(self) -> bytes | memoryview:
         """The next blocks, from the open segment or the following one; empty if there are none."""
         if self._segment is None or (self._end_index is not None and self._next_index >= self._end_index):
             return self._read_segment() if self._enter_segment() else b""
         return self._read_segment() or (self._read_segment() if self._needs_rescan() and self._enter_segment() else b"")
 
-    def _read_segment(self) -> bytes:
+    def _read_segment(self) -> bytes | memoryview:
         """The next blocks of the open segment. A block missing before the segment's end is lost."""
         assert self._segment is not None
-        end_index = self._end_index
-        if not self._reads_to_end:
-            end_index = min(self._committed_index + 1, end_index or self._committed_index + 1)
-        for gap in self._damage:
-            if gap.first_index > self._next_index:
-                end_index = min(gap.first_index, end_index or gap.first_index)
+        gaps = (gap.first_index for gap in self._inventory.gaps if gap.first_index > self._next_index)
+        end_index = min(self._end_index or NO_LIMIT, self._readable_end, *gaps)
         if data := self._segment.read(self._next_index, end_index, RUN_BYTES):
             return data
         if self._end_index is not None:
@@ -359,15 +477,12 @@ class JournalReader(Closeable):
         if slot < 0:
             if not self._first_indices:
                 return False
-            first = self._first_indices[0]
-            raise HistoryTruncated(
-                f"block {self._next_index} was truncated; the journal in {self.folder} begins with block {first}", first
-            )
+            raise self._truncated(self._next_index)
         self._close_segment()
         try:
             self._segment = Segment(self.folder, self._first_indices[slot])
         except FileNotFoundError:
-            return False  # Replaced or deleted since the scan; the next step retries.
+            return self._have_segments_changed() and self._enter_segment()
         self._end_index = self._segment_end(slot)
         return True
 
@@ -377,28 +492,39 @@ class JournalReader(Closeable):
         time_ns = os.stat(self.folder).st_mtime_ns
         return time_ns != self._folder_time_ns or self._idle_polls % _POLLS_PER_SCAN == 0
 
+    def _have_segments_changed(self) -> bool:
+        """Scan again, after a segment was not found: a truncation may have removed it."""
+        before = self._first_indices
+        self._scan()
+        return self._first_indices != before
+
     def _scan(self) -> None:
         self._folder_time_ns = os.stat(self.folder).st_mtime_ns
         self._first_indices = scan(self.folder).segments
-        for gap in self.gaps if self._salvage else ():
-            self._first_indices = [first for first in self._first_indices if not gap.covers_segment(self.folder, first)]
 
     def _segment_end(self, slot: int) -> int | None:
         return self._first_indices[slot + 1] if slot + 1 < len(self._first_indices) else None
 
     def _first_seq_of_segment(self, first_index: int) -> float:
-        with Segment(self.folder, first_index) as segment:
-            first = segment.first()
-        return first.first_seq if first is not None else float("inf")
+        """The first intact seq from this segment on; infinite if there is none."""
+        with suppress(JournalDamaged), Segment(self.folder, first_index) as segment:
+            if (first := segment.first()) is not None:
+                return first.first_seq
+            entry_count(segment.path)  # raises if a corrupt meta page makes it seem empty
+            return float("inf")
+        if stretches := self._map_segment(first_index).stretches:
+            return stretches[0].start.next_seq
+        later = [first for first in self._first_indices if first > first_index]
+        return self._first_seq_of_segment(later[0]) if later else float("inf")
 
     def _position_before(self, index: int) -> Position | None:
         """The position before a block, so that the first step can check the hash chain; None if unavailable."""
         slot = bisect.bisect_right(self._first_indices, index - 1) - 1
-        if slot < 0 or any(gap.covers(index - 1) for gap in self._damage):
+        if slot < 0:
             return None
-        recent = recent_block(self.folder, index - 1)  # read first: a checkpoint may move it into the segment
-        with Segment(self.folder, self._first_indices[slot]) as segment:
-            previous_block = segment.get(index - 1) or recent
+        previous_block = recent_block(self.folder, index - 1)  # read first: a checkpoint may move it into the segment
+        with suppress(JournalDamaged, FileNotFoundError), Segment(self.folder, self._first_indices[slot]) as segment:
+            previous_block = segment.get(index - 1) or previous_block
         return Position.after(previous_block) if previous_block is not None else None
 
     def _release_block(self) -> None:
@@ -417,6 +543,8 @@ class JournalReader(Closeable):
         self._run = None
         self.has_read_all = False
         self._close_segment()
+        if not self._salvage:
+            self._damage = self._error = None
 
     def _close_segment(self) -> None:
         if self._segment is not None:
@@ -427,5 +555,7 @@ class JournalReader(Closeable):
     def close(self) -> None:
         if not self._closed:
             self._reset()
+            for damage in filter(None, (self._damage, self._scanned and self._scanned[1])):
+                damage.close()
             self.meta.close()
             self._closed = True

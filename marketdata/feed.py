@@ -69,7 +69,7 @@ class Feed:
             worked |= sum(sender.poll(self._market) for sender in self._history_senders) > 0
         return self._requests.poll(self._history, self._market) or worked
 
-    def publish(self, seq: int) -> dict[str, int]:
+    def update_counters(self, seq: int) -> dict[str, int]:
         """Update the Aeron counters, and return the main ones for the status log line."""
         sent, dropped = (sum(getattr(outbox, name) for outbox in self._all_outboxes) for name in ("sent", "dropped"))
         cycles = min(cycle.done for cycle in self._snapshot_cycles)

@@ -1,5 +1,6 @@
 """Public books built directly from a journal, from its start and as it grows, without a publisher or a driver."""
 
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import numpy as np
@@ -33,32 +34,24 @@ class JournalBooks(Closeable):
     """
 
     def __init__(self, journal: Path | str, *, key: bytes = b"") -> None:
-        self.books = Books()
-        """The books built so far."""
         self.has_caught_up = False
         """True if the last poll found nothing new."""
         check_complete(Path(journal))
-        self._market = _oldest_replica(Path(journal), bare_key(key))
-        try:
-            self._source = JournalSource(Path(journal), self._market.state.seq + 1)
-        except BaseException:
-            self._market.close()
-            raise
-        self._source.continue_after(self._market.state.index)
-        if self._market.listed:
-            self._take(self._market.heartbeat())
-        for index in range(self._market.listed):
-            self._take(self._market.snapshot(index))
-
-    def _take(self, packets: Packets) -> None:
-        self.books.take(packets.data, packets.offsets, packets.lengths)
+        with ExitStack() as stack:
+            self._market = stack.enter_context(_oldest_replica(Path(journal), bare_key(key)))
+            self._source = stack.enter_context(closing(JournalSource(Path(journal), self._market.state.seq + 1)))
+            self._source.continue_after(self._market.state.index)
+            self._source.watch_skips(self._market, bare_key(key))
+            stack.pop_all()
+        self.books = books_of(self._market)
+        """The books built so far."""
 
     def poll(self) -> np.ndarray:
         """Execute the next blocks, if there are any, and return their public messages as an UPDATE array."""
         run = self._source.run()  # reads a run of consecutive blocks
         self.has_caught_up = run is None
         if run is not None:
-            self._take(self._market.tell(run.data))  # executes the blocks
+            take(self.books, self._market.tell(run.data))  # executes the blocks
         return self.books.updates()
 
     @property
@@ -70,6 +63,21 @@ class JournalBooks(Closeable):
         """Close the journal. The books remain readable."""
         self._source.close()
         self._market.close()
+
+
+def books_of(market: MarketReplica) -> Books:
+    """New books in a replica's state, which its later packets continue."""
+    books = Books()
+    if market.listed:
+        take(books, market.heartbeat())
+    for index in range(market.listed):
+        take(books, market.snapshot(index))
+    return books
+
+
+def take(books: Books, packets: Packets) -> None:
+    """Apply a replica's packets."""
+    books.take(packets.data, packets.offsets, packets.lengths)
 
 
 def _oldest_replica(journal: Path, key: bytes) -> MarketReplica:

@@ -33,7 +33,7 @@ from seriatim.marketdata.state_transfer import StateTransfer
 from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
 from seriatim.recorder.event_log import TERMS, SegmentEnd
 from seriatim.recorder.event_log.layout import segments, write_start
-from seriatim.sequencer.recovery.overrides import authenticated_skips
+from seriatim.sequencer.recovery.overrides import SkipWatch
 from seriatim.sequencer.recovery.snapshot_store import load_newest_snapshot, replica_for_full_replay, store_snapshot
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.service.driver_link import DriverLink
@@ -83,8 +83,7 @@ class Publisher(LogBuilder):
         market = load_newest_snapshot(folder, self._reader, key, self.log, MarketReplica, last_index=last_index)
         if market is None:
             self._reader.seek(1)
-            meta = self._reader.meta
-            market = MarketReplica(feed_of(meta.cluster_id), authenticated_skips(meta, key))
+            market = SkipWatch(lambda: self._reader, key).attach(MarketReplica(feed_of(self._reader.meta.cluster_id)))
         market.begin_feed_per_generation()
         self._market = market
         return market
@@ -222,7 +221,7 @@ class Publisher(LogBuilder):
     def _publish(self, lag: Lag) -> dict[str, Any]:
         """Update the counters, and return the fields for the status log line."""
         fallback: dict[str, int] = {"number": self.next_number - 1}
-        return self._link.attempt(lambda feed: feed.publish(lag.seq), fallback)
+        return self._link.attempt(lambda feed: feed.update_counters(lag.seq), fallback)
 
     def _idle(self, idle_s: float) -> bool:
         """Never sleep in low-latency mode."""

@@ -101,6 +101,7 @@ class MarketReplica(Replica):
         """Execute the next block of the log, or several consecutive ones, and return their public packets. Raises the
         same errors as `apply`.
         """
+        self._update_skips(self)
         first_number = self.next_number
         return _packets(*self._market.apply(self._native, block), first_number, self.next_number)
 

@@ -24,8 +24,8 @@ UPDATE = np.dtype(
     ]
 )
 """An applied public message, 80 bytes. `kind` is an UpdateKind; `price` is NO_PRICE if there is none; `quantity` is
-the traded or displayed quantity; `left` is the displayed remainder of an order that has traded, or an indication's
-surplus; `state` is a phase, or whether an order has kept its time priority.
+the traded or displayed quantity; `left` is the displayed remainder of an order that has traded, or the auction
+imbalance in an INDICATIVE; `state` is a phase, or whether an order has kept its time priority.
 """
 
 RESTING = np.dtype([("order_id", "<u8"), ("price", "<i8"), ("shown", "<i8")])

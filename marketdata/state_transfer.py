@@ -20,7 +20,7 @@ from seriatim.journal import JournalReader
 from seriatim.journal.format.packing import restored
 from seriatim.marketdata.replica import MarketReplica
 from seriatim.marketdata.settings import feed_of
-from seriatim.sequencer.recovery.overrides import authenticated_skips
+from seriatim.sequencer.recovery.overrides import SkipWatch
 
 TIMEOUT_S = 3.0
 RETRY_S = 0.5
@@ -35,7 +35,7 @@ class StateTransfer:
 
     def __init__(self, cluster_file: Path, reader: JournalReader, key: bytes, stopped: Callable[[], bool]) -> None:
         self._cluster_file, self._reader, self._stopped = cluster_file, reader, stopped
-        self._skips = authenticated_skips(reader.meta, key)
+        self._key = key
         self._log = ThrottledLog("seriatim.publisher")
 
     def run(self) -> MarketReplica | None:
@@ -70,6 +70,7 @@ class StateTransfer:
             if market is None:
                 return None
             try:
+                SkipWatch(lambda: self._reader, self._key).attach(market)
                 market.begin_feed_per_generation()
                 self._replay(source, market)
             except BaseException:
@@ -83,10 +84,10 @@ class StateTransfer:
         indices = [index for index in source.publisher_snapshots() if index + 1 >= first_index]
         for index in reversed(indices):
             if self._has_reached(index):
-                return MarketReplica.load(source.snapshot(index, publisher=True), cluster_id, self._skips)
+                return MarketReplica.load(source.snapshot(index, publisher=True), cluster_id)
         if indices:
             raise CopyFailed("its snapshots are ahead of this journal, whose member must catch up first")
-        return MarketReplica(feed_of(cluster_id), self._skips) if first_index == 1 else None
+        return MarketReplica(feed_of(cluster_id)) if first_index == 1 else None
 
     def _has_reached(self, index: int) -> bool:
         if index < self._reader.first_index:

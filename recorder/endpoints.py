@@ -48,7 +48,7 @@ class Endpoints:
         if self._replay is not None:
             self._replay.close_removed_segments()
 
-    def publish(self, lag: Lag, agreed: int) -> None:
+    def update_counters(self, lag: Lag, agreed: int) -> None:
         """Update the counters. `agreed` is the number of state hash comparisons that matched."""
         values = (lag.seq, lag.behind_seq, lag.behind_ns, agreed, self.followers)
         for counter, value in zip(self._counters, values, strict=True):

@@ -25,13 +25,13 @@ class HashChecker:
     def skip_lost_sample(self, journal: Path) -> None:
         """Ignore a sample from beyond the journal's end: a killed node's counters may outlast a restore."""
         self._live.poll()
-        if (sample := self._live.checked) is not None and sample.seq > journal_end(journal):
+        if (sample := self._live.hash_sample) is not None and sample.seq > journal_end(journal):
             self._last_seq = sample.seq
 
     def compare(self, replica: RecordingReplica, recorded_seq: int) -> None:
         """Compare, if the replica has reached the pending sample's seq. Raises ReplicaDiffers."""
         if self._pending_sample is None:
-            sample = self._live.checked  # the node's latest sample
+            sample = self._live.hash_sample  # the node's latest sample
             if sample is None or sample.seq == self._last_seq:
                 return
             self._pending_sample, self._last_seq = sample, sample.seq

@@ -19,8 +19,8 @@ from seriatim.sequencer.replica import NativeReplica, Skip
 
 
 class LedgerReplica(RecordingReplica):
-    """A replica that advances a ledger beside it, and saves it in its snapshots. The blocks of one call must be of one
-    epoch, as those of a run are.
+    """A replica that advances a ledger beside it, and saves it in its snapshots. All blocks passed in one call must
+    belong to the same epoch.
     """
 
     def __init__(self, skips: Iterable[Skip] = ()) -> None:
@@ -28,6 +28,10 @@ class LedgerReplica(RecordingReplica):
         self.ledger: Ledger | None = Ledger()
         """None after loading a snapshot without one, until `rebuild_ledger`."""
         self.was_loaded_without_ledger = False
+
+    def _adopt(self, native: NativeReplica, skips: Iterable[Skip]) -> None:
+        super()._adopt(native, skips)
+        self._is_attributing = False
 
     @classmethod
     def load(cls, snapshot: bytes | memoryview, cluster_id: bytes, skips: Iterable[Skip] = ()) -> Self:
@@ -43,6 +47,9 @@ class LedgerReplica(RecordingReplica):
         return super().apply(block) if self.ledger is None else self.record(block).commands
 
     def record(self, block: bytes | memoryview) -> Recorded:
+        if self.ledger is not None and not self._is_attributing:
+            self._recording.attribute(self._native, self.ledger)
+            self._is_attributing = True
         recorded = super().record(block)
         if self.ledger is not None:
             epoch = self._native.state().epoch

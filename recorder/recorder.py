@@ -9,12 +9,13 @@ from pathlib import Path
 from typing import Any
 
 from seriatim.config import RecorderConfig, check_settings
-from seriatim.errors import ReplicaDiffers
+from seriatim.errors import PositionGone, ReplicaDiffers
 from seriatim.journal import HistoryTruncated
 from seriatim.journal.format.run import Run
 from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
 from seriatim.recorder.checkpointer import Checkpointer
 from seriatim.recorder.endpoints import EndpointOpener
+from seriatim.recorder.event_log import SegmentEnd
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.hash_check import HashChecker
 from seriatim.recorder.ledger import LedgerReplica, newest_snapshot_has_ledger, restore_with_ledger
@@ -57,6 +58,19 @@ class Recorder(LogBuilder):
             raise HistoryTruncated("a new event log begins at a later snapshot, which has checkpoints", 0)
         return self._recording
 
+    def _restore_within_log(self) -> list[SegmentEnd]:
+        """Begin a new log beside a member that has continued from a snapshot. A single node's gap is left to the
+        operator, because no other recorder has those events.
+        """
+        try:
+            return super()._restore_within_log()
+        except PositionGone:
+            if not self._is_beside_member:
+                raise
+        self._restore_or_raise(None, []).close()  # without a valid snapshot the log stays in place
+        self._quarantine(0, "out of date", "it ends before the oldest snapshot")
+        return super()._restore_within_log()
+
     def _report(self, seq: int) -> None:
         if self._on_progress is not None:
             self._on_progress(seq)
@@ -78,6 +92,7 @@ class Recorder(LogBuilder):
             told=recorded.first_events,
             answered=recorded.eventless,
             kept=recorded.gateway_commands,
+            attribution=recorded.attribution,
             checkpoints=self._checkpointer.take_due(self._seq),
         )
         self.recorded += recorded.commands
@@ -111,5 +126,5 @@ class Recorder(LogBuilder):
     def _publish(self, lag: Lag) -> dict[str, Any]:
         agreed = self.watch.agreed
         self._link.attempt(lambda endpoints: endpoints.close_removed_segments(), None)
-        self._link.attempt(lambda endpoints: endpoints.publish(lag, agreed), None)
+        self._link.attempt(lambda endpoints: endpoints.update_counters(lag, agreed), None)
         return {"hashes_agreed": agreed, "followers": self._link.attempt(lambda endpoints: endpoints.followers, 0)}

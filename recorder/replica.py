@@ -26,6 +26,8 @@ class Recorded:
     """Seq, session and number of the commands that no event refers to."""
     gateway_commands: bytes
     """The commands that carry gateway fields, in the form that `EventLogWriter.append` takes."""
+    attribution: bytes
+    """The events' users, session names and client order ids. Empty without a ledger."""
 
 
 class RecordingReplica(Replica):
@@ -37,11 +39,11 @@ class RecordingReplica(Replica):
 
     def record(self, block: bytes | memoryview) -> Recorded:
         """Execute the next block, or several concatenated. Raises as `apply`."""
-        commands, rows, terms, sessions, first_events, eventless, gateway_commands = self._recording.record(
-            self._native, block
-        )
+        self._update_skips(self)
+        recorded = self._recording.record(self._native, block)
+        commands, rows, terms = recorded[:3]
         events = Events(np.frombuffer(rows, EVENT), np.frombuffer(terms, TERMS))
-        return Recorded(commands, events, sessions, first_events, eventless, gateway_commands)
+        return Recorded(commands, events, *recorded[3:])
 
     def hash_at(self, seq: int) -> int | None:
         """The state hash right after `seq`, if it was recorded within the last million seqs."""

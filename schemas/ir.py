@@ -121,12 +121,12 @@ def read_ir(data: bytes) -> Ir:
 def is_same_schema(first: bytes, second: bytes) -> bool:
     """Return True if two IRs are equal apart from their descriptions, which do not affect the encoding."""
     try:
-        return first == second or _without_descriptions(first) == _without_descriptions(second)
+        return first == second or without_descriptions(first) == without_descriptions(second)
     except error:  # one of them is truncated
         return False
 
 
-def _without_descriptions(ir: bytes) -> list[bytes]:
+def without_descriptions(ir: bytes) -> list[bytes]:
     """The bytes between the descriptions. Unlike `read_ir`, this keeps time units, epochs and deprecations."""
 
     def skip(position: int, fields: int) -> int:

@@ -1,6 +1,7 @@
 """A replica: the sessions and the engine, advanced block by block. Replays, followers and nodes each have one."""
 
-from collections.abc import Iterable
+import copy
+from collections.abc import Callable, Iterable
 from dataclasses import asdict, dataclass
 from typing import Any, Self
 
@@ -76,12 +77,17 @@ class Replica(Closeable):
 
     def _adopt(self, native: NativeReplica, skips: Iterable[Skip]) -> None:
         self._native = native
+        self._update_skips: Callable[[Replica], None] = lambda _: None
         self.add_skips(skips)
 
     def add_skips(self, skips: Iterable[Skip]) -> None:
         """Reject these commands instead of executing them."""
         for skip in skips:
             self._native.skip(skip.seq, skip.crc)
+
+    def set_skip_updater(self, update: "Callable[[Replica], None]") -> None:
+        """Call `update` with this replica whenever it is about to execute blocks, to add the newest skips."""
+        self._update_skips = update
 
     def plan_generation(self, created_ns: int, now_ns: int) -> int | None:
         """Make a node that continues this replica open a new generation. Return its number; None if no ids are left."""
@@ -111,9 +117,10 @@ class Replica(Closeable):
         """Execute the next block of the log, or several concatenated, and return the number of commands.
 
         Raises BadBlockError if a block is out of order or damaged, PoisonMessage if the engine fails on a command,
-        OverrideRefused if an override does not match its command, and UnknownLogic for an unknown logic version. The
+        OverrideRefused if an override is invalid or comes too late, and UnknownLogic for an unknown logic version. The
         replica is unusable after any of these.
         """
+        self._update_skips(self)
         return self._native.apply(block)
 
     @property
@@ -172,6 +179,11 @@ class Replica(Closeable):
     def release(self) -> NativeReplica:
         """The native replica, for a node that takes it over and continues the log."""
         return self._native
+
+    def detach(self) -> Self:
+        """Move the state to a new replica, which stays open when this one is closed."""
+        detached, self._native = copy.copy(self), NativeReplica()
+        return detached
 
     def close(self) -> None:
         """Free the native replica."""

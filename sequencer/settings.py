@@ -65,10 +65,14 @@ def venue_settings(replica: Replica) -> VenueSettings:
     """The settings after the last block that the replica has applied."""
     state = replica.state
     sections = Sections(memoryview(replica.save(bytes(CLUSTER_ID_BYTES))), MAGIC)
-    copies = _copies(sections.open(b"COPY"))
-    sessions = tuple(_sessions(sections.open(b"SESS"), copies, state.logic_version))
+    sessions = session_settings(sections, state.logic_version)
     engine = sections.payload(b"ENGN")
     return VenueSettings(state.seq, state.time_ns, sessions, settings_of(engine), live_orders(engine))
+
+
+def session_settings(snapshot: Sections, logic_version: int) -> tuple[SessionSettings, ...]:
+    """All sessions in a replica's snapshot, by ascending id."""
+    return tuple(_sessions(snapshot.open(b"SESS"), _copies(snapshot.open(b"COPY")), logic_version))
 
 
 def _copies(reader: SectionReader) -> dict[int, list[int]]:

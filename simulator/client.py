@@ -21,7 +21,7 @@ TIMEOUT_S = 12.0
 """Timeout, in virtual seconds, for any wait and for the venue to settle."""
 STEPS_PER_POLL = 20
 YIELD_NS = 200_000_000
-"""Time for which a yielding logon is repeated: until a node must have noticed that the other client is gone."""
+"""Time for which a logon with `yields` is retried: long enough for a node to notice that the other client is gone."""
 
 
 class SimulatedLink:
@@ -47,7 +47,7 @@ class SimulatedClient(Client):
         super().__init__(**claim)
 
     def __del__(self) -> None:
-        """A dropped client delivers nothing, because a thread that advanced virtual time would make the run random."""
+        """Do not flush pending commands: a thread that advanced virtual time would make the run nondeterministic."""
 
     def _new_instance(self) -> int:
         return self.venue.native.random()

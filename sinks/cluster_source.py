@@ -80,6 +80,7 @@ class RemoteCursor:
             recorders.user,
             timeout_s=CLIENT_TIMEOUT_S,
             reconnect_s=CLIENT_TIMEOUT_S,
+            attributed=True,
         )
 
     def _receive(self, events_max: int) -> None:
@@ -142,9 +143,13 @@ class RemoteCursor:
             count += len(pieces[-1].events)
         rows = np.concatenate([piece.events.rows for piece in pieces])
         terms = np.concatenate([piece.events.terms for piece in pieces])
-        events, next_seq = with_own_terms(rows[:events_max], terms), pieces[-1].next_seq
+        # All pieces of a record have the same attribution.
+        attribution = b"".join(dict.fromkeys(piece.events.attribution for piece in pieces))
+        events, next_seq = with_own_terms(rows[:events_max], terms, attribution), pieces[-1].next_seq
         if count > events_max:
-            self._pieces.appendleft(_Piece(Events(rows[events_max:], terms), epoch, next_seq))
+            self._pieces.appendleft(
+                _Piece(Events(rows[events_max:], terms, pieces[-1].events.attribution), epoch, next_seq)
+            )
         self._count -= len(events)
         is_cut = count > events_max or next_seq <= events.rows["seq"][-1]
         self.next_seq, next_event = Checkpoint.after(events)[:2] if is_cut else (next_seq, 0)

@@ -104,7 +104,8 @@ class Cursor:
         if not records or not self.verify() or position != (self.next_seq, self._next_event):
             return None
         last, rows = records[-1], np.concatenate([record.events.rows for record in records])
-        events = with_own_terms(rows[:events_max], np.concatenate([record.events.terms for record in records]))
+        terms = np.concatenate([record.events.terms for record in records])
+        events = with_own_terms(rows[:events_max], terms, b"".join(record.events.attribution for record in records))
         is_cut = len(rows) > events_max
         self.next_seq, self._next_event = Checkpoint.after(events)[:2] if is_cut else (last.next_seq, 0)
         self._last_read = Mark(last.next_seq - 1, last.epoch, last.time_ns)
@@ -130,7 +131,7 @@ class Cursor:
 
     def _record_at(self, seq: int) -> Record | None:
         try:
-            return self._log.at(seq)
+            return self._log.with_attribution(seq)
         except HistoryTruncated as error:
             raise truncated_error(seq, error.first_index) from error
 
@@ -141,6 +142,7 @@ def needed_seq(checkpoint: Checkpoint) -> int:
     return proof.last.seq if proof.spans else checkpoint.seq
 
 
-def with_own_terms(rows: np.ndarray, terms: np.ndarray) -> Events:
+def with_own_terms(rows: np.ndarray, terms: np.ndarray, attribution: bytes = b"") -> Events:
     """Return the rows with only the instruments that they define. A restore may reassign the ids of later ones."""
-    return Events(rows, terms[np.isin(terms["id"], rows["instrument"][rows["kind"] == EventKind.INSTRUMENT_DEFINED])])
+    is_own = np.isin(terms["id"], rows["instrument"][rows["kind"] == EventKind.INSTRUMENT_DEFINED])
+    return Events(rows, terms[is_own], attribution)

@@ -19,12 +19,15 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from seriatim._common.closeable import Closeable
+from seriatim.dataset.arrow import DIGITS
+from seriatim.dataset.tables import DECIMALS
 from seriatim.engine import Instrument, instrument_of
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
 from seriatim.sinks import history
 from seriatim.sinks import parquet_files as files
 from seriatim.sinks.parquet_directory import ParquetDirectory
+from seriatim.sinks.parquet_names import names_of
 from seriatim.sinks.store import START, Baseline, Checkpoint, StoreUnavailable
 
 INSTRUMENTS, FORMAT_1_INSTRUMENTS = "instruments", "instruments.parquet"
@@ -32,9 +35,6 @@ FIRST_PAUSE_S = 1.0
 PAUSE_GROWTH = 1.25
 INTERVAL_S = 600
 """The default limit of the pause: 144 files a day for each table and instrument that is always busy."""
-DECIMALS = 9
-DIGITS = 38
-"""Total precision of a decimal column: the most that Parquet readers support."""
 
 File = tuple[str, pa.Table]
 """The relative path and the contents of a new file."""
@@ -63,7 +63,13 @@ class ParquetStore(Closeable):
         self.pause_s = 0.0
         scale = DECIMALS if decimals is None else decimals
         with _translated_errors(folder):
-            initial = {"journal": journal, "decimals": scale, "has_stop_price": True, **START._asdict()}
+            initial = {
+                "journal": journal,
+                "decimals": scale,
+                "has_stop_price": True,
+                "has_names": True,
+                **START._asdict(),
+            }
             self._directory = ParquetDirectory(folder, initial)
             try:
                 self._open(journal, decimals)
@@ -111,15 +117,19 @@ class ParquetStore(Closeable):
         yield from self._instruments_file(defined.values())
         tables = {name: columns_of(events.rows) for name, columns_of in history.TABLES.items()}
         busted_days = self._days_of_busted_trades(tables["trades"])
+        # An older directory lacks these columns, and all its files must have the same columns.
+        names = names_of(tables, events.attribution) if self._directory.manifest.get("has_names") else {}
         for name, columns in tables.items():
             days = _days(columns["time_ns"])
             for row in np.flatnonzero(columns["quantity"] < 0):
                 days[row] = busted_days.get(int(columns["trade_id"][row]), days[row])
-            for day, part in _partitions(columns, days):
+            for day, rows in _partitions(columns, days):
+                part = {column: values[rows] for column, values in columns.items()}
                 instrument = self._instruments[int(part["instrument"][0])]
                 folder = files.partition_path(name, day, instrument.symbol)
                 self._unmerged.add(day)
-                yield f"{folder}/{instrument.id}-{self._directory.next_number}.parquet", self._table(part, instrument)
+                table = self._table(part, instrument, names[name].take(rows) if names else None)
+                yield f"{folder}/{instrument.id}-{self._directory.next_number}.parquet", table
 
     def _days_of_busted_trades(self, trades: history.Columns) -> dict[int, np.datetime64]:
         """Return the day of each trade that a batch busts, unless the trade is older than the directory's rows."""
@@ -140,7 +150,7 @@ class ParquetStore(Closeable):
         if rows:
             yield f"{INSTRUMENTS}/{self._directory.next_number}.parquet", pa.Table.from_pylist(rows)
 
-    def _table(self, columns: history.Columns, instrument: Instrument) -> pa.Table:
+    def _table(self, columns: history.Columns, instrument: Instrument, names: pa.RecordBatch | None) -> pa.Table:
         """Build a table from the rows of one instrument, converting ticks and lots to decimals."""
         arrays: dict[str, Any] = {
             "time": pa.array(columns["time_ns"], pa.timestamp("ns", "UTC")),
@@ -158,6 +168,8 @@ class ParquetStore(Closeable):
                 arrays[name] = self._decimal_column(column, size, instrument.symbol)
             else:
                 arrays[name] = pa.array(column, pa.string() if column.dtype == object else None)
+        if names is not None:
+            arrays |= zip(names.schema.names, names.columns, strict=True)
         return pa.table(arrays)
 
     def _decimal_column(self, counts: np.ndarray, size: Decimal, symbol: str) -> pa.Array:
@@ -228,13 +240,13 @@ def _days(times_ns: np.ndarray) -> np.ndarray:
     return times_ns.astype("datetime64[ns]").astype("datetime64[D]")
 
 
-def _partitions(columns: history.Columns, days: np.ndarray) -> Iterator[tuple[np.datetime64, history.Columns]]:
-    """Split rows by day and instrument, preserving their order."""
+def _partitions(columns: history.Columns, days: np.ndarray) -> Iterator[tuple[np.datetime64, np.ndarray]]:
+    """Yield the day and the ascending row indices of each day and instrument."""
     keys = np.rec.fromarrays([days.astype(np.int64), columns["instrument"]])
     _, partition, counts = np.unique(keys, return_inverse=True, return_counts=True)
     for rows in np.split(np.argsort(partition, kind="stable"), np.cumsum(counts)[:-1]):
         if len(rows):
-            yield days[int(rows[0])], {name: column[rows] for name, column in columns.items()}
+            yield days[int(rows[0])], rows
 
 
 def _read_instruments(paths: Iterable[Path]) -> dict[int, Instrument]:

@@ -1,4 +1,4 @@
-"""Shared pytest hooks: the order of test files, the environment of child processes, and node logs in failure
+"""Shared pytest hooks: the order of test files, the environment of child processes, and their logs in failure
 reports.
 """
 
@@ -12,7 +12,7 @@ from unittest.mock import patch
 import pytest
 
 from seriatim._common.log import Log, emit_to_structlog
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.tools.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import external_driver
 
 LONGEST = (
@@ -36,9 +36,10 @@ def pytest_configure() -> None:
     os.environ["JAVA_TOOL_OPTIONS"] = f"-XX:TieredStopAtLevel=1 {os.environ.get('JAVA_TOOL_OPTIONS', '')}"
     if os.environ.pop("PYTHONDONTWRITEBYTECODE", None):
         os.environ.setdefault("PYTHONPYCACHEPREFIX", str(Path(__file__).parents[1] / "build" / "bytecode"))
-    for number in (signal.SIGHUP, signal.SIGINT):
+    # Tests that raise SIGINT in their own process expect KeyboardInterrupt.
+    for number, handler in ((signal.SIGHUP, lambda *_: None), (signal.SIGINT, signal.default_int_handler)):
         if signal.getsignal(number) is signal.SIG_IGN:
-            signal.signal(number, lambda *_: None)
+            signal.signal(number, handler)
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
@@ -57,8 +58,8 @@ def pytest_collection_finish() -> None:
 def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
     if report.failed:
-        nodes = [node for node in gc.get_objects() if issubclass(type(node), SupervisedNode) and node.log]
-        report.sections += [(f"log of the node at {node.journal}", node.log_tail()) for node in nodes]
+        children = [child for child in gc.get_objects() if issubclass(type(child), SupervisedProcess) and child.log]
+        report.sections += [(f"log of {' '.join(child.command[3:])}", child.log_tail()) for child in children]
     return report
 
 

@@ -3,6 +3,8 @@
 import json
 import time
 from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
 from threading import Event
 from typing import Any
 
@@ -12,8 +14,13 @@ from rich.console import Group, RenderableType
 from rich.live import Live
 from rich.text import Text
 
+from seriatim.dataset.times import Moment
 from seriatim.engine import LEVEL, Instrument
+from seriatim.errors import PositionGone
 from seriatim.marketdata import Books
+from seriatim.marketdata.journal_books import FEED, books_of
+from seriatim.marketdata.replica import MarketReplica
+from seriatim.recorder.ledger import LedgerReplica
 from seriatim.schemas import Side
 from seriatim.schemas.plain import plain
 from seriatim.tools.admin.result_text import phase_name
@@ -21,13 +28,17 @@ from seriatim.tools.admin.settings_tables import instrument_text, price
 from seriatim.tools.options.market_source import (
     IDLE_S,
     MarketView,
+    check_one_source,
     market_source_options,
     market_view,
+    past_books,
     resolve_instruments,
 )
+from seriatim.tools.options.moments import at_option, journal_range
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
-from seriatim.tools.output.tables import console, plain_table
+from seriatim.tools.output.labels import utc
+from seriatim.tools.output.tables import console, plain_table, print_line
 from seriatim.tools.runtime.signals import stop_signals
 
 REFRESH_S = 0.25
@@ -35,13 +46,26 @@ BOOKS_SHOWN = 4
 """Number of books shown without --instrument, so that they fit a terminal."""
 
 
+@dataclass(frozen=True, slots=True)
+class PastMoment:
+    """The moment of books that are shown with --at."""
+
+    seq: int
+    time_ns: int
+    day_volumes: dict[int, tuple[int, int]] | None
+    """Lots and trades by instrument, which the books lack. None if they were truncated."""
+
+
 @click.command("book")
 @market_source_options
+@at_option
 @option("--depth", type=Integer(1, 1_000), default=5, help="Price levels per side.")
 @option("--once", is_flag=True, help="Print the books once and exit (the default without a terminal).")
 @option("--json", "as_json", is_flag=True, help="Print a JSON line for a book whenever it changes.")
-def command(*, instruments: tuple[int, ...], depth: int, once: bool, as_json: bool, **source: Any) -> None:
-    """Show the best price levels of each instrument, live until Ctrl-C.
+def command(
+    *, instruments: tuple[int, ...], at: Moment | None, depth: int, once: bool, as_json: bool, **source: Any
+) -> None:
+    """Show the best price levels of each instrument, live until Ctrl-C, or at a past moment.
 
     The books are built from the directory JOURNAL, which a node may be writing. Without JOURNAL they come from the feed
     of `seriatim marketdata`.
@@ -52,10 +76,26 @@ def command(*, instruments: tuple[int, ...], depth: int, once: bool, as_json: bo
     Examples:
       seriatim book my-journal
       seriatim book my-journal --instrument OAK --depth 10 --once
+      seriatim book my-journal --at 100
       seriatim book --cluster cluster.toml
       seriatim book --json --channel 'aeron:udp?endpoint=127.0.0.1:9303'
     """
-    with stop_signals() as stopped, market_view(**source) as market:
+    once = once or not (as_json or console.is_terminal)
+    if source["journal"] is not None and (once or at is not None):
+        check_one_source(source["journal"], source["channel"], source["cluster"])
+        books, moment = journal_books(source["journal"], source["key_file"], at)
+        instruments = resolve_instruments(books, instruments)
+        if as_json:
+            print_books(books, instruments or books.instruments, depth, moment)
+        else:
+            print_line(f"after seq {moment.seq:,}, {utc(moment.time_ns)} UTC" if moment and moment.seq else "")
+            console.print(render_books(books, instruments, depth, moment))
+        return
+    if at is not None:
+        raise click.UsageError("--at requires JOURNAL.")
+    with stop_signals() as stopped, market_view(stopped=stopped, **source) as market:
+        if stopped.is_set():
+            return
         instruments = resolve_instruments(market.books, instruments)
         if as_json:
             print_books(market.books, instruments or market.books.instruments, depth)
@@ -68,10 +108,35 @@ def command(*, instruments: tuple[int, ...], depth: int, once: bool, as_json: bo
                 )
                 if not changed:
                     time.sleep(IDLE_S)
-        elif once or not console.is_terminal:
+        elif once:
             console.print(render_books(market.books, instruments, depth))
         else:
             follow(market, instruments, depth, stopped)
+
+
+def journal_books(journal: Path, key_file: Path | None, at: Moment | None) -> tuple[Books, PastMoment | None]:
+    """The books at a moment of a journal, by default its present end."""
+    with journal_range(journal, key_file) as source:
+        if at is None:
+            return past_books(source), None
+        seq = source.seq_at(at)
+        try:
+            replica = source.replica_at(seq, LedgerReplica)
+            day_volumes = replica.ledger and replica.ledger.day_volumes()
+        except PositionGone:  # perhaps only for lack of a snapshot with a ledger
+            replica, day_volumes = source.replica_at(seq), None
+    moment = PastMoment(seq, replica.state.time_ns, day_volumes)
+    with MarketReplica.continuing(replica, FEED) as market:
+        return books_of(market), moment
+
+
+def day_volume(books: Books, instrument: int, moment: PastMoment | None) -> tuple[int, int] | tuple[None, None]:
+    """The lots and the number of trades of a listed instrument's day, if they are known."""
+    if moment is not None:
+        return (None, None) if moment.day_volumes is None else moment.day_volumes.get(instrument, (0, 0))
+    stats = books.statistics(instrument)
+    assert stats is not None, "the instrument is listed"
+    return stats.volume, stats.trades
 
 
 def follow(market: MarketView, instruments: tuple[int, ...], depth: int, stopped: Event) -> None:
@@ -85,10 +150,12 @@ def follow(market: MarketView, instruments: tuple[int, ...], depth: int, stopped
                     time.sleep(IDLE_S)
 
 
-def render_books(books: Books, instruments: tuple[int, ...], depth: int) -> RenderableType:
+def render_books(
+    books: Books, instruments: tuple[int, ...], depth: int, moment: PastMoment | None = None
+) -> RenderableType:
     """A table per instrument; the first few instruments if none is named."""
     selected = list(instruments) or books.instruments[:BOOKS_SHOWN]
-    parts = [part for instrument in selected for part in book_table(books, instrument, depth)]
+    parts = [part for instrument in selected for part in book_table(books, instrument, depth, moment)]
     if not parts:
         return Text("no instrument is listed yet")
     if hidden_count := len(books.instruments) - len(selected):
@@ -96,15 +163,15 @@ def render_books(books: Books, instruments: tuple[int, ...], depth: int) -> Rend
     return Group(*parts)
 
 
-def book_table(books: Books, instrument: int, depth: int) -> Iterable[RenderableType]:
+def book_table(books: Books, instrument: int, depth: int, moment: PastMoment | None) -> Iterable[RenderableType]:
     """A status line and the price levels, with bids on the left and asks on the right."""
     terms, stats = books.terms(instrument), books.statistics(instrument)
     assert terms is not None, "the instrument is listed"
     assert stats is not None, "the instrument is listed"
     last = f", last {price(stats.last, terms)}" if stats.last is not None else ""
-    yield Text(
-        f"{instrument_text(terms)}: {phase_name(stats.phase)}{last}, volume {stats.volume:,}, trades {stats.trades:,}"
-    )
+    volume, trades = day_volume(books, instrument, moment)
+    totals = "" if volume is None else f", volume {volume:,}, trades {trades:,}"
+    yield Text(f"{instrument_text(terms)}: {phase_name(stats.phase)}{last}{totals}")
     table = plain_table("orders", "lots", "bid", "ask", "lots", "orders")
     table.columns[0].justify = "right"
     bids, asks = (level_cells(books, terms, side, depth) for side in (Side.BUY, Side.SELL))
@@ -120,14 +187,15 @@ def level_cells(books: Books, terms: Instrument, side: Side, depth: int) -> list
     return [(f"{orders:,}", f"{quantity:,}", price(ticks, terms)) for orders, quantity, ticks in levels]
 
 
-def print_books(books: Books, instruments: Iterable[int], depth: int) -> None:
+def print_books(books: Books, instruments: Iterable[int], depth: int, moment: PastMoment | None = None) -> None:
     """Print one JSON line per instrument."""
     for instrument in instruments:
-        terms, stats, feed = books.terms(instrument), books.statistics(instrument), books.standing
+        terms, stats, feed = books.terms(instrument), books.statistics(instrument), moment or books.standing
         if terms is None or stats is None:
             continue
         sides = (books.levels(instrument, side, depth).tolist() for side in (Side.BUY, Side.SELL))
         bids, asks = ([dict(zip(LEVEL.names or (), level, strict=True)) for level in levels] for levels in sides)
         header = {"seq": feed.seq, "time_ns": feed.time_ns, "instrument": instrument, "symbol": terms.symbol}
-        statistics = {"phase": stats.phase, "last": stats.last, "volume": stats.volume, "trades": stats.trades}
+        volume, trades = day_volume(books, instrument, moment)
+        statistics = {"phase": stats.phase, "last": stats.last, "volume": volume, "trades": trades}
         print(json.dumps(plain({**header, **statistics, "bids": bids, "asks": asks})), flush=True)

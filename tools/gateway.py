@@ -37,8 +37,8 @@ node_driver_option = driver_option("Directory of the node's media driver")
 
 def refuse_venue_options(cluster_file: Path | None, key_file: Path | None, user: str) -> None:
     """Raise UsageError for options that cannot be combined with --config."""
-    if cluster_file is not None or key_file is not None or user:
-        raise click.UsageError("with --config, set cluster, user and key-file in the file's [venue] table")
+    if given := [name for name, value in (("cluster", cluster_file), ("user", user), ("key-file", key_file)) if value]:
+        raise click.UsageError(f"with --config, set {' and '.join(given)} in the file's [venue] table")
 
 
 def checked_settings_file(path: Path | None, venue: ClientConfig, aeron_dir: str) -> SettingsFile:

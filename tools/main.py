@@ -12,9 +12,9 @@ from seriatim.tools.runtime.signals import INTERRUPTED, Terminated, exit_on_inte
 COMMANDS = {
     "up": "Run a complete venue: node, recorder, market data and gateways.",
     "node": "Run a node: sequencer, journal and matching engine.",
-    "cluster": "Create a cluster, and show its members.",
+    "cluster": "Create, inspect and operate a cluster.",
     "driver": "Run a standalone Aeron media driver.",
-    "keygen": "Generate a logon key.",
+    "keygen": "Generate a logon key, or a key pair for seals.",
     "recorder": "Write a journal's event log and serve it to followers.",
     "gateway": "Run a FIX, HTTP or gRPC gateway.",
     "admin": "Manage instruments, phases, risk limits and halts.",

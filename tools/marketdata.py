@@ -53,7 +53,8 @@ from seriatim.tools.runtime.systemd import notify_ready
     type=Integer(1),
     default=250_000,
     metavar="COMMANDS",
-    help="Commands between snapshots of the publisher's state. Truncation keeps the journal from the oldest of three.",
+    help="Commands between snapshots of the publisher's state. "
+    "Truncation keeps the journal back to the third newest snapshot.",
 )
 @key_file_option("Operator's key, to authenticate `journal skip` overrides. Receivers need none.")
 @option(

@@ -40,7 +40,8 @@ from seriatim.tools.runtime.systemd import notify_ready
     "--cluster",
     "cluster_file",
     type=FILE,
-    help="Cluster file, if JOURNAL is a member's or a standby's. A member's recorder also serves on its channel there.",
+    help="Cluster file, if JOURNAL is a member's or a standby's. "
+    "A member's recorder also serves on the channel that the file names for it.",
 )
 @driver_option("Directory of the node's media driver, which may start later or restart")
 @channels_option("--serve", description="Aeron channel for followers' requests")

@@ -137,7 +137,7 @@ def redis(address: str, keep: int | None, **common: Any) -> None:
     "merge_after_days",
     type=Integer(1, 36_500),
     metavar="DAYS",
-    help="Merge a day's files this many days later, which fails queries that are reading them. [default: never]",
+    help="Merge a day's files this many days later. A query that is reading them then fails. [default: never]",
 )
 @_sink_options
 def parquet(

@@ -8,16 +8,20 @@ from typing import Any
 import click
 import numpy as np
 
+from seriatim.dataset.times import Moment
 from seriatim.marketdata import UPDATE, Books, UpdateKind
 from seriatim.schemas import Side
 from seriatim.tools.admin.settings_tables import instrument_text, price
 from seriatim.tools.options.market_source import (
     IDLE_S,
+    check_one_source,
     is_named,
     market_source_options,
     market_view,
+    past_books,
     resolve_instruments,
 )
+from seriatim.tools.options.moments import journal_range, range_options
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output.labels import utc
@@ -30,17 +34,27 @@ SHOWN_BY_DEFAULT = 10
 
 @click.command("trades")
 @market_source_options
+@range_options
 @option(
     "--last",
     type=Integer(0),
-    help=f"Number of past trades from JOURNAL to print first. [default: {SHOWN_BY_DEFAULT}; all with --json]",
+    help="Number of past trades from JOURNAL to print first. "
+    f"[default: {SHOWN_BY_DEFAULT}; all with --json, --since or --until]",
 )
-@option("--once", is_flag=True, help="Print the past trades from JOURNAL and exit.")
+@option("--once", is_flag=True, help="Print the past trades from JOURNAL and exit, as --since and --until do.")
 @option("--json", "as_json", is_flag=True, help="Print JSON lines, with prices in ticks.")
 def command(
-    *, journal: Path | None, instruments: tuple[int, ...], last: int | None, once: bool, as_json: bool, **source: Any
+    *,
+    journal: Path | None,
+    instruments: tuple[int, ...],
+    since: Moment | None,
+    until: Moment | None,
+    last: int | None,
+    once: bool,
+    as_json: bool,
+    **source: Any,
 ) -> None:
-    """Print trades as they happen, until Ctrl-C.
+    """Print trades as they happen, until Ctrl-C, or those of a past period.
 
     The trades are read from the directory JOURNAL, which a node may be writing. Without JOURNAL they come from the feed
     of `seriatim marketdata`, which has no past trades. A truncated journal has those after its oldest snapshot.
@@ -52,38 +66,63 @@ def command(
     Examples:
       seriatim trades my-journal
       seriatim trades my-journal --instrument OAK --last 100 --once
+      seriatim trades my-journal --since 100 --until 200
       seriatim trades --cluster cluster.toml
       seriatim trades my-journal --json --once > trades.jsonl
     """
-    if once and journal is None:
-        raise click.UsageError("--once requires JOURNAL.")
-    if last is None and not as_json:
-        last = SHOWN_BY_DEFAULT
-    earlier = np.zeros(0, UPDATE)
-
-    def print_trades(books: Books, updates: np.ndarray) -> None:
-        lines = [trade_json(books, trade) if as_json else trade_line(books, trade) for trade in updates]
-        if lines:
-            print("\n".join(lines), flush=True)
-
-    def on_past_updates(books: Books, updates: np.ndarray) -> None:
-        nonlocal earlier
-        if last is None:
-            print_trades(books, trades_of(books, updates, instruments))
-        else:
-            earlier = np.concatenate((earlier, trades_of(books, updates, instruments)))
-            earlier = earlier[max(len(earlier) - last, 0) :]
-
-    with stop_signals() as stopped, market_view(journal, on_updates=on_past_updates, **source) as market:
-        resolve_instruments(market.books, instruments)
-        if not as_json:
-            print(HEADER, flush=True)
-        print_trades(market.books, earlier)
-        while not once and not stopped.is_set():
+    is_range = since is not None or until is not None
+    if journal is None and (once or is_range):
+        raise click.UsageError("--since and --until require JOURNAL." if is_range else "--once requires JOURNAL.")
+    printer = TradePrinter(
+        instruments, SHOWN_BY_DEFAULT if last is None and not (as_json or is_range) else last, as_json
+    )
+    if journal is not None and (once or is_range):
+        check_one_source(journal, source["channel"], source["cluster"])
+        with journal_range(journal, source["key_file"], since, until) as past:
+            books = past_books(past, printer.on_past_updates)
+        printer.end_past(books)
+        return
+    with (
+        stop_signals() as stopped,
+        market_view(journal, on_updates=printer.on_past_updates, stopped=stopped, **source) as market,
+    ):
+        if not stopped.is_set():
+            printer.end_past(market.books)
+        while not stopped.is_set():
             updates = market.poll()
-            print_trades(market.books, trades_of(market.books, updates, instruments))
+            printer.print(market.books, trades_of(market.books, updates, instruments))
             if not len(updates):
                 time.sleep(IDLE_S)
+
+
+class TradePrinter:
+    """Prints the trades of some instruments, of the past only the `last` ones unless that is None."""
+
+    def __init__(self, instruments: tuple[int, ...], last: int | None, as_json: bool) -> None:
+        self._instruments, self._last = instruments, last
+        self._format = trade_json if as_json else trade_line
+        self._header = [] if as_json else [HEADER]
+        self._earlier = np.zeros(0, UPDATE)
+
+    def on_past_updates(self, books: Books, updates: np.ndarray) -> None:
+        """Print their trades, or keep the last ones for `end_past`."""
+        trades = trades_of(books, updates, self._instruments)
+        if self._last is not None:
+            earlier = np.concatenate((self._earlier, trades))
+            self._earlier = earlier[max(len(earlier) - self._last, 0) :]
+        elif len(trades):
+            self.print(books, trades)
+
+    def end_past(self, books: Books) -> None:
+        """Print the trades that were kept. Raises ConfigError if an instrument is not listed by now."""
+        resolve_instruments(books, self._instruments)
+        self.print(books, self._earlier)
+
+    def print(self, books: Books, trades: np.ndarray) -> None:
+        """Print trades, the first time below the header."""
+        lines, self._header = [*self._header, *(self._format(books, trade) for trade in trades)], []
+        if lines:
+            print("\n".join(lines), flush=True)
 
 
 def trades_of(books: Books, updates: np.ndarray, instruments: tuple[int, ...]) -> np.ndarray:

@@ -78,8 +78,8 @@ impl Fallback {
         }
     }
 
-    /// Probes a challenged UDP connection that is not in use. Returns true once it has passed the trial. If it fails,
-    /// `try_other_ns` moves into the future.
+    /// Probes a UDP connection that has completed its handshake but is not in use. Returns true once it has passed the
+    /// trial. If it fails, `try_other_ns` moves into the future.
     pub fn try_udp(&mut self, udp: &mut Peer<impl Connection>, now_ns: i64) -> bool {
         if now_ns < self.next_sample_ns {
             return false;

@@ -4,21 +4,22 @@ use crate::config::{MS_NS, SECOND_NS};
 use crate::requests::{self, Nonce};
 use crate::transport::{Connection, Endpoint, Status, Transport};
 use messages::{ReadBuf, challenge_codec};
+use sequencer::client::CORRELATION_ID_MIN;
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
 use sequencer::node::ingress::PROTOCOL_VERSION;
 use sequencer::node::leadership::Leadership;
 
 const RECORDER_PROTOCOL_VERSION: u16 = 3;
 
-/// A `Connect` is repeated, because the server that read it may have died. Each one costs the server a new response
-/// stream and voids the challenge of the one before, so the interval doubles.
+/// A new `Connect` is sent at intervals, because the server that read the last may have died. Each one costs the server
+/// a new response stream and voids the challenge of the one before, so the interval doubles.
 const RESEND_MIN_NS: i64 = SECOND_NS;
 const RESEND_MAX_NS: i64 = 4 * SECOND_NS;
 
 /// A member that was restarted does not know a connection until it reads a `Connect`. The last one is thus repeated
 /// unchanged at this interval while a member is silent. A member ignores a duplicate.
 const REPEAT_NS: i64 = 100 * MS_NS;
-/// Silence after which a member has missed an announcement.
+/// Silence after which a member's announcement is overdue.
 const OVERDUE_NS: i64 = 300 * MS_NS;
 
 /// The most that one duty cycle adds to a silence, so that a pause of this process or machine does not count.
@@ -149,7 +150,7 @@ impl Handshake {
     }
 }
 
-/// Returns a correlation id. It is far above any command number, with which it shares a field of `Refused`.
+/// Returns a new correlation id.
 pub fn correlation_id(transport: &mut impl Transport) -> u64 {
-    transport.random() >> 1 | 1 << 62
+    transport.random() >> 1 | CORRELATION_ID_MIN
 }

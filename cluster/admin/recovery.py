@@ -155,7 +155,7 @@ def _liveness_objections(cluster: ClusterConfig, survivors: list[Survivor], own_
     voters = set(newest.get("voters") or (member.id for member in cluster.members))
     available = sorted(voters & {*own_vote, *(survivor.id for survivor in survivors)})
     if 2 * len(available) > len(voters):
-        return [f"members {', '.join(map(str, available))} are a majority, which loses nothing: run them instead"]
+        return [f"members {', '.join(map(str, available))} are a majority: run them instead, which loses nothing"]
     return []
 
 
@@ -179,8 +179,8 @@ def _log_objections(survivors: list[Survivor], end: Position) -> Iterator[str]:
 
 
 def _become_backup(journal: Path, key: bytes, *, is_member: bool) -> dict[str, Any]:
-    """Return the end of the old history and the instruments that were halted there. The journal notes both, because a
-    later attempt finds the first one's commands after that end.
+    """Return the end of the old history and the instruments that were halted there. Both are stored in the journal for
+    a retry, which cannot derive them once an interrupted attempt has appended commands.
     """
     with Meta(journal) as meta:
         config = NodeConfig(journal=journal, key=key, segment_bytes=meta.segment_bytes)

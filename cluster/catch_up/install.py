@@ -6,7 +6,6 @@ No segment is ever deleted: one that is damaged, or that precedes a gap, is move
 import itertools
 import os
 from pathlib import Path
-from typing import Any
 
 import lmdb
 
@@ -19,9 +18,10 @@ from seriatim.journal.format.layout import KEY, scan, segment_path, snapshot_pat
 from seriatim.journal.format.packing import restored
 from seriatim.journal.format.position import Position
 from seriatim.journal.maintenance.recovery import trim_and_sync
+from seriatim.journal.storage.environment import create_environment
 from seriatim.journal.storage.preallocation import adopt, discard
 from seriatim.journal.system.disk_space import NO_SPACE
-from seriatim.journal.system.permissions import PRIVATE, file_mode, make_folder
+from seriatim.journal.system.permissions import file_mode, make_folder
 from seriatim.sequencer.recovery.overrides import seal
 from seriatim.sequencer.recovery.snapshot_file import write_atomically
 from seriatim.sequencer.replica import Replica
@@ -62,8 +62,7 @@ def write_segment(folder: Path, first_index: int, values: list[bytes]) -> None:
     map_bytes = 3 * sum(map(len, values)) + 64 * (len(values) + PAGE_BYTES)
     try:
         discard(unfinished)
-        options = {"subdir": False, "lock": False, "map_size": map_bytes, "max_dbs": 0, "mode": PRIVATE}
-        environment: Any = lmdb.open(str(unfinished), **options)
+        environment = create_environment(unfinished, map_bytes)
         with environment, environment.begin(write=True) as transaction, transaction.cursor() as cursor:
             cursor.putmulti(((KEY.pack(index), value) for index, value in enumerate(values, first_index)), append=True)
         trim_and_sync(unfinished)

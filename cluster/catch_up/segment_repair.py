@@ -23,7 +23,7 @@ from seriatim.config import NodeConfig
 from seriatim.journal import JournalDamaged, Meta
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.format.position import START, Position
-from seriatim.journal.maintenance.verification import SegmentReport, check_segments
+from seriatim.journal.maintenance.segment_check import SegmentReport, check_segments
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.journal.storage.wal import WalDamaged, recoverable_wal
 
@@ -87,8 +87,8 @@ def repair(
 
 
 def find_holes(folder: Path, meta: Meta) -> tuple[list[Hole], Position]:
-    """The holes between and after the intact segments, and the position after the last intact block. A child process
-    reads every block.
+    """The holes between and after the intact segments, and the position after the last intact block. It reads
+    every block.
     """
     reports = check_segments(folder, scan(folder).segments)
     holes, next_index, position = [], meta.first_segment, None
@@ -141,10 +141,13 @@ class _Filler:
         """Copy this source's part of the hole. Return True if the hole is closed."""
         hole, inventory = self._hole, source.inventory()
         if inventory.first_index > hole.first_index:
-            self._begin_at_snapshot(*copy_snapshot(source, inventory, self._meta, hole.first_index))
+            first_index, values = copy_snapshot(source, inventory, self._meta, hole.first_index)
+            self._copy_skips(source, first_index, values)
+            self._begin_at_snapshot(first_index, values)
             self.has_used_snapshot = True
         else:
             while values := self._fetch(source):
+                self._copy_skips(source, hole.first_index, values)
                 self._store(values)
                 self.report_next_index()
             if hole.first_index < hole.end_index:
@@ -154,8 +157,15 @@ class _Filler:
                     return False  # this member had more blocks in segments, and has since reused their records
                 self._set_aside_unusable()
                 self._meta.set_newest_segment(max(scan(self._folder).segments, default=0))
-        store_skips(self._meta, inventory.skips, self._key, hole.before.next_seq if hole.before else 0)
         return True
+
+    def _copy_skips(self, source: Source, first_index: int, values: list[bytes]) -> None:
+        """Store the skips through the end of `values`. As in a catch-up, they are requested after these blocks, and
+        stored before them.
+        """
+        skips = source.inventory().skips
+        if skips.keys() - self._meta.skips().keys():
+            store_skips(self._meta, skips, self._key, check_values(values, first_index, None).next_seq)
 
     def _begin_at_snapshot(self, first_index: int, values: list[bytes]) -> None:
         """Make the journal begin after the hole's start, because the sources have truncated it. A snapshot has been

@@ -18,8 +18,8 @@ def claim_for(journal: Path, peer: int, kind: str = "member") -> Claim:
 
 class PeerClaims:
     """One claim per peer, named `member-N`. A claim's file is locked only while its peer is connected. An unlocked
-    claim lapses when the disk is nearly full, and the operator can release it. It returns only when that peer
-    connects, which may then have to catch up from a snapshot.
+    claim lapses when the disk is nearly full, and the operator can release it. It is recreated only when the peer
+    reconnects, and the peer may then have to catch up from a snapshot.
     """
 
     def __init__(self, journal: Path, kind: str = "member") -> None:

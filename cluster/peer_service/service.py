@@ -72,7 +72,7 @@ class PeerService(Closeable):
 
     @property
     def cluster(self) -> ClusterConfig:
-        """The cluster file as of the last `set_status`, with the members that it has lost although they belong."""
+        """The cluster file as of the last `set_status`, plus the current members that the file no longer lists."""
         return self._addresses.cluster
 
     def _names(self) -> dict[str, bool]:

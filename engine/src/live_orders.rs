@@ -40,6 +40,16 @@ impl Engine {
         self.walk(self.books.oldest_of(session), |order| order.owner_next).map(|slot| self.live_order(slot))
     }
 
+    /// Returns the order id of a session's live order.
+    pub fn order_id_of(&self, session: u32, cl_ord_id: u64) -> Option<u64> {
+        self.books.order(session, cl_ord_id).map(|slot| self.books.orders[slot].order_id)
+    }
+
+    /// Returns a session's live order.
+    pub fn order(&self, session: u32, cl_ord_id: u64) -> Option<LiveOrder> {
+        self.books.order(session, cl_ord_id).map(|slot| self.live_order(slot))
+    }
+
     /// Returns the untriggered stops and the icebergs of all sessions, each with its slice size if it has one.
     pub fn hidden_orders(&self) -> impl Iterator<Item = (LiveOrder, Option<i64>)> + '_ {
         self.books.orders.owned().filter(|(_, order)| order.is_special()).filter_map(|(slot, order)| {

@@ -36,6 +36,13 @@ impl Engine {
         trades
     }
 
+    /// Returns the accounts of a trade's taker and maker, unless it is too old to be busted.
+    #[inline]
+    pub fn trade_accounts(&self, trade_id: u64) -> Option<[u32; 2]> {
+        let is_kept = self.trades.count_after(trade_id)? < TRADES_KEPT as u64;
+        is_kept.then(|| self.busts.trade(trade_id)).map(|trade| [trade.taker.account, trade.maker.account])
+    }
+
     /// Returns the price of an instrument's last trade, even if that was busted.
     pub fn last_price(&self, instrument: u32) -> Option<i64> {
         self.trades.last_price(self.books.find(instrument)?)

@@ -25,7 +25,7 @@ fn accepted(attributes: Attributes) -> Event {
 }
 
 fn fill() -> Event {
-    let party = |order_id, session| Party { order_id, cl_ord_id: 11, leaves: 40, session };
+    let party = |order_id, session| Party { order_id, cl_ord_id: 11, leaves: 40, session, account: 0 };
     Event::Filled(Fill {
         taker: party(3, 9),
         maker: party(2, 8),

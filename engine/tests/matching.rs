@@ -44,7 +44,7 @@ fn each_party_receives_its_own_side_of_a_fill() {
         let length = encode(fill, recipient, &mut body);
         EventRow::from_body(&body[..length]).expect("an event")
     };
-    let (taker, maker) = (received_by(Recipient::Taker), received_by(Recipient::Maker));
+    let (taker, maker) = (received_by(Recipient::Owner), received_by(Recipient::Maker));
     assert_eq!(received_by(Recipient::Owner), taker);
     assert_eq!((taker.order_id, taker.cl_ord_id, taker.side, taker.leaves, taker.liquidity), (2, 6, 1, 0, 2));
     assert_eq!((maker.order_id, maker.cl_ord_id, maker.side, maker.leaves, maker.liquidity), (1, 5, 2, 6, 1));

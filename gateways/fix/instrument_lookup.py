@@ -19,7 +19,9 @@ log = Log("seriatim.fix")
 PAUSE_S = 0.02
 """Minimum time between lookups. It bounds the load that unknown symbols put on the recorder."""
 TIMEOUT_S = 2.0
-"""After this long the recorder counts as unavailable, and requests complete without it until it is back."""
+"""After this long a single recorder counts as unavailable, and requests complete without it until it is back. Several
+have the client's timeout, because a query waits this long before it asks the second.
+"""
 RETRY_S = 1.0
 NO_INSTRUMENTS = np.empty(0, TERMS)
 
@@ -27,14 +29,15 @@ NO_INSTRUMENTS = np.empty(0, TERMS)
 class InstrumentLookup:
     """Completes each `request` by calling `deliver` with a TERMS array of all instruments.
 
-    The array is empty if the recorder is unavailable. `deliver` is also called when the recorder is back. `lines` is a
+    The array is empty if the recorder is unavailable. `deliver` is also called when the recorder is back. `pool` is a
     pool of recorder connections.
     """
 
     def __init__(
-        self, config: ClientConfig, lines: RecorderConnectionPool, deliver: Callable[[np.ndarray], None]
+        self, config: ClientConfig, pool: RecorderConnectionPool, deliver: Callable[[np.ndarray], None]
     ) -> None:
-        self._config, self._lines, self._deliver = config, lines, deliver
+        self._config, self._pool, self._deliver = config, pool, deliver
+        self._timeout_s = config.timeout_s if config.members or len(config.recorders) > 1 else TIMEOUT_S
         self._query: RecorderQuery | None = None
         self._chunks: list[np.ndarray] = []
         self._rows: np.ndarray | None = None
@@ -51,7 +54,7 @@ class InstrumentLookup:
         """Request the current instruments."""
         if not self._is_requested:
             self._is_requested = True
-            self._deadline = time.monotonic() + (PAUSE_S if self._is_unavailable else TIMEOUT_S)
+            self._deadline = time.monotonic() + (PAUSE_S if self._is_unavailable else self._timeout_s)
 
     def suspend(self) -> None:
         """Hold requests during a failover, in which no recorder may respond, so that no order is rejected for that."""
@@ -63,7 +66,7 @@ class InstrumentLookup:
         if self._is_suspended:
             self._is_suspended = self._is_unavailable = False
             self._next_query_at = 0.0
-            self._deadline = time.monotonic() + TIMEOUT_S if self._is_requested else math.inf
+            self._deadline = time.monotonic() + self._timeout_s if self._is_requested else math.inf
 
     def poll(self) -> None:
         """Advance the lookup without blocking."""
@@ -72,7 +75,7 @@ class InstrumentLookup:
         now = time.monotonic()
         if self._query is None and (self._is_requested or self._is_unavailable) and now >= self._next_query_at:
             self._query = RecorderQuery(
-                self._config, "the instruments", self._build_request, self._config.timeout_s, self._lines
+                self._config, "the instruments", self._build_request, self._config.timeout_s, self._pool
             )
         try:
             rows = None if self._query is None else self._receive(self._query)
@@ -85,7 +88,7 @@ class InstrumentLookup:
             self._next_query_at, self._is_unavailable = now + PAUSE_S, False
             self._complete(rows)
         elif now >= self._deadline:
-            self._mark_unavailable(f"no recorder responded within {TIMEOUT_S:g} s")
+            self._mark_unavailable(f"no recorder responded within {self._timeout_s:g} s")
 
     def close(self) -> None:
         """Drop the query in progress."""

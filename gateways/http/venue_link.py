@@ -146,7 +146,7 @@ class VenueLink:
         cutoff = time.monotonic() - COMMAND_TIMEOUT_S - (self._outage_timeout_s or 0.0)
         while self._queue and self._queue[0].submitted_at < cutoff:  # a stalled logon holds the link
             self._queue.pop(0).on_result(venue_unreachable())
-        if self._has_lost_connection():  # also while a logon holds the link
+        if self._has_lost_connection():  # even while a logon holds the link
             self._on_disconnect()
         self._poll()
         if self._recorder_pool.has_expired:

@@ -156,6 +156,15 @@ class Block:
     def _malformed(self, problem: str) -> JournalDamaged:
         return JournalDamaged(f"block {self.index}: {problem}", index=self.index)
 
+    def prefix(self, count: int) -> "Block":
+        """A block of the first `count` frames, at least one. It follows the same block, but nothing follows it."""
+        starts = [*self._all_frame_starts()[count - 1 : count + 1].tolist(), self.body_bytes]
+        body, fields = self.body[: starts[1]], HEADER.unpack_from(self.header)
+        time_ns = FRAME.unpack_from(body, starts[0])[5]
+        header = HEADER.pack(*fields[:7], time_ns, self.previous_hash, count, len(body), self.entry_type, 0)
+        header = header[:_CRC_OFFSET]
+        return Block(b"".join((header, struct.pack("<I", crc32c(crc32c(0, header), body)), body)))
+
     def release(self) -> None:
         """Release the views into the block, so that a later use raises instead of crashing."""
         for view in (self.body, self.header, self.data):

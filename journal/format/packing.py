@@ -20,6 +20,8 @@ GROWTH_MAX = 64
 class StoredBlocks:
     """Consecutive blocks in their stored form. Indexing unpacks one."""
 
+    values: Sequence[memoryview] = ()  # pickle skips `__setstate__` for an empty state
+
     def __init__(self, values: Sequence[memoryview] = ()) -> None:
         self.values = values
 

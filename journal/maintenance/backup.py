@@ -1,7 +1,7 @@
 """Incremental backup of a live journal. The copy is itself a journal.
 
 Segments are copied one by one through an ordinary reader, which checks each block's checksum and hash chain. A segment
-gets its final name once it is completely on disk, and a child process reads it back. An interrupted copy is therefore a
+gets its final name once it is completely on disk, and is then read back. An interrupted copy is therefore a
 shorter journal. Blocks that the source has truncated since stay in the copy.
 """
 
@@ -9,9 +9,10 @@ import bisect
 import errno
 import os
 import shutil
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass
+from itertools import pairwise
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -33,17 +34,18 @@ from seriatim.journal.format.packing import stored_value
 from seriatim.journal.format.position import Position
 from seriatim.journal.maintenance.inventory import check_complete
 from seriatim.journal.maintenance.recovery import trim_and_sync
-from seriatim.journal.maintenance.verification import check_segments, disk_mismatch
+from seriatim.journal.maintenance.segment_check import check_segments
+from seriatim.journal.maintenance.verification import disk_mismatch
 from seriatim.journal.reader import JournalReader
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.journal.storage.claims import WarningLogger
+from seriatim.journal.storage.environment import create_environment
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.journal.storage.meta import Meta, copy_meta
 from seriatim.journal.storage.preallocation import adopt, discard
 from seriatim.journal.storage.recent import recoverable_blocks
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.system.disk_space import NO_SPACE
-from seriatim.journal.system.permissions import PRIVATE, file_mode, make_folder, open_new
+from seriatim.journal.system.permissions import file_mode, make_folder, open_new
 
 BATCH_BYTES = 32 << 20
 """Bytes written per commit."""
@@ -83,79 +85,25 @@ def backup(
     with JournalReader(folder) as reader, preventing_truncation(folder):
         reader.check_complete()
         part = range(max(first_index, reader.first_index), NO_END)
-        return _copy(reader, target, part, on_progress, range(first_index - 1, NO_END))
+        return copy_parts(reader, target, [part], on_progress, range(first_index - 1, NO_END))
 
 
-def salvage_copy(
-    folder: Path,
-    target: Path,
-    log: WarningLogger,
-    on_progress: Callable[[int], None] = lambda _: None,
-    *,
-    snapshots: Mapping[int, bytes],
-) -> BackupResult:
-    """Copy the newest contiguous part of a damaged journal that can be replayed, from block 1 or from a snapshot, into
-    a new directory. The source is not modified. Logs which blocks are copied and which are left out.
-
-    `snapshots` maps the last index of each loadable snapshot to that block's hash.
-
-    Raises `JournalDamaged` if there is no such part, `NotAJournal` if the target is not empty, and otherwise as
-    `backup`.
-    """
-    if target.exists() and any(target.iterdir()):
-        raise NotAJournal(f"{target} is not empty; specify a new directory for the salvaged part of {folder}")
-    with preventing_truncation(folder), JournalReader(folder, salvage=True) as reader:
-        for gap in reader.gaps:
-            gap.report(log)
-        for part in reversed(_contiguous_parts(reader)):
-            usable_snapshots = [
-                index for index, block_hash in snapshots.items() if _can_replay_from(reader, part, index, block_hash)
-            ]
-            blocks = {"first_block": part.start, "last_block": part.stop - 1}
-            if usable_snapshots or part.start == 1:
-                log.warning("only these blocks are copied", **blocks)
-                return _copy(reader, target, part, on_progress, usable_snapshots)
-            log.warning("these good blocks are left out: no snapshot leads to them", **blocks)
-    raise JournalDamaged(
-        f"no part of {folder} begins with its first block or a valid snapshot; `seriatim journal dump --salvage` "
-        "shows its messages"
-    )
-
-
-def _contiguous_parts(reader: JournalReader) -> list[range]:
-    """Index ranges of consecutive valid blocks."""
-    parts: list[range] = []
-    while (run := reader.run()) is not None:
-        start = parts.pop().start if parts and parts[-1].stop == run.first_index else run.first_index
-        parts.append(range(start, run.end.index + 1))
-    return parts
-
-
-def _can_replay_from(reader: JournalReader, part: range, index: int, block_hash: bytes) -> bool:
-    """True if `part` can be replayed from a snapshot taken after the block with this index and hash."""
-    if not part.start - 1 <= index < part.stop:
-        return False
-    reader.seek(max(index, part.start))
-    block = reader.step()
-    return block is not None and block_hash == (block.hash() if index in part else block.previous_hash)
-
-
-def _copy(
+def copy_parts(
     reader: JournalReader,
     target: Path,
-    part: range,
+    parts: Sequence[range],
     on_progress: Callable[[int], None],
     snapshots: Collection[int],
 ) -> BackupResult:
-    """Copy the existing blocks within `part`, and the existing snapshots among `snapshots`."""
+    """Copy the existing blocks within the ascending `parts`, and the existing snapshots among `snapshots`."""
     try:
-        _prepare_target(reader, target, part.start)
+        _prepare_target(reader, target, parts[0].start)
         with closing(WriterLock(target)), ExitStack() as stack:
             pinned = {}
             for index in scan(reader.folder).snapshots[-SNAPSHOTS_PINNED:]:
                 with suppress(FileNotFoundError):
                     pinned[index] = stack.enter_context(snapshot_path(reader.folder, index).open("rb"))
-            return _Backup(reader, target, part, on_progress).run(snapshots, pinned)
+            return _Backup(reader, target, parts, on_progress).run(snapshots, pinned)
     except (OSError, lmdb.Error) as error:
         code = error.code if isinstance(error, lmdb.Error) else error.errno
         if code in NO_SPACE:
@@ -188,9 +136,11 @@ def _prepare_target(reader: JournalReader, target: Path, first_index: int) -> No
 
 
 class _Backup:
-    def __init__(self, reader: JournalReader, target: Path, part: range, on_progress: Callable[[int], None]) -> None:
+    def __init__(
+        self, reader: JournalReader, target: Path, parts: Sequence[range], on_progress: Callable[[int], None]
+    ) -> None:
         self._reader = reader
-        self._part = part
+        self._parts = parts
         self._target = target
         self._on_progress = on_progress
         self._blocks = self._bytes = 0
@@ -203,10 +153,13 @@ class _Backup:
         unreadable = self._read_back(self._unconfirmed_segments(copied_index))
         copied_index = min([copied_index, *(first - 1 for first in unreadable)])
         copied = []
-        for segment, end in scan(source).ranges():
-            blocks = range(max(segment, self._part.start), min(end or NO_END, self._part.stop))
-            if blocks and self._copy_segment(segment, blocks, copied_index):
-                copied.append(blocks.start)
+        # The write-ahead log may still hold blocks of a missing segment, which begins an epoch like any other.
+        segments = sorted({self._reader.meta.newest_segment, *scan(source).segments})
+        for part in self._parts:
+            bounds = [part.start, *(first for first in segments if part.start < first < part.stop), part.stop]
+            copied += [
+                start for start, stop in pairwise(bounds) if self._copy_segment(range(start, stop), copied_index)
+            ]
         for first, problem in self._read_back(sorted({*copied, *unreadable})).items():
             raise JournalDamaged(f"the copy cannot be read back: {problem}", segment_path(target, first))
         sync_folder(target)  # the last run's sync may have failed; meta must only name durable segments
@@ -215,7 +168,7 @@ class _Backup:
         copy_meta(
             self._reader.meta,
             target,
-            first_segment=target_segments[0] if target_segments else self._part.start,
+            first_segment=target_segments[0] if target_segments else self._parts[0].start,
             newest_segment=target_segments[-1] if target_segments else 0,
             committed_index=last_index,
             last_seq=journal_end(target),
@@ -262,7 +215,7 @@ class _Backup:
                 self._reader.first_index,
             )
         self._reader.seek(last.index + 1)
-        if last.index + 1 != self._part.stop and (next_block := self._reader.step()) is not None:
+        if last.index + 1 != self._parts[-1].stop and (next_block := self._reader.step()) is not None:
             hashes_match = next_block.previous_hash == last.hash()
         else:
             self._reader.seek(last.index)
@@ -274,7 +227,7 @@ class _Backup:
                 "on the copy, or the journal has lost its last blocks. Specify a new directory for the copy"
             )
 
-    def _copy_segment(self, segment: int, blocks: range, copied_index: int) -> bool:
+    def _copy_segment(self, blocks: range, copied_index: int) -> bool:
         """Copy these blocks of a segment. Return False if the copy already has all of them."""
         first_index, last_index = blocks.start, blocks.stop - 1
         if last_index <= copied_index:
@@ -288,10 +241,7 @@ class _Backup:
             meta.raise_format(format_version)
         path = segment_path(self._target, first_index)
         unfinished = unfinished_path(path)
-        map_bytes = 2 * segment_path(self._reader.folder, segment).stat().st_size + BATCH_BYTES
-        environment: Any = lmdb.open(
-            str(unfinished), subdir=False, lock=False, map_size=map_bytes, max_dbs=0, mode=PRIVATE
-        )
+        environment = create_environment(unfinished, 2 * BATCH_BYTES)
         try:
             while batch := self._next_batch(last_index, format_version):
                 _put(environment, batch)
@@ -314,9 +264,7 @@ class _Backup:
 
 
 def _put(environment: Any, batch: list[tuple[bytes, memoryview]]) -> None:
-    """Commit blocks, growing the map if needed: they may be larger than in the source if an older format packed
-    them.
-    """
+    """Commit blocks, growing the map if needed."""
     try:
         with environment.begin(write=True) as transaction, transaction.cursor() as cursor:
             cursor.putmulti(batch, append=True)

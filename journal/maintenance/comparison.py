@@ -1,16 +1,10 @@
-"""Compares a restored journal with the one that it replaces. A child process reads the latter, because it is often
-damaged and a corrupt page may crash its reader.
-"""
+"""Compares a restored journal with the one that it replaces, which is often damaged."""
 
-import json
-import subprocess
-import sys
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
 from seriatim.journal.errors import JournalError
-from seriatim.journal.maintenance.verification import SEGMENT_TIMEOUT_S
 from seriatim.journal.reader import JournalReader
 from seriatim.journal.storage.bounds import journal_end
 
@@ -25,10 +19,8 @@ class Comparison(NamedTuple):
 
 def compare(folder: Path, replaced: Path) -> Comparison:
     """Compare the two. A failure to read `replaced` is not an error."""
-    command = [sys.executable, "-m", __name__, str(folder), str(replaced)]
-    with suppress(subprocess.SubprocessError):
-        child = subprocess.run(command, capture_output=True, check=True, timeout=SEGMENT_TIMEOUT_S)
-        return Comparison(*json.loads(child.stdout))
+    with suppress(JournalError, OSError):
+        return _compare(folder, replaced)
     return Comparison()
 
 
@@ -40,11 +32,7 @@ def _compare(folder: Path, replaced: Path) -> Comparison:
     return Comparison(last_seq)
 
 
-def _block_hash(folder: Path, seq: int) -> bytes:
+def _block_hash(folder: Path, seq: int) -> bytes | None:
     with JournalReader(folder) as reader:
         reader.seek_seq(seq)
-        return next(iter(reader)).hash()
-
-
-if __name__ == "__main__":
-    print(json.dumps(_compare(*map(Path, sys.argv[1:]))))
+        return next((block.hash() for block in reader), None)

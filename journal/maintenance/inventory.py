@@ -16,12 +16,12 @@ from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.orphan_block import find_orphan
 from seriatim.journal.storage.claims import WarningLogger
-from seriatim.journal.storage.environment import entry_count
 from seriatim.journal.storage.lock import is_end_known, is_locked, is_marked_running
 from seriatim.journal.storage.meta import Meta
+from seriatim.journal.storage.meta_pages import entry_count
 from seriatim.journal.storage.recent import published_index, recent_block, recent_path, recoverable_blocks
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.tail import PAGE_BYTES, PAGES_MIN
+from seriatim.journal.storage.tail import PAGE_BYTES, PAGES_MIN, TailDamaged
 from seriatim.journal.storage.wal import CANNOT_REJOIN, WalDamaged
 from seriatim.journal.system.write_back import cache_only_pages
 
@@ -38,6 +38,9 @@ class Gap:
     end_index: int | None
     problem: str
     path: Path | None = None
+    first_seq: int | None = None
+    """The first missing seq; `end_seq` is the first after the gap. Only a salvage and `verify` determine them."""
+    end_seq: int | None = None
 
     def __str__(self) -> str:
         return self.problem if self.path is None else f"{self.path.name}: {self.problem}"
@@ -47,14 +50,38 @@ class Gap:
         return self.first_index <= index and (self.end_index is None or index < self.end_index)
 
     def covers_segment(self, folder: Path, first_index: int) -> bool:
-        """True if the segment with this first index exists but yields no block. It may not even open."""
-        return self.first_index == first_index and self.path == segment_path(folder, first_index)
+        """True if the segment with this first index exists but does not open, or is empty."""
+        return self.first_index <= first_index and self.path == segment_path(folder, first_index)
 
     def report(self, log: WarningLogger) -> None:
         log.warning("the journal is incomplete", first_missing_block=self.first_index, problem=str(self))
 
     def error(self) -> JournalDamaged:
         return JournalDamaged(f"{self.problem}; {SALVAGE_HINT}", self.path, self.first_index)
+
+
+@dataclass(frozen=True, slots=True)
+class MetaReport:
+    """The files and blocks that should exist according to `meta`, or the problem if that cannot be read."""
+
+    first_segment: int = 1
+    newest_segment: int = 0
+    committed_index: int = 0
+    expects_tail: bool = False
+    tail_bytes: int = 0
+    wal_bytes: int = 0
+    is_member: bool = False
+    problem: str | None = None
+
+    @classmethod
+    def of(cls, meta: Meta) -> "MetaReport":
+        segments = meta.first_segment, meta.newest_segment, meta.committed().index
+        return cls(*segments, meta.expects_tail, meta.tail_bytes, meta.wal_bytes, meta.is_member)
+
+    def missing_recent(self, folder: Path) -> str | None:
+        """The problem if the file with the recent blocks is missing or too short, else None."""
+        wal_problem = missing_wal(folder, self.wal_bytes, is_member=self.is_member)
+        return wal_problem or missing_tail(folder, self.expects_tail, self.tail_bytes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,10 +128,10 @@ def _scan_once(folder: Path, meta: Meta) -> Inventory:
     recoverable, first_recoverable, problem = StoredBlocks(), last_index + 1, None
     if not is_locked(folder):
         try:
-            recoverable = _recoverable(folder, segments, last_index)
+            recoverable = _recoverable(folder, segments, last_index, meta.newest_segment)
             last_index += len(recoverable)
         except JournalDamaged as error:
-            if isinstance(error, WalDamaged) and error.index == first_recoverable + len(error.intact):
+            if isinstance(error, WalDamaged | TailDamaged) and error.index == first_recoverable + len(error.intact):
                 recoverable = error.intact
             problem, last_index = error.detail, (error.index or last_index + 1) - 1
         if is_locked(folder):  # a writer has started since, whose newest block may not be on disk
@@ -112,7 +139,8 @@ def _scan_once(folder: Path, meta: Meta) -> Inventory:
     elif published > last_index and not is_published_readable and is_end_known(folder):
         problem = f"blocks {last_index + 1} to {published} are missing from {folder}, or corrupt"
     gaps = [Gap(last_index + 1, None, gap.problem, gap.path) if gap.end_index is None else gap for gap in gaps]
-    if end_problem := missing_end(folder, max(last_index, published * is_published_readable), committed_index):
+    end_problem = missing_end(folder, max(last_index, published * is_published_readable), committed_index)
+    if end_problem and not any(gap.end_index is None and gap.path for gap in gaps):  # or a damaged file explains it
         gaps.append(Gap(last_index + 1, None, end_problem))
     if problem is not None:
         gaps.append(Gap(last_index + 1, None, problem, recent_path(folder)))
@@ -139,7 +167,7 @@ def missing_files(folder: Path, meta: Meta) -> tuple[list[Gap], list[int], int]:
             gaps.append(Gap(first, end, error.detail, path))
             continue
         readable.append(first)
-        last_index = next_index - 1
+        last_index = min(next_index, newest if first < newest else next_index) - 1  # it supersedes earlier segments
         if end is not None and next_index < end:
             subject = f"block {next_index} is" if end == next_index + 1 else f"blocks {next_index} to {end - 1} are"
             gaps.append(Gap(next_index, end, f"{subject} missing from {folder}", path))
@@ -148,7 +176,7 @@ def missing_files(folder: Path, meta: Meta) -> tuple[list[Gap], list[int], int]:
     return gaps + [Gap(last_index + 1, None, problem) for problem in problems if problem], readable, last_index
 
 
-def _recoverable(folder: Path, segments: list[int], last_index: int) -> StoredBlocks:
+def _recoverable(folder: Path, segments: list[int], last_index: int, newest_segment: int) -> StoredBlocks:
     """The blocks after `last_index` that recovery would restore. Raises `JournalDamaged` if one is lost."""
     is_unclean = is_marked_running(folder)
     if not (is_unclean or published_index(folder) or recent_path(folder).exists()):
@@ -159,7 +187,9 @@ def _recoverable(folder: Path, segments: list[int], last_index: int) -> StoredBl
     with suppress(JournalDamaged):
         if (blocks := recoverable_blocks(folder, end)) or not is_unclean:
             return blocks  # avoids searching a whole segment
-    orphan = find_orphan(folder, segments, end) if is_unclean else None
+    # If the newest segment is lost, an unreachable block in an earlier one is a failed commit that was superseded.
+    has_newest = max([newest_segment, *scan(folder).segments]) in segments
+    orphan = find_orphan(folder, segments, end) if is_unclean and has_newest else None
     if orphan is None:
         return recoverable_blocks(folder, end)
     return StoredBlocks([orphan.data, *recoverable_blocks(folder, Position.after(orphan)).values])

@@ -10,6 +10,7 @@ the second newest tree can reach.
 import mmap
 import os
 import re
+import struct
 from pathlib import Path
 
 from seriatim.journal.errors import JournalDamaged, OutOfOrder
@@ -25,8 +26,14 @@ from seriatim.journal.format.block import (
 from seriatim.journal.format.layout import ORPHAN_NAME, segment_path, sync_folder, unfinished_path
 from seriatim.journal.format.packing import unpacked
 from seriatim.journal.format.position import Position
+from seriatim.journal.storage.meta_pages import surviving_layout
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.system.permissions import open_new
+
+_PAGE_HEADER = struct.Struct("<12xH2x")
+"""LMDB's page header, of which only the end of the node offsets is decoded."""
+_VALUE_OFFSET = 16
+"""A node's header and key precede its value."""
 
 
 def restore_orphan(folder: Path, segments: list[int], position: Position, format_version: int) -> Position:
@@ -52,7 +59,7 @@ def find_orphan(folder: Path, segments: list[int], position: Position) -> Block 
         return None
     # An interrupted recovery leaves this copy, and may have overwritten the original pages.
     block = _decode_successor(copy_path.read_bytes(), position) if copy_path.exists() else None
-    return block or _find(segment_path(folder, first_index), position)
+    return block or _find(segment_path(folder, first_index), first_index, position)
 
 
 def _next_block_segment(segments: list[int], position: Position) -> int:
@@ -60,7 +67,7 @@ def _next_block_segment(segments: list[int], position: Position) -> int:
     return max((first for first in segments if first <= position.index + 1), default=0)
 
 
-def _find(path: Path, position: Position) -> Block | None:
+def _find(path: Path, first_index: int, position: Position) -> Block | None:
     """Search a segment's raw bytes for the block after `position`."""
     with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as pages:
         for start in [match.start() for match in _header_pattern(position.index + 1).finditer(pages)]:
@@ -69,9 +76,20 @@ def _find(path: Path, position: Position) -> Block | None:
             if len(header) == HEADER_BYTES and position.hash in header:
                 data = pages[start : start + block_bytes(header)]
                 block = _decode_successor(data, position) or _decode_successor(unpacked(data)[0], position)
-                if block is not None:
+                if block is not None and not _is_misdirected(pages, start, surviving_layout(path)[0], first_index):
                     return block
     return None
+
+
+def _is_misdirected(pages: mmap.mmap, start: int, page_bytes: int, first_index: int) -> bool:
+    """True if the block at `start` is in a leaf page that lists the last block of the previous segment."""
+    offset = start % page_bytes
+    if offset == _PAGE_HEADER.size:  # an overflow page
+        return False
+    page = pages[start - offset : start - offset + page_bytes].ljust(page_bytes, b"\0")
+    nodes = memoryview(page).cast("H")[_PAGE_HEADER.size // 2 : _PAGE_HEADER.unpack_from(page)[0] // 2]
+    previous = _header_pattern(first_index - 1)
+    return any(previous.match(page, node + _VALUE_OFFSET) for node in nodes)
 
 
 def _header_pattern(index: int) -> re.Pattern[bytes]:

@@ -21,10 +21,12 @@ from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.inventory import missing_end, missing_files, raise_first_gap
 from seriatim.journal.maintenance.orphan_block import restore_orphan
-from seriatim.journal.maintenance.verification import Report, check_segments, summarize
-from seriatim.journal.storage.environment import TREE_BYTES, open_environment, used_bytes
+from seriatim.journal.maintenance.segment_check import check_segments
+from seriatim.journal.maintenance.verification import Report, summarize
+from seriatim.journal.storage.environment import TREE_BYTES, open_environment
 from seriatim.journal.storage.lock import is_marked_running
 from seriatim.journal.storage.meta import Meta
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import discard, make_segment_file
 from seriatim.journal.storage.recent import recent_path, recoverable_blocks
 from seriatim.journal.storage.segment import Segment
@@ -54,7 +56,7 @@ def recover(folder: Path, meta: Meta) -> RecoveryResult:
     """Find the last block, which must not precede the commit position. No file may be missing. The caller
     holds the writer lock. Never deletes any part of the log.
 
-    After an unclean stop it first verifies the newest segments in a child process, writes back pages that a failed
+    After an unclean stop it first verifies the newest segments, writes back pages that a failed
     flush left in the page cache, restores the orphan block and checkpoints the recent blocks. Raises `JournalDamaged`
     if a block is corrupt: each was acknowledged as durable, so only an operator may decide to drop one.
     """

@@ -1,68 +1,24 @@
-"""Verifies a whole journal, in a child process because a corrupt page may crash the reader."""
+"""Verifies a whole journal."""
 
-import json
-import subprocess
-import sys
 from collections.abc import Callable
-from dataclasses import dataclass, field, fields, replace
-from itertools import zip_longest
+from dataclasses import dataclass, field, replace
 from pathlib import Path
-from threading import Timer
+from typing import Any
 
-from seriatim.journal.errors import JournalDamaged, NotAJournal, UnknownFormat
+from seriatim.journal.errors import JournalDamaged, JournalError, NotAJournal, NotReadable, UnknownFormat
 from seriatim.journal.format.layout import META_NAME, Contents, check_name, scan, segment_path
 from seriatim.journal.format.position import START, Position
-from seriatim.journal.maintenance.inventory import missing_end, missing_newest, missing_start, missing_tail, missing_wal
+from seriatim.journal.maintenance.damage import DamageMap
+from seriatim.journal.maintenance.inventory import Gap, MetaReport, missing_end, missing_newest, missing_start
 from seriatim.journal.maintenance.orphan_block import find_orphan
-from seriatim.journal.storage.environment import used_bytes
+from seriatim.journal.maintenance.segment_check import SegmentReport, check_segments
+from seriatim.journal.maintenance.stretches import RECENT
 from seriatim.journal.storage.lock import is_locked, is_marked_running, preventing_truncation
+from seriatim.journal.storage.meta import Meta
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.recent import recent_path, recoverable_blocks
 from seriatim.journal.storage.wal import WAL_BYTES_MAX
 from seriatim.journal.system.write_back import HEAD_BYTES, cache_only_pages
-
-# A corrupt tree can make LMDB loop forever. A valid segment takes well under a second.
-SEGMENT_TIMEOUT_S = 120.0
-
-
-@dataclass(frozen=True, slots=True)
-class SegmentReport:
-    """The result of verifying one segment. The `last_*` fields describe its last valid block, if `blocks` is not 0."""
-
-    first_index: int
-    blocks: int = 0
-    messages: int = 0
-    problem: str | None = None
-    beyond: int = 0  # number of records after the corrupt one
-    file_bytes: int = 0
-    used_bytes: int = 0
-    previous_hash: str = ""
-    first_seq: int = 0
-    first_term: int = 0
-    last_index: int = 0
-    last_hash: str = ""
-    next_seq: int = 0
-    last_term: int = 0
-    last_time_ns: int = 0
-
-
-@dataclass(frozen=True, slots=True)
-class MetaReport:
-    """The files and blocks that should exist according to `meta`."""
-
-    first_segment: int = 1
-    newest_segment: int = 0
-    committed_index: int = 0
-    expects_tail: bool = False
-    tail_bytes: int = 0
-    wal_bytes: int = 0
-    is_member: bool = False
-    problem: str | None = None
-    unknown_format: str | None = None
-
-    def missing_recent(self, folder: Path) -> str | None:
-        """The problem if the file with the recent blocks is missing or too short, else None."""
-        wal_problem = missing_wal(folder, self.wal_bytes, is_member=self.is_member)
-        return wal_problem or missing_tail(folder, self.expects_tail, self.tail_bytes)
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,10 +33,19 @@ class Report:
     last_good_index: int = 0
     unfiled_blocks: int = 0
     """Blocks that a crashed writer left in the write-ahead log or unreachable in a segment."""
+    gaps: list[Gap] = field(default_factory=list)
+    """The blocks that are lost: a salvage cannot save them."""
+    salvageable_blocks: int | None = None
+    """In a damaged journal, the number of blocks that a salvage saves."""
+
+    def __setstate__(self, values: list[Any]) -> None:
+        self.__init__(*values)  # an earlier release has pickled fewer fields
 
     @property
     def blocks(self) -> int:
         """Number of valid blocks."""
+        if self.salvageable_blocks is not None:
+            return self.salvageable_blocks
         return sum(segment.blocks for segment in self.segments) + self.unfiled_blocks
 
     @property
@@ -101,7 +66,11 @@ def verify(folder: Path, *, on_segment: Callable[[SegmentReport], None] = lambda
     if not folder.is_dir():
         raise NotAJournal(f"there is no journal in {folder}")
     with preventing_truncation(folder):
-        return _verify(folder, on_segment)
+        was_live, meta = is_locked(folder), _check_meta(folder)
+        report = _verify(folder, on_segment)
+        if report.whole or was_live or (not is_locked(folder) and meta == _check_meta(folder)):
+            return report
+        return _verify(folder, on_segment)  # a writer has started meanwhile, and has replaced the write-ahead log
 
 
 def _verify(folder: Path, on_segment: Callable[[SegmentReport], None]) -> Report:
@@ -116,14 +85,29 @@ def _verify(folder: Path, on_segment: Callable[[SegmentReport], None]) -> Report
         report.problems.append(f"{META_NAME}: {meta.problem}")
     _add_missing(folder, contents.segments, meta, report)
     if report.problems:
-        return report
+        return _with_gaps(folder, meta, report)
     is_live = is_live or is_locked(folder)
     if not is_live:
         report = _with_recent_blocks(folder, contents.segments, report)
     # Read `meta` again: a writer may have closed during the walk.
     if meta.missing_recent(folder) and (problem := _check_meta(folder).missing_recent(folder)):
         report.problems.append(problem)
+    if report.problems:
+        report = _with_gaps(folder, meta, report)
     return _with_disk_problems(folder, report, is_live=is_live)
+
+
+def _with_gaps(folder: Path, meta: MetaReport, report: Report) -> Report:
+    """Add what a salvage would find."""
+    try:
+        with DamageMap(folder, meta, report.segments) as damage:
+            gaps, stretches = damage.gaps, damage.stretches
+    except NotReadable:  # the problems name the file
+        return report
+    in_segments = [stretch.end.index for stretch in stretches if stretch.segment != RECENT]
+    before_gaps = [index for index in in_segments if not gaps or index < gaps[0].first_index]
+    blocks, last_good = sum(len(stretch.blocks) for stretch in stretches), max([report.last_good_index, *before_gaps])
+    return replace(report, gaps=gaps, salvageable_blocks=blocks, last_good_index=last_good)
 
 
 def _with_disk_problems(folder: Path, report: Report, *, is_live: bool) -> Report:
@@ -204,100 +188,35 @@ def summarize(folder: Path, contents: Contents, segments: list[SegmentReport], f
             last_good = segment.last_index
         if problem is not None:
             problems.append(problem)
-        if segment.blocks:
+        problems += [f"{segment_path(folder, segment.first_index).name}: {later}" for later in segment.later_problems]
+        if segment.blocks or segment.problem is not None:
             previous = segment
     return Report(segments, problems, [str(path) for path in contents.foreign], last_good)
 
 
 def _segment_problem(folder: Path, previous: SegmentReport | None, segment: SegmentReport) -> str | None:
     name = segment_path(folder, segment.first_index).name
-    if segment.blocks and previous is not None:
+    if segment.blocks and previous is not None and previous.problem is None:
         if segment.first_index != previous.last_index + 1:
             return f"{name}: blocks {previous.last_index + 1} to {segment.first_index - 1} are missing before it"
         if segment.previous_hash != previous.last_hash or segment.first_seq != previous.next_seq:
             return f"{name}: its first block does not follow block {previous.last_index}"
     if segment.problem is None:
         return None
+    if not segment.blocks:
+        return f"{name}: {segment.problem}"
     suffix = f"; {segment.beyond} more after it" if segment.beyond else ""
-    return f"{name}: {segment.problem} (the last good block before it is {segment.last_index or 'none'}{suffix})"
-
-
-def check_segments(
-    folder: Path, first_indices: list[int], on_segment: Callable[[SegmentReport], None] = lambda _: None
-) -> list[SegmentReport]:
-    """Verify consecutive segments in a child process, starting a new one after each crash."""
-    tasks = [f"{first}:{end}" for first, end in zip_longest(first_indices, first_indices[1:], fillvalue=0)]
-    reports: list[SegmentReport] = []
-    while tasks:
-        child_reports, failure = _run_checker(folder, tasks, on_segment)
-        reports += child_reports
-        tasks = tasks[len(child_reports) :]
-        if tasks:
-            failed_report = SegmentReport(int(tasks.pop(0).split(":")[0]), problem=failure)
-            on_segment(failed_report)
-            reports.append(failed_report)
-    return reports
-
-
-def good_blocks(folder: Path, blocks: range) -> list[int]:
-    """Indices of the valid blocks of the segment that starts at `blocks.start`. If one crashes the child, none after it
-    counts.
-    """
-    indices: list[int] = []
-    _run(folder, [f"each:{blocks.start}:{blocks.stop}"], lambda line: indices.append(int(line)))
-    return indices
-
-
-def _run_checker(
-    folder: Path, ranges: list[str], on_segment: Callable[[SegmentReport], None]
-) -> tuple[list[SegmentReport], str]:
-    """Run one child. Return its reports, and the cause of its failure in case they are incomplete."""
-    reports = []
-
-    def note(line: str) -> None:
-        reports.append(_parse_report(line))
-        on_segment(reports[-1])
-
-    return reports, _run(folder, ranges, note)
+    return f"{name}: {segment.problem} (the last good block before it is {segment.last_index}{suffix})"
 
 
 def _check_meta(folder: Path) -> MetaReport:
-    """Read `meta` in the child, because its pages may be corrupt too. Raises `UnknownFormat`."""
+    """Raises `UnknownFormat`."""
     if not (folder / META_NAME).exists():
         return MetaReport()
-    lines: list[str] = []
-    failure = _run(folder, [META_NAME], lines.append)
-    meta = MetaReport(**json.loads(lines[0])) if lines else MetaReport(problem=failure)
-    if meta.unknown_format is not None:
-        raise UnknownFormat(meta.unknown_format)
-    return meta
-
-
-def _run(folder: Path, tasks: list[str], on_line: Callable[[str], None]) -> str:
-    """Run one child, and pass each line that it prints to `on_line`. Return the cause of its failure, in case it did
-    not finish.
-    """
-    command = [sys.executable, "-m", "seriatim.journal.maintenance.verification_worker", str(folder), *tasks]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as child:
-        assert child.stdout is not None
-        assert child.stderr is not None
-        timer = Timer(SEGMENT_TIMEOUT_S * len(tasks), child.kill)
-        timer.start()
-        try:
-            for line in child.stdout:
-                on_line(line)
-            stderr_lines = child.stderr.read().strip().splitlines()
-            child.wait()
-        except BaseException:
-            child.kill()
-            raise
-        finally:
-            timer.cancel()
-    if child.returncode < 0:
-        return f"its pages are damaged: the checker was killed by signal {-child.returncode}"
-    return f"the checker failed: {stderr_lines[-1] if stderr_lines else f'exit code {child.returncode}'}"
-
-
-def _parse_report(line: str) -> SegmentReport:
-    values = json.loads(line)
-    return SegmentReport(**{entry.name: values[entry.name] for entry in fields(SegmentReport) if entry.name in values})
+    try:
+        with Meta(folder) as meta:
+            return MetaReport.of(meta)
+    except UnknownFormat:
+        raise
+    except (JournalError, OSError) as error:
+        return MetaReport(problem=error.detail if isinstance(error, JournalDamaged) else str(error))

@@ -90,6 +90,18 @@ impl RecordHeader {
         (header.first_index > 0).then_some(header)
     }
 
+    /// Decodes a header that is invalid because of one flipped bit. The checksum identifies the bit.
+    pub fn read_repaired(salt: u64, page: &[u8]) -> Option<Self> {
+        if (u64_at(page, 16) ^ salt).count_ones() > 1 || Self::read(salt, page).is_some() {
+            return None;
+        }
+        (0..8 * HEADER_BYTES).find_map(|bit| {
+            let mut header: [u8; HEADER_BYTES] = field(page, 0);
+            header[bit / 8] ^= 1 << (bit % 8);
+            Self::read(salt, &header)
+        })
+    }
+
     /// Returns the positions in `file` of the blocks of the record at `offset`, or `None` if its body is corrupt.
     pub fn blocks(&self, file: &[u8], offset: usize) -> Option<Vec<Range<usize>>> {
         let (start, end) = (offset + HEADER_BYTES, offset + HEADER_BYTES + self.body_bytes as usize);
@@ -124,6 +136,12 @@ pub(crate) fn read_file_header(file: &[u8]) -> Option<(u64, u64)> {
     let header = file.get(..FILE_HEADER_BYTES)?;
     let is_valid = header.starts_with(MAGIC) && u32_at(header, 32) == crc32c::crc32c(&header[..32]);
     is_valid.then(|| (u64_at(header, 16), u64_at(header, 24)))
+}
+
+/// Returns the salt of a file. If its first page is invalid, the second has it, because a record always starts there.
+pub(crate) fn read_salt(file: &[u8]) -> Option<u64> {
+    let of_first_record = || file.get(PAGE_BYTES..PAGE_BYTES + HEADER_BYTES).map(|header| u64_at(header, 16));
+    read_file_header(file).map(|(_, salt)| salt).or_else(of_first_record)
 }
 
 fn u32_at(bytes: &[u8], offset: usize) -> u32 {

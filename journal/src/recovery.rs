@@ -3,7 +3,7 @@
 //! Only the newest record can be torn, and it was not acknowledged, so it is ignored. Corruption of the newest record
 //! looks the same. Any other needed record that is invalid is reported as damage.
 
-use crate::record::{HardState, PAGE_BYTES, RecordHeader, read_file_header};
+use crate::record::{HEADER_BYTES, HardState, PAGE_BYTES, RecordHeader, read_file_header, read_salt};
 use crate::ring::{LiveRecord, Location, Ring, SIZE_BYTES_MIN};
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -57,7 +57,7 @@ struct Headers(Vec<(RecordHeader, usize)>);
 
 impl Headers {
     fn scan(file: &[u8], salt: u64) -> Self {
-        let offsets = (PAGE_BYTES..file.len()).step_by(PAGE_BYTES);
+        let offsets = (PAGE_BYTES..file.len().saturating_sub(HEADER_BYTES - 1)).step_by(PAGE_BYTES);
         let mut headers: Vec<_> =
             offsets.filter_map(|offset| Some((RecordHeader::read(salt, &file[offset..])?, offset))).collect();
         headers.sort_by_key(|(header, _)| header.sequence);
@@ -80,7 +80,10 @@ pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
         return Err(Damage::Size);
     }
     let headers = Headers::scan(file, salt);
-    let highest = headers.0.last().ok_or(Damage::HardState)?.0.sequence;
+    let highest_valid = headers.0.last().ok_or(Damage::HardState)?.0.sequence;
+    // A corrupt header still shows that the records before it were complete.
+    let repaired = file.chunks(PAGE_BYTES).skip(1).filter_map(|page| RecordHeader::read_repaired(salt, page));
+    let highest = repaired.map(|header| header.sequence).fold(highest_valid, u64::max);
     let newest = headers.record(file, highest).or_else(|| headers.record(file, highest.saturating_sub(1)));
     let mut record = newest.ok_or(Damage::HardState)?;
     let newest = record.header;
@@ -121,15 +124,28 @@ pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
     Ok(Recovered { ring, state: newest.state, blocks })
 }
 
-/// Returns the consecutive blocks after `checkpointed` that a damaged `file` still holds. A block counts only if its
-/// record is valid, and has a commit index that covers it.
+/// Returns the consecutive blocks after `checkpointed` among those of [`committed_in_records`].
 pub fn salvage(file: &[u8], checkpointed: u64) -> Vec<Location> {
-    let Some((_, salt)) = read_file_header(file) else { return Vec::new() };
-    let mut committed = BTreeMap::new();
-    for (header, offset) in Headers::scan(&file[..file.len() / PAGE_BYTES * PAGE_BYTES], salt).0 {
-        let blocks = (header.first_index..=header.state.commit).zip(header.blocks(file, offset).unwrap_or_default());
-        committed.extend(blocks.filter(|(index, _)| *index > checkpointed));
-    }
+    let mut committed = committed_in_records(file);
     let consecutive = (checkpointed + 1..).map_while(|index| Some((index, committed.remove(&index)?)));
     consecutive.map(|(index, block)| Location::of(index, block.start, &file[block])).collect()
+}
+
+/// Returns the position of each block that a damaged `file` still holds, by index. A block counts only if its record
+/// is valid, and has a commit index that covers it.
+pub fn committed_in_records(file: &[u8]) -> BTreeMap<u64, Range<usize>> {
+    let mut committed = BTreeMap::new();
+    let Some(salt) = read_salt(file) else { return committed };
+    for (header, offset) in Headers::scan(file, salt).0 {
+        committed
+            .extend((header.first_index..=header.state.commit).zip(header.blocks(file, offset).unwrap_or_default()));
+    }
+    committed
+}
+
+/// Returns the offset of the first block and the commit index of each valid record with blocks in a damaged `file`.
+pub fn record_commits(file: &[u8]) -> Vec<(usize, u64)> {
+    let headers = read_salt(file).map(|salt| Headers::scan(file, salt).0).unwrap_or_default();
+    let first_block = |header: &RecordHeader, offset| Some(header.blocks(file, offset)?.first()?.start);
+    headers.iter().filter_map(|(header, offset)| Some((first_block(header, *offset)?, header.state.commit))).collect()
 }

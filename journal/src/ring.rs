@@ -24,7 +24,8 @@ pub struct Location {
 }
 
 impl Location {
-    pub(crate) fn of(index: u64, offset: usize, stored: &[u8]) -> Self {
+    /// Returns the location of a stored block at this offset.
+    pub fn of(index: u64, offset: usize, stored: &[u8]) -> Self {
         Self { index, offset: offset as u32, length: stored.len() as u32, crc: crc32c::crc32c(stored) }
     }
 

@@ -1,11 +1,13 @@
 """The first and last seq of a journal."""
 
 import bisect
+from contextlib import suppress
 from pathlib import Path
 
-from seriatim.journal.errors import NotAJournal
+from seriatim.journal.errors import JournalDamaged, NotAJournal
 from seriatim.journal.format.block import Block
-from seriatim.journal.format.layout import META_NAME, Contents, scan
+from seriatim.journal.format.layout import META_NAME, Contents, scan, segment_path
+from seriatim.journal.maintenance.scanned_segment import ScannedSegment
 from seriatim.journal.storage.recent import last_recent_block, recent_block
 from seriatim.journal.storage.segment import Segment
 
@@ -17,11 +19,20 @@ def journal_end(folder: Path) -> int:
 
 
 def journal_start(folder: Path) -> int:
-    """The first seq that a journal still holds; 1 if it is empty. Raises `NotAJournal`."""
-    for first in _scan_journal(folder).segments:
-        block = _block_at(folder, first)
+    """The first seq that a journal still holds; 1 if it is empty. If the first block of a truncated journal is lost, it
+    is the last seq of the gap, so that a reader still meets it. Raises `NotAJournal`.
+    """
+    segments = _scan_journal(folder).segments
+    for first in segments if segments[:1] != [1] else ():
+        try:
+            block = _block_at(folder, first)
+        except JournalDamaged:
+            with suppress(JournalDamaged), ScannedSegment(folder, first) as segment:
+                for start in (stretch.start for stretch in segment.stretches):
+                    return start.next_seq - (start.index >= segments[0])
+            continue
         if block is not None:
-            return block.first_seq
+            return block.first_seq - (first > segments[0] and segment_path(folder, segments[0]).exists())
     return 1
 
 

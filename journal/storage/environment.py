@@ -1,8 +1,8 @@
 """LMDB environments: opened once per file and process, checked before they are mapped, and unusable after a fork.
 
 LMDB's locks belong to the process, so a second environment on the same file would share and then drop them. Opening a
-file again therefore returns the existing environment. LMDB also trusts its pages: a file shorter than its meta page
-states kills the process with SIGBUS, so the length is checked first.
+file again therefore returns the existing environment. LMDB also trusts its pages: a damaged one, or a file shorter
+than its meta page states, kills the process. So the length is checked first, and the journal is read through `pages`.
 
 Each reader of a file that is being written takes a slot in LMDB's lock file, which keeps its pages from being reused.
 Slots are limited, so one is held only while data is copied out.
@@ -10,16 +10,16 @@ Slots are limited, so one is held only while data is copied out.
 
 import errno
 import os
-import struct
 import threading
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import ExitStack, contextmanager, nullcontext
 from pathlib import Path
 from typing import Any
 
 import lmdb
 
+from seriatim._core.pages import PageFile
 from seriatim.journal.errors import (
     JournalClosed,
     JournalDamaged,
@@ -31,15 +31,11 @@ from seriatim.journal.errors import (
 )
 from seriatim.journal.format.layout import check_name, lock_path, not_readable, unfinished_path
 from seriatim.journal.storage.lock import is_locked, is_marked_running
+from seriatim.journal.storage.meta_pages import check_file, used_bytes
 from seriatim.journal.system.disk_space import NO_SPACE, probe_space, reserve_lock_file
 from seriatim.journal.system.network_fs import network_file_system
+from seriatim.journal.system.permissions import PRIVATE
 from seriatim.journal.system.pid_lock import PidLock
-
-# LMDB 0.9: a meta page is a page header (page number, pad, flags, lower, upper), then MDB_meta: magic, version, fixed
-# address, map size, two MDB_db records (the first one's pad is the page size), last used page, transaction id.
-# The second record is the unnamed database's, with its number of entries.
-_META = struct.Struct("<QHHHH II QQ I44x 32xQ8x QQ")
-_META_FLAG, _MAGIC, _DATA_VERSION = 0x08, 0xBEEFC0DE, 1
 
 TREE_BYTES = 64 << 10
 """Upper bound of the B-tree pages that a transaction writes in addition to the pages of its values."""
@@ -47,7 +43,9 @@ SLOT_TIMEOUT_S, PAUSE_S = 0.5, 0.001
 """Time that a reader waits for a free slot, and the pause between attempts."""
 
 _open_environments: dict[tuple[int, int], "Environment"] = {}
-_guard = threading.Lock()
+_guard = threading.RLock()
+"""Reentrant, because the garbage collector may close an abandoned reader at any time."""
+os.register_at_fork(before=_guard.acquire, after_in_parent=_guard.release, after_in_child=_guard.release)
 
 
 class Environment:
@@ -56,15 +54,28 @@ class Environment:
     `handle` is the py-lmdb environment. Raises `UsedAfterFork` in a forked child, `JournalClosed` after `close`.
     """
 
-    def __init__(self, path: Path, key: tuple[int, int], handle: Any, *, writable: bool, has_lock: bool) -> None:
+    def __init__(
+        self,
+        path: Path,
+        key: tuple[int, int],
+        handle: Any,
+        pages: PageFile,
+        *,
+        writable: bool,
+        pid_lock: PidLock | None,
+    ) -> None:
         self.path = path
+        self._pages = pages
         self._writable = writable
-        self._pid_lock = PidLock(lock_path(path)) if has_lock else None
+        self._pid_lock = pid_lock
         self.references = 1
         self.key = key
         """The file's identity: see `file_key`."""
         self._handle: Any = handle
         self._pid = os.getpid()
+        self._reads: list[None] = []
+        """An entry for each read in progress."""
+        self._was_written = False
 
     @property
     def handle(self) -> Any:
@@ -81,20 +92,45 @@ class Environment:
 
         Raises `TooManyReaders` and `lmdb.Error`.
         """
-        handle = self.handle
-        with self._pid_lock.held() if self._pid_lock is not None else nullcontext():
+        with self._holding_pid_lock(), self._begin(buffers) as transaction:
+            yield transaction
+
+    @contextmanager
+    def pages(self) -> Iterator[PageFile]:
+        """Like `reading`, but yields the file, for reads that survive damaged pages.
+
+        Raises `TooManyReaders` and `JournalDamaged`.
+        """
+        with self._holding_pid_lock():
             try:
-                transaction = handle.begin(buffers=buffers)
-            except lmdb.ReadersFullError as error:
-                if not self._writable:
-                    raise reader_table_full(self.path) from error
-                transaction = handle.begin(write=True, buffers=buffers)
-            with transaction:
-                yield transaction
+                with self._begin(False):
+                    yield self._pages
+            except (lmdb.Error, OSError) as error:
+                problem = error.strerror if isinstance(error, OSError) else error
+                raise JournalDamaged(f"its pages are damaged: {problem}", self.path) from error
+
+    @contextmanager
+    def _holding_pid_lock(self) -> Iterator[None]:
+        self.handle  # noqa: B018 - raises if it is closed or inherited, and then the lock is unusable
+        self._reads.append(None)
+        try:
+            with self._pid_lock.held() if self._pid_lock is not None else nullcontext():
+                yield
+        finally:
+            self._reads.pop()
+
+    def _begin(self, buffers: bool) -> Any:
+        try:
+            return self.handle.begin(buffers=buffers)
+        except lmdb.ReadersFullError as error:
+            if not self._writable:
+                raise reader_table_full(self.path) from error
+            return self.handle.begin(write=True, buffers=buffers)
 
     @contextmanager
     def writing(self, size_bytes: int) -> Iterator[Any]:
         """A write transaction for `size_bytes` of values. Raises OSError if there is no space, else `lmdb.Error`."""
+        self._was_written = True
         try:
             with self.handle.begin(write=True) as transaction:
                 yield transaction
@@ -109,15 +145,30 @@ class Environment:
 
     def close(self) -> None:
         if self._pid != os.getpid():
-            return  # The parent's environment: closing it here would disturb the lock table that both map.
+            return  # The parent's environment: see `close_inherited`.
         with _guard:
             self.references -= 1
             if self.references == 0:
-                del _open_environments[self.key]
-                handle, self._handle = self._handle, None
-                handle.close()
-                if self._pid_lock is not None:
-                    self._pid_lock.close()
+                self._close()
+
+    def close_inherited(self) -> None:
+        """Close a parent process's environment, so that py-lmdb opens the file again. LMDB frees only this process's
+        reader slots, unless a transaction was open at the fork: then this raises `UsedAfterFork`.
+        """
+        if self._reads or self._was_written:
+            raise UsedAfterFork(
+                f"process {self._pid} was reading or writing {self.path} when it forked this one: "
+                "fork when no other thread uses the journal, or use the start method 'spawn'"
+            )
+        self._close()
+
+    def _close(self) -> None:
+        del _open_environments[self.key]
+        handle, self._handle = self._handle, None
+        handle.close()
+        self._pages.close()
+        if self._pid_lock is not None:
+            self._pid_lock.close()
 
 
 def file_key(status: os.stat_result) -> tuple[int, int]:
@@ -133,6 +184,13 @@ def is_in_place(path: Path, key: tuple[int, int]) -> bool:
         return False
 
 
+def create_environment(path: Path, map_bytes: int, **options: bool) -> Any:
+    """A py-lmdb environment for a new file that no other process uses. py-lmdb can also write LMDB 1.0's format, which
+    `pages` does not read. Raises `lmdb.Error`.
+    """
+    return lmdb.open(str(path), subdir=False, lock=False, map_size=map_bytes, mode=PRIVATE, lib_version=0, **options)
+
+
 def open_environment(path: Path, *, one_flush: bool = False) -> Environment:
     """Open an existing environment, or share it if this process already has it open. With `one_flush` a commit does not
     flush its meta page; the next commit or `sync` does.
@@ -142,37 +200,54 @@ def open_environment(path: Path, *, one_flush: bool = False) -> Environment:
     """
     check_name(path.parent)
     try:
-        return _open(path, one_flush)
+        while (environment := _open(path, one_flush)) is None:
+            pass
+        return environment
     except PermissionError as error:
         raise not_readable(path, path.parent) from error
 
 
-def _open(path: Path, one_flush: bool) -> Environment:
-    with _guard:
+def _open(path: Path, one_flush: bool) -> Environment | None:
+    """None if the file was replaced or removed meanwhile, so that LMDB and `pages` might have opened different ones."""
+    with _guard, ExitStack() as cleanup:
         status = path.stat()
         key = file_key(status)
         shared = _open_environments.get(key)
         if shared is not None and shared._pid == os.getpid():
             shared.references += 1
             return shared
-        used_bytes(path)  # raises if the file is truncated or not LMDB's
+        if shared is not None:
+            shared.close_inherited()
+        pages = PageFile(os.fspath(path), check_file(path)[1])
+        cleanup.callback(pages.close)
         readers_max = reserve_lock_file(path)
         network = network_file_system(path.parent)
         has_lock = network is None and os.access(lock_path(path), os.R_OK | os.W_OK)
+        if network is None and not has_lock:  # a writer that replaces the file may just have removed its lock file
+            readers_max, has_lock = reserve_lock_file(path), os.access(lock_path(path), os.R_OK | os.W_OK)
         if not has_lock:
-            path.stat()  # raises if a truncation has just removed the file, and then its lock file
+            if not is_in_place(path, key):  # its lock file was removed with it
+                return None
             _check_not_written(path, network)
         # Open for writing if permitted, because the process's readers and its writer share one environment.
         writable = has_lock and os.access(path, os.W_OK) and os.access(path.parent, os.W_OK)
         options = {"map_size": status.st_size, "max_readers": readers_max, "readonly": not writable, "lock": has_lock,
                    "metasync": not one_flush}  # fmt: skip
         handle = _open_lmdb(path, options)
-        if writable and not is_in_place(path, key) and _was_created_by_open(path, handle):
+        if not is_in_place(path, key):
+            was_created = writable and _was_created_by_open(path, handle)
             handle.close()
-            path.unlink(missing_ok=True)
-            lock_path(path).unlink(missing_ok=True)
-            raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(path))
-        environment = Environment(path, key, handle, writable=writable, has_lock=has_lock)
+            if was_created:
+                path.unlink(missing_ok=True)
+                lock_path(path).unlink(missing_ok=True)
+            return None
+        try:
+            pid_lock = PidLock(lock_path(path)) if has_lock else None
+        except FileNotFoundError:  # the writer removes it before it replaces the file
+            handle.close()
+            return None
+        cleanup.pop_all()
+        environment = Environment(path, key, handle, pages, writable=writable, pid_lock=pid_lock)
         _open_environments[key] = environment
         return environment
 
@@ -239,51 +314,3 @@ def _try_to_open(path: Path, options: dict[str, Any]) -> Any:
         if error.code == errno.ENOENT:  # moved or deleted a moment ago
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(path)) from error
         raise JournalError(f"cannot open {path}: {error}") from error
-
-
-def used_bytes(path: Path) -> int:
-    """Bytes of an environment's file that its pages occupy, read without LMDB.
-
-    Raises `JournalDamaged` if the file is not an LMDB file or is shorter than that.
-    """
-    return _read_metas(path)[0]
-
-
-def entry_count(path: Path) -> int:
-    """Number of entries in an append-only environment, read without LMDB. Raises FileNotFoundError, `NotReadable` and
-    `JournalDamaged`.
-    """
-    try:
-        path.stat()
-        return _read_metas(path)[1]
-    except PermissionError as error:
-        raise not_readable(path, path.parent) from error
-
-
-def _read_metas(path: Path) -> tuple[int, int]:
-    """Used bytes and number of entries, according to the newer of the two meta pages."""
-    if not path.is_file():
-        raise JournalDamaged("not a file", path)
-    with path.open("rb", buffering=0) as file:
-        page_bytes, last_page, entries = _read_meta(file.read(_META.size), path)
-        _, other_last_page, other_entries = _read_meta(os.pread(file.fileno(), _META.size, page_bytes), path)
-        size = os.fstat(file.fileno()).st_size
-    # Each commit writes the other meta page; the older of the two never names more pages than the file holds.
-    used = (max(last_page, other_last_page) + 1) * page_bytes
-    if size < used:
-        raise JournalDamaged(f"the file has {size} bytes where its pages take {used}: it was cut short", path)
-    return used, max(entries, other_entries)
-
-
-def _read_meta(page: bytes, path: Path) -> tuple[int, int, int]:
-    """Page size in bytes, last used page, and entries."""
-    if len(page) < _META.size:
-        raise JournalDamaged("the file ends within its first pages", path)
-    _, _, flags, _, _, magic, version, _address, _map, page_bytes, entries, last_page, _txn = _META.unpack(page)
-    if not flags & _META_FLAG or magic != _MAGIC:
-        raise JournalDamaged("the file is not an LMDB environment", path)
-    if version != _DATA_VERSION:
-        raise UnknownFormat(f"{path} has LMDB data version {version}; this one reads version {_DATA_VERSION}")
-    if not 512 <= page_bytes <= 65536 or page_bytes & (page_bytes - 1):
-        raise JournalDamaged(f"the file claims pages of {page_bytes} bytes", path)
-    return page_bytes, last_page, entries

@@ -22,6 +22,7 @@
     unfit               UTF-8: the reason for which this member must never rejoin; usually absent
     schema/NNNNN        the IR of that schema version, as written by sbe-tool
     skip/N              an operator's override for that seq (20 digits): u32 CRC-32C of its command frame, 32 bytes HMAC
+    checksum            u32: CRC-32C of all other entries; from format 4 on, because older releases would not update it
 
 Every write is a separate transaction and is durable on return, so a vote may be sent after `set_vote`.
 """
@@ -30,8 +31,7 @@ import os
 import shutil
 import struct
 import time
-from collections.abc import Callable, Collection, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Self
@@ -46,11 +46,13 @@ from seriatim.journal.errors import (
     SchemaMismatch,
     UnknownFormat,
 )
-from seriatim.journal.format.layout import FORMAT_VERSION, META_NAME, NEWEST_FORMAT, WAL_FORMAT, unfinished_path
-from seriatim.journal.storage.environment import Environment, open_environment, used_bytes
+from seriatim.journal.format.block import crc32c
+from seriatim.journal.format.layout import FORMAT_VERSION, META_NAME, NEWEST_FORMAT, WAL_FORMAT, scan, unfinished_path
+from seriatim.journal.storage.environment import Environment, create_environment, open_environment
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import adopt, discard, write_zeros
 from seriatim.journal.system.disk_space import remedy
-from seriatim.journal.system.permissions import PRIVATE, open_new
+from seriatim.journal.system.permissions import open_new
 from seriatim.journal.system.write_back import write_back
 
 MAP_BYTES = 4 << 20
@@ -59,7 +61,11 @@ _U32, _U64, _VOTE = struct.Struct("<I"), struct.Struct("<Q"), struct.Struct("<QQ
 _ANY_INDEX = (1 << 64) - 1
 _DEFAULT_CREATED_NS = 1_767_225_600 * 10**9  # 2026-01-01, before the first release
 _MEMBER_KEYS = (b"member", b"standby", b"learners", b"unfit", b"wal_bytes")
-_NOT_COPIED = (*_MEMBER_KEYS, b"conversion")
+_CHECKSUM = b"checksum"
+_NOT_COPIED = (*_MEMBER_KEYS, b"conversion", _CHECKSUM)
+_INTEGER_KEYS = b"node member standby segment_bytes commit first newest wal_bytes tail tail_bytes created backup"
+_VALUE_BYTES = dict.fromkeys(_INTEGER_KEYS.split(), _U64.size) | {b"format": _U32.size, b"cluster": 16, b"vote": 16}
+META_HINT = f"replace {META_NAME} with that of a backup, and then run `seriatim journal backup --salvage`"
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,13 +93,24 @@ class Meta:
         try:
             self._environment: Environment = open_environment(path)
         except (FileNotFoundError, NotADirectoryError):
-            raise NotAJournal(f"there is no journal in {folder}: it has no {META_NAME}") from None
+            hint = f". To save its segments, {META_HINT}" if folder.is_dir() and scan(folder).segments else ""
+            raise NotAJournal(f"there is no journal in {folder}: it has no {META_NAME}{hint}") from None
         self.path = path
         try:
+            self._check_entries()
             self._check_format()
         except BaseException:
             self.close()
             raise
+
+    def _check_entries(self) -> None:
+        """Read every page, so that LMDB never writes to a damaged tree."""
+        try:
+            problem = _problem_in(self.entries())
+        except JournalDamaged as error:
+            problem = error.detail
+        if problem is not None:
+            raise JournalDamaged(f"{problem}; {META_HINT}", self.path)
 
     def _check_format(self) -> None:
         if not FORMAT_VERSION <= (version := self.format_version) <= NEWEST_FORMAT:
@@ -139,8 +156,7 @@ class Meta:
 
     @property
     def learners(self) -> tuple[int, ...]:
-        with self._reading() as transaction:
-            return _nodes(transaction.get(b"learners", b""))
+        return _nodes(self._get(b"learners") or b"")
 
     def set_membership(self, nodes: tuple[int, ...]) -> None:
         self._put(b"membership", _pack_nodes(nodes))
@@ -161,8 +177,7 @@ class Meta:
     @property
     def unfit_reason(self) -> str | None:
         """The reason for which this cluster member must never rejoin, if one was found."""
-        with self._reading() as transaction:
-            reason = transaction.get(b"unfit")
+        reason = self._get(b"unfit")
         return None if reason is None else reason.decode()
 
     def mark_unfit(self, reason: str) -> None:
@@ -171,8 +186,7 @@ class Meta:
     @property
     def conversion_note(self) -> bytes | None:
         """The note of the last `become_member` or `become_backup`."""
-        with self._reading() as transaction:
-            return transaction.get(b"conversion")
+        return self._get(b"conversion")
 
     def become_member(
         self, member_id: int, learners: Collection[int], wal_bytes: int, skips: Mapping[int, bytes], note: bytes
@@ -212,9 +226,8 @@ class Meta:
         self._put(b"backup", _U64.pack(last_index))
 
     def committed(self) -> Committed:
-        """The commit position and whether it limits readers, read in one transaction."""
-        with self._reading() as transaction:
-            commit, members = transaction.get(b"commit"), transaction.get(b"membership")
+        """The commit position and whether it limits readers."""
+        commit, members = self._get(b"commit"), self._get(b"membership")
         if commit is None or members is None:
             raise JournalDamaged("the commit position is missing", self.path)
         return Committed(_U64.unpack(commit)[0], len(members) <= _U64.size or self.format_version >= WAL_FORMAT)
@@ -269,6 +282,11 @@ class Meta:
         """The IR of every schema version that frames of this journal may have."""
         return self._numbered_entries(b"schema/")
 
+    @property
+    def revision(self) -> int:
+        """A number that rises with each change by any process. Reading it takes no lock or reader slot."""
+        return self._environment.handle.info()["last_txnid"]
+
     def skips(self) -> dict[int, bytes]:
         """Operators' overrides by seq; `seriatim.sequencer.recovery.overrides` decodes and authenticates them."""
         return self._numbered_entries(b"skip/")
@@ -278,27 +296,22 @@ class Meta:
 
     def _numbered_entries(self, prefix: bytes) -> dict[int, bytes]:
         """The entries whose key is a prefix and a number, ascending."""
-        with self._reading() as transaction, transaction.cursor() as cursor:
-            entries = list(cursor.iternext()) if cursor.set_range(prefix) else []
+        with self._environment.pages() as pages:
+            entries = pages.entries(prefix, _ANY_INDEX)
         return {int(key[len(prefix) :]): value for key, value in entries if key.startswith(prefix)}
 
     def entries(self) -> dict[bytes, bytes]:
         """All keys and values."""
-        with self._reading() as transaction, transaction.cursor() as cursor:
-            return dict(cursor.iternext())
+        with self._environment.pages() as pages:
+            return dict(pages.entries(b"", _ANY_INDEX))
 
-    @contextmanager
-    def _reading(self) -> Iterator[Any]:
-        """A read transaction that reports any LMDB error as `JournalDamaged`."""
-        try:
-            with self._environment.reading() as transaction:
-                yield transaction
-        except lmdb.Error as error:
-            raise JournalDamaged(f"its pages are damaged: {error}", self.path) from error
+    def _get(self, key: bytes) -> bytes | None:
+        with self._environment.pages() as pages:
+            return dict(pages.entries(key, 1)).get(key)
 
     def add_schema(self, version: int, ir: bytes) -> None:
         """Store a schema version's IR. Raises `SchemaMismatch` if a different IR is stored for that version."""
-        # Imported here so that the verification worker, which loads this module, starts without the codecs.
+        # Imported here so that a reader starts without the codecs.
         from seriatim.schemas.ir import is_same_schema  # noqa: PLC0415
 
         stored_ir = self.schemas().get(version)
@@ -312,13 +325,11 @@ class Meta:
 
     def _optional(self, key: bytes, default: int) -> int:
         """An integer entry that older releases did not write."""
-        with self._reading() as transaction:
-            value = transaction.get(key)
+        value = self._get(key)
         return _U64.unpack(value)[0] if value is not None else default
 
     def _required(self, key: bytes) -> bytes:
-        with self._reading() as transaction:
-            value = transaction.get(key)
+        value = self._get(key)
         if value is None:
             raise JournalDamaged(f"the entry {key.decode()!r} is missing", self.path)
         return value
@@ -330,10 +341,13 @@ class Meta:
         name = next(iter(entries)).decode()
         try:
             with self._environment.writing(sum(map(len, entries.values()))) as transaction:
+                is_intact = _has_valid_checksum(_entries_in(transaction))
                 for key, value in entries.items():
                     transaction.put(key, value)
                 for key in removing:
                     transaction.delete(key)
+                if is_intact:  # a new checksum would hide a bit that has flipped since the file was opened
+                    _put_checksum(transaction)
         except OSError as error:
             problem = f"no space for {name!r} in {self.path}: {error.strerror}"
             raise JournalFull(f"{problem}; {remedy(error.errno or 0)}") from error
@@ -432,12 +446,12 @@ def _write_meta(folder: Path, entries: dict[bytes, bytes]) -> None:
     path = folder / META_NAME
     unfinished = unfinished_path(path)
     discard(unfinished)
-    options = {"subdir": False, "lock": False, "map_size": MAP_BYTES, "max_dbs": 0, "mode": PRIVATE}
-    environment: Any = lmdb.open(str(unfinished), **options)
+    environment = create_environment(unfinished, MAP_BYTES)
     try:
         with environment.begin(write=True) as transaction:
             for key, value in entries.items():
                 transaction.put(key, value)
+            _put_checksum(transaction)
     finally:
         environment.close()
     # Allocate the full size now, so that a full disk cannot keep a node from voting.
@@ -457,6 +471,40 @@ def renew_meta(folder: Path) -> None:
         copy.flush()
         os.fsync(copy.fileno())
     adopt(unfinished, path)
+
+
+def _put_checksum(transaction: Any) -> None:
+    if _U32.unpack(transaction.get(b"format"))[0] >= WAL_FORMAT:
+        transaction.put(_CHECKSUM, _checksum(_entries_in(transaction)))
+
+
+def _entries_in(transaction: Any) -> dict[bytes, bytes]:
+    with transaction.cursor() as cursor:
+        return dict(cursor.iternext())
+
+
+def _has_valid_checksum(entries: Mapping[bytes, bytes]) -> bool:
+    return _CHECKSUM not in entries or entries[_CHECKSUM] == _checksum(entries)
+
+
+def _checksum(entries: Mapping[bytes, bytes]) -> bytes:
+    crc = 0
+    for key, value in entries.items():
+        if key != _CHECKSUM:
+            crc = crc32c(crc32c(crc, _U32.pack(len(key)) + key + _U32.pack(len(value))), value)
+    return _U32.pack(crc)
+
+
+def _problem_in(entries: Mapping[bytes, bytes]) -> str | None:
+    """The problem if the checksum does not match, or an entry does not have its form; else None."""
+    if not _has_valid_checksum(entries):
+        return "the checksum of its entries does not match"
+    for key, value in entries.items():
+        _, slash, number = key.partition(b"/")
+        is_list_cut = key in (b"membership", b"learners") and len(value) % _U64.size
+        if len(value) != _VALUE_BYTES.get(key, len(value)) or is_list_cut or (slash and not number.isdigit()):
+            return f"the entry {key.decode(errors='backslashreplace')!r} is corrupt"
+    return None
 
 
 def _skip_key(seq: int) -> bytes:

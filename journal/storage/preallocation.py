@@ -17,10 +17,11 @@ from pathlib import Path
 import lmdb
 
 from seriatim.journal.format.layout import lock_path, spare_path, sync_folder, unfinished_path
-from seriatim.journal.storage.environment import used_bytes
+from seriatim.journal.storage.environment import create_environment
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.segment_size import grown_bytes, next_bytes
 from seriatim.journal.system.disk_space import make_lock_file
-from seriatim.journal.system.permissions import PRIVATE, file_mode
+from seriatim.journal.system.permissions import file_mode
 
 STEP_BYTES = 1 << 20
 PAUSE_S = 0.004
@@ -41,7 +42,7 @@ def make_segment_file(path: Path, size_bytes: int, fill: Callable[[Path, int, in
     unfinished = unfinished_path(path)
     discard(unfinished)
     try:
-        lmdb.open(str(unfinished), subdir=False, lock=False, map_size=size_bytes, max_dbs=0, mode=PRIVATE).close()
+        create_environment(unfinished, size_bytes).close()
         fill(unfinished, used_bytes(unfinished), size_bytes)
         adopt(unfinished, path)
     except lmdb.Error as error:

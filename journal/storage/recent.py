@@ -53,7 +53,7 @@ def recent_path(folder: Path) -> Path:
     return folder / (TAIL_NAME if (folder / TAIL_NAME).exists() and not (folder / WAL_NAME).exists() else WAL_NAME)
 
 
-def first_block(data: bytes) -> Block | None:
+def first_block(data: bytes | memoryview) -> Block | None:
     """The block at the start of `data`; None if it is incomplete or corrupt."""
     if len(data) < HEADER_BYTES:
         return None

@@ -1,17 +1,15 @@
 """A segment: one LMDB environment that holds consecutive blocks, keyed by log index."""
 
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, Self
 
-import lmdb
-
 from seriatim.journal.errors import JournalDamaged
-from seriatim.journal.format.block import HEADER, HEADER_BYTES, Block, block_bytes
+from seriatim.journal.format.block import HEADER, HEADER_BYTES, Block
 from seriatim.journal.format.layout import FORMAT_VERSION, KEY, segment_path
 from seriatim.journal.format.packing import restored, stored_value
 from seriatim.journal.storage.environment import Environment, open_environment
+from seriatim.journal.storage.recent import NO_LIMIT
 
 
 class Segment:
@@ -47,84 +45,64 @@ class Segment:
         """Flush the meta page, which makes the last block reachable after a power cut. Raises `lmdb.Error`."""
         self.environment.handle.sync(True)
 
+    def end_index(self) -> int:
+        """The index after the last block. Raises `JournalDamaged`, as all reads do."""
+        with self.environment.pages() as pages:
+            entries, last_key = pages.extent()
+            if last_key == (KEY.pack(self.first_index + entries - 1) if 0 < entries < NO_LIMIT else None):
+                return self.first_index + entries
+            first = pages.entries(b"", 1)
+        if first and (index := int.from_bytes(first[0][0], "big")) != self.first_index:
+            raise JournalDamaged(f"the segment is named {self.first_index} and starts with block {index}", self.path)
+        raise JournalDamaged(f"its pages are damaged: they do not lead to the last of {entries} blocks", self.path)
+
     def last(self, end_index: int | None = None) -> Block | None:
         """The last block (below `end_index`), as a copy that outlives the segment; None if there is none."""
-        if end_index is None:
-            return self._copy(lambda cursor: cursor.last())
-        return self._copy(lambda cursor: cursor.prev() if cursor.set_range(KEY.pack(end_index)) else cursor.last())
+        return self.get(min(self.end_index(), end_index or NO_LIMIT) - 1)
 
     def holds(self, index: int) -> bool:
-        """True if the segment has this block, which is not decoded. Raises `JournalDamaged`."""
-        with self._cursor() as cursor:
-            return cursor.set_key(KEY.pack(index))
+        """True if the segment has this block, which is not decoded."""
+        return bool(self.read_stored(index, index + 1, 0))
 
     def first(self) -> Block | None:
         """The first block, as a copy; None if there is none."""
-        return self._copy(lambda cursor: cursor.first())
+        return self.get(self.first_index)
 
     def get(self, index: int) -> Block | None:
         """The block of that index, as a copy; None if the segment does not hold it."""
-        return self._copy(lambda cursor: cursor.set_key(KEY.pack(index)))
+        values = self.read_stored(index, index + 1, 0)
+        return self._decode(index, values[0]) if values else None
 
-    def read(self, index: int, end_index: int | None, bytes_max: int) -> bytes:
+    def read(self, index: int, end_index: int | None, bytes_max: int) -> Any:
         """Concatenate the unchecked blocks from `index` up to `end_index`: as many as fit in `bytes_max`, but at least
-        one. Empty if block `index` is absent. Raises `lmdb.Error`.
+        one. Empty if block `index` is absent.
         """
-        blocks: list[Any] = []
-        remaining_bytes = bytes_max
-        with self.environment.reading(buffers=True) as transaction, transaction.cursor() as cursor:
-            if index == end_index or not cursor.set_key(KEY.pack(index)):
-                return b""
-            for key, value in cursor:
-                remaining_bytes -= len(value) if len(value) < HEADER_BYTES else block_bytes(value)
-                if key != KEY.pack(index) or index == end_index or (blocks and remaining_bytes < 0):
-                    break
-                blocks.append(restored(value))
-                index += 1
-            return b"".join(blocks)
+        with self.environment.pages() as pages:
+            data, is_stored = pages.run(self.first_index, _indices(index, end_index), bytes_max)
+        return unpacked_value(data, self.path, index) if is_stored else data
 
     def read_stored(self, index: int, end_index: int | None, bytes_max: int) -> list[bytes]:
-        """Like `read`, but the blocks are separate and in their stored form. Raises `JournalDamaged`."""
-        values: list[bytes] = []
-        with self._cursor() as cursor:
-            for key, value in cursor if cursor.set_key(KEY.pack(index)) else ():
-                bytes_max -= len(value)
-                if key != KEY.pack(index) or index == end_index or (values and bytes_max < 0):
-                    break
-                values.append(value)
-                index += 1
-        return values
-
-    def _copy(self, seek: Any) -> Block | None:
-        with self._cursor() as cursor:
-            return self.decode(cursor.key(), cursor.value()) if seek(cursor) else None
-
-    @contextmanager
-    def _cursor(self) -> Iterator[Any]:
-        try:
-            with self.environment.reading() as transaction, transaction.cursor() as cursor:
-                yield cursor
-        except lmdb.Error as error:
-            raise JournalDamaged(f"its pages are damaged: {error}", self.path) from error
+        """Like `read`, but the blocks are separate and in their stored form."""
+        with self.environment.pages() as pages:
+            return pages.stored(self.first_index, _indices(index, end_index), bytes_max)
 
     def first_seq(self, index: int) -> int:
         """The first sequence number of a block that the segment holds, from its unchecked header."""
-        with self.environment.reading(buffers=True) as transaction:
-            value = transaction.get(KEY.pack(index))
-            if value is None or len(value) < HEADER_BYTES:
-                raise JournalDamaged(f"block {index} is missing", self.path, index)
-            _length, _template, _schema, _version, _index, _term, first_seq, *_ = HEADER.unpack_from(value)
-            return first_seq
+        values = self.read_stored(index, index + 1, 0)
+        if not values or len(values[0]) < HEADER_BYTES:
+            raise JournalDamaged(f"block {index} is missing", self.path, index)
+        _length, _template, _schema, _version, _index, _term, first_seq, *_ = HEADER.unpack_from(values[0])
+        return first_seq
 
-    def decode(self, key: bytes, value: Any) -> Block:
-        """Decode a record as a block. Raises `JournalDamaged` unless header, checksum and key agree."""
+    def _decode(self, index: int, value: bytes) -> Block:
+        """Decode a value as a block. Raises `JournalDamaged` unless header, checksum and key agree."""
+        block = Block(unpacked_value(value, self.path, index))
         try:
-            block = Block(restored(value))
             block.check_crc()
-        except JournalDamaged as error:
-            raise JournalDamaged(error.detail, self.path, int.from_bytes(key, "big")) from None
-        if bytes(key) != KEY.pack(block.index):
-            raise JournalDamaged(f"block {block.index} is stored under key {bytes(key).hex()}", self.path, block.index)
+        except JournalDamaged:
+            raise JournalDamaged(f"block {index}: the checksum does not match", self.path, index) from None
+        if block.index != index:
+            raise JournalDamaged(f"block {block.index} is stored as block {index}", self.path, index)
         return block
 
     def close(self) -> None:
@@ -135,3 +113,16 @@ class Segment:
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+def unpacked_value(value: bytes, path: Path, index: int) -> memoryview:
+    """The unchecked block for a stored value. Raises `JournalDamaged` if it does not have the form of a block."""
+    try:
+        return Block(restored(value)).data
+    except JournalDamaged as error:
+        raise JournalDamaged(f"block {index} cannot be decoded: {error.detail}", path, index) from None
+
+
+def _indices(index: int, end_index: int | None) -> tuple[int, int]:
+    """The bounds of a read, within what an index can be."""
+    return min(max(index, 0), NO_LIMIT), max(min(NO_LIMIT if end_index is None else end_index, NO_LIMIT), 0)

@@ -11,6 +11,7 @@ from pathlib import Path
 from seriatim.journal.errors import JournalDamaged, OutOfOrder
 from seriatim.journal.format.block import HEADER_BYTES, Block, block_bytes
 from seriatim.journal.format.layout import TAIL_END_NAME, TAIL_NAME, not_readable
+from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.format.position import Position
 
 PAGE_BYTES = 4096
@@ -20,6 +21,16 @@ PAGES_MIN = 16
 """Size of the smallest tail of any release."""
 END = struct.Struct("<QQ")
 """Content of `tail-end`: the index of the block in the first page, and that of the last durable block."""
+_NUMBERS = struct.Struct("<8xQ8xQ")
+"""The start of a block's header: its index and its first seq."""
+
+
+class TailDamaged(JournalDamaged):
+    """The tail has lost a block that was durable. `intact` holds the blocks before it."""
+
+    def __init__(self, message: str, path: Path | None = None, index: int | None = None) -> None:
+        super().__init__(message, path, index)
+        self.intact = StoredBlocks()
 
 
 def remove_tail(folder: Path) -> None:
@@ -32,28 +43,53 @@ def recoverable_tail(folder: Path, end: Position) -> list[Block]:
     """The blocks that a crashed writer left in the tail after `end`, the end of the segments. Raises `JournalDamaged`
     if a block is missing that precedes others or was published as durable: it may have been acknowledged.
     """
-    pages = _read(folder, TAIL_NAME, PAGES_RECOVERED_MAX * PAGE_BYTES)
     blocks: list[Block] = []
-    for start in range(0, len(pages), PAGE_BYTES):
-        block = _block_in_page(pages[start : start + PAGE_BYTES])
-        if block is None or block.index <= end.index:
-            continue  # never written, torn, or already in a segment
+    for block in remaining_tail(folder):
+        if block.index <= end.index:
+            continue  # already in a segment
         try:
             end.check_next(block)
         except OutOfOrder as error:
             problem = f"block {end.index + 1} is corrupt: {error}" if block.index > end.index + 1 else str(error)
-            raise _damaged_error(folder, problem, end.index + 1) from None
+            raise _damaged_error(folder, problem, end.index + 1, blocks) from None
         end = Position.after(block)
         blocks.append(block)
     published = _published(folder)
-    if published is not None and end.index < published[1]:
-        raise _damaged_error(folder, f"block {end.index + 1} is corrupt", end.index + 1)
+    if (published is not None and end.index < published[1]) or any(_is_beyond(page, end) for page in _pages(folder)):
+        raise _damaged_error(folder, f"block {end.index + 1} is corrupt", end.index + 1, blocks)
     return blocks
 
 
-def _damaged_error(folder: Path, problem: str, index: int) -> JournalDamaged:
+def remaining_tail(folder: Path) -> list[Block]:
+    """The valid blocks in the tail's pages. The other pages were never written, are torn, or are corrupt."""
+    return [block for block in map(_block_in_page, _pages(folder)) if block is not None]
+
+
+def _pages(folder: Path) -> list[bytes]:
+    content = _read(folder, TAIL_NAME, PAGES_RECOVERED_MAX * PAGE_BYTES)
+    return [content[start : start + PAGE_BYTES] for start in range(0, len(content) - HEADER_BYTES + 1, PAGE_BYTES)]
+
+
+def _is_beyond(page: bytes, end: Position) -> bool:
+    """True if a page, even a corrupt one, has a later block than the successor of `end`, which is then not torn."""
+    index, first_seq = _NUMBERS.unpack_from(page)
+    has_later_index = 1 < index - end.index <= PAGES_RECOVERED_MAX
+    has_later_seq = 0 < first_seq - end.next_seq <= PAGES_RECOVERED_MAX * PAGE_BYTES
+    if has_later_index == has_later_seq:
+        return has_later_index
+    for bit in range(8 * _NUMBERS.size):  # one of them is corrupt, and the checksum identifies a flipped bit
+        repaired = bytearray(page)
+        repaired[bit // 8] ^= 1 << bit % 8
+        if (block := _block_in_page(bytes(repaired))) is not None:
+            return block.index > end.index + 1
+    return False
+
+
+def _damaged_error(folder: Path, problem: str, index: int, intact: list[Block]) -> TailDamaged:
     hint = f"if an older backup was restored here, delete {TAIL_NAME} and {TAIL_END_NAME}, which loses their orders"
-    return JournalDamaged(f"{problem}; {hint}", folder / TAIL_NAME, index)
+    error = TailDamaged(f"{problem}; {hint}", folder / TAIL_NAME, index)
+    error.intact = StoredBlocks([block.data for block in intact])
+    return error
 
 
 def _read(folder: Path, name: str, length: int, start: int = 0) -> bytes:
@@ -71,9 +107,12 @@ def _read(folder: Path, name: str, length: int, start: int = 0) -> bytes:
 
 
 def _published(folder: Path) -> tuple[int, int] | None:
-    """The content of `tail-end`; None after a clean stop, and possibly after a power cut."""
+    """The content of `tail-end`; None after a clean stop, possibly after a power cut, and if it is corrupt."""
     content = _read(folder, TAIL_END_NAME, END.size + 1)
-    return END.unpack(content) if len(content) == END.size else None
+    if len(content) != END.size:
+        return None
+    first, last = END.unpack(content)
+    return (first, last) if 0 <= last + 1 - first <= PAGES_RECOVERED_MAX else None
 
 
 def last_published_in_tail(folder: Path) -> int:

@@ -41,7 +41,9 @@ def reserve_lock_file(path: Path) -> int:
     Raises `JournalFull`. Other write errors are ignored; LMDB then reports whether it can work without the file.
     """
     lock = lock_path(path)
-    status = lock.stat() if lock.exists() else None
+    status = None
+    with contextlib.suppress(FileNotFoundError):
+        status = lock.stat()
     size = status.st_size if status is not None and status.st_size > _LOCK_HEADER_BYTES else LOCK_BYTES
     try:
         if status is None or status.st_blocks * _STAT_BLOCK_BYTES < size:

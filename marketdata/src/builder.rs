@@ -20,7 +20,7 @@ use messages::set_instrument_rules_codec;
 use std::collections::BTreeMap;
 
 /// The first logic version under which a bust also corrects the day's prices. Earlier logs keep their messages.
-const BUSTS_CORRECT_PRICES: u32 = 7;
+pub(crate) const BUSTS_CORRECT_PRICES: u32 = 7;
 
 /// An event that contradicts earlier ones, which means a bug in the engine or in the builder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

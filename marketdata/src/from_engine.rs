@@ -1,7 +1,7 @@
 //! Starts a builder in the middle of a log, from the engine's state instead of its events.
 
 use crate::book::BookError;
-use crate::builder::{Auction, Builder};
+use crate::builder::{Auction, BUSTS_CORRECT_PRICES, Builder};
 use crate::hidden::Stop;
 use crate::history::PriceHistory;
 use crate::message::{EventPosition, Message, Side, Statistics, TradingPhase};
@@ -20,7 +20,9 @@ impl Builder {
         let mut last_prices = BTreeMap::new();
         for trade in &trades {
             let last = last_prices.entry(trade.instrument).or_insert(None);
-            *last = if trade.is_busted { *last } else { Some(trade.price) };
+            if !trade.is_busted || engine.logic_version() < BUSTS_CORRECT_PRICES {
+                *last = Some(trade.price);
+            }
         }
         builder.history = PriceHistory::without_bars(trades);
         for terms in engine.instruments() {

@@ -21,11 +21,11 @@ pub const INDICATION_NS_PER_ORDER: i64 = 1_000;
 /// Longest such pause, which bounds how stale an indication can be.
 pub const INDICATION_INTERVAL_MAX_NS: i64 = 100_000_000;
 
-/// Bars per instrument and length: as many as the widest screen shows.
+/// Bars per instrument and bar interval: as many as the widest screen shows.
 pub const BARS_KEPT: usize = 512;
 
-/// Bars of all instruments together per length, so that 1,000 instruments that trade have [`BARS_KEPT`] each. The seven
-/// lengths then take 200 MB.
+/// Total bars per bar interval: [`BARS_KEPT`] for each of 1,000 active instruments. The seven intervals then take 200
+/// MB.
 pub const ALL_BARS_KEPT: usize = 512_000;
 
 const _: () = assert!(MESSAGE_BYTES_MAX < PACKET_BYTES_MAX / 8, "a packet holds several messages");

@@ -75,7 +75,7 @@ class LiveNode:
         return self._counters.get("leader id") == 0
 
     @property
-    def checked(self) -> HashSample | None:
+    def hash_sample(self) -> HashSample | None:
         """The node's latest state hash sample, as of the last poll. The node writes seq, hash and their XOR in turn, so
         a torn read is detected and returns None.
         """

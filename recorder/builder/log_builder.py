@@ -242,9 +242,21 @@ class LogBuilder(ABC):
         return True
 
     def _replay_through(self, index: int) -> None:
-        while (run := self._reader.run(index)) is not None:
+        while (run := self._next_run(index)) is not None:
             self._execute(run)
             self._note(run)
+
+    def _next_run(self, last_index: int | None = None) -> Run | None:
+        try:
+            return self._reader.run(last_index)
+        except HistoryTruncated as error:
+            if not self._is_beside_member:
+                raise
+            raise HistoryTruncated(
+                f"{error}, as after its member has caught up from a snapshot. Start the {self.who} again with the same "
+                f"options: it continues from a snapshot, and sets aside its {self.what} if that ends earlier",
+                error.first_index,
+            ) from error
 
     def _await_member(self, index: int) -> None:
         """Replay through block `index` as the member's journal grows. A power cut can make a member forget that its
@@ -435,7 +447,7 @@ class LogBuilder(ABC):
         deadline = time.monotonic() + CYCLE_S
         worked = False
         while time.monotonic() < deadline and not self._writer.wants_commit:
-            run = self._reader.run()
+            run = self._next_run()
             self._caught_up = run is None
             if run is None:
                 break
@@ -456,13 +468,16 @@ class LogBuilder(ABC):
         told: Iterable[tuple[int, int]] = (),
         answered: Iterable[tuple[int, int, int]] = (),
         kept: bytes = b"",
+        attribution: bytes = b"",
         checkpoints: Iterable[tuple[bytes, bytes]] = (),
     ) -> None:
         """Append the record of the blocks just executed. See `EventLogWriter.append` for the index entries."""
         state, end = self.state, run.end
         position = RecordPosition(end.index, run.first_seq, end.next_seq, end.time_ns, state.state_hash, state.epoch)
         record = encode_record(position, rows, terms)
-        self._writer.append(run.first_seq, record, sessions, told, answered, kept=kept, checkpoints=checkpoints)
+        self._writer.append(
+            run.first_seq, record, sessions, told, answered, kept=kept, attribution=attribution, checkpoints=checkpoints
+        )
         self._appended_index = end.index
 
     def _note(self, run: Run) -> None:

@@ -11,11 +11,13 @@ from pathlib import Path
 from seriatim._common.closeable import Closeable
 from seriatim.errors import SnapshotRefused
 from seriatim.journal.storage.claims import WarningLogger
-from seriatim.sequencer.recovery.snapshot_store import store_snapshot
+from seriatim.sequencer.recovery.snapshot_store import history_interval, store_snapshot
 from seriatim.sequencer.replica import Replica
 
 PAUSE_FACTOR = 20
-"""The pause after a snapshot, as a multiple of its duration. A large venue's snapshot takes about a second."""
+"""The pause after a snapshot, as a multiple of its duration. A large venue's snapshot takes about a second. The pause
+ends early when the journal's history needs the next one.
+"""
 
 
 class SnapshotSchedule(Closeable):
@@ -27,6 +29,7 @@ class SnapshotSchedule(Closeable):
         self._cluster_id = cluster_id
         self._log = log
         self._last_seq = start_seq
+        self._pause_end_seq = start_seq
         self._is_hastened = False
         self._started_at = self._next_at = 0.0
         self._executor = ThreadPoolExecutor(1, "snapshots")
@@ -43,7 +46,7 @@ class SnapshotSchedule(Closeable):
         """True if a snapshot should be taken now that `seq` has been executed."""
         if self._pending_write is not None and self._pending_write.done():
             self._finish()
-        is_idle = self._pending_write is None and time.monotonic() >= self._next_at
+        is_idle = self._pending_write is None and (time.monotonic() >= self._next_at or seq >= self._pause_end_seq)
         is_reached = self._is_hastened or self._interval_commands <= seq - self._last_seq
         return is_idle and self.is_enabled and is_reached
 
@@ -56,6 +59,7 @@ class SnapshotSchedule(Closeable):
         self._started_at, state = time.monotonic(), replica.state
         self._last_seq, self._is_hastened = state.seq, False
         data = replica.save(self._cluster_id)
+        self._pause_end_seq = state.seq + history_interval(len(data))
         self._pending_write = self._executor.submit(
             store_snapshot, self._folder, data, state, self._cluster_id, type(replica)
         )

@@ -80,7 +80,7 @@ def session_checkpoint(log: EventLog, session: int, event: int) -> StoredCheckpo
 
 
 def checkpoint_seq(log: EventLog, session: int, event: int) -> int:
-    """The first seq of the segment from which the log is needed to regenerate a session's events after `event`."""
+    """The first seq of the oldest segment that is needed to regenerate a session's events after `event`."""
     if (found := _replay_start(log, session, event)) is None:
         return log.first_seq
     return (log.last_entry(found.key, found.key) or found).segment  # later segments repeat an idle session's checkpoint

@@ -16,7 +16,15 @@ from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.environment import open_environment
 from seriatim.recorder.event_log.checkpoints import payload_of
 from seriatim.recorder.event_log.examination import SegmentEnd
-from seriatim.recorder.event_log.layout import CHECKPOINTS, COMMANDS, RECORDS, VENUE_CHECKPOINTS, record_key, row_bytes
+from seriatim.recorder.event_log.layout import (
+    ATTRIBUTIONS,
+    CHECKPOINTS,
+    COMMANDS,
+    RECORDS,
+    VENUE_CHECKPOINTS,
+    record_key,
+    row_bytes,
+)
 from seriatim.recorder.event_log.record import check_record
 from seriatim.recorder.event_log.session_commands import unseal
 
@@ -31,8 +39,8 @@ def examine_segment(folder: Path, first_seq: int, row_size: int) -> SegmentEnd:
             while has_entry and bytes(cursor.key()[:1]) == RECORDS:
                 end = _check_next(end, bytes(cursor.key()), cursor.value(), row_size)
                 has_entry = cursor.next()
-            has_entry = cursor.set_range(COMMANDS)
-            while has_entry and bytes(cursor.key()[:1]) == COMMANDS:
+            has_entry = cursor.set_range(ATTRIBUTIONS)
+            while has_entry and bytes(cursor.key()[:1]) in (ATTRIBUTIONS, COMMANDS):
                 unseal(cursor.value())  # raises on a checksum mismatch
                 has_entry = cursor.next()
             if cursor.set_range(CHECKPOINTS):

@@ -15,6 +15,7 @@ In a segment, one unnamed LMDB database holds the records and their indexes:
     's' session number           first seq of the record in which the session's commands begin with that number
     't' session event            first seq of the record in which the session's events begin with that event number
     'u' seq                      session and number of a command that no event in its record refers to
+    'v' seq                      the users, session names and client order ids of the record with that first seq
     'w' seq                      the commands with gateway fields, of the record with that first seq
     'x' session event            a named session's checkpoint after that event
     'y' seq                      the venue's checkpoint after that seq
@@ -50,7 +51,7 @@ START_PREFIX = "start-"
 
 SEQ = struct.Struct(">Q")
 RECORDS, SESSIONS, EVENTS, EVENTLESS, COMMANDS = b"r", b"s", b"t", b"u", b"w"
-CHECKPOINTS, VENUE_CHECKPOINTS = b"x", b"y"
+ATTRIBUTIONS, CHECKPOINTS, VENUE_CHECKPOINTS = b"v", b"x", b"y"
 COMMAND = struct.Struct(">IQ")
 """The value of an `EVENTLESS` entry: session and command number."""
 _UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json)\.new")
@@ -77,6 +78,10 @@ def eventless_key(seq: int) -> bytes:
     return _RECORD_KEY.pack(EVENTLESS, seq)
 
 
+def attribution_key(first_seq: int) -> bytes:
+    return _RECORD_KEY.pack(ATTRIBUTIONS, first_seq)
+
+
 def commands_key(first_seq: int) -> bytes:
     return _RECORD_KEY.pack(COMMANDS, first_seq)
 
@@ -90,13 +95,13 @@ def venue_checkpoint_key(seq: int) -> bytes:
 
 
 def seq_of(key: bytes) -> int:
-    """The seq in an 'r', 'u', 'w' or 'y' key."""
+    """The seq in an 'r', 'u', 'v', 'w' or 'y' key."""
     return int(_RECORD_KEY.unpack(key)[1])
 
 
 def seq_of_entry(key: bytes, value: bytes) -> int:
     """The seq that an entry belongs to. If it is not in the key, the value begins with it."""
-    return seq_of(key) if key[:1] in (RECORDS, EVENTLESS, COMMANDS) else int(SEQ.unpack_from(value)[0])
+    return seq_of(key) if key[:1] in (RECORDS, EVENTLESS, ATTRIBUTIONS, COMMANDS) else int(SEQ.unpack_from(value)[0])
 
 
 def entry_of(key: bytes, kind: bytes = SESSIONS) -> tuple[int, int] | None:

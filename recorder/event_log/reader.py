@@ -8,6 +8,7 @@ import warnings
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, ClassVar, NamedTuple, SupportsIndex
 
@@ -25,6 +26,7 @@ from seriatim.recorder.event_log.layout import (
     RECORDS,
     SEQ,
     SESSIONS,
+    attribution_key,
     check_readable,
     commands_key,
     entry_of,
@@ -134,7 +136,7 @@ class EventLog(Closeable):
         return None
 
     def told(self, session: int, event: int, at_once_bytes: int = 0) -> SessionEventBatch | None:
-        """A session's events from the record that holds event number `event`, and from later records up to
+        """A session's events from the record that holds event number `event`, and from its later records up to
         `at_once_bytes`. None if the log does not reach that event (yet).
 
         Raises `HistoryTruncated` if the log begins later; its `first_index` is then the first available event number.
@@ -145,14 +147,14 @@ class EventLog(Closeable):
         with contextlib.suppress(FileNotFoundError):  # deleted since the last scan
             for segment in self._segments_from_last_read(session, event):
                 entry = self._find_entry(segment, key, EVENTS, session)
-                batch = None if entry is None else self._session_events(segment, session, *entry, at_once_bytes)
+                batch = None if entry is None else self._session_events(segment, session, entry[0], at_once_bytes)
                 if batch is not None and event < batch.next_event:
                     return batch
         self._scan()
         for segment in reversed(self._first_seqs):
             entry = self._find_entry(segment, key, EVENTS, session)
             if entry is not None:
-                batch = self._session_events(segment, session, *entry, at_once_bytes)
+                batch = self._session_events(segment, session, entry[0], at_once_bytes)
                 return batch if event < batch.next_event else None
         if (first := self._first_event(session)) is not None:
             raise HistoryTruncated(
@@ -170,11 +172,13 @@ class EventLog(Closeable):
         slot = bisect.bisect_left(self._first_seqs, segment)
         return self._first_seqs[slot:] if event >= first_event else self._first_seqs[slot::-1]
 
-    def _session_events(
-        self, segment: int, session: int, first_event: int, first_seq: int, batch_bytes: int
-    ) -> SessionEventBatch:
-        record = self._indexed_record(segment, first_seq, batch_bytes)
-        eventless, bodies = self._commands(segment, record)
+    def _session_events(self, segment: int, session: int, first_event: int, batch_bytes: int) -> SessionEventBatch:
+        with self._cursor(segment) as cursor, self._adding_rebuild_hint():
+            records = _session_records(cursor, session, first_event, batch_bytes)
+            record = Record.decode(*records.values(), with_gaps=True)
+            eventless = _eventless(cursor, record)
+            sealed = (cursor.get(commands_key(seq)) for seq in records if seq < record.next_seq)
+            bodies = b"".join(unseal(value) for value in sealed if value is not None)
         rows = session_events(record.events.rows, eventless, session)
         self._last_reads[session] = first_event, segment
         self._last_reads.move_to_end(session)
@@ -184,8 +188,7 @@ class EventLog(Closeable):
 
     def _commands(self, segment: int, record: Record) -> tuple[list[tuple[int, int, int]], bytes]:
         with self._cursor(segment) as cursor, self._adding_rebuild_hint():
-            entries = _entries(cursor, eventless_key(record.first_seq), eventless_key(record.next_seq))
-            eventless = [(seq_of(key), *COMMAND.unpack(value)) for key, value in entries]
+            eventless = _eventless(cursor, record)
             entries = _entries(cursor, commands_key(record.first_seq), commands_key(record.next_seq))
             return eventless, b"".join(unseal(value) for _, value in entries)
 
@@ -196,6 +199,17 @@ class EventLog(Closeable):
         if (record := self.at(seq)) is None:
             return None
         return record, *self._commands(self._first_seqs[bisect.bisect_right(self._first_seqs, seq) - 1], record)
+
+    def with_attribution(self, seq: int) -> Record | None:
+        """Like `at`, with the `attribution` of the events. Records of earlier releases have none."""
+        while (record := self.at(seq)) is not None:
+            segment = self._first_seqs[bisect.bisect_right(self._first_seqs, seq) - 1]
+            # If the segment was removed meanwhile, `at` reports it.
+            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor, self._adding_rebuild_hint():
+                entries = _entries(cursor, attribution_key(record.first_seq), attribution_key(record.next_seq))
+                attribution = b"".join(unseal(value, "the attribution of a record") for _, value in entries)
+                return record.with_events(replace(record.events, attribution=attribution))
+        return None
 
     def first_entry(self, first_key: bytes, last_key: bytes) -> IndexEntry | None:
         """The first entry with a key in this inclusive range, in the oldest segment that has one."""
@@ -225,9 +239,9 @@ class EventLog(Closeable):
                     return entry[1]
         return None
 
-    def _indexed_record(self, segment: int, first_seq: int, batch_bytes: int = 0) -> Record:
-        """The record that an index entry refers to, merged with later ones up to `batch_bytes`."""
-        record = self._read_record(segment, first_seq, batch_bytes)
+    def _indexed_record(self, segment: int, first_seq: int) -> Record:
+        """The record that an index entry refers to."""
+        record = self._read_record(segment, first_seq)
         if record is None:
             raise EventLogDamaged(f"the record of seq {first_seq} is missing from {self.folder}")
         return record
@@ -438,6 +452,29 @@ def _entries(cursor: Any, first: bytes, end: bytes) -> Iterator[tuple[bytes, Any
     while has_entry and (key := bytes(cursor.key())) < end:
         yield key, cursor.value()
         has_entry = cursor.next()
+
+
+def _session_records(cursor: Any, session: int, event: int, batch_bytes: int) -> dict[int, Any]:
+    """By first seq: the record in which a session's events begin with `event`, and its later ones up to `batch_bytes`.
+    The index skips the records of others, which are most of the log if the session is quiet.
+    """
+    records: dict[int, Any] = {}
+    key, end = event_key(session, event), event_key(session, SEQ_MAX)
+    while cursor.set_range(key) and (key := bytes(cursor.key())) < end:
+        (seq,) = SEQ.unpack(cursor.value())
+        record = cursor.get(record_key(seq))
+        if record is None or ((batch_bytes := batch_bytes - len(record)) < 0 and records):
+            break
+        records[seq], key = record, key + b"\0"
+    if not records:
+        raise EventLogDamaged(f"the record with event {event} of session {session} is missing")
+    return records
+
+
+def _eventless(cursor: Any, record: Record) -> list[tuple[int, int, int]]:
+    """Seq, session and number of a record's commands that no event refers to."""
+    entries = _entries(cursor, eventless_key(record.first_seq), eventless_key(record.next_seq))
+    return [(seq_of(key), *COMMAND.unpack(value)) for key, value in entries]
 
 
 def check_integer(name: str, value: SupportsIndex, minimum: int, maximum: int) -> int:

@@ -46,13 +46,15 @@ class Events:
     rows: np.ndarray
     terms: np.ndarray
     """TERMS of the instruments that are defined in `rows`."""
+    attribution: bytes = b""
+    """The encoded users, session names and client order ids of these events' records. Only sinks request it."""
 
     def __len__(self) -> int:
         return len(self.rows)
 
     def where(self, mask: np.ndarray) -> "Events":
         """The events whose rows `mask` selects."""
-        return Events(self.rows[mask].view(EventArray), self.terms)
+        return Events(self.rows[mask].view(EventArray), self.terms, self.attribution)
 
     def __repr__(self) -> str:
         return repr(self.rows)
@@ -86,9 +88,9 @@ class Record:
     events: Events
 
     @classmethod
-    def decode(cls, *records: Any, row: np.dtype = EVENT) -> "Record":
+    def decode(cls, *records: Any, row: np.dtype = EVENT, with_gaps: bool = False) -> "Record":
         """Decode consecutive records of one epoch as a single record, because at low load each holds one command. Stops
-        before one that is corrupt or does not follow. The result is a copy.
+        before one that is corrupt or, unless `with_gaps`, does not follow. The result is a copy.
 
         Raises `EventLogDamaged` if the first record's length or checksum is wrong.
         """
@@ -101,7 +103,7 @@ class Record:
                     header = check_record(data, row.itemsize)
                 except EventLogDamaged:
                     break
-                if header.first_seq != last.next_seq or header.epoch != last.epoch:
+                if header.epoch != last.epoch or not (with_gaps or header.first_seq == last.next_seq):
                     break
             rows_end = _HEADER_BYTES + header.rows * row.itemsize
             rows.append(data[_HEADER_BYTES:rows_end])

@@ -11,9 +11,9 @@ import lmdb
 
 from seriatim.journal.errors import EventLogDamaged, JournalFailed
 from seriatim.journal.format.layout import segment_path, unfinished_path
-from seriatim.journal.storage.environment import open_environment, used_bytes
+from seriatim.journal.storage.environment import create_environment, open_environment
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import adopt, discard
-from seriatim.journal.system.permissions import PRIVATE
 from seriatim.recorder.event_log.layout import RECORDS, record_key, row_bytes, seq_of_entry
 from seriatim.recorder.event_log.record import RecordHeader, check_record
 
@@ -47,7 +47,7 @@ def copy_part(source: Path, target: Path, first_seq: int, end_seq: int) -> None:
 
 def _write(path: Path, map_bytes: int, entries: Iterator[tuple[bytes, bytes]]) -> None:
     try:
-        handle: Any = lmdb.open(str(path), subdir=False, lock=False, sync=False, map_size=map_bytes, mode=PRIVATE)
+        handle = create_environment(path, map_bytes, sync=False)
         with handle:
             while batch := list(islice(entries, ENTRIES_PER_COMMIT)):
                 with handle.begin(write=True) as transaction:

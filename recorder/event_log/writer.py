@@ -32,6 +32,7 @@ from seriatim.journal.system.write_back import write_back
 from seriatim.recorder.event_log.layout import (
     COMMAND,
     SEQ,
+    attribution_key,
     commands_key,
     event_key,
     eventless_key,
@@ -137,6 +138,7 @@ class EventLogWriter(Closeable):
         answered: Iterable[tuple[int, int, int]] = (),
         *,
         kept: bytes = b"",
+        attribution: bytes = b"",
         checkpoints: Iterable[tuple[bytes, bytes]] = (),
     ) -> None:
         """Buffer the next record; `commit` writes it. The other arguments are its index entries:
@@ -145,6 +147,7 @@ class EventLogWriter(Closeable):
         - `told`: each session and its first event number in the record
         - `answered`: seq, session and number of the commands that no event refers to
         - `kept`: the commands that carry gateway fields
+        - `attribution`: the events' users, session names and client order ids
         - `checkpoints`: the keys and values of checkpoints as of this record or the previous one
         """
         location = SEQ.pack(first_seq)
@@ -153,11 +156,13 @@ class EventLogWriter(Closeable):
         index += [(eventless_key(seq), COMMAND.pack(*command)) for seq, *command in answered]
         if kept:
             index.append((commands_key(first_seq), seal(kept)))
+        if attribution:
+            index.append((attribution_key(first_seq), seal(attribution)))
         for key, value in checkpoints:
             index.append((key, value))
             self.pending_bytes += len(value)
         self._pending.append((first_seq, record, index))
-        self.pending_bytes += len(record) + len(kept)
+        self.pending_bytes += len(record) + len(kept) + len(attribution)
 
     def commit(self) -> None:
         """Write the pending records in one transaction.

@@ -5,6 +5,7 @@ several recorders when one makes no progress.
 import time
 from collections import deque
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from itertools import count
 from typing import Any
 
@@ -16,6 +17,7 @@ from seriatim.auth._follow_proof import NO_CLUSTER
 from seriatim.errors import Disconnected, FollowRefused, LogRewound, NoAnswer, PositionGone, SeriatimError
 from seriatim.journal import Block, JournalError
 from seriatim.recorder.event_log import Record
+from seriatim.recorder.event_log.attribution import MARK, attribution_of
 from seriatim.recorder.event_log.position import LogPosition, at_or_after, truncated_error
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.follow.sources import ANY_POSITION, Batch
@@ -61,6 +63,8 @@ class RemoteSource:
     """A follower's source that streams from a recorder. It tracks the position up to which everything was received, and
     resumes there on each connection, without gaps or duplicates. `next_seq` is the position up to which batches were
     returned. Each attempt to connect goes to the next of the channels in `address`, which may change meanwhile.
+
+    Events have their `attribution` if the source is `attributed`.
     """
 
     def __init__(
@@ -73,7 +77,11 @@ class RemoteSource:
         *,
         timeout_s: float,
         reconnect_s: float,
+        attributed: bool = False,
     ) -> None:
+        self._trailer = MARK if attributed else b""
+        self._attribution_messages: list[bytes] = []  # of the next record
+        self._attribution = b""  # of the record whose pieces are arriving
         self._aeron_dir, self._channels, self._response_channel = address
         self._channel = ""
         self._refused_by: set[str] = set()  # since the last progress
@@ -163,6 +171,9 @@ class RemoteSource:
         if data[TEMPLATE_ID] == BLOCK_TEMPLATE:
             self._blocks.append(bytes(data))
             return
+        if self._trailer and data[: len(MARK)] == MARK:
+            self._attribution_messages.append(bytes(data))
+            return
         try:
             self._on_blocks()  # first, because this message may end the stream
             self._dispatch(decode(data), data)
@@ -222,6 +233,9 @@ class RemoteSource:
             self._lost_reason = f"seq {self._seq} was skipped"
             return
         events = record.events.where(at_or_after(record.events.rows, self._seq, self._index))
+        if attribution := self._attribution or attribution_of(self._attribution_messages):
+            events = replace(events, attribution=attribution)
+            self._attribution_messages, self._attribution = [], attribution if record.rows_left else b""
         if not record.rows_left and record.next_seq > self._seq:
             self._seq, self._index, self._epoch, self._time_ns = record.next_seq, 0, record.epoch, record.time_ns
         elif len(events):
@@ -262,11 +276,12 @@ class RemoteSource:
     def _connecting(self) -> Iterator[str]:
         """Connect step by step. Whenever it must wait, yields the message to report if that wait times out."""
         self._is_streaming, self._lost_reason, self._stuck_positions, self._goal_seq = False, None, 0, None
+        self._attribution_messages, self._attribution = [], b""
         channels = list(self._channels)
         index = channels.index(self._channel) + 1 if self._channel in channels else 0
         self._channel = channels[index % len(channels)]
         self._connection = RecorderConnection(self._aeron_dir, self._channel, self._response_channel, self._on_message)
-        for timeout_message in self._connection.connecting(self._key, self._request):
+        for timeout_message in self._connection.connecting(self._key, self._request, self._trailer):
             if self._lost_reason is not None:
                 raise Disconnected(self._lost_reason)
             yield timeout_message

@@ -20,11 +20,14 @@ from seriatim.journal.storage.bounds import journal_end, journal_start
 from seriatim.journal.storage.environment import file_key, is_in_place
 from seriatim.journal.storage.lock import is_locked
 from seriatim.recorder.event_log import NO_EVENTS, EventLog, Events, Record
+from seriatim.recorder.event_log.attribution import attribution_messages
 from seriatim.recorder.event_log.position import LogHistory, LogPosition, at_or_after, check_history, truncated_error
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.follow.journal_history import JournalHistory
 from seriatim.recorder.replica import RecordingReplica
+from seriatim.sequencer.recovery.overrides import SkipWatch
 from seriatim.sequencer.recovery.snapshot_store import replica_for_full_replay, restore_replica
+from seriatim.sequencer.replica import Replica
 
 log = Log("seriatim.follow")
 
@@ -118,7 +121,12 @@ class JournalSource:
         except HistoryTruncated as error:
             raise self._no_snapshot_before(seq, key) from error
         self._next_index = reader.next_index
+        self.watch_skips(replica, key)
         return replica
+
+    def watch_skips(self, replica: Replica, key: bytes) -> None:
+        """Give a new replica the skips of this journal, and of any that replaces it. Raises OverrideRefused."""
+        SkipWatch(lambda: self._reader, key).attach(replica)
 
     def continue_after(self, index: int) -> None:
         """Continue after this block. A replica also needs the blocks without commands that precede `next_seq`."""
@@ -230,9 +238,11 @@ class LogSource:
         after: LogPosition | None = None,
         *,
         owned: bool = False,
+        attributed: bool = False,
     ) -> None:
         self.next_seq, self.next_index = from_seq, from_index
         self._log, self._history = log, LogHistory(log)
+        self._record_at = log.with_attribution if attributed else log.at
         self._owns_log = owned
         self._position = after or ANY_POSITION
         """The position after the last record."""
@@ -265,7 +275,7 @@ class LogSource:
     def _next_record(self) -> Record | None:
         """The record that covers `next_seq`, with the events from there on."""
         try:
-            record = self._log.at(self.next_seq)
+            record = self._record_at(self.next_seq)
         except HistoryTruncated as error:
             raise truncated_error(self.next_seq, error.first_index) from error
         is_in_doubt = self._proven_at != self._log.changes or (record and record.epoch != self._position.epoch)
@@ -285,7 +295,10 @@ class LogSource:
     def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
         del last_index  # everything in the event log has been executed
         record = self._next_record()
-        return [] if record is None else record.pieces(rows_max)
+        if record is None:
+            return []
+        events = record.events
+        return attribution_messages(events.attribution, rows_max * events.rows.itemsize) + record.pieces(rows_max)
 
     def pause(self) -> None:
         """Do nothing: all results are copies."""

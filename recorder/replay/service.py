@@ -14,6 +14,7 @@ instruments to any user, and `NamedSessionsRequest` the user's own named session
 
 import contextlib
 import os
+import time
 from collections.abc import Callable
 from functools import partial
 
@@ -28,6 +29,7 @@ from seriatim.config import FOLLOW_STREAM, RecorderConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log.attribution import MARK
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.recorder.replay.checkpoint_source import CheckpointSource
 from seriatim.recorder.replay.orders_source import OrdersSource
@@ -62,6 +64,10 @@ NO_SPACE = (
     "give the directory more memory (in a container: --shm-size)"
 )
 Query = EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest | CheckpointRequest
+RESPONSES_MAX_S = 0.25
+"""Responses share as much time as the rest of the duty cycle took, up to this. A logon waits for them, and with fixed
+time slices a busy recorder would hardly advance it.
+"""
 END_REFRESH_CYCLES = 64
 """The end of the journal is refreshed once per this many duty cycles, and for each request."""
 
@@ -93,6 +99,7 @@ class ReplayService(Closeable):
         self._requests: list[tuple[int, bytes]] = []
         self._followers: dict[int, ReplaySession] = {}
         self._cycles = 0
+        self._served_at = time.monotonic()
         self._end_seq = 0
 
     @property
@@ -119,8 +126,11 @@ class ReplayService(Closeable):
                 self._end_seq = journal_end(self._config.journal)
         self._cycles += 1
         self._end_disabled_users()
-        is_stale = self._may_be_stale()
-        sent = [follower.do_work(self._end_seq, last_index, is_stale=is_stale) for follower in self._followers.values()]
+        is_stale, followers = self._may_be_stale(), self._followers.values()
+        responses = sum(follower.is_responding for follower in followers)
+        share_s = min(time.monotonic() - self._served_at, RESPONSES_MAX_S) / max(responses, 1)
+        sent = [each.do_work(self._end_seq, last_index, is_stale=is_stale, response_s=share_s) for each in followers]
+        self._served_at = time.monotonic()
         self._remove_ended()
         return bool(requests) or any(sent)
 
@@ -158,7 +168,7 @@ class ReplayService(Closeable):
         elif follower is None or follower.is_following:
             return
         elif isinstance(message, FollowRequest) and self._admit(follower, message):
-            self._start_stream(follower, message)
+            self._start_stream(follower, message, attributed=data[len(message.encode()) :] == MARK)
         elif isinstance(message, Query) and self._admit(follower, message):
             follower.respond(self._response(message), message.user or "", self._cluster_id)
 
@@ -232,11 +242,11 @@ class ReplayService(Closeable):
             return True
         return False
 
-    def _start_stream(self, follower: ReplaySession, request: FollowRequest) -> None:
+    def _start_stream(self, follower: ReplaySession, request: FollowRequest, *, attributed: bool) -> None:
         if (request.cluster or NO_CLUSTER) not in (NO_CLUSTER, self._cluster_id):
             follower.end(FollowEnd.OTHER_JOURNAL)
         else:
-            follower.begin(request, self._config.journal, self._event_log, self._cluster_id)
+            follower.begin(request, self._config.journal, self._event_log, self._cluster_id, attributed=attributed)
 
     def _has_slot_for(self, user: str) -> bool:
         active_users = [follower.user for follower in self._followers.values() if follower.is_following]

@@ -24,7 +24,7 @@ log = Log("seriatim.recorder")
 CYCLE_BYTES = 2 << 20
 """Maximum bytes sent to one follower per duty cycle, but always at least one message."""
 TIME_SLICE_S = 0.01
-"""Maximum time per duty cycle spent reading for one follower: a quiet session's events lie far apart in the log."""
+"""Time per duty cycle spent reading for one follower: a quiet session's events lie far apart in the log."""
 POSITION_INTERVAL_S = 1.0
 STALLED_S = 10.0
 """A follower that accepts nothing for this long while messages are queued is disconnected. It resumes from the log when
@@ -62,6 +62,11 @@ class ReplaySession:
         return self._source is not None
 
     @property
+    def is_responding(self) -> bool:
+        """True if the active request is a query."""
+        return isinstance(self._source, Response)
+
+    @property
     def next_seq(self) -> int:
         """The follower's position."""
         return self._source.next_seq if self._source is not None else 0
@@ -70,7 +75,9 @@ class ReplaySession:
         """Queue a message."""
         self._queue.append(message)
 
-    def begin(self, request: FollowRequest, journal: Path, event_log: EventLog, cluster_id: bytes) -> None:
+    def begin(
+        self, request: FollowRequest, journal: Path, event_log: EventLog, cluster_id: bytes, *, attributed: bool = False
+    ) -> None:
         """Start streaming what the follower has requested."""
         self._cluster_id, self.user = cluster_id, request.user or ""
         is_within_command = request.time is not None and request.from_index > 0
@@ -79,7 +86,7 @@ class ReplaySession:
         try:
             if request.content is FollowContent.EVENTS:
                 _check_in_journal(journal, after)
-                self._source = LogSource(event_log, request.from_seq, request.from_index, after)
+                self._source = LogSource(event_log, request.from_seq, request.from_index, after, attributed=attributed)
             else:
                 self._source = JournalSource(journal, request.from_seq, after)
         except READ_ERRORS as error:
@@ -100,18 +107,20 @@ class ReplaySession:
         self.send(FollowEnded(correlation_id=self.correlation_id, seq=seq, reason=reason).encode())
         self._ending = True
 
-    def do_work(self, end_seq: int, last_index: int | None = None, *, is_stale: bool = False) -> bool:
+    def do_work(
+        self, end_seq: int, last_index: int | None = None, *, is_stale: bool = False, response_s: float = 0.0
+    ) -> bool:
         """Send what the quota allows, up to block `last_index`. Return True if any work was done. `end_seq` is the end
         of the journal. While that `is_stale`, a peer that waits for more gets no heartbeat, and so gives this recorder
-        up.
+        up. A response may take `response_s`, if that is more than the time slice.
         """
         self._last_index = last_index
         now = time.monotonic()
         self._quota.refill(now)
         try:
-            if not is_stale or (not isinstance(self._source, Response) and self.next_seq <= end_seq):
+            if not is_stale or (not self.is_responding and self.next_seq <= end_seq):
                 self._send_position(now, end_seq)
-            sent = sum(self._offer_queued())
+            sent = sum(self._offer_queued(now + max(TIME_SLICE_S, response_s if self.is_responding else 0.0)))
         except AeronError:
             self.ended = True
             return False
@@ -132,10 +141,10 @@ class ReplaySession:
         )
         self.send(position.encode())
 
-    def _offer_queued(self) -> Iterator[int]:
+    def _offer_queued(self, deadline: float) -> Iterator[int]:
         """Offer queued messages, and yield the length of each one sent."""
-        sent, deadline = 0, time.monotonic() + TIME_SLICE_S
-        is_response = isinstance(self._source, Response)  # exempt from the quota: it is finite, and a client is waiting
+        sent = 0
+        is_response = self.is_responding  # exempt from the quota: it is finite, and a client is waiting
         while sent < CYCLE_BYTES and (self._queue or self._read(deadline)):
             if self._quota.is_spent and not is_response:
                 return

@@ -1,7 +1,8 @@
 //! The ledger: every session's live orders and positions, and for named sessions all that a checkpoint holds. It is a
 //! fold over the records of the event log, and never runs in a node.
 
-use crate::checkpoint::{LiveOrder, Position, SessionCheckpoint};
+use crate::checkpoint::{Execution, LiveOrder, Position, SessionCheckpoint};
+use crate::day_volumes::DayVolumes;
 use crate::encoding::{Decoder, Encoder};
 use crate::gateway_state::GatewayState;
 use crate::session::SessionLedger;
@@ -17,8 +18,9 @@ use sequencer::event_log::session_commands::bodies;
 use sequencer::replica::Replica;
 use std::collections::{BTreeSet, VecDeque};
 
-/// The version of the encoding.
-const VERSION: u8 = 1;
+/// The versions of the encoding.
+const WITHOUT_VOLUMES: u8 = 1;
+const WITH_VOLUMES: u8 = 2;
 
 /// The events of consecutive commands of one epoch, as the event log holds them.
 #[derive(Clone, Copy)]
@@ -51,6 +53,7 @@ pub struct Ledger<G> {
     /// The sessions whose checkpoint is due.
     due: BTreeSet<u32>,
     is_partial: bool,
+    day_volumes: Option<DayVolumes>,
     secret: Secret,
 }
 
@@ -58,7 +61,8 @@ impl<G: GatewayState> Ledger<G> {
     /// Creates the ledger of an empty log. `secret` keys the hashes of ids that clients choose.
     pub fn new(secret: Secret) -> Self {
         let (slots, trades, due) = Default::default();
-        Self { sessions: Vec::new(), slots, trades, due, is_partial: false, secret }
+        let day_volumes = Some(DayVolumes::default());
+        Self { sessions: Vec::new(), slots, trades, due, is_partial: false, day_volumes, secret }
     }
 
     /// Applies the next record. `replica` has executed at least that far; without one, no new session counts as named.
@@ -72,6 +76,9 @@ impl<G: GatewayState> Ledger<G> {
             let command = commands.next_if(|(at, _)| *at == seq).map_or(&[][..], |(_, body)| body);
             let frame = Frame { sender, number, command, epoch: record.epoch, replica };
             for row in rows {
+                if let Some(volumes) = &mut self.day_volumes {
+                    volumes.apply(row);
+                }
                 if row.is_two_sided() {
                     self.apply_trade(row, &frame);
                 } else {
@@ -150,7 +157,9 @@ impl<G: GatewayState> Ledger<G> {
     /// Completes a ledger that has missed the beginning of the log from a replica at the same position. Sessions whose
     /// first events were missed become [partial](SessionCheckpoint::is_partial).
     pub fn fill_gap(&mut self, replica: &Replica) {
-        self.is_partial |= replica.engine().last_trade_id() != 0;
+        if replica.engine().last_trade_id() != 0 {
+            (self.is_partial, self.day_volumes) = (true, None);
+        }
         for (id, session) in replica.sessions().iter() {
             let (slot, orders) = (self.slot_or_add(id, Some(replica)), replica.engine().live_orders_of(id));
             self.is_partial |= self.sessions[slot].fill_gap(orders, session.event_count, replica.position());
@@ -160,6 +169,11 @@ impl<G: GatewayState> Ledger<G> {
     /// Returns true if it has missed orders or trades at the beginning of the log.
     pub fn is_partial(&self) -> bool {
         self.is_partial
+    }
+
+    /// Returns the volumes of the current day; `None` if it has missed trades, or was encoded without them.
+    pub fn day_volumes(&self) -> Option<&DayVolumes> {
+        self.day_volumes.as_ref()
     }
 
     /// Drops what is no longer needed of the sessions that have expired in a replica at the same position.
@@ -227,18 +241,27 @@ impl<G: GatewayState> Ledger<G> {
         self.slot(session).into_iter().flat_map(|slot| self.sessions[slot].orders.sorted())
     }
 
+    /// Returns a named session's latest executions, oldest first.
+    pub fn executions_of(&self, session: u32) -> impl Iterator<Item = &Execution> {
+        self.slot(session).and_then(|slot| self.sessions[slot].named.as_ref()).into_iter().flat_map(|it| &it.executions)
+    }
+
     /// Returns every position with its session.
     pub fn positions(&self) -> impl Iterator<Item = (u32, Position)> {
         self.sessions.iter().flat_map(|session| session.positions().map(|position| (session.id, position)))
     }
 
     /// Encodes the ledger. After [`Ledger::prune`] the bytes depend only on the log. Unless `with_names`, every session
-    /// is written as if it had no name.
+    /// is written as if it had no name, and the day's volumes are omitted.
     pub fn encode(&self, with_names: bool) -> Vec<u8> {
         let mut bytes = Vec::new();
         let out = &mut Encoder(&mut bytes);
-        out.unsigned(VERSION);
+        let volumes = self.day_volumes().filter(|_| with_names);
+        out.unsigned(if volumes.is_some() { WITH_VOLUMES } else { WITHOUT_VOLUMES });
         out.unsigned(self.is_partial);
+        if let Some(volumes) = volumes {
+            volumes.write(out);
+        }
         out.count(self.trades.len());
         let mut previous_id = 0;
         for trade in &self.trades {
@@ -260,8 +283,9 @@ impl<G: GatewayState> Ledger<G> {
     /// Decodes a ledger. Returns `None` if it is malformed or of another version.
     pub fn decode(bytes: &[u8], secret: Secret) -> Option<Self> {
         let (input, mut ledger, mut trade_id) = (&mut Decoder(bytes), Self::new(secret), 0_u64);
-        input.unsigned().filter(|version: &u8| *version == VERSION)?;
+        let version = input.unsigned().filter(|version| [WITHOUT_VOLUMES, WITH_VOLUMES].contains(version))?;
         ledger.is_partial = input.flag()?;
+        ledger.day_volumes = if version == WITH_VOLUMES { Some(DayVolumes::read(input)?) } else { None };
         let trades = input.list(|input| {
             trade_id = trade_id.checked_add(input.unsigned()?)?;
             Some(TradeAccounts { trade_id, buyer: input.unsigned()?, seller: input.unsigned()? })

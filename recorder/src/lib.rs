@@ -3,7 +3,9 @@
 #![forbid(unsafe_code)]
 
 pub mod checkpoint;
+pub mod day_volumes;
 pub mod encoding;
+pub mod frame_rows;
 pub mod gateway_state;
 pub mod ledger;
 pub mod order_encoding;

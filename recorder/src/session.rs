@@ -33,7 +33,7 @@ pub struct NamedState<G> {
     pub stamp: Stamp,
     is_partial: bool,
     last_cl_ord_id: u64,
-    executions: VecDeque<Execution>,
+    pub executions: VecDeque<Execution>,
     last_evicted: u64,
     pub gateway: Option<G>,
     /// The event at which the next checkpoint is due.

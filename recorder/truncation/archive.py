@@ -12,8 +12,8 @@ from seriatim.journal.format.layout import scan, segment_path, unfinished_path
 from seriatim.journal.maintenance.backup import segment_snapshots
 from seriatim.journal.maintenance.verification import disk_mismatch
 from seriatim.journal.storage.claims import WarningLogger
-from seriatim.journal.storage.environment import used_bytes
 from seriatim.journal.storage.lock import WriterLock
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import adopt
 from seriatim.journal.system.permissions import make_folder, open_new
 from seriatim.recorder.event_log.layout import segments

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from seriatim.config import RetentionPolicy
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.claims import WarningLogger, readers
-from seriatim.journal.storage.environment import used_bytes
+from seriatim.journal.storage.meta_pages import used_bytes
 
 SEGMENTS_MIN = 2
 """Every start of a node reads the last two segments."""

@@ -1,8 +1,8 @@
 """Truncates a journal from the front, by whole segments, as far as they are no longer needed.
 
-Recovery needs the blocks after the oldest snapshot, and each reader the blocks after its claim. A command is removed
-only if an event log holds its events, which is verified by reading them again. The new start is durable before any
-segment is removed, and segments are removed oldest first, so a power cut always leaves a valid journal.
+Recovery needs the blocks after the newest few snapshots, and each reader the blocks after its claim. A command is
+removed only if an event log holds its events, which is verified by reading them again. The new start is durable before
+any segment is removed, and segments are removed oldest first, so a power cut always leaves a valid journal.
 """
 
 from contextlib import suppress
@@ -29,6 +29,7 @@ from seriatim.recorder.event_log.layout import read_start
 from seriatim.recorder.truncation.archive import add_segment_snapshots
 from seriatim.recorder.truncation.holds import Excess, Hold, claim_holds, lacks_space
 from seriatim.sequencer.recovery.snapshot_file import load_snapshot
+from seriatim.sequencer.recovery.snapshot_store import recovery_snapshots
 
 SNAPSHOTS_MIN = 2
 """Valid snapshots required: with only one, a single damaged file would lose all earlier state."""
@@ -138,11 +139,11 @@ def _end_time_ns(folder: Path, first_index: int) -> int:
 
 
 def _snapshot_hold(folder: Path) -> Hold:
-    """The hold of the oldest snapshot, going by its file name."""
-    snapshots = scan(folder).snapshots
+    """The hold of the oldest snapshot that recovery needs, going by its file name."""
+    snapshots = recovery_snapshots(folder)
     if len(snapshots) < SNAPSHOTS_MIN:
         return Hold("snapshots", 0, _too_few_snapshots(len(snapshots)))
-    return Hold("snapshots", snapshots[0] + 1, f"the oldest of its snapshots was taken after block {snapshots[0]}")
+    return Hold("snapshots", snapshots[0] + 1, f"a recovery may need its snapshot after block {snapshots[0]}")
 
 
 def _too_few_snapshots(count: int) -> str:
@@ -150,9 +151,9 @@ def _too_few_snapshots(count: int) -> str:
 
 
 def _snapshot_problem(reader: JournalReader, key: bytes) -> str:
-    """The problem if too few snapshots load, else empty. Tries all of them, because any may be needed."""
+    """The problem if too few of the snapshots for recovery load, else empty."""
     valid_count = 0
-    for index in scan(reader.folder).snapshots:
+    for index in recovery_snapshots(reader.folder):
         with suppress(SnapshotRefused, HistoryTruncated, OSError):  # recovery logs it and uses another
             load_snapshot(snapshot_path(reader.folder, index), reader, key).close()
             valid_count += 1
@@ -205,7 +206,7 @@ def _last_seq(folder: Path, first_index: int, end_index: int) -> int:
 
 
 def _remove(reader: JournalReader, removable: list[int], first_index: int) -> int:
-    """Make `first_index` the journal's start and remove the earlier segments. Return their total size."""
+    """Make `first_index` the journal's start and remove all earlier files. Return the size of those segments."""
     sync_folder(reader.folder)  # make the snapshots' names durable: their writer's flush may have failed
     reader.meta.set_first_segment(first_index)
     removed_bytes = 0
@@ -214,4 +215,7 @@ def _remove(reader: JournalReader, removable: list[int], first_index: int) -> in
         removed_bytes += path.stat().st_size
         discard(path)
         sync_folder(reader.folder)
+    for index in scan(reader.folder).snapshots:
+        if index < first_index - 1:
+            snapshot_path(reader.folder, index).unlink(missing_ok=True)
     return removed_bytes

@@ -7,7 +7,7 @@ from seriatim.errors import OverrideRefused, PoisonMessage
 from seriatim.journal import JournalReader, Meta
 from seriatim.journal.format.block import crc32c
 from seriatim.journal.storage.lock import WriterLock
-from seriatim.sequencer.recovery.overrides import seal
+from seriatim.sequencer.recovery.overrides import reseal_override, seal
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 
@@ -16,8 +16,9 @@ log = Log("seriatim.journal")
 MEMBER_ADVICE = ". A member can stop on a command before its journal shows it: start it, and skip when it stops again"
 
 
-def skip_poison(folder: Path, seq: int, key: bytes) -> None:
-    """Write the override that skips `seq`, which must be the command on which a replay of the journal fails.
+def skip_poison(folder: Path, seq: int, key: bytes, old_key: bytes | None = None) -> None:
+    """Write the override that skips `seq`, which must be the command on which a replay of the journal fails. With
+    `old_key`, it must be a command that was skipped with that key.
 
     Raises `OverrideRefused` if it is not, `NotAJournal` for a directory without a journal, and `JournalLocked` while a
     node is running on it.
@@ -28,6 +29,9 @@ def skip_poison(folder: Path, seq: int, key: bytes) -> None:
     try:
         with JournalReader(folder) as reader:
             reader.check_complete()
+            if old_key is not None:
+                reseal_override(reader.meta, seq, old_key, key)
+                return
             _check_poison(reader, seq, key)
             crc = _frame_crc(reader, seq)
             reader.meta.put_skip(seq, seal(key, reader.meta.cluster_id, seq, crc))

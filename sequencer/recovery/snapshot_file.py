@@ -13,7 +13,7 @@ from seriatim.errors import SnapshotRefused
 from seriatim.journal import JournalReader
 from seriatim.journal.format.layout import sync_folder
 from seriatim.journal.system.permissions import open_new
-from seriatim.sequencer.recovery.overrides import authenticated_skips
+from seriatim.sequencer.recovery.overrides import SkipWatch
 from seriatim.sequencer.replica import Replica
 
 MAGIC = b"SRTMREPL"
@@ -90,14 +90,15 @@ def _copy_access(fd: int, path: Path) -> None:
 
 
 def load_snapshot(path: Path, reader: JournalReader, key: bytes, kind: type[R] = Replica) -> R:
-    """Load a replica from a file, with the overrides of the reader's journal, and position the reader at the next
-    block.
+    """Load a replica from a file, and position the reader at the next block. The replica gets the journal's overrides,
+    also new ones while the reader is open.
 
     Raises SnapshotRefused if the file is not a valid snapshot of this journal, OSError if it cannot be read,
     OverrideRefused, and HistoryTruncated if the next block was truncated.
     """
     try:
-        replica = kind.load(read_snapshot(path), reader.meta.cluster_id, authenticated_skips(reader.meta, key))
+        snapshot = read_snapshot(path)
+        replica = SkipWatch(lambda: reader, key).attach(kind.load(snapshot, reader.meta.cluster_id))
     except SnapshotRefused as error:
         raise SnapshotRefused(f"{path} cannot be loaded for the journal in {reader.folder}: {error}") from None
     try:

@@ -6,22 +6,26 @@ A journal's snapshots are in its own directory, a publisher's in that of its log
 
 import os
 import time
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
 from seriatim.errors import SnapshotRefused
-from seriatim.journal import HistoryTruncated, JournalReader
+from seriatim.journal import HistoryTruncated, JournalError, JournalReader
 from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.journal.storage.claims import WarningLogger, readers
 from seriatim.journal.storage.meta import Meta
 from seriatim.journal.system.permissions import file_mode
-from seriatim.sequencer.recovery.overrides import authenticated_skips
+from seriatim.sequencer.recovery.overrides import SkipWatch
 from seriatim.sequencer.recovery.snapshot_file import R, load_snapshot, read_snapshot, write_atomically
 from seriatim.sequencer.replica import Replica, State
 
 SNAPSHOTS_RETAINED = 3
-"""Snapshots retained. If the newest is damaged, the previous one only makes recovery a little slower."""
+"""Snapshots retained for recovery. If the newest is damaged, the previous one only makes it a little slower."""
+HISTORY_INTERVAL_COMMANDS = 1_000_000
+"""Commands between the older snapshots, from which past moments are read: a fraction of a second of replay."""
+HISTORY_BYTES_PER_COMMAND = 8
+"""Large snapshots are further apart, so that they take less time and space than the commands between them."""
 ABANDONED_AFTER_S = 600
 """No writer takes this long between the last byte of a snapshot and its renaming."""
 
@@ -51,16 +55,52 @@ def store_snapshot(
     return path
 
 
-def _expired_snapshots(folder: Path) -> set[Path]:
-    """The snapshots to delete: all except the newest few and those that lagging readers would restart from. Age goes by
+def history_interval(snapshot_bytes: int) -> int:
+    """The commands after a snapshot of this size until the next one that is kept for reading past moments."""
+    return max(HISTORY_INTERVAL_COMMANDS, snapshot_bytes // HISTORY_BYTES_PER_COMMAND)
+
+
+def recovery_snapshots(folder: Path) -> list[int]:
+    """The newest few snapshots and those that lagging readers would restart from, by ascending index. Age goes by
     mtime, because after the journal has lost its last blocks, an older snapshot can have a higher index.
     """
-    indices = scan(folder).snapshots
-    by_age = sorted(indices, key=lambda index: snapshot_path(folder, index).stat().st_mtime_ns)
-    needed = {
-        max((index for index in indices if index <= reader.claimed.index), default=0) for reader in readers(folder)
-    }
-    return {snapshot_path(folder, index) for index in set(by_age[:-SNAPSHOTS_RETAINED]) - needed}
+    times_ns = {}
+    for index in scan(folder).snapshots:
+        with suppress(FileNotFoundError):  # another process has just deleted it
+            times_ns[index] = snapshot_path(folder, index).stat().st_mtime_ns
+    claimed = (reader.claimed.index for reader in readers(folder))
+    needed = {max((index for index in times_ns if index <= last), default=0) for last in claimed} - {0}
+    return sorted(needed.union(sorted(times_ns, key=times_ns.__getitem__)[-SNAPSHOTS_RETAINED:]))
+
+
+def _expired_snapshots(folder: Path) -> set[Path]:
+    """The snapshots to delete: those that recovery does not need, except a journal's history."""
+    contents = scan(folder)
+    older = sorted(set(contents.snapshots).difference(recovery_snapshots(folder)))
+    history = older.copy() if contents.has_meta else []
+    if history:
+        # Those that are kept were checked earlier, so this stops at the first. After an error the next call continues.
+        with suppress(JournalError, FileNotFoundError), JournalReader(folder) as reader:
+            history = [index for index in history if index >= reader.first_index - 1]
+            while history and not _extends_history(reader, history):
+                history.pop()
+    return {snapshot_path(folder, index) for index in set(older) - set(history)}
+
+
+def _extends_history(reader: JournalReader, indices: list[int]) -> bool:
+    """True if the last of these snapshots is far enough after the one before, and the journal continues it."""
+    due_seq = 0 if reader.first_index > 1 else history_interval(0)
+    for index in indices[-2:-1]:
+        reader.seek(index + 1)
+        if (block := reader.step()) is not None:
+            due_seq = block.first_seq - 1 + history_interval(snapshot_path(reader.folder, index).stat().st_size)
+    reader.seek(indices[-1] + 1)
+    if (block := reader.step()) is None or block.first_seq <= due_seq:
+        return False
+    data = read_snapshot(snapshot_path(reader.folder, indices[-1]))
+    with suppress(SnapshotRefused), Replica.load(data, reader.meta.cluster_id) as replica:
+        return replica.state.header_hash == block.previous_hash
+    return False
 
 
 def _abandoned_files(folder: Path) -> set[Path]:
@@ -122,7 +162,26 @@ def missing_snapshot(folder: Path, log: WarningLogger) -> str | None:
     return f"{folder} begins with block {first_index} and has no valid snapshot, so no node can start on it"
 
 
+def damaged_snapshots(folder: Path) -> list[str]:
+    """An error message for each snapshot that does not load. Propagates errors from opening the journal's `Meta`."""
+    problems: list[str] = []
+
+    def note(path: Path, error: Exception) -> None:
+        if not isinstance(error, FileNotFoundError):  # the recorder has replaced it
+            problems.append(f"{path.name} does not load, and readers skip it: {error}")
+
+    for _ in _load_each(folder, scan(folder).snapshots, note):
+        pass
+    return problems
+
+
 def _loadable(folder: Path, indices: Iterable[int], log: WarningLogger) -> Iterator[tuple[int, bytes]]:
+    return _load_each(folder, indices, lambda path, error: log.warning("snapshot skipped", error=f"{path}: {error}"))
+
+
+def _load_each(
+    folder: Path, indices: Iterable[int], on_error: Callable[[Path, Exception], object]
+) -> Iterator[tuple[int, bytes]]:
     with Meta(folder) as meta:
         cluster_id = meta.cluster_id
     for index in indices:
@@ -133,7 +192,7 @@ def _loadable(folder: Path, indices: Iterable[int], log: WarningLogger) -> Itera
                     raise SnapshotRefused("its last block does not match its file name")
                 yield index, replica.state.header_hash
         except (SnapshotRefused, OSError) as error:
-            log.warning("snapshot skipped", error=f"{path}: {error}")
+            on_error(path, error)
 
 
 def _load_first_valid(
@@ -163,4 +222,4 @@ def _empty_replica(reader: JournalReader, key: bytes, kind: type[R]) -> R:
             first,
         )
     reader.seek(1)
-    return kind(authenticated_skips(reader.meta, key))
+    return SkipWatch(lambda: reader, key).attach(kind())

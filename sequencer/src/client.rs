@@ -14,6 +14,10 @@ pub use session::{ClientSession, EGRESS_FRAME_BYTES_MIN, RESEND_DELAY_NS, RESPON
 
 use crate::session::gateway_numbers::GatewayNumbers;
 
+/// Lowest correlation id of a `Connect` or a logon. It is far above any command number, with which it shares a field of
+/// `Refused`.
+pub const CORRELATION_ID_MIN: u64 = 1 << 62;
+
 /// Destination of outbound frames.
 pub trait FrameOutput {
     /// Appends a frame of at most `bytes_max`. `write` writes the frame and returns its length.

@@ -210,7 +210,7 @@ impl<A: ResponseStreams> Node<A> {
         let delivery = self.egress.connections.flush(&mut self.lost);
         for connection in self.lost.drain(..) {
             self.counts.cut += 1;
-            self.egress.connections.cut(connection);
+            self.streams.cut(connection, &mut self.egress.connections);
         }
         delivery
     }

@@ -266,6 +266,11 @@ impl Replica {
         Ok(block.count)
     }
 
+    /// Notes the end of a block whose frames were passed to [`Replica::apply`] while it was being built.
+    pub fn end_block(&mut self, position: LogPosition) {
+        self.log = position;
+    }
+
     /// Executes the next frame of the log.
     #[inline(always)]
     pub fn apply(&mut self, frame: &SequencedFrame) -> Result<Applied, BlockError> {

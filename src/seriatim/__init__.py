@@ -3,8 +3,9 @@
     with Node(NodeConfig(journal=folder)), Client() as client:
         client.call(order)
 
-`Node` and `Client` are the bus. `Recorder`, `EventLog` and `follow` give its history. `seriatim.schemas` has the
-messages, `seriatim.engine` the matching engine, `seriatim.journal` the log on disk, and `seriatim.aeron` the transport.
+`Node` and `Client` are the bus. `Recorder`, `EventLog` and `follow` give its history, and `open_journal` gives it
+as tables. `seriatim.schemas` has the messages, `seriatim.engine` the matching engine, `seriatim.journal` the log on
+disk, and `seriatim.aeron` the transport.
 Names are imported on first use, so that importing one part does not load the others.
 """
 
@@ -17,6 +18,7 @@ from seriatim._aliases import AliasImporter
 if TYPE_CHECKING:
     from seriatim.client import AsyncClient, Client, Link, administer
     from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
+    from seriatim.dataset.journal import open_journal
     from seriatim.errors import SeriatimError
     from seriatim.recorder import Recorder
     from seriatim.recorder.event_log import EventLog
@@ -39,6 +41,7 @@ __all__ = [
     "administer",
     "follow",
     "follow_async",
+    "open_journal",
 ]
 
 _MODULES = {
@@ -56,6 +59,7 @@ _MODULES = {
     "administer": "seriatim.client",
     "follow": "seriatim.recorder.follow",
     "follow_async": "seriatim.recorder.follow",
+    "open_journal": "seriatim.dataset.journal",
 }
 
 sys.meta_path.insert(0, AliasImporter())

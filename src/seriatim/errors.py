@@ -185,6 +185,18 @@ class PositionGone(SeriatimError):
         self.seq = seq
 
 
+class InvalidMoment(SeriatimError, ValueError):
+    """A seq or time cannot be parsed, is ambiguous, or is outside the journal."""
+
+
+class OrderNotFound(SeriatimError, LookupError):
+    """No order in the journal, or in the chosen range of it, has had this id."""
+
+
+class QueryFailed(SeriatimError):
+    """A query of a journal is invalid, or could not be completed."""
+
+
 class LogRewound(SeriatimError):
     """Entries that a follower has read were lost in a restore, or in a crash of a `relaxed` node. Discard everything
     from `seq` on, then follow from there.

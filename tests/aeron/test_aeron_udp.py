@@ -1,7 +1,10 @@
 """Streams over UDP on the loopback interface: unicast, many destinations, multicast, spies."""
 
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
 import pytest
-from aeron_help import offer_until_sent, receive, wait_for
+from aeron_help import offer_until_sent, receive, run_program, wait_for
 
 from seriatim.aeron import Aeron, AeronError, Channel, ImageEvent, MediaDriver
 from seriatim.tools.supervisor.helpers import free_port
@@ -32,6 +35,54 @@ def test_a_channel_can_be_reused_while_the_driver_is_still_closing_it(driver: Me
         for _ in range(100):  # the driver refuses some of these as temporarily unavailable
             aeron.add_subscription(channel, 1).close()
             other.add_subscription(channel, 1).close()
+
+
+def test_messages_flow_while_the_driver_allocates_a_log_buffer() -> None:
+    large = f"aeron:ipc?term-length={256 << 20}|sparse=false"
+    with MediaDriver() as driver, Aeron(driver) as aeron, Aeron(driver, driver_timeout_ms=120_000) as other:
+        subscription = aeron.add_subscription(Channel.udp(ANY_PORT), 1)
+        publication = aeron.add_exclusive_publication(wait_for(lambda: subscription.resolved_channel), 1)
+        wait_for(lambda: publication.is_connected)
+
+        def send_during_allocation() -> bool:
+            """Returns True if a message was sent after the buffer's file appeared, and arrived before it was full."""
+            folder = Path(driver.dir, "publications")
+            before = set(folder.iterdir())
+            with ThreadPoolExecutor(1) as pool:
+                adding = pool.submit(other.add_exclusive_publication, large, 2)
+                (file,) = wait_for(lambda: set(folder.iterdir()) - before)
+                offer_until_sent(lambda: publication.offer(b"meanwhile"))
+                receive(subscription, 1)
+                is_unfinished = file.stat().st_blocks * 512 < 3 * 256 << 20
+                adding.result().close()
+            return is_unfinished
+
+        assert any(send_during_allocation() for _ in range(3))
+
+
+CONNECTION_BURST = """
+import os, socket, struct, time
+from seriatim.aeron import Aeron, MediaDriver
+
+with MediaDriver(os.environ["FOLDER"]) as driver, Aeron(driver, driver_timeout_ms=120_000) as aeron:
+    subscription = aeron.add_subscription("aeron:udp?endpoint=127.0.0.1:0|sparse=false", 1)
+    while not subscription.resolved_endpoint:
+        time.sleep(0.001)
+    with socket.socket(type=socket.SOCK_DGRAM) as peer:
+        peer.connect(("127.0.0.1", int(subscription.resolved_endpoint.split(":")[1])))
+        waiting = set(range(600))
+        while waiting:
+            for session in sorted(waiting):  # SETUP frames; the others arrive while the first buffer is allocated
+                term_bytes = 64 << 10 if session else 32 << 20
+                peer.send(struct.pack("<iBBH8i", 40, 0, 0, 5, 0, session, 1, 0, 0, term_bytes, 1408, 0))
+            time.sleep(0.01)
+            waiting -= {image.session_id for image in subscription.images}
+"""
+
+
+def test_a_driver_accepts_more_connections_at_once_than_its_conductor_can_queue(tmp_path: Path) -> None:
+    result = run_program(CONNECTION_BURST, 120, FOLDER=str(tmp_path / "driver"))  # a deadlocked driver cannot be closed
+    assert result.returncode == 0, result.stderr
 
 
 def test_a_publication_sends_to_destinations_added_manually(aeron: Aeron, stream_id: int) -> None:

@@ -1,4 +1,4 @@
-"""Many tasks share one `AsyncClient`: each gets its own result, in order, and for work that grows with their number."""
+"""Many tasks share one `AsyncClient`: each gets its own result, in order, at a cost linear in their number."""
 
 import asyncio
 import shutil

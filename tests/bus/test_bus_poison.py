@@ -144,6 +144,19 @@ def test_only_the_command_that_fails_can_be_skipped(venue: SupervisedNode, journ
     assert journal_info(journal).skipped == (seq,)
 
 
+def test_a_skip_is_signed_again_after_a_key_change(venue: SupervisedNode, journal: Path, key_file: Path):
+    with suppress(OutcomeUnknown), Client(replace(config(venue), reconnect_s=0.0)) as client:
+        seq = crash_on_poison(venue, client)
+    skip = "skip", seq, journal, "--key-file", key_file
+    assert journal_command(*skip).returncode == 0
+    old_key_file = key_file.rename(key_file.with_name("old-key"))
+    key_file.write_bytes(b"new")
+    assert "--old-key-file" in journal_command(*skip).stderr
+    assert "with the old key" in journal_command(*skip, "--old-key-file", key_file).stderr
+    assert journal_command(*skip, "--old-key-file", old_key_file).returncode == 0
+    venue.start()
+
+
 def test_a_forged_or_misplaced_override_is_refused(venue: SupervisedNode, journal: Path, key_file: Path):
     with suppress(OutcomeUnknown), Client(replace(config(venue), reconnect_s=0.0)) as client:
         seq = crash_on_poison(venue, client)

@@ -1,6 +1,6 @@
 """Clients that trade through the gateways as the guides describe, and a check of each against the journal.
 
-They only buy, and each order has a unique quantity. A seller on the bus fills their orders, also while they are away.
+They only buy, and each order has a unique quantity. A seller on the bus fills their orders, even while they are away.
 """
 
 import itertools
@@ -61,7 +61,10 @@ class FixBuyer:
         self.sent: list[int] = []
 
     def acknowledged(self) -> int:
-        return sum(report[150] == "0" for report in self.firm.reports())
+        reports = self.firm.reports()
+        rejects = [str(report) for report in reports if report[150] == "8"]
+        assert not rejects, rejects[0]
+        return sum(report[150] == "0" for report in reports)
 
     def logons(self) -> int:
         """The number of `Logon` messages that it has sent."""

@@ -100,7 +100,8 @@ def gateway_venue(folder: Path, fix_clients: str) -> Iterator[GatewayVenue]:
             stack.callback(part.close)
         config = client_config(cluster.config, aeron_dir=sites[1].aeron_dir, key=cluster.key, timeout_s=BOUND_S)
         venue = GatewayVenue(cluster, recorders, publishers, sites, config)
-        venue.start()
+        start_together([*cluster.members, *(site.driver for site in sites)])
         with Client(config) as operator:
             administer(operator, instrument())
+        venue.start()
         yield venue

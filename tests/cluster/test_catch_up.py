@@ -90,9 +90,9 @@ class Members:
         service.set_status({"id": member, "role": role, "state": "running", **numbers, **status})
         return service
 
-    def wait_served(self) -> None:
-        """Wait until members 2 and 3 respond."""
-        wait_for(lambda: all(member["responds"] for member in cluster_status(self.cluster, 10)["members"][1:]), 60)
+    def wait_served(self, last: int = 3) -> None:
+        """Wait until the members from 2 to `last` respond."""
+        wait_for(lambda: all(member["responds"] for member in cluster_status(self.cluster, 10)["members"][1:last]), 60)
 
     def catch_up(self) -> None:
         catch_up(lambda: self.cluster, 1, self.config(1), BLOCKS, self.stop)
@@ -401,13 +401,14 @@ def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(memb
     wait_for(lambda: cluster_status(members.cluster)["members"][0].get("state") == "new")
 
 
-@pytest.mark.parametrize(("role", "timeout_s"), [("follower", 0.5), ("candidate", 3600.0)])
+@pytest.mark.parametrize(("role", "timeout_s"), [("follower", 2.0), ("candidate", 3600.0)])
 def test_a_member_rejoins_if_no_segment_holds_the_blocks_that_it_needs_and_at_once_if_there_is_no_leader(
     members: Members, monkeypatch: pytest.MonkeyPatch, role: str, timeout_s: float
 ):
     monkeypatch.setattr(copier, "TIMEOUT_S", timeout_s)
     members.store(2, 20)
     members.serve(2, role)
+    members.wait_served(last=2)
     reported = []
     catch_up(lambda: members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=reported.append)
     assert (reported[0], reported[-1]) == (0, 20)

@@ -34,7 +34,7 @@ def test_the_cluster_file_supplies_members_and_recorders_unless_a_recorder_is_gi
     assert client_config(load_cluster(file), recorder="aeron:ipc").recorders == ()
 
 
-def test_settings_gain_the_channels_that_their_file_gains_unless_they_are_the_programs_own(
+def test_settings_pick_up_new_channels_from_the_cluster_file_unless_they_were_set_explicitly(
     file: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.setattr(file_watch, "POLL_INTERVAL_S", 0)

@@ -138,6 +138,17 @@ def test_logons_and_orders_for_a_new_instrument_wait_for_the_next_leader(venue: 
         assert early.receive(BOUND_S)[150] == "0"
 
 
+@pytest.mark.serial
+def test_a_new_instrument_is_traded_whichever_recorder_hangs(venue: GatewayVenue):
+    with fix_client(venue.sites[0], "WATCHER") as fix, Client(venue.config) as operator:
+        for number, recorder in enumerate(venue.recorders.values(), 5):
+            administer(operator, instrument(number))
+            with suspended(recorder):
+                fix.send("D", order(str(number), 1, 1, "1", f"OAK{number}"))
+                report = fix.receive(BOUND_S)
+            assert report[150] == "0", report
+
+
 def test_market_data_continues_without_a_gap_while_any_publisher_runs(venue: GatewayVenue):
     first, second = venue.sites
     with Client(venue.config) as trader, ExitStack() as stack:

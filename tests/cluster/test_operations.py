@@ -288,7 +288,7 @@ peer = "c:1\""""
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_a_table_is_removed_from_a_file_as_an_editor_has_saved_it(tmp_path: Path, encoding: str):
+def test_a_member_table_is_removed_whatever_the_encoding_and_line_endings(tmp_path: Path, encoding: str):
     (file := tmp_path / "cluster.toml").write_text(TABLES, encoding=encoding, newline="\r\n")
     assert without_member(file, 2) == TABLES[: TABLES.index("[ member")] + TABLES[TABLES.index("# The third") :]
     assert without_member(file, 3) == TABLES[: TABLES.index("[member.3]")]

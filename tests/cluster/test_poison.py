@@ -7,9 +7,10 @@ from pathlib import Path
 import pytest
 
 from seriatim.errors import OutcomeUnknown
+from seriatim.recorder.event_log import EventLog
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.process import start_together
-from tests.bus.bus_help import order, popen
+from tests.bus.bus_help import order, popen, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,
     client_of,
@@ -21,6 +22,7 @@ from tests.cluster.cluster_help import (
     wait_logged,
 )
 from tests.command_line import error_of
+from tests.recorder.recorder_help import RecorderProcess
 
 POISON_ID = 999_999
 
@@ -52,9 +54,15 @@ def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_th
         leader.stop()  # so that the command is only in segments
         start_together([leader, follower])
         seq = trade(cluster, 20_000)
-        absent.start()
-        wait_logged(absent, "blocks copied")
-        wait_executed(absent, seq)
+        options = "--key-file", str(cluster.key_file)
+        with RecorderProcess(absent.journal, tmp_path / "events", str(tmp_path / "no-driver"), *options) as recorder:
+            recorder.wait_for("caught up", BOUND_S)
+            absent.start()
+            wait_logged(absent, "blocks copied")
+            wait_executed(absent, seq)
+            with EventLog(recorder.log) as events:
+                wait_for(lambda: events.next_seq > seq or recorder.process.poll(), BOUND_S)
+            assert recorder.stop()["seq"] >= seq
 
 
 def test_a_member_whose_journal_lacks_the_command_is_to_be_started_again(tmp_path: Path):

@@ -34,6 +34,7 @@ from seriatim.tools.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import has_logged, wait_for
 from tests.cluster.cluster_help import BOUND_S, header_hashes, new_cluster, standby_process, trade, wait_shown
 from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log  # noqa: F401 - a fixture
+from tests.cluster.test_late_skips import advance, put_skip, running_recorder, state_with_skip
 from tests.command_line import error_of
 
 FOLLOWER = {"role": "follower", "state": "running", "term": 2, "leader": 1, "peers": [], "logic_version": 7}
@@ -159,6 +160,19 @@ def test_a_standby_continues_from_a_snapshot_with_the_journal_s_age_schemas_and_
     members.assert_recovers(25)
     with Meta(members.own) as meta:
         assert (meta.created_ns, meta.schemas(), meta.skips()) == (4711, schemas, {3: skip})
+
+
+@pytest.mark.parametrize("is_block_first", [False, True])
+def test_a_running_recorder_applies_the_skip_that_its_standby_copies(members: Members, is_block_first: bool):
+    source = serving(members, 2, BLOCKS)
+    if not is_block_first:
+        put_skip(members, 2)
+    with running_recorder(members) as step, running_standby(members, source), Meta(members.own) as meta:
+        wait_copied(members)
+        if is_block_first:
+            put_skip(members, 2)
+            wait_for(meta.skips, BOUND_S)
+        assert advance(step) == state_with_skip(members)
 
 
 def test_a_standby_claims_its_next_blocks_on_every_member_and_repairs_its_own(members: Members):

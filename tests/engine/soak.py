@@ -102,8 +102,8 @@ def main() -> int:
     """Run the command and return its exit status."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--steps", type=int, default=100_000, help="total number of steps")
-    parser.add_argument("--seed", type=int, default=1, help="seed of the first session")
-    parser.add_argument("--session", type=int, default=1_000, help="steps per session")
+    parser.add_argument("--seed", type=int, default=1, help="seed of the first round")
+    parser.add_argument("--session", type=int, default=1_000, help="steps per round; each has new engines")
     parser.add_argument("--file", type=Path, default=Path("difference.txt"), help="file for the failing steps")
     parser.add_argument("--replay", type=Path, help="replay the steps in this file instead")
     parser.add_argument("--orders-max", type=int, default=1 << 22, help="limit of live orders in a replay")

@@ -1,5 +1,6 @@
 """FIX market data from a real gateway, read by QuickFIX, QuickFIX/J and `FixClient` while others trade."""
 
+import itertools
 import ssl
 import time
 from collections.abc import Callable, Iterator
@@ -82,6 +83,19 @@ def is_snapshot(message: Message) -> bool:
     return message.kind == "W"
 
 
+def wait_for_snapshot(firm: Firm, name: str, entry_types: list[str]) -> None:
+    """Request snapshots until one has these entry types. Market data may lag behind the execution reports."""
+    deadline = time.monotonic() + 20
+    for attempt in itertools.count():
+        request_id = f"{name} {attempt}"
+        firm.send("V", {**REQUEST, 262: request_id, 263: 0}, groups=[*ENTRY_TYPE_GROUPS, OAK])
+        snapshot = firm.wait(lambda message, request_id=request_id: message.get(262) == request_id)
+        if [entry[269] for entry in entries(snapshot)] == entry_types:
+            return
+        assert time.monotonic() < deadline, snapshot
+        time.sleep(0.05)
+
+
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_firm_sees_the_book_and_each_trade(venue: MarketDataVenue, engine: type[Firm], tmp_path: Path, version: str):
     if engine is QuickFix and not SPECS:
@@ -106,14 +120,11 @@ def test_a_firm_sees_the_book_and_each_trade(venue: MarketDataVenue, engine: typ
         ]
         kinds = [message.kind for message in firm.inbound if message.get(262) == "book"]
         firm.send("V", {**REQUEST, 263: 2}, groups=[*ENTRY_TYPE_GROUPS, OAK])
-        firm.send("V", {**REQUEST, 262: "then", 263: 0}, groups=[*ENTRY_TYPE_GROUPS, OAK])
-        firm.wait(lambda message: message.get(262) == "then")  # the unsubscribe has been processed too
+        wait_for_snapshot(firm, "unsubscribed", ["2"])  # only the last trade
         trader.send("D", order("unseen", 1, 10, "50.25"))
+        wait_for_snapshot(firm, "bid", ["0", "2"])
         trader.send("F", {11: "off", 41: "unseen", 55: "OAK", 54: 1, 60: TIME})
-        while trader.receive()[39] != "4":
-            pass
-        firm.send("V", {**REQUEST, 262: "again", 263: 0}, groups=[*ENTRY_TYPE_GROUPS, OAK])
-        assert entries(firm.wait(lambda message: message.get(262) == "again"))[0][269] == "2", "the last trade"
+        wait_for_snapshot(firm, "cancelled", ["2"])
         assert [message.kind for message in firm.inbound if message.get(262) == "book"] == kinds
         # QuickFIX rejects its first snapshot for lacking LastUpdateTime (779).
         expected_rejects = ["|371=779|"] * (engine is QuickFix and version == "FIXT.1.1")

@@ -15,6 +15,8 @@ key is `KEY`.
 - `tight`: the same with format 3.
 - `wal`: version 7; journal format 4, as a killed node leaves it: with blocks only in its write-ahead log.
 - `addressed`: version 6, then 7, see `addressed.py`; with a snapshot of tenants and statuses.
+
+`wal.meta.xz` is the `meta.lmdb` of `wal` after one more write, which has added its checksum.
 """
 
 import io

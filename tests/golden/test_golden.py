@@ -14,7 +14,7 @@ from seriatim.engine import EventKind, NewOrder, PhaseChanged, Rejected, RejectR
 from seriatim.engine.reference import ReferenceEngine
 from seriatim.engine.settings import settings_of
 from seriatim.errors import OverrideRefused
-from seriatim.journal import JournalReader, verify
+from seriatim.journal import JournalDamaged, JournalReader, Meta, verify
 from seriatim.recorder.event_log import EventLog
 from seriatim.schemas import SCHEMA, Command
 from seriatim.sequencer.settings import venue_settings
@@ -76,6 +76,26 @@ def test_the_journals_from_format_2_on_hold_packed_blocks_and_the_older_ones_non
 
 def test_the_newest_blocks_of_the_wal_journal_are_only_in_its_write_ahead_log(tmp_path: Path):
     assert verify(unpacked("wal", tmp_path)).unfiled_blocks > 2
+
+
+def test_the_checksum_of_meta_is_reproduced_and_checked(tmp_path: Path):
+    journal, stored = unpacked("wal", tmp_path), lzma.decompress((HERE / "wal.meta.xz").read_bytes())
+    with Meta(journal) as meta:
+        assert b"checksum" not in meta.entries()
+        meta.set_vote(meta.vote)
+        rewritten = meta.entries()
+    (journal / "meta.lmdb").write_bytes(stored)
+    with Meta(journal) as meta:
+        assert meta.entries() == rewritten
+    (journal / "meta.lmdb").write_bytes(stored.replace(rewritten[b"cluster"], bytes(16)))
+    with pytest.raises(JournalDamaged, match="checksum"):
+        Meta(journal)
+
+
+def test_only_format_4_gets_that_checksum_because_older_releases_would_not_update_it(name: str, journal: Path):
+    with Meta(journal) as meta:
+        meta.set_vote(meta.vote)
+        assert (b"checksum" in meta.entries()) == (name == "wal")
 
 
 def frames(journal: Path):

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from seriatim.journal import Block, JournalDamaged
 from seriatim.journal.format.block import ENTRY_MEMBERSHIP, HEADER, HEADER_BYTES
-from seriatim.journal.maintenance.verification_worker import check_frames
+from seriatim.journal.maintenance.stretches import check_frames
 from seriatim.schemas import Command
 
 COMMANDS = st.lists(st.binary(max_size=200), max_size=30)

@@ -1,9 +1,7 @@
-"""Corruption on disk. Anything that might crash runs in a child process."""
+"""Corruption on disk."""
 
 import os
 import re
-import subprocess
-import sys
 from pathlib import Path
 
 import lmdb
@@ -11,8 +9,8 @@ import pytest
 
 from seriatim.journal import JournalDamaged, JournalError, JournalReader, Meta, UnknownFormat, verify
 from seriatim.journal.format.layout import RUNNING_NAME, lock_path, scan, segment_path
-from seriatim.journal.storage.environment import used_bytes
 from seriatim.journal.storage.meta import create_meta
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.state import journal_state
 from tests.files import flip
@@ -63,7 +61,7 @@ def test_a_block_swapped_for_another_valid_one_breaks_the_chain(folder: Path):
 
 
 def test_verify_survives_flipped_bits_anywhere_in_lmdbs_pages(folder: Path):
-    """The child may crash, but a report is still produced, and the blocks it accepts are the ones written."""
+    """The other segment is not affected."""
     write_blocks(folder, 30)
     write_blocks(folder, 30)
     segment = segment_path(folder, 1)
@@ -87,7 +85,7 @@ def test_a_file_cut_short_is_refused_before_it_is_mapped(folder: Path):
     for size in (used_bytes(segment) - 1, PAGE_BYTES + 100, 17, 0):
         os.truncate(segment, size)
         with JournalReader(folder) as reader, pytest.raises(JournalDamaged, match=r"cut short|ends within"):
-            reader.step()
+            list(reader)
         assert not verify(folder).whole
         with pytest.raises(JournalDamaged):
             open_writer(folder)
@@ -263,12 +261,3 @@ def test_a_missing_or_damaged_meta_is_named(folder: Path):
     assert verify(folder).problems == ["meta.lmdb is missing"]
     with pytest.raises(JournalError):
         open_writer(folder)
-
-
-def test_reading_damaged_pages_in_a_child_never_hangs(folder: Path):
-    """The reader itself uses unvalidated LMDB pages; run in a child, it must terminate one way or another."""
-    write_blocks(folder, 30)
-    segment = segment_path(folder, 1)
-    flip(segment, (segment.stat().st_size // PAGE_BYTES - 1) * PAGE_BYTES + 12, 0xFF)
-    code = "import sys, pathlib, seriatim.journal as j; list(j.JournalReader(pathlib.Path(sys.argv[1])))"
-    subprocess.run([sys.executable, "-c", code, str(folder)], capture_output=True, check=False, timeout=60)

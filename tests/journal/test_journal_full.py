@@ -91,7 +91,7 @@ assert read() == [1, 2, 3, 4, 5, 6]
 
 
 FULL_AFTER_A_KILL = """
-from seriatim.journal.storage.environment import used_bytes
+from seriatim.journal.storage.meta_pages import used_bytes
 with wal_writer(folder) as writer:
     append(writer, 7000)
     while used_bytes(segment_path(folder, 1)) < 960 << 10: append(writer, 320)  # nearly all of the segment
@@ -124,7 +124,7 @@ with wal_writer(folder, segment_bytes=256 << 20, spares=2) as writer:
     assert "no space for the next block" in message, message
     acknowledged = writer.position.index
     sizes = [path.stat().st_size >> 20 for path in sorted(folder.glob("0*.lmdb"))]
-    assert max(sizes) > 8 and sizes[-1] == 8, sizes
+    assert max(sizes) > 8 and 8 in sizes[-3:], sizes  # each of the two spares may date from when there was more space
     assert used() > 0.9, "the remaining space is too small for a segment"
     assert read() == list(range(1, acknowledged + 1))
 with wal_writer(folder, segment_bytes=256 << 20, spares=2) as writer:

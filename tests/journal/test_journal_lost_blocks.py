@@ -1,5 +1,6 @@
 """Lost blocks are always detected, and the rest of the journal can be salvaged."""
 
+import json
 import os
 import shutil
 import struct
@@ -19,11 +20,13 @@ from seriatim.journal.format.layout import (
     segment_path,
     snapshot_path,
 )
-from seriatim.journal.maintenance.backup import backup, salvage_copy
+from seriatim.journal.maintenance.backup import backup
+from seriatim.journal.maintenance.salvage import salvage_copy
 from seriatim.journal.storage.preallocation import adopt, discard
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.wal import PAGE_BYTES
-from seriatim.tools.journal.inspect import dump_messages, journal_info
+from seriatim.tools.journal.inspect import journal_info
+from tests.command_line import output_of
 from tests.files import file_contents
 from tests.journal.journal_chain import LARGE, crash_copy, fill, indices, open_writer, wal_writer, write_blocks
 
@@ -33,10 +36,10 @@ LOSSES = {
     # name: deleted files, shortened files, remaining blocks
     "oldest": ([FIRST], [], range(4, 12)),
     "middle": ([MIDDLE], [], [1, 2, 3, *range(7, 12)]),
-    "newest": ([NEWEST], [], range(1, 7)),
+    "newest": ([NEWEST], [], [*range(1, 7), 9, 10, 11]),
     "oldest cut short": ([], [FIRST], range(4, 12)),
     "middle cut short": ([], [MIDDLE], [1, 2, 3, *range(7, 12)]),
-    "newest cut short": ([], [NEWEST], range(1, 7)),
+    "newest cut short": ([], [NEWEST], [*range(1, 7), 9, 10, 11]),
     "wal": ([WAL_NAME], [], range(1, 9)),
     "wal cut short": ([], [WAL_NAME], range(1, 11)),
     "wal cut short, and its index gone": ([WAL_INDEX_NAME], [WAL_NAME], range(1, 11)),
@@ -144,7 +147,8 @@ def test_a_salvage_ends_before_a_flipped_bit_if_no_snapshot_matches_what_follows
 def test_a_salvage_continues_after_a_flipped_bit(crashed: Path, tmp_path: Path, damaged: int):
     snapshots, copy = put_snapshot(crashed, 3) | put_snapshot(crashed, 9), tmp_path / "copy"
     flip(crashed, damaged)
-    dumped = {message.index for message in dump_messages(crashed, from_seq=4, salvage=True)}
+    lines = output_of("journal", "dump", crashed, "--from-seq", 4, "--salvage", "--raw", "--json").splitlines()
+    dumped = {json.loads(line)["index"] for line in lines}
     assert dumped == set(range(2, 12)) - {damaged}
     salvage_copy(crashed, copy, LOG, snapshots=snapshots)
     assert indices(copy) == list(range(damaged + 1, 12))

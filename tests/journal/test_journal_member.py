@@ -31,9 +31,10 @@ from seriatim.journal.storage.preallocation import discard
 from seriatim.journal.storage.wal import recoverable_wal
 from seriatim.journal.system.inotify import DirectoryWatch
 from seriatim.sequencer.node import Node
+from seriatim.tools.drill.damage.member_wal import HEADER_BYTES
 from seriatim.tools.journal.inspect import journal_info
 from tests.journal.journal_chain import chain, crash_copy, fill, indices, open_writer, read_all
-from tests.journal.member_wal import HEADER_BYTES, MemberWal
+from tests.journal.member_wal import MemberWal
 
 
 @pytest.fixture
@@ -97,7 +98,7 @@ def test_a_superseded_block_does_not_pass_for_the_published_one_whose_record_is_
     blocks = list(chain(3))
     wal.write(blocks, commit=1)
     offset = wal.write(blocks_of_terms([1], Position.after(blocks[0])), commit=1)
-    wal.publish(1, 3)
+    wal.publish(1, 2)
     wal.overwrite(WAL_NAME, offset + HEADER_BYTES + 36, b"rot")
     with JournalReader(folder, salvage=True) as reader:
         assert [block.index for block in reader] == [1]

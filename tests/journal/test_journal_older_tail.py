@@ -45,7 +45,11 @@ def test_a_reader_follows_the_tail_of_a_running_writer(folder: Path):
         assert journal_end(folder) == blocks[-1].next_seq - 1
 
 
-@pytest.mark.parametrize("tail_end", [END.pack(4, 8), END.pack(4, 7), None], ids=["current", "behind", "gone"])
+@pytest.mark.parametrize(
+    "tail_end",
+    [END.pack(4, 8), END.pack(4, 7), END.pack(4, 1 << 40), None],
+    ids=["current", "behind", "corrupt", "gone"],
+)
 def test_a_restart_continues_after_the_tail_and_removes_it(crashed: Path, tmp_path: Path, tail_end: bytes | None):
     (crashed / TAIL_END_NAME).unlink()
     if tail_end is not None:

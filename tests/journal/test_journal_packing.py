@@ -19,7 +19,7 @@ from seriatim.journal.errors import JournalError
 from seriatim.journal.format.block import crc32c
 from seriatim.journal.format.layout import KEY, scan, segment_path
 from seriatim.journal.maintenance.backup import backup
-from seriatim.journal.storage.environment import used_bytes
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.writer import SEGMENT_BYTES_MIN
 from tests.journal.journal_chain import crash_copy, fill, indices, open_writer, read_all, write_blocks
@@ -204,17 +204,18 @@ def test_a_flipped_bit_or_wrong_length_is_damage_of_that_block(folder: Path):
     damaged = [flipped(value, position, position % 8) for position in range(len(value))]
     for corrupt_value in (*damaged, value[:40], value[:88], value[:89], value[:-1], value + b"\0"):
         replace_value(folder, 2, corrupt_value)
-        with JournalReader(folder) as reader:
-            assert bytes(next(iter(reader)).data) == blocks[0]
-            with pytest.raises(JournalDamaged) as raised:
-                reader.step()
-        assert (raised.value.path, raised.value.index) == (segment_path(folder, 1), 2)
+        seen: list[bytes] = []
+        with JournalReader(folder) as reader, pytest.raises(JournalDamaged, match="block 2") as raised:
+            seen.extend(bytes(block.data) for block in reader)
+        assert seen in (blocks[:1], blocks)  # a page that LMDB has freed may still hold the original
+        assert (raised.value.path, raised.value.index) == (segment_path(folder, 1), len(seen) + 1)
 
 
 @pytest.mark.parametrize("position", [79, 88, 90, 300], ids=["bodyLength", "length", "mask", "further on"])
 def test_verify_names_a_damaged_block_and_the_seqs_before_it_are_found(folder: Path, position: int):
     write_packed(folder, [orders(100)] * 5)
-    replace_value(folder, 3, flipped(values(folder)[2], position, 6))
+    path, value = segment_path(folder, 1), values(folder)[2]
+    path.write_bytes(path.read_bytes().replace(value, flipped(value, position, 6)))  # also its copies in freed pages
     report = verify(folder)
     assert report.last_good_index == 2
     assert report.problems[0].startswith(f"{segment_path(folder, 1).name}: block 3")

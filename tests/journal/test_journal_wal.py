@@ -33,7 +33,7 @@ from tests.journal.journal_chain import (
 
 @contextmanager
 def replaced_by(path: Path, device: str) -> Iterator[None]:
-    """Point this process's descriptors of a file to a device: /dev/null fails flushes, and /dev/full writes."""
+    """Point this process's descriptors of a file to a device: flushes fail on /dev/null, and writes on /dev/full."""
     descriptors = [int(link.name) for link in Path("/proc/self/fd").iterdir() if link.resolve() == path]
     originals = [os.dup(fd) for fd in descriptors]
     with open(device, "r+b") as file:
@@ -146,7 +146,11 @@ def test_a_torn_block_is_discarded_and_a_lost_one_is_damage(folder: Path):
     with pytest.raises(JournalDamaged, match="block 3 is corrupt"):
         wal_writer(crashed)
     report = verify(crashed)
-    assert (report.whole, report.blocks, report.last_good_index) == (False, 2, 2)
+    assert (report.whole, report.blocks, report.last_good_index) == (
+        False,
+        4,
+        2,
+    )  # block 3 outlives its record's header
 
 
 def test_a_failed_wal_flush_fails_the_writer(folder: Path):

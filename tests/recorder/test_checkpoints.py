@@ -164,8 +164,8 @@ def remove_ledgers(journal: Path, kept: int = 0) -> None:
                 path.write_bytes(replica.save(reader.meta.cluster_id))
 
 
-def ask(config: ClientConfig, session: int, event: int, lines: RecorderConnectionPool | None = None) -> Response:
-    with closing(CheckpointQuery(config, session, event, lines=lines)) as query:
+def ask(config: ClientConfig, session: int, event: int, pool: RecorderConnectionPool | None = None) -> Response:
+    with closing(CheckpointQuery(config, session, event, lines=pool)) as query:
         return wait_for(query.poll, 60)
 
 
@@ -372,16 +372,16 @@ def test_a_recorder_serves_the_checkpoint_from_which_its_log_continues(
     checkpoints, config = stored(folder / "log", BUSY), config_of(aeron_dir)
     second = sorted(checkpoints)[1]
     recorder = RecorderConfig(journal=folder / "journal", log=folder / "log", aeron_dir=aeron_dir)
-    with recording(recorder), closing(RecorderConnectionPool()) as lines:
-        newest = ask(config, BUSY, SEQ_MAX, lines)
+    with recording(recorder), closing(RecorderConnectionPool()) as pool:
+        newest = ask(config, BUSY, SEQ_MAX, pool)
         for decoded, expected in compared(history, BUSY, {newest.last_event: newest.data}):
             assert decoded == expected
         with EventLog(history / "log") as log:
             assert log.told(BUSY, newest.last_event + 1) is None
-        assert ask(config, BUSY, second + 1, lines) == ask(config, BUSY, second, lines) == (second, checkpoints[second])
-        assert ask(config, BUSY, 1, lines) == ask(config, UNNAMED, SEQ_MAX, lines) == (0, b"")
+        assert ask(config, BUSY, second + 1, pool) == ask(config, BUSY, second, pool) == (second, checkpoints[second])
+        assert ask(config, BUSY, 1, pool) == ask(config, UNNAMED, SEQ_MAX, pool) == (0, b"")
         segment_path(folder / "log", segments(folder / "log")[0]).unlink()
-        assert ask(config, BUSY, 1, lines) == min(stored(folder / "log", BUSY).items())
+        assert ask(config, BUSY, 1, pool) == min(stored(folder / "log", BUSY).items())
 
 
 def test_only_a_sessions_user_gets_its_checkpoint(tmp_path: Path, aeron_dir: str):

@@ -145,7 +145,7 @@ def test_a_recorder_ignores_the_lingering_hash_of_a_node_that_was_killed_before_
 ):
     journal = Path(shutil.copytree(histories[0] / "restored" / "journal", tmp_path / "journal"))
     lost = HashSample(journal_end(journal) + 1, 0)
-    monkeypatch.setattr(LiveNode, "checked", lost)
+    monkeypatch.setattr(LiveNode, "hash_sample", lost)
     with Recorder(recorder_config(tmp_path, driver)) as recorder:
         trade(tmp_path, driver, 200, 1)
         recorder.catch_up()

@@ -19,8 +19,8 @@ from seriatim.journal import HistoryTruncated, JournalReader, Meta
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup, segment_snapshots
 from seriatim.journal.storage.claims import readers
-from seriatim.journal.storage.environment import used_bytes
 from seriatim.journal.storage.lock import WriterLock
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.marketdata import Publisher, PublisherConfig
 from seriatim.metrics._activity import Activity
 from seriatim.recorder import Recorder

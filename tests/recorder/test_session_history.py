@@ -14,18 +14,21 @@ from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.auth.users import User
 from seriatim.client import Client
 from seriatim.client.history import SessionHistory
-from seriatim.config import IPC, ClientConfig
+from seriatim.config import IPC, ClientConfig, RecorderConfig
 from seriatim.engine import EVENT
 from seriatim.errors import FollowRefused, NoRecorder, PositionGone
 from seriatim.journal import EventLogDamaged
 from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.recorder import Recorder
+from seriatim.recorder.replay.session import TIME_SLICE_S
+from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.recorder.truncation.truncate import truncate
 from seriatim.schemas import Boolean, FollowEnd, Roles, SetNumbers, Side
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, wait_for
 from tests.files import flip_last
 from tests.recorder.recorder_help import RecorderProcess, record_once, running
 
@@ -179,6 +182,54 @@ def test_a_damaged_command_is_never_returned_and_is_rebuilt(tmp_path: Path):
         received = events.told(session, 1)
         assert received is not None
         assert b"unmistakable" in received.commands
+
+
+def test_a_quiet_session_is_read_without_the_records_between_its_own(tmp_path: Path, aeron_dir: str):
+    journal, folder = tmp_path / "journal", tmp_path / "log"
+    with (
+        SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue,
+        Recorder(RecorderConfig(journal=journal, log=folder, aeron_dir=aeron_dir)) as recorder,
+        Client(venue.client_config()) as busy,
+        Client(venue.client_config()) as quiet,
+        EventLog(folder) as log,
+    ):
+
+        def record(events: np.ndarray) -> None:
+            wait_for(lambda: not recorder.turn() and log.next_seq > events["seq"][0])
+
+        record(busy.call(instrument()))
+        for number in range(1, 6):
+            record(quiet.call(with_fields(order(number, price=1), b"%d" % number)))
+            busy.send(flow(1_000 * number, 999, number))
+            busy.wait_all()
+            record(busy.call(order(number)))
+        batch = log.told(quiet.session, 1, 100 * EVENT.itemsize)
+    received = Collected()
+    received(batch.first_event, memoryview(batch.rows.tobytes()), memoryview(batch.commands))
+    assert received.gateway_fields() == [b"1", b"2", b"3", b"4", b"5"]
+
+
+def test_a_slow_recorder_gives_responses_as_much_time_as_its_other_work(
+    copied: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    reads, read_batch = [], SessionSource.messages
+
+    def read_slowly(*arguments):
+        reads[-1] += 1
+        time.sleep(TIME_SLICE_S)
+        return read_batch(*arguments)
+
+    def has_read_twice() -> bool:
+        time.sleep(20 * TIME_SLICE_S)
+        reads.append(0)
+        recorder.turn()
+        return query.poll() or reads[-1] > 1
+
+    monkeypatch.setattr(SessionSource, "messages", read_slowly)
+    settings = RecorderConfig(journal=copied / "journal", log=copied / "log", aeron_dir=aeron_dir, serve=(IPC,))
+    config = ClientConfig(aeron_dir=aeron_dir, recorder=IPC)
+    with Recorder(settings) as recorder, history(config, 1, 1, 2**32) as (query, _):
+        wait_for(has_read_twice)
 
 
 def test_a_history_resumes_when_the_recorder_restarts(tmp_path: Path, aeron_dir: str):

@@ -25,7 +25,7 @@ from seriatim.tools.journal import command as journal_commands
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
-from tests.command_line import error_of, run_main
+from tests.command_line import error_of, output_of, run_main
 from tests.files import flip
 from tests.recorder.recorder_help import (
     logged,
@@ -108,8 +108,15 @@ def test_every_journal_command_works_on_a_truncated_journal(venue_folder: Path):
     assert run("restore", copy, venue_folder / "restored")["seq"] == expected["seq"]
     for arguments in ((journal, "--from", snapshot), (venue_folder / "salvaged",), (venue_folder / "restored",)):
         assert run("state", *arguments)["state_hash"] == expected["state_hash"]
+    last = run("sql", journal, "SELECT max(order_id) AS id, max(seq) AS seq FROM order_events WHERE kind = 'accepted'")
+    assert run("order", journal, last["id"], "--by", "order-id")["events"][0]["seq"] == last["seq"]
+    assert run("plot", journal, venue_folder / "plot.png")["intervals"]
+    run("diff", journal, copy)
+    output_of("keygen", "--seal", key := venue_folder / "seal.key")
+    run("seal", journal, seal := venue_folder / "day.seal", "--signing-key", key)
+    assert run("verify", journal, "--seal", seal, "--public-key", f"{key}.pub")["seal_holds"]
     assert "nothing to skip" in error_of("journal", "skip", first_seq, journal)
-    assert {*names, "skip"} == set(journal_commands.commands)
+    assert {*names, "skip", "import", "play"} == set(journal_commands.commands)  # those need a file, or a venue
     for arguments in (("snapshot", journal, snapshot, "--at", 1), ("dump", journal, "--from-seq", 1)):
         assert str(first_seq) in error_of("journal", *arguments)
 
@@ -196,7 +203,8 @@ def test_backup_and_verify_fail_if_no_node_can_start_on_the_copy(venue_folder: P
     oldest, *newer = (snapshot_path(journal, index) for index in scan(journal).snapshots)
     for path in newer:
         flip(path, 100)
-    run_journal("verify", journal)
+    problems = json.loads(run_main("journal", "verify", journal, "--json").stdout)["problems"]
+    assert [problem.split()[0] for problem in problems] == [path.name for path in newer]
     flip(oldest, 100)
     assert "no valid snapshot" in error_of("journal", "backup", journal, copy)
     verified = run_main("journal", "verify", copy, "--json")

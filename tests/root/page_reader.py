@@ -174,7 +174,7 @@ class Reader:
             same_command = [index for index, server in enumerate(self.servers) if server.args[1] == words[1]]
             if same_command:  # restart it with the new options
                 self.stop_servers(keep=same_command[0])
-            if words[1] in SERVERS and not {"--once", "--help", "key"} & set(words):
+            if words[1] in SERVERS and not {"--once", "--at", "--since", "--until", "--help", "key"} & set(words):
                 self._start_server(words)
                 return
         if words[0] == "curl":

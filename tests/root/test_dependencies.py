@@ -19,7 +19,7 @@ def test_every_python_dependency_has_a_line_with_its_locked_version():
     declared = [*project["dependencies"], *project["optional-dependencies"]["dev"]]
     for requirement in declared:
         name = re.split(r"[\[<>=]", requirement)[0]
-        line = next((line for line in PAGE.splitlines() if line.startswith("|") and f"`{name}`" in line), "")
+        line = next((line for line in PAGE.splitlines() if re.match(rf"\| [^|]*`{name}`", line)), "")
         assert locked_versions()[name] in line, f"{name} {locked_versions()[name]}"
 
 
@@ -32,5 +32,5 @@ def test_every_crate_has_a_line_with_its_version():
     pins = {name: value if isinstance(value, str) else value.get("version") for name, value in declared.items()}
     for name, version in pins.items():
         if version is not None:
-            line = next((line for line in PAGE.splitlines() if line.startswith("|") and f"`{name}`" in line), "")
+            line = next((line for line in PAGE.splitlines() if re.match(rf"\| [^|]*`{name}`", line)), "")
             assert version.lstrip("=") in line, f"{name} {version}"

@@ -18,6 +18,7 @@ from seriatim.errors import Disconnected, NodeFailed, OutcomeUnknown
 from seriatim.gateways.http.app import _on_venue_error
 from seriatim.journal import JournalFull, JournalReader
 from seriatim.journal.format.packing import StoredBlocks
+from seriatim.journal.storage.tail import TailDamaged
 from seriatim.journal.storage.wal import WalDamaged
 from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from tests.tidy.repository import syntax_tree, written
@@ -64,7 +65,7 @@ def example_of(kind: type[BaseException]) -> BaseException:
         for index, parameter in enumerate(parameters, 1)
     }
     error = kind(**arguments)
-    if isinstance(error, WalDamaged):
+    if isinstance(error, WalDamaged | TailDamaged):
         error.intact = StoredBlocks([memoryview(b"a block")])
     return error
 

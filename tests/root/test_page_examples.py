@@ -9,7 +9,10 @@ import click
 import pytest
 from page_reader import ROOT, Reader, blocks, pages, parse
 
+from tests.dataset.scripted_day import trading_day
+
 PAGES_NEEDING_A_JOURNAL = {
+    "guides/moments",
     "guides/recorder",
     "operations/journal",
     "operations/retention",
@@ -27,6 +30,9 @@ def test_the_examples_of_a_page_run_as_shown(page: str, tmp_path: Path):
     if page in PAGES_NEEDING_A_JOURNAL:
         with tarfile.open(ROOT / "tests/golden/numbered.tar.xz") as archive:
             archive.extractall(tmp_path / "my-journal", filter="data")
+    if page == "guides/journal-questions":
+        for name, commands in (("monday", 1500), ("tuesday", 300)):
+            trading_day(commands).write(tmp_path / name)
     with Reader(tmp_path) as reader:
         for block in blocks(pages()[page].read_text()):
             reader.run(block)

@@ -51,6 +51,7 @@ def upgrade(operator: Operator) -> None:
 def inspect(operator: Operator) -> None:
     with operator.at_noon():
         operator.run_section("journal", "Inspect")
+        operator.run_section("journal", "Seals")
         operator.run_section("snapshots", "Startup time")
         operator.run_section("snapshots", "Snapshot files")
         operator.run_section("administration", "Metrics")
@@ -139,7 +140,7 @@ def salvage(operator: Operator) -> None:
         with operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
             segment_path(journal, scan(journal).segments[0]).unlink()
             assert "missing" in error_of("journal", "state", journal)
-            operator.run_section("journal", "Incomplete journals")
+            operator.run_section("journal", "Salvage")
             operator.type("seriatim journal restore my-rest my-journal")
         operator.drill.expect_notice("restore")
         operator.venue.start()

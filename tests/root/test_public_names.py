@@ -10,6 +10,7 @@ import pytest
 import seriatim
 from seriatim.client import AsyncClient, Client, Link, administer
 from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
+from seriatim.dataset.journal import open_journal
 from seriatim.errors import SeriatimError
 from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog
@@ -32,6 +33,7 @@ PUBLIC = {
     "administer": administer,
     "follow": follow,
     "follow_async": follow_async,
+    "open_journal": open_journal,
 }
 
 

@@ -35,10 +35,6 @@ def test_the_node_and_journal_tools_import_no_heavy_modules(tmp_path: Path):
     assert "seriatim.sequencer.node" in node_modules
     assert not node_modules & HEAVY
 
-    checker_modules = loaded_by("seriatim.journal.maintenance.verification_worker", venue.journal, "meta.lmdb")
-    assert "seriatim.journal.storage.meta" in checker_modules
-    assert not checker_modules & (HEAVY | {"click", "seriatim.aeron", "seriatim.schemas"})
-
     info_modules = loaded_by("seriatim", "journal", "info", venue.journal)
     assert "seriatim.tools.journal.inspect" in info_modules
     assert not info_modules & (HEAVY - {"pygments", "rich"})  # it prints a table

@@ -1,6 +1,5 @@
 """Properties that hold for all values and all bytes."""
 
-import json
 from types import ModuleType
 
 import numpy as np
@@ -15,7 +14,6 @@ from seriatim.schemas import CodecError, Message, Schema
 from seriatim.schemas.dynamic import bundled_ir, load
 from seriatim.schemas.flyweight import Block
 from seriatim.schemas.ir import read_ir
-from seriatim.schemas.json_text import json_text
 
 DYNAMIC = load(bundled_ir())
 lenient_settings = settings(deadline=None, suppress_health_check=[*HealthCheck], max_examples=60)  # pyright: ignore[reportArgumentType]
@@ -56,7 +54,6 @@ def test_the_dynamic_decoder_agrees_with_generated_code(schema: Schema, dynamic:
     decoded = dynamic.decode(message.encode())
     assert decoded.as_dict() == message.as_dict()
     assert decoded.as_json() == message.as_json()
-    assert json_text(decoded) == json_text(message) == json.dumps(message.as_json())
 
 
 @lenient_settings

@@ -1,6 +1,5 @@
 """Messages of older and newer versions of a schema are read as SBE prescribes."""
 
-import json
 import struct
 from types import ModuleType
 
@@ -8,7 +7,6 @@ import pytest
 from codec_samples import SAMPLES, coverage_samples
 
 from seriatim.schemas import BlockTooShortError, Boolean, EncodeError, Logon, Message, OpenSession, Roles, decode
-from seriatim.schemas.json_text import json_text
 
 HEADER = struct.Struct("<HHHH")
 GROUP = struct.Struct("<HH")
@@ -131,9 +129,8 @@ def test_fields_added_later_have_a_neutral_default() -> None:
     assert OpenSession(session=1, session_epoch=1, instance=2).roles == Roles(0)
 
 
-def test_json_text_has_null_for_later_fields() -> None:
+def test_json_has_null_for_later_fields() -> None:
     frame = bytearray(OpenSession(session=1, session_epoch=2, instance=3, user="ada", roles=Roles.TRADE).encode())
     frame[6:8] = bytes(2)  # written by version 0
     old = decode(frame)
-    assert json.loads(json_text(old)) == old.as_json()
-    assert '"user": null' in json_text(old)
+    assert (old.as_json()["instance"], old.as_json()["user"]) == (3, None)

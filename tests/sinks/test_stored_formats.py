@@ -1,7 +1,8 @@
 """Stores that earlier sinks wrote continue.
 
-Each archive in `golden/` has the events before seq 400 of the golden journal `owned`: a Parquet directory, and the
-commands that recreate a Redis database.
+Each `golden/format-*` archive has the events before seq 400 of the golden journal `owned`: a Parquet directory, and the
+commands that recreate a Redis database. `golden/names` has an event log with attribution, of both days in
+`test_parquet_names.py`, and a Parquet directory of the first.
 """
 
 import json
@@ -32,13 +33,17 @@ def golden_log(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(params=[1, 2])
 def stored(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     """The unpacked stores of each format."""
-    with tarfile.open(Path(__file__).with_name("golden") / f"format-{request.param}.tar.xz") as archive:
+    return unpack(f"format-{request.param}", tmp_path)
+
+
+def unpack(name: str, folder: Path) -> Path:
+    with tarfile.open(Path(__file__).with_name("golden") / f"{name}.tar.xz") as archive:
         for member in filter(tarfile.TarInfo.isfile, archive):
             content = archive.extractfile(member)
             assert content is not None
-            (tmp_path / member.name).parent.mkdir(parents=True, exist_ok=True)
-            (tmp_path / member.name).write_bytes(content.read())
-    return tmp_path
+            (folder / member.name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / member.name).write_bytes(content.read())
+    return folder
 
 
 def test_a_parquet_directory_continues_and_can_be_merged(golden_log: Path, stored: Path):
@@ -56,12 +61,27 @@ def test_a_parquet_directory_continues_and_can_be_merged(golden_log: Path, store
         write(golden_log, old, *options)
         for table in TABLES:
             query = f"SELECT * REPLACE (epoch_ns(time) AS time) FROM {table} ORDER BY seq, event"
-            assert old.fetch_all(query) == new.fetch_all(query)
+            columns = old.fetch_all(f"DESCRIBE {table}")
+            assert new.fetch_all(f"DESCRIBE {table}")[: len(columns) - 2] == columns[:-2]  # without the partitions'
+            kept = ", ".join(f'"{name}"' for name, *_ in columns)
+            assert old.fetch_all(query) == new.fetch_all(f"SELECT {kept} FROM ({query})")
     assert len(list(old.folder.glob("*/*/*/*.parquet"))) == len(list(new.folder.glob("*/day=*/instrument=*")))
     assert pq.read_table(old.folder / "instruments") == pq.read_table(new.folder / "instruments")
     manifest.write_text(manifest.read_text().replace('"format": 2', '"format": 3'))
     with pytest.raises(ConfigError, match="later release"):
         write(golden_log, old)
+
+
+def test_an_event_log_with_attribution_continues_a_parquet_directory_with_names(tmp_path: Path):
+    store = ParquetReader(unpack("names", tmp_path) / "tables")
+    write(tmp_path / "log", store)
+    write(tmp_path / "log", new := ParquetReader(tmp_path / "new"))
+    ids = "désk-1", "désk-2", "web", "4", "web"
+    for each in (store, new):
+        orders = each.fetch_all("SELECT user, session_name, client_order_id FROM orders ORDER BY seq")
+        assert orders == [("desk", "DESK", client_order_id) for client_order_id in ids]
+        assert each.fetch_all("SELECT buy_client_order_id, sell_client_order_id FROM trades") == [("4", "désk-2")]
+    assert len({str(pq.read_schema(path)) for path in store.folder.glob("orders/**/*.parquet")}) == 1
 
 
 def test_a_redis_database_continues(golden_log: Path, stored: Path):

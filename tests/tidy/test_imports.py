@@ -29,10 +29,11 @@ MAY_IMPORT = {
     "recorder": SERVER,
     "marketdata": SERVER | {"cluster", "recorder"},
     "simulator": SERVER | {"marketdata"},
-    "sinks": SERVER | {"recorder"},
+    "dataset": SERVER | {"marketdata", "recorder"},
+    "sinks": SERVER | {"dataset", "recorder"},
     "gateways": CLIENT | {"cluster", "marketdata", "metrics", "sequencer"},
-    "tools": SERVER | {"cluster", "gateways", "marketdata", "recorder", "simulator", "sinks"},
-    "__init__": SERVER | {"recorder"},
+    "tools": SERVER | {"cluster", "dataset", "gateways", "marketdata", "recorder", "simulator", "sinks"},
+    "__init__": SERVER | {"dataset", "recorder"},
     "__main__": {"tools"},
 }
 """By subpackage or module of `seriatim`: the others that it may import."""

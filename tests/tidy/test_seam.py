@@ -39,6 +39,7 @@ def test_every_native_function_is_declared_once():
     ]
     defined_in_c = {
         "seriatim_driver_context_set_udp_offload",
+        "seriatim_driver_add_resource_thread",
         "seriatim_driver_install_parking",
         "seriatim_driver_outlast_steps",
         "seriatim_client_outlast_steps",

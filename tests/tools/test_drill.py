@@ -158,7 +158,7 @@ def name_record(kind: RecordKind, number: int, name: str, inode: int = 0) -> Tra
 
 
 def disk_of(*records: TraceRecord) -> Disk:
-    """A disk with a durable empty file `a`, to which `Disk.take` has applied `records`."""
+    """A disk with a durable empty file `a`, to which `Disk.apply` has applied `records`."""
     disk = Disk()
     created = name_record(RecordKind.CREATE, 1, "a", inode=5)
     for record in (
@@ -168,13 +168,13 @@ def disk_of(*records: TraceRecord) -> Disk:
         completion(2),
         *records,
     ):
-        disk.take(record)
+        disk.apply(record)
     return disk
 
 
 def content(disk: Disk, image: DiskImage, folder: Path) -> dict[str, bytes]:
     """Write an image of the disk to `folder` and return its files. The "certain" image has only durable data."""
-    disk.make(image, folder)
+    disk.write_image(image, folder)
     return {path.name: path.read_bytes() for path in folder.iterdir()}
 
 
@@ -198,8 +198,8 @@ def test_an_unfinished_write_of_a_killed_process_is_durable_after_the_next_sync(
     )
     disk = disk_of(write(3, 0, b"begun", flags=DURABLE_WHEN_DONE), killed)
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "killed") == {"a": b""}
-    disk.take(sync)
-    disk.take(completion(4))
+    disk.apply(sync)
+    disk.apply(completion(4))
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "synced") == {"a": b"begun"}
 
 
@@ -208,14 +208,14 @@ def test_no_later_sync_covers_a_write_whose_sync_has_failed_until_it_is_written_
     disk = disk_of(write(3, 0, b"cached"), completion(3, 6), first, completion(4, -1), second, completion(6))
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "failed") == {"a": b""}
     for record in (write(7, 0, b"cached"), completion(7, 6), third, completion(8)):
-        disk.take(record)
+        disk.apply(record)
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "again") == {"a": b"cached"}
 
 
 def test_a_write_through_a_synced_descriptor_is_durable_when_it_returns(tmp_path: Path):
     disk = disk_of(write(3, 0, b"plain"), completion(3, 5), write(4, 8, b"synced", flags=DURABLE_WHEN_DONE))
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "before") == {"a": b""}
-    disk.take(completion(4, 6))
+    disk.apply(completion(4, 6))
     assert content(disk, DiskImage("certain", frozenset()), tmp_path / "after") == {"a": bytes(8) + b"synced"}
 
 
@@ -223,8 +223,8 @@ def test_a_rename_is_durable_once_its_directory_is_synced(tmp_path: Path):
     disk = disk_of(name_record(RecordKind.RENAME, 3, "a\0b"), completion(3))
     assert set(content(disk, DiskImage("certain", frozenset()), tmp_path / "before")) == {"a"}
     assert set(content(disk, DiskImage("everything", frozenset({3})), tmp_path / "chosen")) == {"b"}
-    disk.take(TraceRecord(RecordKind.SYNC_FOLDER, 0, 4, 0, 0, 0, 0, b""))
-    disk.take(completion(4))
+    disk.apply(TraceRecord(RecordKind.SYNC_FOLDER, 0, 4, 0, 0, 0, 0, b""))
+    disk.apply(completion(4))
     assert set(content(disk, DiskImage("certain", frozenset()), tmp_path / "after")) == {"b"}
 
 
@@ -232,7 +232,7 @@ def test_a_torn_write_reaches_the_disk_by_sectors(tmp_path: Path):
     disk = disk_of(write(3, 256, b"x" * 1024), completion(3, 1024))
     torn = content(disk, DiskImage("torn", frozenset(), (3, (1,))), tmp_path / "torn")["a"]
     assert torn == bytes(512) + b"x" * 512
-    assert {image.how for image in disk.images(random.Random(1))} == {
+    assert {image.kind for image in disk.images(random.Random(1))} == {
         "certain", "everything", "prefix", "subset", "torn"
     }  # fmt: skip
 
@@ -240,10 +240,10 @@ def test_a_torn_write_reaches_the_disk_by_sectors(tmp_path: Path):
 def test_a_directory_whose_parent_was_not_synced_may_be_gone(tmp_path: Path):
     disk = Disk()
     for record in (TraceRecord(RecordKind.MAKE_FOLDER, 0, 1, 0, 0, 0, 0, b""), completion(1)):
-        disk.take(record)
-    disk.make(DiskImage("certain", frozenset()), tmp_path / "gone")
+        disk.apply(record)
+    disk.write_image(DiskImage("certain", frozenset()), tmp_path / "gone")
     assert not (tmp_path / "gone").exists()
-    disk.take(TraceRecord(RecordKind.SYNC_PARENT, 0, 2, 0, 0, 0, 0, b""))
-    disk.take(completion(2))
-    disk.make(DiskImage("certain", frozenset()), tmp_path / "there")
+    disk.apply(TraceRecord(RecordKind.SYNC_PARENT, 0, 2, 0, 0, 0, 0, b""))
+    disk.apply(completion(2))
+    disk.write_image(DiskImage("certain", frozenset()), tmp_path / "there")
     assert (tmp_path / "there").is_dir()

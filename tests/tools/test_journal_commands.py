@@ -17,7 +17,6 @@ from seriatim.journal import Block, JournalDamaged, JournalReader, JournalWriter
 from seriatim.schemas import SCHEMA, CancelOrder, Command, DefineInstrument, OpenSession, Origin, Roles, Tick
 from seriatim.schemas.dynamic import bundled_ir
 from seriatim.tools.journal import command
-from seriatim.tools.journal.decode import command_decoder
 from tests.command_line import output_of, run_main, run_process
 
 STATE_KEYS = ("seq", "outcome_hash", "state_hash", "epoch", "live_orders", "sessions", "last_order_id")
@@ -151,9 +150,9 @@ def test_dump_raw_gives_the_bytes(written: Written):
 
 def test_dump_decodes_with_the_schema_stored_in_the_journal(tmp_path: Path):
     other = bundled_ir().replace(b"CancelOrder", b"RevokeOrder")
-    _writer(tmp_path, other).close()
-    frame = _command_frame(CancelOrder(orig_cl_ord_id=7).encode())
-    decoded = command_decoder(tmp_path)(memoryview(frame))
+    with _writer(tmp_path, other) as writer:
+        writer.append(1, Block.build(1, 1, [_command_frame(CancelOrder(orig_cl_ord_id=7).encode())]).data)
+    decoded = dumped(tmp_path)[0]["body"]
     assert (decoded["message"], decoded["fields"]) == ("RevokeOrder", {"orig_cl_ord_id": 7})
 
 

@@ -8,10 +8,11 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from seriatim.dataset.importing import numeric_text
 from seriatim.engine import COMMAND, CommandKind, Engine
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.schemas import DefineInstrument
-from seriatim.tools.flow import lobster, table, through_the_bus
+from seriatim.tools.flow import lobster, through_the_bus
 from tests.command_line import output_of, run_process
 
 VALID_LINE = "34200.004241176,1,16113575,18,5853300,1\n"
@@ -96,7 +97,7 @@ def test_every_unambiguous_form_gives_the_same_commands(tmp_path: Path, form: st
 def test_a_file_is_read_in_blocks_that_end_at_line_boundaries(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     expected = commands(tmp_path / "plain.csv", DAY)
     for characters in (1, 50, 99):
-        monkeypatch.setattr(table, "BLOCK_CHARACTERS", characters)
+        monkeypatch.setattr(numeric_text, "BLOCK_CHARACTERS", characters)
         assert commands(tmp_path / "plain.csv", DAY).tolist() == expected.tolist()
         assert "line 7, time: '34200' is before 34202.5" in refusal(tmp_path / "late.csv", DAY + "34200,1,7,1,1,1\n")
 

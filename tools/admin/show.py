@@ -7,6 +7,7 @@ from pathlib import Path
 import click
 
 from seriatim.auth.keys import read_key
+from seriatim.dataset.times import Moment
 from seriatim.errors import ConfigError
 from seriatim.journal.storage.lock import is_locked
 from seriatim.sequencer.settings import VenueSettings, venue_settings
@@ -18,14 +19,15 @@ from seriatim.tools.admin.settings_json import as_json_object
 from seriatim.tools.admin.settings_tables import settings_tables
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.options import FROM, JOURNAL, KEY_FILE
-from seriatim.tools.journal.state import replayed_journal
+from seriatim.tools.journal.state import replayed_journal, replica_at
+from seriatim.tools.options.moments import at_option
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 from seriatim.tools.output.labels import utc
 from seriatim.tools.output.tables import console, print_line
 
 
-@click.command("show", short_help="Show the current settings, read from a journal.")
+@click.command("show", short_help="Show the current or past settings, read from a journal.")
 @JOURNAL
 @option(
     "--instrument", "instruments", type=InstrumentName(), multiple=True, help="Show only this instrument. Repeatable."
@@ -34,6 +36,7 @@ from seriatim.tools.output.tables import console, print_line
 @option("--account", "accounts", type=ID, multiple=True, help="Show only this account. Repeatable.")
 @KEY_FILE
 @FROM
+@at_option
 @option("--json", "as_json", is_flag=True, help="Print JSON, with prices in ticks.")
 def command(
     *,
@@ -43,6 +46,7 @@ def command(
     accounts: tuple[int, ...],
     key_file: Path | None,
     snapshot: Path | None,
+    at: Moment | None,
     as_json: bool,
 ) -> None:
     """Show a venue's settings by replaying the journal in directory JOURNAL.
@@ -60,8 +64,13 @@ def command(
       seriatim admin show my-journal --instrument OAK
       seriatim admin show my-journal --session 7 --account 5
       seriatim admin show my-journal --from my-snapshot --json
+      seriatim admin show my-journal --at 100
     """
-    settings = read_settings(folder, snapshot, read_key(key_file))
+    if at is None:
+        settings = read_settings(folder, snapshot, read_key(key_file))
+    else:
+        with replica_at(folder, key_file, at, snapshot) as replica:
+            settings = venue_settings(replica)
     listed = [(instrument.terms.id, instrument.terms.symbol) for instrument in settings.engine.instruments]
     instrument_ids = frozenset(resolve_instrument(name, listed) for name in instruments)
     selection = Selection(instrument_ids, frozenset(sessions), frozenset(accounts))

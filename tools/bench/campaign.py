@@ -1,7 +1,7 @@
 """`seriatim bench campaign`: orders through the HTTP gateway, against a no-op endpoint on the same server stack.
 
-The load generator is wrk. The scenarios (one connection, ten, and ten sustained) are those of the trading backend that
-this project replaces. The same orders are also sent over Aeron.
+The load generator is wrk. The scenarios are one connection, ten, and a sustained load on ten. The same orders are also
+sent over Aeron.
 """
 
 import json

@@ -88,7 +88,7 @@ def _load_until(client: Client, window: int, flow: CyclicFlow, is_done: Callable
 @option("--window", type=Integer(1, WINDOW_MAX), default=64, help="Maximum orders in flight while it catches up.")
 @benchmark("catch-up of a member")
 def command(*, commands: int, window: int, folder: Path) -> dict[str, Any]:
-    """Measure how long one of three members takes to catch up, and the leader's latency before and meanwhile.
+    """Measure how long one of three members takes to catch up, and the leader's latency before and during it.
 
     The time runs from the start of the member's process until it trails the leader by less than a quarter of a second.
     The members share this machine's cores and disk, and the client uses IPC to the leader.

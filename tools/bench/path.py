@@ -175,7 +175,7 @@ def measure_ipc() -> dict[str, Any]:
     "--peer",
     "with_peer",
     is_flag=True,
-    help="Also measure an Aeron Cluster echo service of as many nodes. Needs a JDK and Maven.",
+    help="Also measure an Aeron Cluster echo service with the same number of nodes. Needs a JDK and Maven.",
 )
 @benchmark("order path and baselines")
 def command(

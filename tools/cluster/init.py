@@ -26,7 +26,7 @@ from seriatim.tools.output.logs import set_up_logs
     help="Continue this stopped single node's journal. It stays where it is, and becomes member 1's.",
 )
 @key_file_option(
-    f"With --from: the node's operator's key, which the cluster keeps. [default: DIR/{OPERATOR_KEY_FILE}, or a new key]"
+    f"With --from: the node's operator key, which the cluster keeps. [default: DIR/{OPERATOR_KEY_FILE}, or a new key]"
 )
 @json_option
 def init_command(folder: Path, *, journal: Path | None, key_file: Path | None, as_json: bool, **addresses: Any) -> None:

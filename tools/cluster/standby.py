@@ -72,7 +72,7 @@ def add_command(file: Path, address: str, *, ca_key: Path | None, as_json: bool)
     metavar="ID",
     help="The standby to run.",
 )
-@key_file_option("Operator's key, which authenticates the skips of poison commands.")
+@key_file_option("Operator's key, to authenticate `journal skip` overrides.")
 @driver_option("Media driver directory under which `seriatim metrics` finds its counters; no driver is needed")
 @segment_option
 @retention_options("journal")

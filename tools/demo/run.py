@@ -13,7 +13,7 @@ import numpy as np
 from seriatim.errors import NodeFailed
 from seriatim.journal import JournalReader
 from seriatim.journal.format.layout import scan, segment_path
-from seriatim.journal.storage.environment import used_bytes
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.schemas import Side
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.demo import stats as demo_stats

@@ -7,7 +7,7 @@ import json
 import os
 import sys
 import time
-from collections import deque
+from collections import OrderedDict, deque
 from pathlib import Path
 from typing import Any
 
@@ -22,7 +22,7 @@ from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.synthetic import random_orders
 
 BATCHES_PER_S = 100
-CANCELS = 0.35
+CANCEL_SHARE = 0.35
 LIVE_MAX = 2_000
 
 
@@ -35,8 +35,8 @@ class Trader:
         self._stats = stats
         self._rng = np.random.default_rng(seed)
         self._next_id = 1
-        self._live: deque[int] = deque()
-        self._filled: set[int] = set()
+        self._live: OrderedDict[int, None] = OrderedDict()
+        """The client order ids of the resting orders, oldest first."""
         self._in_flight: deque[tuple[int, int, float]] = deque()
 
     def duty_cycle(self) -> None:
@@ -72,7 +72,7 @@ class Trader:
         commands = random_orders(rng, count, self._next_id)
         commands["price"] += round(40 * np.sin(time.time() / 7))
         commands["instrument"] = rng.integers(1, self._instruments, count, endpoint=True)
-        self._cancel_some(commands, np.flatnonzero(rng.random(count) < CANCELS))
+        self._cancel_some(commands, np.flatnonzero(rng.random(count) < CANCEL_SHARE))
         self._next_id += count
         return commands
 
@@ -80,13 +80,9 @@ class Trader:
         """Turn some orders into cancels of the oldest live orders; all of them if too many orders are live."""
         if len(self._live) > LIVE_MAX:
             indices = np.arange(len(commands))
-        for index in indices.tolist():
-            while self._live and self._live[0] in self._filled:
-                self._filled.discard(self._live.popleft())
-            if not self._live:
-                return
+        for index in indices[: len(self._live)].tolist():
             commands["kind"][index] = CommandKind.CANCEL_ORDER
-            commands["orig_cl_ord_id"][index] = self._live.popleft()
+            commands["orig_cl_ord_id"][index] = self._live.popitem(last=False)[0]
 
     def _count(self, events: np.ndarray) -> None:
         kind = events["kind"]
@@ -96,9 +92,10 @@ class Trader:
         stats["cancelled"] += np.count_nonzero(kind == EventKind.CANCELLED)
         stats["fills"] += np.count_nonzero(kind == EventKind.FILLED)
         resting = (kind == EventKind.ACCEPTED) & (events["time_in_force"] == TimeInForce.GOOD_TILL_CANCEL)
-        self._live.extend(events["cl_ord_id"][resting].tolist())
+        self._live.update(dict.fromkeys(events["cl_ord_id"][resting].tolist()))
         filled = (kind == EventKind.FILLED) & (events["leaves"] == 0)
-        self._filled.update(events["cl_ord_id"][filled].tolist())
+        for cl_ord_id in events["cl_ord_id"][filled].tolist():
+            self._live.pop(cl_ord_id, None)
 
 
 def main(

@@ -2,7 +2,7 @@
 
 import click
 
-from seriatim.tools.drill import failover, fix, kill, marketdata, power_command, years
+from seriatim.tools.drill import damage, failover, fix, kill, marketdata, power_command, years
 
 
 @click.group("drill")
@@ -16,11 +16,12 @@ def command() -> None:
       seriatim drill kill --times 20
       seriatim drill failover --kills 10
       seriatim drill power --images 500 --json
+      seriatim drill damage --journals 1000
       seriatim drill marketdata --loss 0.1
       seriatim drill fix --times 50
       seriatim drill years --days 250
     """
 
 
-for module in (failover, fix, kill, marketdata, power_command, years):
+for module in (damage, failover, fix, kill, marketdata, power_command, years):
     command.add_command(module.command)

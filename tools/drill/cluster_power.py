@@ -124,9 +124,9 @@ def _apply(records: list[TraceRecord], member_ids: dict[int, int], disks: dict[i
     for record in records:
         if record.kind in (RecordKind.ACKNOWLEDGED, RecordKind.KILLED):
             for disk in disks.values():
-                disk.take(record)
+                disk.apply(record)
         elif member_id := member_ids.get(record.id >> 32):
-            disks[member_id].take(record)
+            disks[member_id].apply(record)
 
 
 def _write_image(disk: Disk, journal: Path, rng: random.Random, only_synced: bool) -> str:
@@ -134,8 +134,8 @@ def _write_image(disk: Disk, journal: Path, rng: random.Random, only_synced: boo
     images = list(disk.images(rng))
     image = images[0] if only_synced else rng.choice(images)
     shutil.rmtree(journal)
-    disk.make(image, journal)
-    return image.how
+    disk.write_image(image, journal)
+    return image.kind
 
 
 def _recover(cluster: SupervisedCluster, written: list[tuple[int, bytes]]) -> tuple[int, bool]:

@@ -1,4 +1,4 @@
-"""Journal features that a drill has exercised. One that fills no segment has not tested segment rollover."""
+"""Journal features that a drill has exercised. A drill that fills no segment has not tested segment rollover."""
 
 from pathlib import Path
 

@@ -48,9 +48,9 @@ class TracedFile:
 
 @dataclass(frozen=True, slots=True)
 class DiskImage:
-    """A possible disk state after a power cut. `how` names the treatment of the unsynced changes."""
+    """A possible disk state after a power cut. `kind` names the treatment of the unsynced changes."""
 
-    how: str
+    kind: str
     chosen: frozenset[int]
     """IDs of the unsynced changes that reached the disk."""
     torn: tuple[int, tuple[int, ...]] | None = None
@@ -58,7 +58,7 @@ class DiskImage:
 
 
 class Disk:
-    """The state of a traced directory after the records passed to `take`."""
+    """The state of a traced directory after the records passed to `apply`."""
 
     def __init__(self) -> None:
         self.acknowledged_seq = 0
@@ -84,7 +84,7 @@ class Disk:
             self._names[path.name] = self._live[path.stat().st_ino] = file
             self._files.append(file)
 
-    def take(self, record: TraceRecord) -> None:
+    def apply(self, record: TraceRecord) -> None:
         """Apply the next trace record."""
         match record.kind:
             case RecordKind.ACKNOWLEDGED:
@@ -176,7 +176,7 @@ class Disk:
             torn = writes[-1]
             yield DiskImage("torn", frozenset(ids) - {torn.id}, (torn.id, tear(torn, rng)))
 
-    def make(self, image: DiskImage, folder: Path) -> None:
+    def write_image(self, image: DiskImage, folder: Path) -> None:
         """Write an image to `folder`. The directory is not created if it does not exist in the image."""
         names = dict(self._names)
         directory_exists = self._directory_is_durable or not any(

@@ -21,7 +21,7 @@ VERSIONS = "FIX.4.4", "FIX.4.2", "FIX.5.0SP2"
 HEARTBEATS_S = 30, 5, 2
 """Clients with short heartbeats time out while the node is down, and reconnect."""
 MID_TICKS = 10_000
-CANCELS, REPLACES, IMMEDIATE = 0.2, 0.1, 0.15
+CANCEL_SHARE, REPLACE_SHARE, IMMEDIATE_SHARE = 0.2, 0.1, 0.15
 """Fractions of the requests (cancels, replaces) and of the new orders (immediate)."""
 DISCONNECTS = 0.002
 """Fraction of requests that are replaced by a disconnect and an immediate logon."""
@@ -141,15 +141,15 @@ class FixTrader(threading.Thread):
         request = f"{self.name}/{len(self.requests) + 1}"
         fields: dict[int, object] = {11: request, 55: SYMBOL, 54: side, 60: datetime.now(UTC)}
         kind = "D"
-        if self._orders and choice < CANCELS + REPLACES:
-            kind = "F" if choice < CANCELS else "G"
+        if self._orders and choice < CANCEL_SHARE + REPLACE_SHARE:
+            kind = "F" if choice < CANCEL_SHARE else "G"
             fields[41], fields[54] = self._random.choice(self._orders)
         if kind != "F":
             distance = self._random.randint(-3, 12) * (1 if fields[54] == 2 else -1)
             price = f"{(MID_TICKS + distance) / 100:.2f}"
             fields |= {21: 1, 38: self._random.randint(1, 100), 40: 2, 44: price}
         if kind == "D":
-            fields[59] = 3 if self._random.random() < IMMEDIATE else 1
+            fields[59] = 3 if self._random.random() < IMMEDIATE_SHARE else 1
         next_out_before = self._client.next_out
         try:
             self._client.send(kind, fields)

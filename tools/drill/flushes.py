@@ -272,8 +272,8 @@ def _cut_power(
     middle = rng.randrange(failed_at, len(records))
     for start, index in ((0, middle), (middle, len(records))):
         for record in records[start:index]:
-            disk.take(record)
+            disk.apply(record)
         images = list(disk.images(rng))
         image = rng.choice(images) if index == middle else images[0]
-        disk.make(image, image_dir / str(index))
+        disk.write_image(image, image_dir / str(index))
         yield image, Cut(index, disk.acknowledged_seq, image_dir / str(index))

@@ -234,14 +234,14 @@ def build_images(records: list[TraceRecord], count: int, seed: int, image_dir: P
     disk, applied = Disk(), 0
     for index in indices:
         for record in records[applied:index]:
-            disk.take(record)
+            disk.apply(record)
         applied = index
         seen: set[tuple[object, ...]] = set()
         for image in disk.images(rng):
             if (image.chosen, image.torn) not in seen:
                 seen.add((image.chosen, image.torn))
                 path = image_dir / f"{index}-{len(seen)}"
-                disk.make(image, path)
+                disk.write_image(image, path)
                 yield image, Cut(index, disk.acknowledged_seq, path)
 
 
@@ -262,7 +262,7 @@ def check_image(
     """Check what was recovered from one image, and add it to the totals."""
     result = recovered.result()
     cuts.images += 1
-    cuts.kinds[image.how] = cuts.kinds.get(image.how, 0) + 1
+    cuts.kinds[image.kind] = cuts.kinds.get(image.kind, 0) + 1
     problem = ""
     if "error" in result:
         cuts.unreadable += 1
@@ -274,7 +274,7 @@ def check_image(
         cuts.lost += max(cut.acknowledged - result.get("seq", 0), 0)
         problem = problem or f"ends with seq {result['seq']}, {cut.acknowledged} was acknowledged"
     if problem and len(cuts.examples) < ERRORS_SHOWN:
-        cuts.examples.append(f"power cut after record {cut.index}, {image.how}: {problem}")
+        cuts.examples.append(f"power cut after record {cut.index}, {image.kind}: {problem}")
 
 
 class RecoveryWorkers(Closeable):

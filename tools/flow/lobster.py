@@ -5,15 +5,16 @@ from pathlib import Path
 
 import numpy as np
 
+from seriatim.dataset.importing.lobster_columns import TYPE
+from seriatim.dataset.importing.lobster_file import DELETE, EXECUTE, NEW, ORDER_IDS, REDUCE, read_messages
 from seriatim.engine import COMMAND, CommandKind, EventKind
 from seriatim.schemas import OrdType, Side, TimeInForce
-from seriatim.tools.flow.lobster_file import DELETE, EXECUTE, NEW, ORDER_IDS, REDUCE, read_rows
 from seriatim.tools.synthetic import definition
 
 INSTRUMENT = 1
 TERMS = definition(INSTRUMENT, "LOBSTER", tick_exponent=-4)
 """The instrument for every file. It is fixed, so that the result does not depend on the file's name."""
-TAKER_IDS = ORDER_IDS.stop
+FIRST_TAKER_ID = ORDER_IDS.stop
 """First ID for aggressor orders, which LOBSTER does not identify. It is above all LOBSTER order IDs."""
 
 
@@ -34,20 +35,21 @@ class Flow:
 
 def read(path: Path) -> Flow:
     """Read the file's commands. Raises ConfigError if it is not a LOBSTER message file."""
-    rows, messages = read_rows(path)
-    kind, order = rows["type"], rows["order"]
+    messages = np.concatenate([numbers for numbers, _ in read_messages(path)])
+    rows = messages[messages[:, TYPE] <= EXECUTE].astype(np.int64)
+    _, kind, order, size, price, direction = rows.T
     commands = np.zeros(len(rows), COMMAND)
     commands["instrument"] = INSTRUMENT
-    commands["quantity"] = rows["size"]
-    commands["price"] = rows["price"]
-    resting_side = np.where(rows["direction"] > 0, Side.BUY, Side.SELL)
+    commands["quantity"] = size
+    commands["price"] = price
+    resting_side = np.where(direction > 0, Side.BUY, Side.SELL)
     _new_orders(commands, kind == NEW, order, resting_side, TimeInForce.GOOD_TILL_CANCEL)
-    takers = TAKER_IDS + np.arange(len(rows))
+    takers = FIRST_TAKER_ID + np.arange(len(rows))
     _new_orders(commands, kind == EXECUTE, takers, 3 - resting_side, TimeInForce.IMMEDIATE_OR_CANCEL)  # opposite side
     for message_type, command_kind in ((REDUCE, CommandKind.REDUCE_ORDER), (DELETE, CommandKind.CANCEL_ORDER)):
         commands["kind"][kind == message_type] = command_kind
         commands["orig_cl_ord_id"][kind == message_type] = order[kind == message_type]
-    return Flow(commands, np.where(kind == EXECUTE, order, 0), messages)
+    return Flow(commands, np.where(kind == EXECUTE, order, 0), len(messages))
 
 
 def same_order_as_exchange(flow: Flow, events: np.ndarray, first_number: int) -> int:

@@ -1,22 +1,29 @@
 """`seriatim journal`: inspect, replay and maintain a journal."""
 
 import json
-import sys
 from pathlib import Path
 
 import click
 
-from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
-from seriatim.journal import verify
+from seriatim.dataset.times import Moment
 from seriatim.sequencer.recovery.poison import skip_poison
+from seriatim.tools.journal.diff import diff_command
 from seriatim.tools.journal.dump import dump_command
+from seriatim.tools.journal.import_file import import_command
 from seriatim.tools.journal.inspect import journal_info, show_info
 from seriatim.tools.journal.options import FROM, JOURNAL, KEY_FILE
+from seriatim.tools.journal.order import order_command
+from seriatim.tools.journal.play import play_command
+from seriatim.tools.journal.plot import plot_command
 from seriatim.tools.journal.restore import restore_command
 from seriatim.tools.journal.retention import backup_command, truncate_command
+from seriatim.tools.journal.seal import seal_command
 from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.journal.state import journal_state
+from seriatim.tools.journal.sql import sql_command
+from seriatim.tools.journal.state import journal_state, state_at
+from seriatim.tools.journal.verify import verify_command
+from seriatim.tools.options.moments import at_option
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit, progress
@@ -43,20 +50,27 @@ def command() -> None:
 @JOURNAL
 @KEY_FILE
 @FROM
+@at_option
 @option("--json", "as_json", is_flag=True, help="Print the state as JSON.")
-def state_command(folder: Path, key_file: Path | None, snapshot: Path | None, as_json: bool) -> None:
+def state_command(folder: Path, key_file: Path | None, snapshot: Path | None, at: Moment | None, as_json: bool) -> None:
     """Replay the journal in directory JOURNAL and print the final state.
 
     The replay checks every block's checksum and the chain of block headers. The outcome hash and the state hash equal
     those that the node printed when it stopped, on any machine. Commands skipped with `journal skip` stay skipped;
     --key-file authenticates those overrides.
 
+    --at prints the state after an earlier command. It starts from the nearest snapshot, unless --from names one.
+
     \b
     Examples:
       seriatim journal state my-journal
       seriatim journal state my-journal --json
       seriatim journal state my-journal --from my-snapshot
+      seriatim journal state my-journal --at 100
     """
+    if at is not None:
+        emit(state_at(folder, key_file, at, snapshot), as_json, f"{folder} at {at}")
+        return
     key = read_key(key_file)
     info = journal_info(folder)
     with progress("replaying", info.last_seq) as advance_to:
@@ -114,44 +128,17 @@ def info_command(folder: Path, as_json: bool) -> None:
         console.print(show_info(info))
 
 
-@command.command("verify", short_help="Check the journal for corruption.")
-@JOURNAL
-@option("--json", "as_json", is_flag=True, help="Print the report as JSON.")
-def verify_command(folder: Path, as_json: bool) -> None:
-    """Check every page, block and frame of the journal in directory JOURNAL.
-
-    The check runs in a child process. The exit code is 1 if it finds a problem. A node may be writing the journal; the
-    newest blocks, which are still in the write-ahead log, are then not checked. A truncated journal must also have a
-    snapshot that loads.
-
-    \b
-    Examples:
-      seriatim journal verify my-journal
-      seriatim journal verify my-journal --json
-    """
-    from seriatim.sequencer.recovery.snapshot_store import missing_snapshot  # noqa: PLC0415 - loads the engine
-
-    report = verify(folder)
-    if report.whole and (problem := missing_snapshot(folder, Log("seriatim.journal"))):
-        report.problems.append(problem)
-    result = {
-        "whole": report.whole,
-        "segments": len(report.segments),
-        "blocks": report.blocks,
-        "last_good_index": report.last_good_index,
-        "problems": report.problems,
-    }
-    emit(result, as_json, f"{folder}")
-    if not report.whole:
-        sys.exit(1)
-
-
 @command.command("skip", short_help="Skip a command that crashes the engine.")
 @click.argument("seq", type=Integer(1))
 @JOURNAL
 @KEY_FILE
+@option(
+    "--old-key-file",
+    type=NonEmptyPath(exists=True, dir_okay=False),
+    help="After a key change: the key with which SEQ was skipped. Signs that skip again, without a replay.",
+)
 @json_option
-def skip_command(seq: int, folder: Path, key_file: Path | None, as_json: bool) -> None:
+def skip_command(seq: int, folder: Path, key_file: Path | None, old_key_file: Path | None, as_json: bool) -> None:
     """Mark the command SEQ in JOURNAL to be rejected instead of executed.
 
     Use this when a node has stopped with PoisonMessage: the engine failed on SEQ and would fail again at every start.
@@ -166,11 +153,19 @@ def skip_command(seq: int, folder: Path, key_file: Path | None, as_json: bool) -
       seriatim journal skip 4711 my-journal
       seriatim journal skip 4711 my-journal --key-file venue.key
     """
-    skip_poison(folder, seq, read_key(key_file))
+    skip_poison(folder, seq, read_key(key_file), read_key(old_key_file) if old_key_file else None)
     emit({"skipped": seq, "journal": str(folder)}, as_json, "seriatim journal skip")
 
 
+command.add_command(diff_command)
 command.add_command(dump_command)
+command.add_command(sql_command)
+command.add_command(order_command)
+command.add_command(plot_command)
+command.add_command(import_command)
+command.add_command(play_command)
+command.add_command(verify_command)
+command.add_command(seal_command)
 command.add_command(backup_command)
 command.add_command(restore_command)
 command.add_command(truncate_command)

@@ -1,19 +1,24 @@
 """`seriatim journal dump`: print a journal's messages."""
 
+import os
+import stat
+import sys
+from contextlib import nullcontext
 from pathlib import Path
 
 import click
 
 from seriatim.auth.keys import read_key
+from seriatim.dataset.times import Moment
 from seriatim.errors import ConfigError
-from seriatim.journal.maintenance.inventory import check_complete
-from seriatim.journal.storage.bounds import journal_start
-from seriatim.tools.journal.decode import command_decoder, command_writer, hexadecimal_json, is_tick
-from seriatim.tools.journal.inspect import LINE_HEADER, dump_messages, journal_info, message_json, message_line
+from seriatim.journal import JournalDamaged, JournalReader
+from seriatim.tools.journal.dump_lines import LINE_HEADER, JsonLines, text_lines
+from seriatim.tools.journal.dump_source import Selected, intact, salvaged, seq_after_damage
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
+from seriatim.tools.options.moments import range_options
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
-from seriatim.tools.output import batched_lines
+from seriatim.tools.output import progress
 
 DUMPED_BY_DEFAULT = 50
 """Number of messages that a text dump shows without --count."""
@@ -22,6 +27,7 @@ DUMPED_BY_DEFAULT = 50
 @click.command("dump", short_help="Print the messages, one per line.")
 @JOURNAL
 @option("--from-seq", type=Integer(1), show_default="the oldest", help="First seq to print.")
+@range_options
 @option("--count", type=Integer(0), help=f"Maximum number of messages. [default: {DUMPED_BY_DEFAULT}; all with --json]")
 @option("--raw", is_flag=True, help="Show the bytes of each message in hexadecimal instead of its fields.")
 @option(
@@ -37,6 +43,8 @@ def dump_command(
     *,
     folder: Path,
     from_seq: int | None,
+    since: Moment | None,
+    until: Moment | None,
     count: int | None,
     raw: bool,
     events: bool,
@@ -45,75 +53,85 @@ def dump_command(
     key_file: Path | None,
     as_json: bool,
 ) -> None:
-    """Print the messages of the journal in directory JOURNAL, one per line.
+    """Print the messages of the journal in directory JOURNAL, one per line, up to where it ends now.
 
-    Tick messages, which advance the time, are omitted, except one at --from-seq and, with --events, those that caused
+    Tick messages, which advance the time, are omitted, except the first message and, with --events, those that caused
     an event such as a scheduled phase change. --ticks and --json include all of them.
 
-    Fields are decoded with the schema stored in the journal, so any version can be read. The exit code is 1 if
-    --from-seq does not exist, or if blocks are missing and --salvage is not given.
+    Fields are decoded with the schema stored in the journal, so any version can be read. An order from a gateway also
+    has its client_order_id as text.
+
+    At a damaged or missing block, the dump ends with exit code 1 and names the --from-seq that continues after it. A
+    missing or short file gives that exit code even if it is outside the range, unless --salvage is set.
 
     \b
     Examples:
       seriatim journal dump my-journal
       seriatim journal dump my-journal --from-seq 1000 --count 5
+      seriatim journal dump my-journal --since 10:15 --until 10:16 --events
       seriatim journal dump my-journal --json | grep NewOrder
-      seriatim journal dump my-journal --events
     """
-    from seriatim.tools.journal.events import EventLookup, event_json, event_line  # noqa: PLC0415 - loads the engine
-
-    context = click.get_current_context()
     if salvage and events:
         raise click.UsageError("--events needs a complete journal: make one with `seriatim journal backup --salvage`")
-    lookup = context.with_resource(EventLookup(folder, from_seq, read_key(key_file))) if events else None
-    from_seq = lookup.from_seq if lookup is not None else from_seq or (1 if salvage else journal_start(folder))
-    if as_json:
-        decode, format_message, format_event = (
-            hexadecimal_json if raw else command_writer(folder),
-            message_json,
-            event_json,
-        )
-    else:
-        decode, format_message, format_event = None if raw else command_decoder(folder), message_line, event_line
-
-    def is_wanted(seq: int, frame: memoryview) -> bool:
-        includes_ticks = as_json or ticks or seq == from_seq
-        return includes_ticks or not is_tick(frame) or (lookup is not None and lookup.has_events(seq))
-
+    if from_seq is not None and since is not None:
+        raise click.UsageError("--from-seq and --since both name the start; give only one")
+    since, key = from_seq or since, read_key(key_file)
     limit = DUMPED_BY_DEFAULT if count is None and not as_json else count
-    messages = dump_messages(
-        folder, from_seq=from_seq, count=limit, decode=decode, is_wanted=is_wanted, salvage=salvage
-    )
-    message, shown = None, 0
-    with batched_lines() as put:
-        for message in messages:
-            shown += 1
-            if not as_json and shown == 1:
-                put(LINE_HEADER)
-            put(format_message(message))
-            for event in lookup.events_of(message.seq) if lookup is not None else ():
-                put(format_event(message.seq, event))
+    with salvaged(folder, since, until) if salvage else intact(folder, since, until, key, events=events) as selected:
+        seqs = selected.seqs
+        lines = JsonLines(folder, seqs, limit, ticks=ticks or as_json, raw=raw)
+        try:
+            print_lines(lines, selected, as_json=as_json)
+        except JournalDamaged:
+            report_restart(folder, lines.last_seq, seqs.start, events=events)
+            raise
     if not salvage:
-        check_complete(folder)  # even if the gap is outside the requested range
-    if message is None:
-        check_seq_exists(folder, from_seq)
-    elif count is None and shown == limit:
-        report_truncated_output(folder, message.seq, salvage=salvage)
+        with JournalReader(folder) as reader:
+            reader.check_complete()  # even if the gap is outside the range
+    if not lines.last_seq and selected.end_seq is not None:
+        check_seq_exists(folder, from_seq or 1, selected.end_seq)
+    elif count is None and lines.is_full and lines.last_seq + 1 < seqs.stop:
+        position = f"seq {lines.last_seq}" + ("" if selected.end_seq is None else f" of {selected.end_seq}")
+        hint = f"continue with --from-seq {lines.last_seq + 1}, or raise --count"
+        click.echo(f"stopped after {DUMPED_BY_DEFAULT} messages, at {position}: {hint}", err=True)
 
 
-def check_seq_exists(folder: Path, seq: int) -> None:
+def print_lines(lines: JsonLines, selected: Selected, *, as_json: bool) -> None:
+    """Print the messages. A dump into a file shows its progress; in a pipe, the bar would overwrite the next program's
+    output.
+    """
+    seqs, header = selected.seqs, f"{LINE_HEADER}\n"
+    has_bar = selected.end_seq is not None and is_output_a_file()
+    with progress("dumping", seqs.stop - seqs.start) if has_bar else nullcontext(lambda _: None) as advance_to:
+        try:
+            for text in filter(None, lines.of(selected.runs, selected.replica)):
+                sys.stdout.write(text if as_json else header + text_lines(text))
+                header = ""
+                advance_to(lines.last_seq - seqs.start)
+        finally:
+            sys.stdout.flush()
+
+
+def is_output_a_file() -> bool:
+    """True if standard output is redirected to a regular file."""
+    try:
+        return stat.S_ISREG(os.fstat(sys.stdout.fileno()).st_mode)
+    except OSError:
+        return False
+
+
+def report_restart(folder: Path, printed_seq: int, first_seq: int, *, events: bool) -> None:
+    """Report on standard error how to continue after the damage that has ended a dump."""
+    position = f"stopped at damage after seq {printed_seq}" if printed_seq else "stopped at damage"
+    if (seq := seq_after_damage(folder, printed_seq or first_seq)) is None:
+        click.echo(f"{position}: no later message is readable", err=True)
+    else:
+        click.echo(f"{position}: continue with --from-seq {seq}{', without --events' * events}", err=True)
+
+
+def check_seq_exists(folder: Path, seq: int, last_seq: int) -> None:
     """Raise ConfigError if the journal has no message `seq`. An empty journal is reported but is not an error."""
-    last_seq = journal_info(folder).last_seq
     if seq > max(last_seq, 1):
         raise ConfigError(f"there is no seq {seq} in {folder}: its log ends with seq {last_seq}")
     if not last_seq:
         click.echo(f"there is no message in {folder} yet", err=True)
-
-
-def report_truncated_output(folder: Path, seq: int, *, salvage: bool) -> None:
-    """Report on standard error that more messages follow, and how to see them."""
-    last_seq = None if salvage else journal_info(folder).last_seq  # unknown for a damaged journal
-    if last_seq is None or seq < last_seq:
-        hint = f"continue with --from-seq {seq + 1}, or raise --count"
-        position = f"seq {seq}" if last_seq is None else f"seq {seq} of {last_seq}"
-        click.echo(f"stopped after {DUMPED_BY_DEFAULT} messages, at {position}: {hint}", err=True)

@@ -1,6 +1,7 @@
-"""Data and formatting for `seriatim journal info` and `seriatim journal dump`."""
+"""Data and formatting for `seriatim journal info`."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
+from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
@@ -8,27 +9,16 @@ from typing import Any
 from rich.console import Group, RenderableType
 from rich.text import Text
 
-from seriatim._common.log import Log
 from seriatim.journal.format.layout import Contents, scan, segment_path
 from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.maintenance.inventory import Inventory, take_inventory
-from seriatim.journal.reader import JournalReader
-from seriatim.journal.storage.environment import used_bytes
 from seriatim.journal.storage.lock import is_marked_running
 from seriatim.journal.storage.meta import Meta
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.recent import last_recent_block, recent_block
 from seriatim.journal.storage.segment import Segment
 from seriatim.tools.output.labels import size, utc
 from seriatim.tools.output.tables import plain_table
-
-# Converts a command frame (SBE header, message, data) to a printable value, usually a dict of its fields.
-Decoder = Callable[[memoryview], Any]
-
-LINE_HEADER = f"{'seq':>10}  {'time, UTC':<29}  message  [block and frame]"
-BARE_KEYS = ("message", "fields")
-"""Parts of a decoded message that are printed without their names."""
-MESSAGE_KEYS = (*BARE_KEYS, "origin", "error", "bytes")
-"""Keys of a decoded command that describe the message. The others describe the frame and are printed last."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,18 +69,6 @@ class JournalInfo:
         return asdict(self)
 
 
-@dataclass(slots=True)
-class DumpedMessage:
-    """A sequenced message. `body` is the decoder's result, or the bytes in hexadecimal without a decoder."""
-
-    seq: int
-    time_ns: int
-    epoch: int
-    index: int
-    term: int
-    body: Any
-
-
 def journal_info(folder: Path) -> JournalInfo:
     """Read a journal's summary. The journal may be live. Raises `JournalError`."""
     with Meta(folder) as meta:
@@ -118,16 +96,24 @@ def journal_info(folder: Path) -> JournalInfo:
             first_seq=non_empty[0].first_seq if non_empty else 0,
             last_seq=non_empty[-1].last_seq if non_empty else 0,
             used_bytes=sum(segment.used_bytes for segment in segments),
-            file_bytes=sum(path.stat().st_blocks * 512 for path in folder.iterdir()),
+            file_bytes=sum(map(_allocated_bytes, folder.iterdir())),
             spares=len(contents.spares),
             segments=segments,
         )
 
 
+def _allocated_bytes(path: Path) -> int:
+    try:
+        return path.stat().st_blocks * 512
+    except FileNotFoundError:  # a running venue renames and removes files
+        return 0
+
+
 def _readable_segments(folder: Path, contents: Contents, inventory: Inventory) -> Iterator[SegmentInfo]:
     for first, end in contents.ranges():
         if not any(gap.covers_segment(folder, first) for gap in inventory.gaps):
-            yield _segment_info(folder, first, end, inventory.recoverable if end is None else StoredBlocks())
+            with suppress(FileNotFoundError):  # truncated since the scan
+                yield _segment_info(folder, first, end, inventory.recoverable if end is None else StoredBlocks())
 
 
 def _segment_info(folder: Path, first_index: int, end_index: int | None, recoverable: StoredBlocks) -> SegmentInfo:
@@ -151,38 +137,6 @@ def _segment_info(folder: Path, first_index: int, end_index: int | None, recover
         used_bytes=used_bytes(path),
         file_bytes=path.stat().st_size,
     )
-
-
-def dump_messages(
-    folder: Path,
-    *,
-    from_seq: int = 1,
-    count: int | None = None,
-    decode: Decoder | None = None,
-    is_wanted: Callable[[int, memoryview], bool] = lambda _seq, _frame: True,
-    salvage: bool = False,
-) -> Iterator[DumpedMessage]:
-    """Yield up to `count` wanted messages, from `from_seq` to the commit position.
-
-    With `salvage`, gaps are logged and skipped. Raises `JournalError`.
-    """
-    remaining = count
-    with JournalReader(folder, salvage=salvage) as reader:
-        for gap in reader.gaps if salvage else ():
-            gap.report(Log("seriatim.journal"))
-        if from_seq > 1 or not salvage:
-            reader.seek_seq(max(from_seq, 1))
-        for block in reader:
-            for frame in block.frames():
-                if frame.seq < from_seq:
-                    continue
-                if remaining is not None and remaining <= 0:
-                    return
-                if not is_wanted(frame.seq, frame.body):
-                    continue
-                body = decode(frame.body) if decode is not None else frame.body.hex()
-                yield DumpedMessage(frame.seq, frame.time_ns, frame.epoch, block.index, block.term, body)
-                remaining = None if remaining is None else remaining - 1
 
 
 def show_info(info: JournalInfo) -> RenderableType:
@@ -212,34 +166,3 @@ def show_info(info: JournalInfo) -> RenderableType:
             table.add_row(entry.name, "none yet", "", size(entry.used_bytes))
     damage = [Text(f"damaged: {problem}") for problem in info.missing]
     return Group(Text(info.folder), summary, table, *damage)
-
-
-def message_json(message: DumpedMessage) -> str:
-    """Format a message as JSON. Its body is already JSON text."""
-    return (
-        f'{{"seq": {message.seq}, "time_ns": {message.time_ns}, "epoch": {message.epoch}, "index": {message.index}, '
-        f'"term": {message.term}, "body": {message.body}}}'
-    )
-
-
-def message_line(message: DumpedMessage) -> str:
-    """Format a message as a line: seq, time, name and fields, then block, epoch and the frame's fields."""
-    fields, frame = message.body, {"block": message.index, "epoch": message.epoch}
-    if isinstance(fields, dict):
-        fields = {name: value for name, value in message.body.items() if name in MESSAGE_KEYS}
-        frame |= {name: value for name, value in message.body.items() if name not in MESSAGE_KEYS}
-    return f"{message.seq:>10}  {utc(message.time_ns)}  {_text(fields)}  [{_text(frame)}]"
-
-
-def _text(body: Any) -> str:
-    """Format fields as `name=value`, recursively. The message name is printed bare."""
-    if not isinstance(body, dict):
-        return str(body)
-    parts = (_text(value) if name in BARE_KEYS else f"{name}={_value(value)}" for name, value in body.items())
-    return " ".join(filter(None, parts))
-
-
-def _value(value: Any) -> str:
-    if isinstance(value, list):
-        return "[" + ", ".join(map(_value, value)) + "]"
-    return "{" + _text(value) + "}" if isinstance(value, dict) else str(value)

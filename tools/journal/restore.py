@@ -48,7 +48,7 @@ class RestoreResult:
 @click.command("restore", short_help="Replace a journal with its backup.")
 @click.argument("source", metavar="COPY", type=NonEmptyPath(file_okay=False))
 @JOURNAL
-@keep_option("Restore only the last this many GiB, and what the last two snapshots need.")
+@keep_option("Restore only this many GiB from the end of the backup, and what the last two snapshots need.")
 @KEY_FILE
 @json_option
 def restore_command(source: Path, folder: Path, keep_bytes: int | None, key_file: Path | None, as_json: bool) -> None:
@@ -56,7 +56,7 @@ def restore_command(source: Path, folder: Path, keep_bytes: int | None, key_file
 
     Stop the venue first. Everything after the backup's end is lost, so restore only if no node can start on JOURNAL.
     An existing JOURNAL is kept beside it as JOURNAL.replaced-1, and COPY is not changed. The next node on JOURNAL opens
-    a new generation: it issues no id again, and clients that are ahead of the backup are notified.
+    a new generation: it never reuses an id, and clients that are ahead of the backup are notified.
 
     \b
     Examples:
@@ -136,7 +136,7 @@ def _check_replaceable(source: Path, folder: Path) -> None:
         raise ConfigError(f"{folder} is in use; first stop its {' and '.join(running)}")
     contents = scan(folder)
     if (folder / LOG_META_NAME).exists() or (contents.foreign and not (contents.has_meta or contents.segments)):
-        raise ConfigError(f"{folder} holds other files than a journal; specify the journal's directory, or a new one")
+        raise ConfigError(f"{folder} holds other files, not a journal; specify the journal's directory, or a new one")
     try:
         meta = Meta(folder)
     except JournalError:
@@ -144,7 +144,7 @@ def _check_replaceable(source: Path, folder: Path) -> None:
     with meta:
         check_not_member(meta)
         if meta.cluster_id != journal_id:
-            raise ConfigError(f"{source} is a backup of another journal, not of {folder}; move that one away first")
+            raise ConfigError(f"{source} is a backup of another journal, not of {folder}; move the latter away first")
 
 
 def _make_staging_folder(source: Path, staged: Path, folder: Path) -> None:
@@ -160,7 +160,7 @@ def _make_staging_folder(source: Path, staged: Path, folder: Path) -> None:
 
 
 def _give_to_owner(staged: Path, folder: Path) -> None:
-    """Keep the journal's owner and group, also if root restores it."""
+    """Keep the journal's owner and group, even if root restores it."""
     if folder.exists():
         status = folder.stat()
         for path in (staged, *staged.iterdir()):

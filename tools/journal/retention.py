@@ -10,10 +10,12 @@ from seriatim.auth.keys import read_key
 from seriatim.config import RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalDamaged
-from seriatim.journal.maintenance.backup import backup, salvage_copy
+from seriatim.journal.maintenance.backup import backup
+from seriatim.journal.maintenance.salvage import salvage_copy
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.claims import readers
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
+from seriatim.tools.journal.verify import listed_gaps
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import json_option, option
@@ -25,7 +27,7 @@ log = Log("seriatim.journal")
 @click.command("backup", short_help="Copy the journal, even while its node runs.")
 @JOURNAL
 @click.argument("target", metavar="COPY", type=NonEmptyPath(file_okay=False))
-@option("--salvage", is_flag=True, help="Build a usable journal in a new directory from a damaged one.")
+@option("--salvage", is_flag=True, help="Save every intact block of a damaged journal in a new directory.")
 @json_option
 def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> None:
     """Copy the journal in directory JOURNAL, with its snapshots, to directory COPY.
@@ -33,9 +35,10 @@ def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> 
     A node may be writing JOURNAL. COPY is a normal journal. Repeating the command adds the new blocks, and keeps blocks
     that JOURNAL has since truncated. Each block is checked when it is read and again after it is written.
 
-    A journal with missing blocks is refused. With --salvage, COPY receives the newest contiguous range that a node can
-    start from: one that begins at the first block or has a loadable snapshot. Orders acknowledged after that range are
-    lost.
+    A damaged journal is refused. With --salvage, every intact block is saved and the gaps are listed. COPY receives the
+    newest contiguous range that a node can start from: one that begins at the first block or has a loadable snapshot.
+    All other blocks go to COPY/set-aside, where `journal dump --salvage` reads them. A node on COPY does not have the
+    orders that were acknowledged after its range.
 
     \b
     Examples:
@@ -47,12 +50,14 @@ def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> 
     with progress("copying", None if salvage else journal_end(folder)) as advance_to:
         if salvage:
             snapshots = snapshot_store.loadable_snapshots(folder, log)
-            copied = salvage_copy(folder, target, log, advance_to, snapshots=snapshots)
+            saved = salvage_copy(folder, target, log, advance_to, snapshots=snapshots)
+            result = {name: value for name, value in asdict(saved).items() if name != "gaps"}
+            result |= {"set_aside": saved.set_aside and str(saved.set_aside)} | listed_gaps(saved.gaps, as_json)
         else:
-            copied = backup(folder, target, advance_to)
+            result = asdict(backup(folder, target, advance_to))
     if problem := snapshot_store.missing_snapshot(target, log):
         raise JournalDamaged(f"{problem}: let the recorder take a snapshot, and back up again")
-    emit(asdict(copied), as_json, f"{target}, {'a salvaged copy' if salvage else 'a copy'} of {folder}")
+    emit(result, as_json, f"{target}, {'a salvaged copy' if salvage else 'a copy'} of {folder}")
 
 
 @click.command("truncate", short_help="Remove old segments that are no longer needed.")
@@ -80,8 +85,8 @@ def truncate_command(
     """Remove the oldest segments of JOURNAL that are no longer needed.
 
     The node may be running; `seriatim node --keep` does the same automatically. A segment is kept if it comes after the
-    oldest snapshot, if a recorder, publisher or member has not read it yet, or if no event log holds it. The output
-    gives the reason why no more could be removed.
+    third newest snapshot, if a recorder, publisher or member has not read it yet, or if no event log holds it. The
+    output gives the reason why no more could be removed.
 
     \b
     Examples:

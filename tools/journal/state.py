@@ -6,12 +6,14 @@ from pathlib import Path
 from typing import Any
 
 from seriatim._common.log import Log
+from seriatim.dataset.times import Moment
 from seriatim.journal import JournalReader
 from seriatim.sequencer.recovery.overrides import check_overrides_reached
 from seriatim.sequencer.recovery.replay import Replayed, remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_file import load_snapshot
 from seriatim.sequencer.recovery.snapshot_store import replica_for_full_replay
 from seriatim.sequencer.replica import Replica
+from seriatim.tools.options.moments import journal_range
 
 log = Log("seriatim.journal")
 
@@ -61,6 +63,24 @@ def journal_state(
         "seconds": round(replayed.elapsed_s, 3),
         **state,
     }
+
+
+def replica_at(folder: Path, key_file: Path | None, at: Moment, snapshot: Path | None) -> Replica:
+    """A replica after the last command at or before a moment, from `snapshot` or else from the nearest one."""
+    with journal_range(folder, key_file, allow_gaps=snapshot is not None) as source:
+        seq = source.seq_at(at)
+        return source.replica_at(seq) if snapshot is None else source.replica_from(snapshot, seq)
+
+
+def state_at(folder: Path, key_file: Path | None, at: Moment, snapshot: Path | None) -> dict[str, Any]:
+    """The position and hashes at a moment. In the middle of a block there is no header hash."""
+    with replica_at(folder, key_file, at, snapshot) as replica, JournalReader(folder) as reader:
+        state = replica.state.as_dict()
+        if state["index"] >= reader.first_index:
+            reader.seek(state["index"])
+            if (block := reader.step()) is not None and block.next_seq > state["seq"] + 1:
+                state["header_hash"] = None
+    return {name: state.pop(name) for name in ("seq", "outcome_hash", "state_hash")} | state
 
 
 def _initial_replica(reader: JournalReader, key: bytes, snapshot: Path | None) -> Replica:

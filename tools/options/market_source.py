@@ -4,14 +4,18 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from threading import Event
 from typing import Any
 
 import click
 
 from seriatim.auth.keys import read_key
 from seriatim.config import IPC
+from seriatim.dataset.source import JournalRange
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.marketdata import Books, JournalBooks, Receiver
+from seriatim.marketdata.journal_books import FEED, books_of, take
+from seriatim.marketdata.replica import MarketReplica
 from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, resolve_instrument
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked
@@ -57,23 +61,46 @@ def market_view(
     on_updates: Callable[[Books, Any], None] = lambda _books, _updates: None,
     *,
     cluster: Path | None = None,
+    stopped: Event | None = None,
 ) -> Iterator[MarketView]:
-    """Yield a view whose books are up to date. `on_updates` receives a journal's past updates; a feed has none.
+    """Yield a view whose books are up to date, unless `stopped` is set before. `on_updates` receives a journal's past
+    updates; a feed has none.
 
     Raises ConfigError or NoAnswer if there is no market data, and any journal error.
     """
-    if cluster is not None and (journal is not None or channel != IPC):
-        raise click.UsageError("The cluster file names the publishers; omit JOURNAL and --channel.")
+    check_one_source(journal, channel, cluster)
     if journal is None:
         with _receiver(channel, aeron_dir, cluster) as receiver:
             yield MarketView(receiver.books, receiver.poll)
         return
     with JournalBooks(journal, key=read_key(key_file)) as market:
         with progress("reading the journal", market.end_seq) as advance_to:
-            while not market.has_caught_up:
+            while not market.has_caught_up and not (stopped and stopped.is_set()):
                 on_updates(market.books, market.poll())
                 advance_to(market.books.standing.seq)
         yield MarketView(market.books, market.poll)
+
+
+def check_one_source(journal: Path | None, channel: str, cluster: Path | None) -> None:
+    """Raise UsageError if a cluster file comes with another source."""
+    if cluster is not None and (journal is not None or channel != IPC):
+        raise click.UsageError("The cluster file names the publishers; omit JOURNAL and --channel.")
+
+
+def past_books(source: JournalRange, on_updates: Callable[[Books, Any], None] = lambda _books, _updates: None) -> Books:
+    """The books at the end of a range; `on_updates` receives its updates. If the range has a `since`, the books'
+    statistics lack earlier trades.
+    """
+    with source.replay() as (replica, runs):
+        market = MarketReplica.continuing(replica, FEED)
+        books = books_of(market)
+        for run in runs:
+            take(books, market.tell(run.data))
+            updates = books.updates()
+            on_updates(
+                books, updates[updates["seq"] >= source.first_seq] if run.first_seq < source.first_seq else updates
+            )
+    return books
 
 
 @contextmanager

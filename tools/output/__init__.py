@@ -1,12 +1,12 @@
 """Command output: tables for people, JSON for programs, and progress bars on a terminal."""
 
 import json
+import os
 import sys
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any
-
-LINES_PER_WRITE = 500
+from pathlib import Path
+from typing import Any, BinaryIO
 
 
 def emit(result: Mapping[str, Any], as_json: bool, title: str = "") -> None:
@@ -20,25 +20,29 @@ def emit(result: Mapping[str, Any], as_json: bool, title: str = "") -> None:
 
 
 @contextmanager
-def batched_lines() -> Iterator[Callable[[str], None]]:
-    """Yield `put(line)`, which prints lines in batches. The remainder is flushed on exit, also after an error."""
-    lines: list[str] = []
-
-    def put(line: str) -> None:
-        lines.append(line)
-        if len(lines) == LINES_PER_WRITE:
-            flush()
-
-    def flush() -> None:
-        text = "\n".join(lines)
-        lines.clear()
-        print(text)
-
+def replacing(path: Path) -> Iterator[BinaryIO]:
+    """Yield a file that replaces `path` once it is complete. A device or a pipe is written directly."""
+    if path.exists() and not path.is_file():
+        with open(path, "wb") as file:
+            yield file
+        return
+    target = path.resolve()
+    temporary = target.with_name(f"{target.name}.{os.getpid()}.new")
     try:
-        yield put
+        with open(temporary, "xb") as file:
+            if target.exists():
+                os.fchmod(file.fileno(), target.stat().st_mode)
+            yield file
+            file.flush()
+            os.fsync(file.fileno())
+        temporary.replace(target)
+    except OSError as error:
+        if error.errno is not None and error.filename in (None, str(temporary)):
+            error.filename = str(path)
+            del error.filename2  # None would be printed
+        raise
     finally:
-        if lines:
-            flush()
+        temporary.unlink(missing_ok=True)
 
 
 @contextmanager
@@ -57,6 +61,7 @@ def progress(description: str, total: float | None) -> Iterator[Any]:
         TextColumn("{task.percentage:>3.0f} %"),
         TimeRemainingColumn(),
     )
-    with Progress(*columns, console=stderr_console, transient=True) as bar:
+    # A redirected line is printed above the bar, on stderr, so it would never reach a file or a pipe.
+    with Progress(*columns, console=stderr_console, transient=True, redirect_stdout=sys.stdout.isatty()) as bar:
         task = bar.add_task(description, total=total)
         yield lambda done: bar.update(task, completed=done)

@@ -22,6 +22,13 @@ def human(value: Any) -> str:
     return str(value)
 
 
+def printable(text: str) -> str:
+    """Escape the characters that a terminal would act on, such as a line break or ESC."""
+    if text.isprintable():
+        return text
+    return "".join(letter if letter.isprintable() else ascii(letter)[1:-1] for letter in text)
+
+
 def utc(time_ns: int) -> str:
     """Format a UTC timestamp with nanoseconds, which datetime cannot hold."""
     seconds, rest = divmod(time_ns, 1_000_000_000)
@@ -79,8 +86,46 @@ LABELS = {
     "segments": Label("segments"),
     "last_good_index": Label("last valid block"),
     "problems": Label("problems", below_table=True),
+    "gap": Label("gap", below_table=True),
+    "set_aside_blocks": Label("blocks set aside"),
+    "set_aside": Label("set aside in"),
+    "seal": Label("seal"),
+    "seal_holds": Label("unchanged since it was sealed"),
+    "seal_problems": Label("differences from the seal", below_table=True),
+    "sealed_at": Label("sealed at"),
+    "sealed_blocks": Label("sealed blocks"),
+    "first_sealed_seq": Label("first sealed seq"),
+    "last_sealed_seq": Label("last sealed seq"),
+    "merkle_root": Label("Merkle root", below_table=True),
+    "key_fingerprint": Label("key", below_table=True),
+    "public_key_file": Label("public key file"),
+    "damaged_journals": Label("journals damaged"),
+    "injected_faults": Label("faults injected"),
+    "found_by_verify": Label("journals that verify rejects"),
+    "harmless": Label("journals with only unused bytes changed"),
+    "salvaged_blocks": Label("blocks salvaged"),
+    "lost_blocks": Label("blocks lost"),
+    "commands_run": Label("commands run"),
+    "failed_checks": Label("failed checks"),
     "skipped": Label("skipped seq"),
     "journal": Label("journal"),
+    # queries and plots
+    "file": Label("file written"),
+    "rows": Label("rows"),
+    "symbol": Label("symbol"),
+    "start": Label("start"),
+    "end": Label("end"),
+    "intervals": Label("intervals"),
+    "trades_scan_commands_per_second": Label("scan of trades", "commands/s"),
+    "trades_scan_over_replay": Label("scan of trades / replay alone"),
+    "sql_bars_s": Label("one-minute bars in SQL", "s"),
+    "slowest_recorded_moment_s": Label("slowest moment, with a recorder's snapshots", "s"),
+    "first_moment_s": Label("first moment, without any snapshot", "s"),
+    "slowest_moment_s": Label("slowest of the later moments", "s"),
+    "dump_messages_per_second": Label("dump --json", "messages/s"),
+    "dump_events_messages_per_second": Label("dump --json --events", "messages/s"),
+    "peak_memory_mb": Label("peak memory: {}", "MB"),
+    "peak_memory_of_a_tenth_mb": Label("peak memory, first tenth only: {}", "MB"),
     # backup and truncation
     "last_index": Label("last block in the copy"),
     "snapshots_copied": Label("snapshots in the copy"),
@@ -90,6 +135,14 @@ LABELS = {
     "kept_bytes": Label("size kept", show=size),
     "held_bytes": Label("held back by {}", show=size),
     "held_by": Label("further truncation blocked", below_table=True),
+    # play
+    "trades_with_others": Label("trades with other sessions"),
+    "already_filled": Label("changes to orders already filled"),
+    "displaced": Label("orders displaced and cancelled"),
+    "off_grid": Label("orders off the tick or lot size"),
+    "rejected": Label("rejected: {}"),
+    "reached_ns": Label("recorded time reached", "UTC", lambda time_ns: utc(time_ns) if time_ns else "-"),
+    "lag_max_s": Label("largest lag", "s"),
     # snapshots
     "snapshot": Label("snapshot"),
     "resting_orders": Label("resting orders"),

@@ -91,5 +91,5 @@ def plant(copy: Path, number: int, mutant: Mutant) -> None:
         path = copy / edit.file
         source = path.read_text()
         if source.count(edit.original) != 1:
-            raise ConfigError(f"mutant {mutant.name!r} no longer fits {edit.file}: {edit.original!r} is not there once")
+            raise ConfigError(f"mutant {mutant.name!r} no longer fits {edit.file}: {edit.original!r} must occur once")
         path.write_text(source.replace(edit.original, edit.mutated.replace("PLANTED", f"crate::planted({number})")))

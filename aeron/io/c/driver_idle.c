@@ -1,4 +1,4 @@
-/* Replaces the idle strategy of a single-threaded driver with that of ../src/driver_parking.rs, and makes the driver
+/* Replaces the idle strategy of a shared-mode driver with that of ../src/driver_parking.rs, and makes the driver
  * wake the parked subscribers of the images that it has received data for.
  */
 

@@ -1,4 +1,4 @@
-//! The idle strategy of a single-threaded media driver, and the means for a node in the same process to wake it.
+//! The idle strategy of a shared-mode media driver, and the means for a node in the same process to wake it.
 //!
 //! Over shared memory no message passes through a driver: it only creates streams and advances publication limits. The
 //! current limit leaves a publisher space for thousands of orders, so a driver without sockets parks at once, and a
@@ -41,7 +41,7 @@ static IS_SENDER_PARKED: AtomicBool = AtomicBool::new(false);
 static SEND_EVENT: LazyLock<RawFd> =
     LazyLock::new(|| unsafe { libc::eventfd(0, libc::EFD_CLOEXEC | libc::EFD_NONBLOCK) });
 
-/// Idles a driver that has had no work for `idle_cycles`, and returns their new number. `sockets` is readable when a
+/// Idles a driver that has had no work for `idle_cycles`, and returns the updated count. `sockets` is readable when a
 /// datagram has arrived.
 pub fn idle_driver(sockets: Option<RawFd>, idle_cycles: u32) -> u32 {
     let has_node = NODES.load(Ordering::Relaxed) > 0;

@@ -98,7 +98,7 @@ impl Client {
         Ok(&buffer[..count])
     }
 
-    /// Waits until [`Client::poll`] has events, but not longer than `timeout`, and returns true if it has.
+    /// Waits up to `timeout` for events. Returns true if [`Client::poll`] has some.
     pub fn wait(&self, timeout: Duration) -> Result<bool, Error> {
         let link = self.wait_for(Goal::Events(self.slot), nanoseconds(timeout))?;
         Ok(link.session(self.slot).events().available(1) > 0)

@@ -117,6 +117,25 @@ fn a_silent_leader_is_left_early_only_if_another_member_has_given_it_up() {
 }
 
 #[test]
+fn the_redirect_of_a_restarted_leader_ends_the_logon_and_refuses_no_command() {
+    for is_program_reading in [true, false] {
+        let (mut script, [_, successor, leader]) = cluster(false);
+        let slot = script.log_on(&leader, 1, 0, None);
+        script.run(500);
+        challenge(&leader, *requests(&leader, connect_codec::SBE_TEMPLATE_ID).last().unwrap(), Some(0));
+        if !is_program_reading {
+            script.run(10);
+        }
+        assert_eq!(script.poll(slot), Ok(Vec::new()));
+        announce(&successor, 2, 6, 2);
+        script.run(1);
+        open(&successor, 1, 1, None);
+        script.run(1);
+        assert_eq!((script.poll(slot), script.link.session(slot).is_logged_on()), (Ok(Vec::new()), true));
+    }
+}
+
+#[test]
 fn resent_events_continue_the_stream_and_only_incomplete_drop_copies_are_reported() {
     for (copies, rows) in [(Boolean::True, 2), (Boolean::False, 3)] {
         let (mut script, [_, successor, leader]) = cluster(false);

@@ -16,7 +16,7 @@ use std::time::Duration;
 /// Events kept for a supervisor that does not read them. Further ones are dropped.
 const EVENTS_MAX: usize = 1024;
 
-/// Time that a supervisor waits for the agent to take a request. It takes one each millisecond, unless it has ended.
+/// Time that a supervisor waits for the agent to take a request. A running agent checks every millisecond.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Work for the agent's next housekeeping.
@@ -62,7 +62,7 @@ pub struct Progress {
     pub status: Status,
     /// True while it serves clients.
     pub is_serving: bool,
-    /// True if this member leads, and a majority has stored its membership.
+    /// True if this member leads, and a majority has stored the current membership.
     pub is_membership_committed: bool,
     /// The logic version at the last executed block.
     pub logic_version: u32,

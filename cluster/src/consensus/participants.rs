@@ -1,8 +1,8 @@
 //! Detects a wiped member. Its journal looks like a new member's, so only the others can tell the two apart: each
 //! stores the set of members that have ever taken part, and sends it with its status.
 //!
-//! A member whose journal does not name it stays out of Raft, and first waits for its peers' sets. It fails if one of
-//! them names it, and otherwise *joins* by adding itself.
+//! A member that is not in its own stored set stays out of Raft, and first waits for its peers' sets. It fails if one
+//! of them names it, and otherwise *joins* by adding itself.
 
 use super::Consensus;
 use crate::config::MemberId;
@@ -16,7 +16,8 @@ impl Consensus {
     }
 
     /// Returns the set to send to peers. It names this member only once that is durable, or a crash would make it look
-    /// wiped. It goes with the durable membership, whose members a newer one may already have made this member forget.
+    /// wiped. While a membership change is not durable, the durable set is sent to match the durable membership: the
+    /// set in memory may already lack a removed member.
     pub(crate) fn reported_participants(&self) -> MemberSet {
         if self.durable_membership().version != self.membership.version {
             return self.persistence.durable_state.participants;
@@ -46,7 +47,8 @@ impl Consensus {
     }
 
     /// Joins once the membership names this member and all other members have reported. A cluster must be able to start
-    /// without a minority, so after an election timeout a majority of the voters, this member included, is enough.
+    /// while a minority is down, so after an election timeout a majority of the voters, this member included, is
+    /// enough.
     pub(super) fn join_if_new(&mut self) {
         let own = self.config.id;
         if self.participants.contains(own) || !self.membership.contains(own) {

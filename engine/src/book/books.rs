@@ -280,10 +280,10 @@ impl Books {
         if order.is_special() {
             let (level, leaves) = (order.level, order.leaves);
             let special = &mut self.specials[order.special()];
-            let undisplayed = (special.shown - leaves).max(0);
-            special.shown -= undisplayed;
+            let shown_cut = (special.shown - leaves).max(0);
+            special.shown -= shown_cut;
             if level != NONE {
-                self.ladders[level].quantity -= undisplayed;
+                self.ladders[level].quantity -= shown_cut;
             }
         } else {
             self.ladders[order.level].quantity -= quantity;
@@ -391,7 +391,7 @@ impl Books {
             let quantity = taker.leaves.min(maker.leaves);
             level.quantity -= quantity;
             let fill = taker.fill(maker, price, quantity, instrument);
-            reporter.filled(fill, book_of(maker_ladder), taker.account, maker.account);
+            reporter.filled(fill, book_of(maker_ladder));
             if fill.maker.leaves > 0 {
                 return;
             }

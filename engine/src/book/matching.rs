@@ -47,7 +47,7 @@ impl Books {
         let instrument = self.ladders.instrument(maker_ladder);
         let maker = &mut self.orders[slot];
         let fill = taker.fill(maker, price, quantity, instrument);
-        reporter.filled(fill, book_of(maker_ladder), taker.account, maker.account);
+        reporter.filled(fill, book_of(maker_ladder));
         if maker.leaves == 0 {
             self.remove(slot);
         } else if shown == quantity {

@@ -26,10 +26,10 @@ impl Reporter<'_> {
 
     /// Assigns the trade id, records the trade and emits the fill.
     #[inline(always)]
-    pub fn filled(&mut self, mut fill: Fill, book: u32, taker_account: u32, maker_account: u32) {
+    pub fn filled(&mut self, mut fill: Fill, book: u32) {
         fill.trade_id = self.trades.next_id(fill.price);
-        self.busts.record(&fill, taker_account, maker_account);
-        self.risk.on_fill(&fill, book, taker_account, maker_account, self.users);
+        self.busts.record(&fill);
+        self.risk.on_fill(&fill, book, fill.taker.account, fill.maker.account, self.users);
         self.sink.emit(Event::Filled(fill));
     }
 

@@ -141,7 +141,7 @@ pub struct SetKillSwitch {
 pub struct SetUserStatus {
     /// The user's name, padded with zeros; all zeros if `session` is given.
     pub user: [u8; 16],
-    /// A session whose tenant is meant instead of a named user; otherwise 0.
+    /// If not 0, the command applies to this session's tenant instead of `user`.
     pub session: u32,
     /// The status change.
     pub action: UserAction,

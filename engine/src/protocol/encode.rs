@@ -196,7 +196,7 @@ fn refreshed(e: &Refreshed, buffer: &mut [u8]) -> usize {
 fn trade_busted(e: &TradeBusted, recipient: Recipient, buffer: &mut [u8]) -> usize {
     let (own, side) = match recipient {
         Recipient::Maker => (&e.second, opposite(e.first_side)),
-        Recipient::Owner | Recipient::Taker => (&e.first, e.first_side),
+        Recipient::Owner => (&e.first, e.first_side),
     };
     message!(trade_busted_codec::TradeBustedEncoder, buffer, |message| message
         .trade_id(e.trade_id)

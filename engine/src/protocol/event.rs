@@ -115,6 +115,8 @@ pub struct Fill {
 pub struct Party {
     /// Owning session.
     pub session: u32,
+    /// The order's account. It is neither encoded nor hashed.
+    pub account: u32,
     /// Order id.
     pub order_id: u64,
     /// Client order id.

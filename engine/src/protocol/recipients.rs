@@ -7,8 +7,6 @@ use crate::protocol::event::Event;
 pub enum Recipient {
     /// The event's session; for a trade, the taker.
     Owner,
-    /// The aggressor of a trade.
-    Taker,
     /// The resting side of a trade.
     Maker,
 }

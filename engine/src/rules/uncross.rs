@@ -95,7 +95,7 @@ impl Books {
             let mut taker = self.taker_for(buy, buys);
             let mut fill = taker.fill(&mut self.orders[sell], price, quantity, instrument);
             fill.auction = true;
-            reporter.filled(fill, book, self.orders[buy].account, self.orders[sell].account);
+            reporter.filled(fill, book);
             let order = &mut self.orders[buy];
             order.leaves -= quantity;
             order.fill(quantity);

@@ -64,10 +64,10 @@ impl Default for Busts {
 impl Busts {
     /// Records a trade. Called for every trade in every logic version.
     #[inline]
-    pub(crate) fn record(&mut self, fill: &Fill, taker_account: u32, maker_account: u32) {
+    pub(crate) fn record(&mut self, fill: &Fill) {
         let trade = Trade {
-            taker: TradeSide::of(&fill.taker, taker_account),
-            maker: TradeSide::of(&fill.maker, maker_account),
+            taker: TradeSide::of(&fill.taker),
+            maker: TradeSide::of(&fill.maker),
             price: fill.price,
             quantity: fill.quantity,
             instrument: fill.instrument,
@@ -129,8 +129,8 @@ fn index_of(trade_id: u64) -> usize {
 
 impl TradeSide {
     #[inline]
-    fn of(party: &Party, account: u32) -> Self {
-        Self { order_id: party.order_id, cl_ord_id: party.cl_ord_id, session: party.session, account }
+    fn of(party: &Party) -> Self {
+        Self { order_id: party.order_id, cl_ord_id: party.cl_ord_id, session: party.session, account: party.account }
     }
 
     pub(crate) fn busted_party(&self) -> BustedParty {

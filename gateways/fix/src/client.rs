@@ -1,7 +1,7 @@
 //! An order entry client. It joins the client's FIX session to its session on the node: inbound bytes become commands,
 //! and session events become FIX messages.
 
-mod annotation;
+pub mod annotation;
 mod copy_batch;
 mod cursor;
 mod delivery;

@@ -75,7 +75,7 @@ fn nothing_is_allocated_for_a_message_once_warm() {
             engine.execute(1, &command, &mut events);
             for (event, index) in events.iter().zip(0..) {
                 let maker = event.maker_session().map(|_| Recipient::Maker);
-                for recipient in [Recipient::Taker].into_iter().chain(maker) {
+                for recipient in [Recipient::Owner].into_iter().chain(maker) {
                     let row = EventRow::from_event(event, 1, index).for_recipient(recipient);
                     let report =
                         || reporter.report(&row, &command, &mut orders, &instruments).map(|report| report.kind.len());

@@ -5,7 +5,7 @@
 pub mod account;
 mod amount;
 pub mod body;
-mod client_order_id;
+pub mod client_order_id;
 pub mod commands;
 pub mod fast_path;
 mod fields;

@@ -172,6 +172,7 @@ fn each_command_has_one_result() {
     venue.order(OTHER, Side::Sell, 1, 10_000);
     let output: Vec<_> =
         venue.results.iter().map(|result| (result.number, result.order_id, result.kind, result.reason)).collect();
+    // A kind is a template id: 40 is `Accepted`, and 41 is `Rejected`.
     assert_eq!(output[..2], [(3, 2, 40, 0), (4, 3, 40, 0)]);
     assert_eq!((output.len(), output[2].0, output[2].2), (3, 5, 41));
 }

@@ -3,6 +3,7 @@
 //! It is never flushed, so after a power cut any part of it may be stale. A slot carries its block's checksum, which
 //! reveals a location that has been overwritten since.
 
+use journal::record::PAGE_BYTES;
 use journal::ring::{Location, PUBLISHED_BLOCKS_MAX};
 use std::fs::File;
 use std::io;
@@ -72,18 +73,32 @@ impl IndexFile {
         }
     }
 
+    /// Returns the last block after `checkpointed` that has a slot, or 0. Only published blocks have one, so this can
+    /// replace an invalid header.
+    pub fn last_in_slots(&self, checkpointed: u64) -> io::Result<u64> {
+        let mut slots = vec![[[0; 4]; 4]; PUBLISHED_BLOCKS_MAX as usize];
+        self.0.read_at(slots.as_flattened_mut().as_flattened_mut(), HEADER_BYTES)?;
+        let has_slot = |&index: &u64| {
+            let location = read_slot(index, slots[(index % PUBLISHED_BLOCKS_MAX) as usize]);
+            location.is_some_and(|location| location.offset as usize > PAGE_BYTES)
+        };
+        Ok((checkpointed + 1..=checkpointed + PUBLISHED_BLOCKS_MAX).rfind(has_slot).unwrap_or(0))
+    }
+
     /// Returns the locations of a prefix of `indexes`, which must be published. Empty if the first has no slot.
     pub fn locations(&self, indexes: RangeInclusive<u64>) -> io::Result<Vec<Location>> {
         let first = *indexes.start();
         let count = indexes.clone().take(batch_slots(first)).count();
         let mut slots = vec![[[0; 4]; 4]; count];
         self.0.read_at(slots.as_flattened_mut().as_flattened_mut(), slot_offset(first))?;
-        let locations = indexes.zip(slots).map_while(|(index, slot)| {
-            let [low_bits, offset, length, crc] = slot.map(u32::from_le_bytes);
-            (low_bits == index as u32 && length > 0).then_some(Location { index, offset, length, crc })
-        });
-        Ok(locations.collect())
+        Ok(indexes.zip(slots).map_while(|(index, slot)| read_slot(index, slot)).collect())
     }
+}
+
+/// Decodes a slot, unless it is empty or belongs to another block.
+fn read_slot(index: u64, slot: [[u8; 4]; 4]) -> Option<Location> {
+    let [low_bits, offset, length, crc] = slot.map(u32::from_le_bytes);
+    (low_bits == index as u32 && length > 0).then_some(Location { index, offset, length, crc })
 }
 
 fn slot_offset(index: u64) -> u64 {

@@ -1,11 +1,16 @@
 //! The files of the write-ahead log: `wal` holds the records, and `wal-index` *publishes* their committed blocks, which
 //! makes them visible to readers and checkpoints. docs/internals/journal-format.md has the byte formats.
+//!
+//! The crate also reads segments: through their [`pages`], or with a raw [`scan`] if those are damaged.
 #![forbid(unsafe_code)]
 
 mod appender;
 mod files;
 mod index;
+pub mod pages;
 pub mod read;
+pub mod scan;
+pub mod segment;
 
 pub use appender::Appender;
 pub use files::WalFiles;

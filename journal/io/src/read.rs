@@ -137,7 +137,8 @@ impl IndexContents {
 
 fn published_after(folder: &Path, checkpointed: u64) -> io::Result<IndexContents> {
     let Some(index) = if_exists(IndexFile::open(folder, false))? else { return Ok(IndexContents::default()) };
-    let (last_index, mut locations) = (index.last()?.unwrap_or(0), Vec::new());
+    let last_index = index.last()?.map_or_else(|| index.last_in_slots(checkpointed), Ok)?;
+    let mut locations = Vec::new();
     loop {
         let batch = index.locations(checkpointed + locations.len() as u64 + 1..=last_index)?;
         if batch.is_empty() {
@@ -151,7 +152,7 @@ fn last_published(folder: &Path) -> io::Result<Option<u64>> {
     if_exists(IndexFile::open(folder, false))?.map_or(Ok(None), |index| index.last())
 }
 
-fn if_exists<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+pub(crate) fn if_exists<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         result => result.map(Some),

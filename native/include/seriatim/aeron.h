@@ -28,10 +28,12 @@ void seriatim_gate_forked(void);
 
 /* Makes a driver use the kernel's UDP offloads (aeron/io/c/udp_offload.c). */
 int seriatim_driver_context_set_udp_offload(aeron_driver_context_t *context, bool is_on);
+/* Call right after `aeron_driver_init`, in shared threading mode (aeron/io/c/resource_thread.c). */
+int seriatim_driver_add_resource_thread(aeron_driver_t *driver);
 /* Call between Aeron's `_init` and `_start`. Makes it survive wall clock steps and machine suspends. */
 int seriatim_driver_outlast_steps(aeron_driver_t *driver);
 int seriatim_client_outlast_steps(aeron_t *client);
-/* Call at the same point, for a single-threaded driver that parks when idle. It then calls the next two. */
+/* Call at the same point, for a shared-mode driver that parks when idle. It then calls the next two. */
 int seriatim_driver_install_parking(aeron_driver_t *driver);
 uint32_t seriatim_driver_idle(int epoll_fd, uint32_t idle_cycles);
 void seriatim_unpark(int64_t *word);

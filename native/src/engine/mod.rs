@@ -1,4 +1,4 @@
-//! The engine's rows that several parts share.
+//! The layouts of the instrument and order rows that several bindings pass to NumPy.
 
-pub mod handle;
+pub mod instruments;
 pub mod orders;

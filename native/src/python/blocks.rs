@@ -146,14 +146,13 @@ pub mod blocks {
     }
 
     #[pyfunction]
-    fn frames_follow(
-        py: Python<'_>,
-        frames: Buffer<'_, u8>,
-        first_seq: u64,
-        count: u32,
-        last_ns: i64,
-    ) -> PyResult<bool> {
-        let frames = &*frames;
-        detached(py, || Ok(are_consecutive(frames, first_seq, count, last_ns)))
+    fn frames_follow(py: Python<'_>, blocks: Buffer<'_, u8>) -> PyResult<bool> {
+        let blocks = &*blocks;
+        let follow = |bytes: &[u8]| {
+            SealedBlock::read(bytes).is_ok_and(|SealedBlock { first_seq, count, time_ns, .. }| {
+                count == 0 || are_consecutive(&bytes[BLOCK_HEADER_BYTES..], first_seq, count, time_ns)
+            })
+        };
+        detached(py, || Ok(split(blocks).all(follow)))
     }
 }

@@ -2,7 +2,7 @@
 
 use super::buffer::Buffer;
 use super::call::{Exclusive, catching};
-use crate::engine::handle::InstrumentRow;
+use crate::engine::instruments::InstrumentRow;
 use engine::rows::EventRow;
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;

@@ -15,7 +15,7 @@ use std::io;
 use std::time::Duration;
 
 /// Runs `body` without the GIL. Its failure is raised as `OSError`, with `EIO` unless a system call has failed.
-fn file_call<T: Send>(py: Python<'_>, body: impl FnOnce() -> io::Result<T> + Send) -> PyResult<T> {
+pub fn file_call<T: Send>(py: Python<'_>, body: impl FnOnce() -> io::Result<T> + Send) -> PyResult<T> {
     let result = py.detach(|| catching(|| Ok(body())).unwrap_or_else(|panic| Err(io::Error::other(panic.message))));
     result.or_else(|error| {
         let (errno, text) = match error.raw_os_error() {

@@ -15,6 +15,11 @@ use recorder::ledger::{Ledger, Record};
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
 use sequencer_io::secret::secret;
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+
+/// A ledger that follows the state of FIX sessions too.
+pub type FixLedger = Ledger<SessionState>;
 
 /// Session, account and instrument.
 type PositionKey = (u32, u32, u32);
@@ -47,24 +52,28 @@ impl VenueOrderRow {
 }
 
 #[pyclass(frozen, name = "Ledger", module = "seriatim._core.ledger")]
-pub struct LedgerHandle(ForkAwareMutex<Ledger<SessionState>>);
+pub struct LedgerHandle(ForkAwareMutex<FixLedger>);
 
 impl LedgerHandle {
     fn decoded(bytes: &[u8]) -> Option<Self> {
         Ledger::decode(bytes, secret()).map(|ledger| Self(ForkAwareMutex::new(ledger)))
     }
 
+    pub fn mutex(&self, py: Python<'_>) -> PyResult<&Mutex<FixLedger>> {
+        self.0.get(py)
+    }
+
     /// Runs `call` without the GIL.
-    fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&mut Ledger<SessionState>) -> T + Send) -> PyResult<T> {
+    fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&mut FixLedger) -> T + Send) -> PyResult<T> {
         let ledger = self.0.get(py)?;
         detached(py, || Ok(call(&mut lock(ledger))))
     }
 
-    fn call_with<T: Send>(
+    pub fn call_with<T: Send>(
         &self,
         py: Python<'_>,
         replica: &ReplicaHandle,
-        call: impl FnOnce(&mut Ledger<SessionState>, &Replica) -> T + Send,
+        call: impl FnOnce(&mut FixLedger, &Replica) -> T + Send,
     ) -> PyResult<T> {
         let ledger = self.0.get(py)?;
         replica.call(py, |replica| Ok(call(&mut lock(ledger), replica)))
@@ -133,6 +142,12 @@ impl LedgerHandle {
 
     fn is_partial(&self, py: Python<'_>) -> PyResult<bool> {
         self.call(py, |ledger| ledger.is_partial())
+    }
+
+    fn day_volumes(&self, py: Python<'_>) -> PyResult<Option<BTreeMap<u32, (i64, u64)>>> {
+        self.call(py, |ledger| {
+            Some(ledger.day_volumes()?.iter().map(|(id, day)| (id, (day.lots, day.trades))).collect())
+        })
     }
 
     fn last_event(&self, py: Python<'_>, session: u32) -> PyResult<u64> {

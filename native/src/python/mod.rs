@@ -2,27 +2,34 @@
 //! `src/seriatim/_core`.
 
 mod blocks;
+mod book_history;
 pub mod buffer;
 pub mod call;
 mod callback;
 mod certificates;
 mod client;
+mod comparison;
 mod crc;
+mod dump;
 mod engine;
 pub mod error;
 mod fix;
 mod http_market;
 mod http_orders;
+mod importing;
 mod journal;
 mod ledger;
 pub mod marketdata;
 mod member;
 mod node;
 mod node_config;
+mod pages;
 mod recording;
 mod replica;
 mod route;
+mod seal;
 mod simulator;
+mod tables;
 mod timer;
 
 use pyo3::prelude::*;
@@ -33,11 +40,17 @@ mod seriatim_core {
     #[pymodule_export]
     use super::blocks::blocks;
     #[pymodule_export]
+    use super::book_history::book_history;
+    #[pymodule_export]
     use super::certificates::certificates;
     #[pymodule_export]
     use super::client::client;
     #[pymodule_export]
+    use super::comparison::comparison;
+    #[pymodule_export]
     use super::crc::crc;
+    #[pymodule_export]
+    use super::dump::dump;
     #[pymodule_export]
     use super::engine::engine;
     #[pymodule_export]
@@ -46,6 +59,8 @@ mod seriatim_core {
     use super::http_market::http_market;
     #[pymodule_export]
     use super::http_orders::http_orders;
+    #[pymodule_export]
+    use super::importing::importing;
     #[pymodule_export]
     use super::journal::journal;
     #[pymodule_export]
@@ -57,13 +72,19 @@ mod seriatim_core {
     #[pymodule_export]
     use super::node::node;
     #[pymodule_export]
+    use super::pages::pages;
+    #[pymodule_export]
     use super::recording::recording;
     #[pymodule_export]
     use super::replica::replica;
     #[pymodule_export]
     use super::route::route;
     #[pymodule_export]
+    use super::seal::seal;
+    #[pymodule_export]
     use super::simulator::simulator;
+    #[pymodule_export]
+    use super::tables::tables;
     #[pymodule_export]
     use super::timer::timer;
 }

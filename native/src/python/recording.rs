@@ -3,8 +3,10 @@
 use super::buffer::{Buffer, row_bytes};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::Rows;
+use super::ledger::LedgerHandle;
 use super::replica::ReplicaHandle;
-use crate::sequencer::recording::Recording;
+use crate::sequencer::recording::{Recorded, Recording};
+use dataset::attribution::Attributor;
 use engine::rows::EventRow;
 use pyo3::ffi;
 use pyo3::prelude::*;
@@ -54,6 +56,13 @@ impl RecordingHandle {
         Self { recording: ForkAwareMutex::new(Recording::new()), spare: Spare::default() }
     }
 
+    fn attribute(&self, py: Python<'_>, replica: &ReplicaHandle, ledger: &LedgerHandle) -> PyResult<()> {
+        let recording = self.recording.get(py)?;
+        ledger.call_with(py, replica, |ledger, replica| {
+            lock(recording).attributor = Some(Attributor::new(replica, ledger));
+        })
+    }
+
     fn record<'py>(
         &self,
         py: Python<'py>,
@@ -64,7 +73,8 @@ impl RecordingHandle {
         let (blocks, events) = (&*blocks, std::mem::take(&mut *lock(&self.spare)));
         let (commands, out) = replica.call(py, |replica| lock(recording).record(replica, blocks, events))?;
         let (events, terms) = (EventRows { rows: out.events, spare: self.spare.clone() }, row_bytes(py, &out.terms));
-        (commands, events, terms, out.sessions, out.first_events, out.eventless, out.gateway_commands).into_pyobject(py)
+        let Recorded { sessions, first_events, eventless, gateway_commands, attribution, .. } = out;
+        (commands, events, terms, sessions, first_events, eventless, gateway_commands, attribution).into_pyobject(py)
     }
 
     fn hash_at(&self, py: Python<'_>, seq: u64) -> PyResult<Option<u64>> {

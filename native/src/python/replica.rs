@@ -3,7 +3,7 @@
 use super::buffer::{Buffer, Plain, row_bytes};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::{Rows, flag, level_rows};
-use crate::engine::handle::InstrumentRow;
+use crate::engine::instruments::InstrumentRow;
 use crate::engine::orders::LiveOrderRow;
 use crate::sequencer::replica::{State, apply_block, loaded_replica, new_replica};
 use pyo3::prelude::*;

@@ -2,10 +2,12 @@
 //! state hashes of recent seqs.
 
 use super::replica::apply_block;
-use crate::engine::handle::InstrumentRow;
+use crate::engine::instruments::InstrumentRow;
+use dataset::attribution::Attributor;
 use engine::event::Event;
 use engine::logic::EVENT_NUMBERS;
 use engine::rows::EventRow;
+use recorder::frame_rows::{append_rows, eventless_command};
 use sequencer::collections::by_session::BySession;
 use sequencer::event_log::session_commands::keep;
 use sequencer::log::block::split;
@@ -43,12 +45,15 @@ pub struct Recorded {
     pub eventless: Vec<(u64, u32, u64)>,
     /// The commands with gateway fields; see `sequencer/src/event_log/session_commands.rs`.
     pub gateway_commands: Vec<u8>,
+    /// The events' users, session names and client order ids; see `dataset/src/attribution.rs`.
+    pub attribution: Vec<u8>,
 }
 
 /// A replica's events as rows, and the sessions that they were delivered to.
 #[derive(Default)]
 pub struct Recording {
     output: Recorded,
+    pub attributor: Option<Attributor>,
     seen: SeenSessions,
     calls: u64,
     /// The sessions with events in the current frame.
@@ -77,6 +82,7 @@ impl Recording {
         for block in split(blocks) {
             commands += apply_block(replica, block, |frame, replica| self.frame(frame, replica))?;
         }
+        self.output.attribution = self.attributor.as_mut().map(|it| it.take(replica)).unwrap_or_default();
         Ok((commands, std::mem::take(&mut self.output)))
     }
 
@@ -88,6 +94,9 @@ impl Recording {
         if self.first_seq == 0 {
             self.first_seq = frame.seq;
         }
+        if let Some(attributor) = &mut self.attributor {
+            attributor.apply(frame, replica);
+        }
         if session != 0 {
             self.note_first(session, number);
         }
@@ -97,14 +106,8 @@ impl Recording {
                 keep(frame, &mut self.output.gateway_commands);
             }
         }
-        for (index, event) in replica.events().iter().enumerate() {
-            // A command number belongs to the sender's events; its effects on other sessions carry none.
-            let number = if event.session() == session { number } else { 0 };
-            self.output.events.push(EventRow::default());
-            if let Some(row) = self.output.events.last_mut() {
-                row.set_from_event(event, number, index as u32);
-                (row.seq, row.time_ns) = (frame.seq, frame.time_ns);
-            }
+        append_rows(frame, replica.events(), &mut self.output.events);
+        for event in replica.events() {
             if let Event::InstrumentDefined(defined) = event {
                 self.output.terms.push((&defined.instrument).into());
             }
@@ -141,9 +144,7 @@ impl Recording {
                 self.output.first_events.push((session, known.event_count + 1 - count));
             }
         }
-        if sender != 0 && !events.is_empty() && !events.iter().any(|event| event.session() == sender) {
-            self.output.eventless.push((frame.seq, sender, frame.command.number));
-        }
+        self.output.eventless.extend(eventless_command(frame, events));
     }
 
     /// Returns the state hash right after `seq`, unless it was not recorded or is too old.

@@ -7,7 +7,7 @@ use super::missed::{LastEvent, Missed};
 use super::pending_commands::PendingCommands;
 use super::response_rows::{closed_row, outcome_row};
 use super::rows::RowSink;
-use super::{FrameOutput, Logon};
+use super::{CORRELATION_ID_MIN, FrameOutput, Logon};
 use crate::log::frame::{
     COMMAND_HEADER_BYTES, CommandFields, MESSAGE_HEADER_BYTES, MessageHeader, NEW_ORDER_BODY_BYTES, aligned,
     write_command,
@@ -447,6 +447,9 @@ impl ClientSession {
         let buffer = ReadBuf::new(bytes.get(..length)?);
         let fields = refused_codec::RefusedDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
         let (number, reason, expected) = (fields.number(), fields.reason(), fields.expected());
+        if number >= CORRELATION_ID_MIN {
+            return Some(length); // such as a restarted member's redirect of a repeated `Connect`
+        }
         self.reset_timeout(now_ns);
         let error = match reason {
             // Responses that precede a refusal were read before it, so the log has lost acknowledged commands.

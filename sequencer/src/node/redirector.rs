@@ -53,7 +53,7 @@ impl<A: ResponseStreams> Redirector<A> {
 
     fn flush(&mut self) {
         self.connections.flush(&mut self.closed);
-        self.closed.drain(..).for_each(|connection| self.connections.cut(connection));
+        self.closed.drain(..).for_each(|connection| self.streams.cut(connection, &mut self.connections));
     }
 
     /// Sends the member's view of the leadership to all clients.
@@ -112,7 +112,9 @@ impl<A: ResponseStreams> Node<A> {
         self.egress.connections.push_to_all(CHALLENGE_BYTES, |buffer| write_challenge(buffer, 0, &[0; 32]));
         self.flush();
         let Self { sequencer, egress: Egress { mut connections, recent, .. }, mut streams, .. } = self;
-        streams.connections().for_each(|connection| connections.cut(connection));
+        for connection in Vec::from_iter(streams.connections()) {
+            streams.cut(connection, &mut connections);
+        }
         streams.clear_in_flight();
         let recent = recent.unwrap_or_else(|| RecentEvents::after(sequencer.positions().executed, RECENT_EVENTS_MAX));
         Ok((sequencer.into_replica(log), Redirector { connections, recent, streams, closed: Vec::new() }))

@@ -94,6 +94,16 @@ impl IngressStreams {
         correlation_id == 0 || last != Some(correlation_id)
     }
 
+    /// Closes a connection's response stream. Its client may never have got the challenge, so a repeat of its `Connect`
+    /// counts as new.
+    #[cold]
+    pub fn cut(&mut self, connection: ConnectionId, responses: &mut impl ResponseStreams) {
+        responses.cut(connection);
+        if let Some(stream) = self.slots.get_mut(slot_index(connection)).and_then(Option::as_mut) {
+            stream.connect_id = 0;
+        }
+    }
+
     /// Records the user that has logged on over a connection.
     #[cold]
     pub fn set_user(&mut self, connection: ConnectionId, user: UserName) {

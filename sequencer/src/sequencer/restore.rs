@@ -6,7 +6,8 @@ use crate::sequencer::Sequencer;
 
 impl Sequencer {
     /// Returns the last event that the claimed session still has, if the client's position was lost in a restore; 0 if
-    /// the whole session was. Such a logon must be refused, which leaves the session marked for the next attempt.
+    /// the whole session was. Such a logon must be refused, so that the session keeps `restored_after` and the next
+    /// attempt is checked too.
     pub fn lost_position(&self, claim: &Claim) -> Option<u64> {
         let (last_event, generation) = (claim.last_event?, self.generation);
         if generation == FIRST_GENERATION {

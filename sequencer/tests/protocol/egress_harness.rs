@@ -2,13 +2,16 @@
 
 use crate::harness::TestSequencer;
 use messages::durability::Durability::Fsync;
+use messages::logon_codec::LogonDecoder;
 use messages::{ReadBuf, SBE_SCHEMA_VERSION, copy_to_codec, event_codec, session_opened_codec};
 use sequencer::client::Logon;
 use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::egress::{Egress, Outboxes, PendingLogon};
 use sequencer::ingress::intake::{Attached, Claim, ConnectionId};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, aligned};
+use sequencer::node::responses::{Connect, FlushState, ResponseStreams};
 use sequencer::session::gateway_numbers::GatewayNumbers;
+use sequencer::session::users::{User, UserName};
 use std::rc::Rc;
 
 /// Correlation id of every logon.
@@ -23,6 +26,27 @@ pub struct RecordingOutboxes {
     /// Long frames whose events were queued. `dropped` holds those whose readers were cut off.
     pub long_frames: Vec<Rc<LongFrame>>,
     pub dropped: Vec<Rc<LongFrame>>,
+    /// Response streams that were requested.
+    pub connects: usize,
+}
+
+impl ResponseStreams for RecordingOutboxes {
+    fn add(&mut self, _: ConnectionId, _: i64) {}
+    fn connect(&mut self, _: ConnectionId, _: &Connect) -> bool {
+        self.connects += 1;
+        true
+    }
+    fn authenticate(&mut self, _: ConnectionId, _: &LogonDecoder, _: &[u8]) -> Option<User> {
+        None
+    }
+    fn user(&self, _: UserName) -> Option<User> {
+        None
+    }
+    fn flush(&mut self, _: &mut Vec<ConnectionId>) -> FlushState {
+        FlushState::Sent
+    }
+    fn cut(&mut self, _: ConnectionId) {}
+    fn remove(&mut self, _: ConnectionId) {}
 }
 
 impl Outboxes for RecordingOutboxes {

@@ -4,6 +4,7 @@ mod access;
 mod blocks;
 mod client;
 mod command_numbers;
+mod connects;
 mod drop_copies;
 mod egress_harness;
 mod event_numbers;

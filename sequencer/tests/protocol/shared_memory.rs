@@ -3,16 +3,13 @@
 use crate::egress_harness::RecordingOutboxes;
 use crate::harness::{TestSequencer, command};
 use messages::durability::Durability::Fsync;
-use messages::logon_codec::LogonDecoder;
 use sequencer::egress::Egress;
-use sequencer::ingress::intake::{Claim, ConnectionId};
+use sequencer::ingress::intake::Claim;
 use sequencer::limits::COMMAND_BODY_BYTES_MAX;
 use sequencer::log::block::SealedBlock;
 use sequencer::log::frame::COMMAND_HEADER_BYTES;
 use sequencer::node::ingress::{Ingress, PollAction};
-use sequencer::node::responses::{Connect, FlushState, ResponseStreams};
 use sequencer::node::{Journal, Node};
-use sequencer::session::users::{User, UserName};
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering::Relaxed};
 use std::thread;
 
@@ -62,24 +59,6 @@ impl Journal for MemoryJournal {
     fn is_stopped(&self) -> bool {
         false
     }
-}
-
-impl ResponseStreams for RecordingOutboxes {
-    fn add(&mut self, _: ConnectionId, _: i64) {}
-    fn connect(&mut self, _: ConnectionId, _: &Connect) -> bool {
-        false
-    }
-    fn authenticate(&mut self, _: ConnectionId, _: &LogonDecoder, _: &[u8]) -> Option<User> {
-        None
-    }
-    fn user(&self, _: UserName) -> Option<User> {
-        None
-    }
-    fn flush(&mut self, _: &mut Vec<ConnectionId>) -> FlushState {
-        FlushState::Sent
-    }
-    fn cut(&mut self, _: ConnectionId) {}
-    fn remove(&mut self, _: ConnectionId) {}
 }
 
 fn flip_until(done: &AtomicBool, byte: &AtomicU8) {

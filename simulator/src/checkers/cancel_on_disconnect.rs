@@ -105,6 +105,7 @@ impl CancelOnDisconnectChecker {
             return Err(format!("session {session} had an order wrongly cancelled on disconnect"));
         }
         let due_ns = replica.engine().next_due();
+        // `i64::MIN` means that incremental work is pending.
         if due_ns != Some(i64::MIN) {
             self.cancelling.clear();
         }

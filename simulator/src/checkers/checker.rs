@@ -39,6 +39,7 @@ pub struct Checker {
     acked: BTreeMap<CommandId, u64>,
     /// Next command number of each session in the committed log, ignoring numbers closed by queries.
     next_numbers: BTreeMap<u32, u64>,
+    /// Commands that an outcome query reported as not executed. They must never be executed later.
     closed: BTreeSet<CommandId>,
     /// Owner and last logged-on user of each session.
     users: BTreeMap<u32, (UserName, User)>,
@@ -177,7 +178,7 @@ impl Checker {
         if let Some((_, count)) = self.result(seq) {
             self.require(events == count, || format!("seq {seq} caused {count} events, the live node has {events}"));
         }
-        // A deposed leader may execute a frame after its successor.
+        // A deposed leader may execute a frame that the new leader has already executed.
         if let Applied::SessionOpened { session, epoch: 1, .. } = applied
             && seq > self.executed
         {

@@ -14,7 +14,7 @@ pub const FOR_EVER: i64 = 10_000;
 /// Time within which a majority has a leader again.
 pub const FAILOVER: i64 = 5;
 
-/// Returns the id of a machine's first member.
+/// Returns the id of the member that initially runs on the machine with this index.
 pub fn id(member: usize) -> MemberId {
     member as MemberId + 1
 }
@@ -145,6 +145,7 @@ impl Scenario {
         assert_eq!(self.world.violation(), None);
     }
 
+    /// Runs until `done` holds. Returns false on a timeout.
     pub fn runs_until(&mut self, timeouts: i64, step: fn(&mut World), mut done: impl FnMut(&mut Self) -> bool) -> bool {
         let end_ns = self.world.now_ns() + timeouts * self.timeout_ns;
         while self.world.now_ns() < end_ns {

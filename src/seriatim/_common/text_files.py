@@ -8,11 +8,11 @@ import io
 import lzma
 import sys
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from importlib import import_module
 from pathlib import Path
-from typing import Any, TextIO
+from typing import Any, BinaryIO, TextIO
 
 from seriatim._common.deferred import zipfile
 from seriatim.errors import ConfigError
@@ -37,21 +37,40 @@ UNSUPPORTED_FORMATS = {
 }
 
 
+OpenCallback = Callable[[BinaryIO], None]
+"""Receives the file as it is on disk, whose position shows the progress of reading."""
+
+
 @contextmanager
-def open_text(path: Path, *, errors: str = "strict", wanted: str = "") -> Iterator[TextIO]:
-    """Open a file for sequential reading as text, with universal newlines. `errors` is passed to the decoder. If a zip
-    archive has several files, the one with `wanted` in its name is read.
+def open_text(
+    path: Path, *, errors: str = "strict", wanted: str = "", on_open: OpenCallback | None = None
+) -> Iterator[TextIO]:
+    """Open a file like `open_binary`, as text with universal newlines. `errors` is passed to the decoder.
 
     Raises ConfigError, also during reading, if the file is not text or is corrupt or truncated.
     """
-    with ExitStack() as stack:
+    with open_binary(path, wanted=wanted, on_open=on_open) as file:
         try:
-            file = _decompressed(path, wanted, stack)
-            text = io.TextIOWrapper(file, encoding=encoding_of(file.peek(PEEK_BYTES)), errors=errors)
-            yield stack.enter_context(text)
+            with io.TextIOWrapper(file, encoding=encoding_of(file.peek(PEEK_BYTES)), errors=errors) as text:
+                yield text
         except UnicodeDecodeError as error:
             line = error.object[: error.start].count(b"\n") + 1
             raise ConfigError(f"{path} is not UTF-8 text: save it as UTF-8 (line {line}: {error.reason})") from None
+
+
+@contextmanager
+def open_binary(path: Path, *, wanted: str = "", on_open: OpenCallback | None = None) -> Iterator[io.BufferedReader]:
+    """Open a file for sequential reading, and decompress it. If a zip archive has several files, the one with `wanted`
+    in its name is read.
+
+    Raises ConfigError, also during reading, if the file is corrupt or truncated.
+    """
+    with ExitStack() as stack:
+        try:
+            file = stack.enter_context(path.open("rb"))
+            if on_open is not None:
+                on_open(file)
+            yield _decompressed(path, file, wanted, stack)
         except _corruption_errors() as error:
             if isinstance(error, OSError) and error.errno is not None:
                 raise  # an I/O error, not corrupt content
@@ -65,9 +84,7 @@ def encoding_of(first: bytes) -> str:
     return next((encoding for mark, encoding in BYTE_ORDER_MARKS.items() if first.startswith(mark)), "utf-8")
 
 
-def _decompressed(path: Path, wanted: str, stack: ExitStack) -> Any:
-    """Open the file, and decompress it if necessary."""
-    file: Any = stack.enter_context(path.open("rb"))
+def _decompressed(path: Path, file: Any, wanted: str, stack: ExitStack) -> Any:
     for _ in range(NESTING_MAX):
         head = file.peek(PEEK_BYTES)
         for magic, advice in UNSUPPORTED_FORMATS.items():

@@ -22,5 +22,7 @@ def unpack(data: Buffer, block_bytes: int) -> tuple[bytearray, int] | None:
 def frame_starts(frames: Buffer, starts: NDArray[Any]) -> bool:
     """Fill an int64 array with the offsets of one block's frames. False unless there are exactly that many."""
 
-def frames_follow(frames: Buffer, first_seq: int, count: int, last_ns: int) -> bool:
-    """True for exactly `count` commands, numbered from `first_seq`, whose times rise to `last_ns`."""
+def frames_follow(blocks: Buffer) -> bool:
+    """True if each block has as many commands as its header states, numbered from its first seq, whose times rise to
+    its own.
+    """

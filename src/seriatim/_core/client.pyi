@@ -67,7 +67,7 @@ class Session:
     def outcome(self, number: int, timeout_s: float) -> Request | None:
         """Query a command's outcome. Returns None if no command has had this number."""
     def delivered(self, timeout_s: float) -> Request:
-        """Waits until the node has all commands."""
+        """Wait until the node has all commands."""
     def is_flushed(self) -> bool:
         """True if the session is logged on, and Aeron has accepted all commands."""
     def close(self) -> None: ...
@@ -78,6 +78,7 @@ class Link:
 
     def __new__(cls, settings: tuple[Any, ...]) -> Self: ...
     waits: bool
+    """False if a call fails instead of waiting for the node or for send capacity."""
     @property
     def is_forked(self) -> bool: ...
     @property
@@ -107,7 +108,7 @@ class Link:
         """The slots of the sessions whose next call raises."""
     def fileno(self) -> int: ...
     def clear(self) -> None:
-        """Make the descriptor unreadable."""
+        """Reset the readiness of `fileno()`."""
     def arm(self, was_active: bool) -> bool:
         """Make the descriptor readable when something arrives. Check the requests once more afterwards."""
 

@@ -48,6 +48,9 @@ class Ledger:
     def is_partial(self) -> bool:
         """True if the ledger has missed orders or trades at the beginning of the log."""
 
+    def day_volumes(self) -> dict[int, tuple[int, int]] | None:
+        """Lots and trades of each instrument that has traded in its current day. None if they are unknown."""
+
     def last_event(self, session: int) -> int:
         """The number of a named session's last event; 0 for any other session."""
 

@@ -4,6 +4,7 @@ from typing import Any, Self, final
 from numpy.typing import NDArray
 from typing_extensions import Buffer
 
+from seriatim._core.ledger import Ledger
 from seriatim._core.replica import Replica
 
 __all__ = ["Recording", "answered_commands", "session_events"]
@@ -13,9 +14,14 @@ class Recording:
     """The recording behind `seriatim.recorder.replica.RecordingReplica`."""
 
     def __new__(cls) -> Self: ...
+    def attribute(self, replica: Replica, ledger: Ledger) -> None:
+        """Record the attribution of events from now on. Replica and ledger are at the same position."""
+
     def record(
         self, replica: Replica, blocks: Buffer
-    ) -> tuple[int, Any, bytearray, list[tuple[int, int]], list[tuple[int, int]], list[tuple[int, int, int]], bytes]:
+    ) -> tuple[
+        int, Any, bytearray, list[tuple[int, int]], list[tuple[int, int]], list[tuple[int, int, int]], bytes, bytes
+    ]:
         """Execute blocks. Return the fields of `Recorded`, with `EVENT` and `TERMS` rows for its events."""
 
     def hash_at(self, seq: int) -> int | None: ...

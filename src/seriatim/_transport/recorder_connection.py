@@ -65,7 +65,7 @@ class RecorderConnection:
         """Create a connection to one of a client's recorders."""
         return cls(config.aeron_dir, channel, None if channel.startswith(IPC) else config.egress, on_message)
 
-    def connecting(self, key: bytes, request: MakeRequest) -> Iterator[str]:
+    def connecting(self, key: bytes, request: MakeRequest, trailer: bytes = b"") -> Iterator[str]:
         """Connect if necessary, and send the signed request. Whenever it must wait, it yields the message to report if
         that wait times out. Raises Disconnected, and any error of `on_message`.
         """
@@ -76,7 +76,7 @@ class RecorderConnection:
             streams = self._streams
             assert streams is not None
             unsigned = request(streams.correlation_id, bytes(32))
-            signed = request(streams.correlation_id, proof_of(key, self._nonce, unsigned)).encode()
+            signed = request(streams.correlation_id, proof_of(key, self._nonce, unsigned)).encode() + trailer
             while streams.publication.offer(signed) < 0:
                 yield no_recorder
         except AeronError as error:

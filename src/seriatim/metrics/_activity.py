@@ -40,8 +40,8 @@ class Activity:
         self._node_dir: str | None = None
 
     def sample(self, node_dir: str | None = None) -> dict[str, Any]:
-        """Rates and latencies since the previous sample, and the current positions and gauges. `node_dir` is a further
-        media driver, whose processes replace those of the same kind.
+        """Rates and latencies since the previous sample, and the current positions and gauges. `node_dir` is the
+        directory of a second media driver. For each kind of process that it has, only its counters are used.
         """
         counters, now = counts(self._aeron_dir), time.monotonic()
         if node_dir is not None:

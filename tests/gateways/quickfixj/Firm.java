@@ -18,7 +18,8 @@ import quickfix.SessionSettings;
 import quickfix.SocketInitiator;
 
 /**
- * Unmodified QuickFIX/J initiators, one per connection to the port that this program prints. It ends with its input.
+ * Unmodified QuickFIX/J initiators, one per connection to the port that this program prints. It exits when its standard
+ * input closes.
  *
  * A connection's first line has the configuration file and the next sequence numbers, separated by tabs. `numbers OUT
  * IN` sets them later (0 keeps one). Any other line is a message in tab-separated parts: header, body, and group

@@ -22,7 +22,7 @@ SEGMENT_MIB = 2
 SNAPSHOT_EVERY = 20_000
 TRANSFER_TIMEOUT_S = 60.0
 NAMESPACES = "network namespaces; run as root or under `unshare -Ur`"
-LEADS = '"serving clients as the leader"'
+LEADER_LOG_EVENT = '"serving clients as the leader"'
 
 
 class Site:
@@ -109,4 +109,6 @@ class Site:
 
     def _note_leaders(self) -> None:
         for member in self.cluster.members:
-            self.leaders |= {json.loads(line)["term"]: member.id for line in list(member.log) if LEADS in line}
+            self.leaders |= {
+                json.loads(line)["term"]: member.id for line in list(member.log) if LEADER_LOG_EVENT in line
+            }

@@ -30,7 +30,7 @@ pub struct Admission {
     pub cancel_after_ns: i64,
     /// See [`Profile`].
     pub day_began_ns: i64,
-    /// Time from the client's `Logon` for which it may wait while the session has another logon.
+    /// Maximum time that a `Logon` waits for the session's previous logon to end.
     pub takeover_wait_ns: i64,
 }
 

@@ -12,7 +12,7 @@ use gateways_io::acceptor::AcceptedConnection;
 use gateways_io::connection::Connection;
 use std::rc::Rc;
 
-/// Time allowed for sending a `Logon`, and for leaving output unread.
+/// A client is disconnected if it sends no `Logon`, or reads none of its pending output, for this long.
 const TIMEOUT_NS: i64 = 10_000_000_000;
 
 enum Phase {

@@ -81,8 +81,9 @@ pub(super) struct Offsets {
     looked_up: u64,
 }
 
-/// An orderly logout in progress. The gateway's `Logout` is the last message of a connection, so it has to carry the
-/// receipt in advance; if the exchange then fails, a further message withdraws that.
+/// An orderly logout in progress. The gateway's `Logout` is the last message of a connection, so it is logged with the
+/// receipt for the client's reports before the client confirms them. If the logout then fails, a further logged message
+/// withdraws the receipt.
 #[derive(Clone, Copy)]
 struct LogoutExchange {
     settled_before: u64,
@@ -144,7 +145,7 @@ pub(super) struct OrderEntryHandler {
     needs_lookup: bool,
     /// Number of outstanding instrument lookups.
     lookups: u32,
-    /// See [`Profile`].
+    /// The grace period of cancel on disconnect; see [`Profile`].
     cancel_after_ns: i64,
     waits_for_instruments: bool,
     /// No command of this connection is acknowledged yet. Nothing is sent meanwhile, because the `Logon` response must

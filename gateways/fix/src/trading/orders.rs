@@ -171,6 +171,11 @@ impl Orders {
         self.slots.iter().map(|record| &record.order).filter(|order| order.state == State::Live)
     }
 
+    /// Returns the orders that have traded, among them all whose trades can still be busted.
+    pub fn traded(&self) -> impl Iterator<Item = &Order> {
+        self.slots.iter().filter(|record| record.last_trade > 0).map(|record| &record.order)
+    }
+
     /// Returns the OnBehalfOfCompID (115) with which an order was entered or last replaced.
     pub fn firm_of(&self, order: &Order) -> Option<&[u8]> {
         field(&self.record(order.order_id)?.route, DELIVER_TO_COMP_ID)

@@ -1,4 +1,4 @@
-//! A session continues from a checkpoint, also when the recorder has deleted the events before it.
+//! A session continues from a checkpoint, even when the recorder has deleted the events before it.
 
 use crate::firm::{Firm, GATEWAYS, Gateway, RESET, RESUME, kinds, values};
 use fix::client::{Client, SessionState};

@@ -1,4 +1,4 @@
-//! A cancel or a replace acts on the order that it names, also while earlier requests are in flight.
+//! A cancel or a replace acts on the order that it names, even while earlier requests are in flight.
 
 use crate::harness::OrderFixture;
 use engine::LOGIC_VERSION;

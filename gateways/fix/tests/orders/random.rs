@@ -216,6 +216,7 @@ fn every_report_is_consistent_with_earlier_ones_and_replays_identically() {
         }
         check(&fixture, seed, &mut seen);
     }
+    // Each is a MsgType (35), followed by the ExecType (150) if there is one.
     let all = ["80", "81", "82", "83", "84", "85", "88", "8C", "8D", "8F", "8H", "8I", "8L", "9", "r"];
     assert!(all.iter().all(|kind| seen.contains(*kind)), "only {seen:?}");
 }

@@ -44,7 +44,7 @@ pub struct WebSocketAgent {
     accepted: Vec<AcceptedConnection>,
     clients: BTreeMap<ClientId, WebSocketClient>,
     registry: SubscriberRegistry,
-    /// Generation of the books that are being served.
+    /// Number of times that the served books have been replaced. It is not the log's generation.
     generation: u64,
     /// Sockets that are ready, or may have more input.
     ready: Vec<ClientId>,

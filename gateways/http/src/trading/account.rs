@@ -94,7 +94,8 @@ pub fn snapshot(orders: &OrderTracker, after: Option<ResumePoint>, listings: &Li
     }
 }
 
-/// Returns the last event covered, and a message with the changes after event `after`. Both are the venue's numbers.
+/// Returns the last event covered, and a message with the changes after event `after`. Both are session event numbers,
+/// not cursor numbers.
 pub fn changes(orders: &OrderTracker, after: u64, listings: &Listings) -> Result<(u64, Vec<u8>), QueryError> {
     let mut text = Vec::with_capacity(512);
     let until = orders.timeline.last_event().min(after.saturating_add(ITEMS_PER_MESSAGE_MAX as u64));

@@ -1,7 +1,7 @@
 //! The class `Engine`. After a panic, every call raises `EngineFault`.
 
 use super::executor::Executor;
-use crate::engine::handle::InstrumentRow;
+use crate::engine::instruments::InstrumentRow;
 use crate::engine::orders::LiveOrderRow;
 use crate::python::buffer::{Buffer, BufferMut, Plain, row_bytes};
 use crate::python::call::catching;

@@ -1,7 +1,7 @@
 //! A gateway. One thread runs the order entry loop, one the market data loop, and a third serves their requests.
 
 use super::request::Request;
-use crate::engine::handle::InstrumentRow;
+use crate::engine::instruments::InstrumentRow;
 use crate::python::buffer::Buffer;
 use crate::python::call::{catching, detached, lock};
 use crate::python::callback::call_python;

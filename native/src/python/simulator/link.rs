@@ -85,7 +85,7 @@ impl WorldLink {
         result.map_err(|panic| Error::System(panic.message))?
     }
 
-    /// Steps the world until the wait is over, and returns true. Returns false if that takes long.
+    /// Steps the world until the wait is over, and returns true. Returns false after `STEPS_PER_SLICE` steps.
     fn wait(&self, wait: &mut Wait, _slice_ns: i64) -> Result<bool, Error> {
         self.with(|link, _| {
             for _ in 0..STEPS_PER_SLICE {

@@ -34,7 +34,7 @@ class Fill(NamedTuple):
     """A change of a client's position."""
 
     mark: int
-    """Its place in the client's history, in the terms in which the protocol names the end of a backup."""
+    """Its position in the client's history, in the unit in which the protocol reports the end of a restored backup."""
     lots: int
     is_correction: bool = False
     """True for the sum of fills that the venue reported as unavailable."""

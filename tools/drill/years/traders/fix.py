@@ -1,4 +1,4 @@
-"""A FIX client. A fill's mark is its TransactTime (60), as a number."""
+"""A FIX client. `Fill.mark` is the fill's TransactTime (60), as a number."""
 
 import re
 import time

@@ -10,7 +10,8 @@ use crate::wire::tags::NEWS;
 use crate::wire::write::Body;
 
 const NO_CHECKPOINT: &str = "the recorder has neither the session's events nor a checkpoint; upgrade the recorder";
-/// The client's next logon starts from the checkpoint.
+/// The error for a connection that has fallen behind the recorder's retention. The client's next logon starts from the
+/// checkpoint.
 const OVERTAKEN: &str = "the recorder has deleted events that this connection has missed";
 
 impl OrderEntryHandler {
@@ -67,7 +68,7 @@ impl OrderEntryHandler {
         self.end_replay_if_finished(now_ns);
     }
 
-    /// Continues the carry-over after `last_gone`. With `is_loss`, logs a notice as the copy of the reports up to it.
+    /// Continues the carry-over after `last_gone`. With `is_loss`, logs a `News` (B) in place of the reports up to it.
     fn skip_carry_over(&mut self, last_gone: u64, is_loss: bool) {
         let (Some(batch), Some((_, last))) = (&mut self.batch, self.state.delivery.pending_carry_over()) else {
             return;

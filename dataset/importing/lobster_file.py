@@ -2,22 +2,23 @@
 
 Columns (lobsterdata.com): seconds after midnight, type, order id, size, price × 10,000, direction of the resting order
 (1 buy, -1 sell). Types: 1 new limit order, 2 partial cancel, 3 delete, 4 execution of a visible order, 5 execution of a
-hidden order, 6 cross trade, 7 halt. For types 5 to 7 only time and type are read, because they do not affect visible
+hidden order, 6 cross trade, 7 halt. For types 5 to 7 only time and type are checked, because they do not affect visible
 orders.
 """
 
-from itertools import islice
+from collections.abc import Iterator
 from pathlib import Path
 
 import numpy as np
 
-from seriatim._common.text_files import open_text
+from seriatim._common.text_files import OpenCallback, open_text
+from seriatim.dataset.importing.lobster_columns import DIRECTION, FIELDS, ORDER, PRICE, TIME, TYPES, layout_of
+from seriatim.dataset.importing.numeric_text import Layout, blocks, is_shortened, number_of, split
 from seriatim.errors import ConfigError
-from seriatim.tools.flow.lobster_columns import DIRECTION, FIELDS, ORDER, PRICE, SIZE, TIME, TYPE, TYPES, layout_of
-from seriatim.tools.flow.table import Layout, blocks, is_shortened, number_of
 
-NEW, REDUCE, DELETE, EXECUTE = 1, 2, 3, 4
+NEW, REDUCE, DELETE, EXECUTE, HIDDEN, CROSS, HALT = TYPES
 ORDER_IDS = range(1, 1 << 48)
+TIME_MAX_S = 25 * 3_600
 AMOUNTS = range(1, 10**12 + 1)
 """Valid sizes and prices: the engine's range."""
 EXPECTED = (
@@ -32,44 +33,34 @@ EXPECTED = (
 QUOTED_MAX = 40
 """Maximum number of characters of an invalid field that an error quotes."""
 
-LOBSTER_ROW = np.dtype([("type", "i8"), ("order", "i8"), ("size", "i8"), ("price", "i8"), ("direction", "i8")])
-"""A message of types 1 to 4."""
 
-
-def read_rows(path: Path) -> tuple[np.ndarray, int]:
-    """The messages of types 1 to 4 as a LOBSTER_ROW array, and how many messages of any type the file has.
+def read_messages(path: Path, on_open: OpenCallback | None = None) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+    """Yield batches of valid messages, as rows of six floats, and their line numbers.
 
     Raises ConfigError if it is not a LOBSTER message file in any supported form, or is truncated.
     """
-    batches, messages, line_number, last_time = [np.zeros(0, LOBSTER_ROW)], 0, 1, 0.0
+    has_messages, line_number, last_time = False, 1, 0.0
     layout: Layout | None = None
-    with open_text(path, errors="replace", wanted="message") as file:
+    with open_text(path, errors="replace", wanted="message", on_open=on_open) as file:
         for lines in blocks(file):
             if layout is None:
                 layout, headings = layout_of(path, lines)
                 lines[:headings] = [""] * headings
             numbers = layout.numbers(lines)
             if len(numbers):
+                is_dense = len(numbers) == len(lines)
+                indices = np.arange(len(lines)) if is_dense else np.array([index for index, _ in layout.rows(lines)])
                 if (invalid := first_invalid(numbers, last_time)) is not None:
                     row, field = invalid
-                    index, cells = next(islice(layout.rows(lines), row, None))
+                    cells = split(lines[indices[row]], layout.separator)
                     reason = describe_error(layout, cells, field, float(numbers[row - 1, TIME]) if row else last_time)
-                    raise ConfigError(f"{path} is not a LOBSTER message file: line {line_number + index}, {reason}")
-                last_time = float(numbers[-1, TIME])
-                batches.append(as_rows(numbers))
-            messages, line_number = messages + len(numbers), line_number + len(lines)
-    if not messages:
+                    line = line_number + indices[row]
+                    raise ConfigError(f"{path} is not a LOBSTER message file: line {line}, {reason}")
+                has_messages, last_time = True, float(numbers[-1, TIME])
+                yield numbers, line_number + indices
+            line_number += len(lines)
+    if not has_messages:
         raise ConfigError(f"{path} is not a LOBSTER message file: it has no lines")
-    return np.concatenate(batches), messages
-
-
-def as_rows(numbers: np.ndarray) -> np.ndarray:
-    """Convert the validated messages of types 1 to 4 to rows."""
-    numbers = numbers[numbers[:, TYPE] <= EXECUTE]
-    rows = np.empty(len(numbers), LOBSTER_ROW)
-    for name, field in zip(LOBSTER_ROW.names or (), (TYPE, ORDER, SIZE, PRICE, DIRECTION), strict=True):
-        rows[name] = numbers[:, field]
-    return rows
 
 
 def first_invalid(numbers: np.ndarray, last_time: float) -> tuple[int, int] | None:
@@ -79,7 +70,7 @@ def first_invalid(numbers: np.ndarray, last_time: float) -> tuple[int, int] | No
     is_skipped = kind > EXECUTE
     valid = np.column_stack(
         (
-            (time >= previous_time) & (time < np.inf),
+            (time >= previous_time) & (time <= TIME_MAX_S),
             are_integers(kind, TYPES),
             is_skipped | are_integers(order, ORDER_IDS),
             is_skipped | are_integers(size, AMOUNTS),

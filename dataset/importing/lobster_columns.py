@@ -8,8 +8,8 @@ import re
 from dataclasses import replace
 from pathlib import Path
 
+from seriatim.dataset.importing.numeric_text import Layout, cells_of, is_heading, number_of
 from seriatim.errors import ConfigError
-from seriatim.tools.flow.table import Layout, cells_of, is_heading, number_of
 
 FIELDS = ("time", "type", "order id", "size", "price", "direction")
 TIME, TYPE, ORDER, SIZE, PRICE, DIRECTION = range(6)

@@ -1,0 +1,83 @@
+/* Gives the native resource agent of a driver in shared threading mode its own thread, as it has in the other modes.
+ *
+ * That agent allocates and frees log buffers, which takes about a millisecond per MiB, and resolves host names. On the
+ * shared thread, each new connection would stop all network traffic for that long, including Raft's heartbeats.
+ */
+
+#define _GNU_SOURCE /* as Aeron's own files do: its headers need `struct mmsghdr` */
+
+#include <linux/futex.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "aeron_driver.h"
+#include "../../../native/include/seriatim/aeron.h"
+
+/* The park timeout. A command wakes the agent, so this delays only the resolver's timers and the driver's close. */
+static const struct timespec PARK = { .tv_nsec = 20 * 1000 * 1000 };
+
+/* The agent parks on the low half of its command queue's tail position. */
+static void futex_on_tail(aeron_spsc_rb_t *commands, int operation, uint32_t value)
+{
+    _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the low half must come first");
+    syscall(SYS_futex, &commands->descriptor->tail_position, operation, value, &PARK, NULL, 0);
+}
+
+static void resource_agent_idle(void *state, int work_count)
+{
+    aeron_spsc_rb_t *commands = state;
+    if (0 == work_count)
+    {
+        futex_on_tail(commands, FUTEX_WAIT_PRIVATE, (uint32_t)commands->descriptor->head_position);
+    }
+}
+
+/* The conductor does not read its queue while it awaits an image's buffer. The sender and the receiver spin if they
+ * find that queue full, which on the conductor's own thread is a deadlock. So they pause well before: first the
+ * receiver, which queues a command for each new connection. */
+static int network_do_work(aeron_driver_t *driver)
+{
+    aeron_mpsc_rb_t *queue = driver->conductor.conductor_proxy.command_queue;
+    size_t used_bytes = (size_t)aeron_mpsc_rb_size(queue);
+    int work_count = used_bytes < queue->capacity / 4 * 3 ? aeron_driver_sender_do_work(&driver->sender) : 0;
+    return work_count + (used_bytes < queue->capacity / 2 ? aeron_driver_receiver_do_work(&driver->receiver) : 0);
+}
+
+static int shared_do_work(void *state)
+{
+    aeron_driver_t *driver = state;
+    aeron_driver_conductor_t *conductor = &driver->conductor;
+    aeron_spsc_rb_t *commands = &driver->context->native_resource_agent_command_queue;
+    int64_t tail = commands->descriptor->tail_position;
+    /* The conductor counts each poll of an unfinished command as work, and would spin until the agent is done. */
+    int unfinished = (NULL != conductor->client_command) + (NULL != conductor->driver_command);
+    int work_count = network_do_work(driver);
+    work_count += aeron_driver_conductor_do_work(conductor);
+    if (commands->descriptor->tail_position != tail)
+    {
+        futex_on_tail(commands, FUTEX_WAKE_PRIVATE, 1);
+    }
+    else if (unfinished > 0 && aeron_spsc_rb_size(commands) > 0)
+    {
+        return work_count > unfinished ? work_count : 0;
+    }
+    return work_count;
+}
+
+int seriatim_driver_add_resource_thread(aeron_driver_t *driver)
+{
+    /* The shared runner still closes the agent, after both threads have stopped. */
+    if (aeron_agent_init(
+        &driver->runners[AERON_AGENT_RUNNER_NATIVE_RESOURCE_AGENT], AERON_DRIVER_AGENT_ROLE_NAME_NATIVE_RESOURCE_AGENT,
+        &driver->native_resource_agent, aeron_driver_native_resource_agent_on_start, &driver->native_resource_agent,
+        aeron_driver_native_resource_agent_do_work, NULL,
+        resource_agent_idle, &driver->context->native_resource_agent_command_queue) < 0)
+    {
+        return SERIATIM_AERON;
+    }
+    aeron_agent_runner_t *shared = &driver->runners[AERON_AGENT_RUNNER_SHARED];
+    shared->on_start = driver->context->agent_on_start_func;
+    shared->on_start_state = driver->context->agent_on_start_state;
+    shared->do_work = shared_do_work;
+    return 0;
+}

@@ -1,0 +1,42 @@
+"""Wraps the buffers that native code has written as Arrow record batches, without a copy."""
+
+from collections.abc import Iterable
+from typing import Any
+
+from seriatim.errors import ConfigError
+
+try:
+    import pyarrow as pa
+except ImportError as error:
+    raise ConfigError(f"a journal's tables need pyarrow: pip install 'seriatim[query]' ({error})") from None
+
+DIGITS = 38
+"""Total precision of a decimal column: the most that DuckDB, Polars and Parquet readers support."""
+
+Exported = tuple[int, Any, list[tuple[str, int, list[tuple[int, int]]]]]
+"""The number of rows, their memory, and each column's name, null count, and buffers' offsets and sizes."""
+
+
+def schema_of(columns: Iterable[tuple[str, str]], decimals: int) -> pa.Schema:
+    """The schema of columns with these names and native types."""
+    types = {
+        "bool": pa.bool_(),
+        "u32": pa.uint32(),
+        "u64": pa.uint64(),
+        "time": pa.timestamp("ns", "UTC"),
+        "decimal": pa.decimal128(DIGITS, decimals),
+        "text": pa.string(),
+    }
+    return pa.schema([(name, types[kind]) for name, kind in columns])
+
+
+def record_batch(schema: pa.Schema, exported: Exported) -> pa.RecordBatch:
+    """The columns of `schema`, from a native batch."""
+    rows, memory, columns = exported
+    layouts = {name: (null_count, spans) for name, null_count, spans in columns}
+    arrays = []
+    for field in schema:
+        null_count, spans = layouts[field.name]
+        validity, *buffers = (memory.slice(*span) for span in spans)
+        arrays.append(pa.Array.from_buffers(field.type, rows, [validity if null_count else None, *buffers], null_count))
+    return pa.RecordBatch.from_arrays(arrays, schema=schema)

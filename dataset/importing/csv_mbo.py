@@ -1,0 +1,114 @@
+"""Databento's MBO records, in its CSV encoding, as a feed."""
+
+import math
+from collections.abc import Iterator
+from datetime import UTC
+from decimal import Decimal
+from pathlib import Path
+
+import numpy as np
+
+from seriatim.dataset.importing.csv_reader import CsvTable, TimeOrder, plain
+from seriatim.dataset.importing.csv_values import Numbers, Times, order_id
+from seriatim.dataset.importing.feed import ImportOptions
+from seriatim.dataset.importing.mbo import (
+    BAD_RECEIVE_TIME,
+    DAY_NS,
+    PRICE_DECIMALS,
+    SNAPSHOT,
+    UNDEFINED_PRICE,
+    MboFeed,
+    mbo_type,
+)
+
+REQUIRED = ("ts_event", "action", "side", "price", "size", "order_id")
+INTEGERS = ("publisher_id", "instrument_id", "size", "flags")
+COLUMN_NAMES = {field: (plain(field),) for field in (*REQUIRED, *INTEGERS, "ts_recv", "symbol")}
+FIXED_TICK = 10**4
+"""0.00001 in units of 10^-9. No market quotes whole numbers in such steps."""
+FIXED_PRICE_MIN = 10**8
+"""0.1 in units of 10^-9. No market has such prices."""
+
+
+class CsvMboFeed(MboFeed):
+    """With or without `pretty_px`, `pretty_ts` and `map_symbols`, and also with fewer columns."""
+
+    name = "databento-csv"
+
+    def __init__(self, path: Path, options: ImportOptions) -> None:
+        super().__init__(path, options)
+        self._table = CsvTable(path, COLUMN_NAMES, REQUIRED, {})
+        self._numbers, self._times = Numbers(self._table.header.separator), Times(UTC, self.day)
+        self._ids: dict[str, int] = {}
+        self._names: dict[tuple[int, int], str] = {}
+        self._is_fixed: bool | None = None
+        """True if the prices are in units of 10^-9; None before the first price."""
+
+    def symbol_of(self, instrument_id: int, day: int) -> str:
+        return self._names.get((instrument_id, day)) or str(instrument_id)
+
+    def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+        self.messages, order = 0, TimeOrder()
+        for block in self._table.blocks(self.on_open):
+            records = np.zeros(len(block.lines), mbo_type())
+            for field in self._table.header.columns.keys() & INTEGERS:
+                limit = np.iinfo(records[field].dtype).max
+                records[field] = block.parse(field, lambda cell, limit=limit: _whole_number(cell, limit))
+            records["ts_event"] = records["ts_recv"] = block.parse("ts_event", self._times.parse)
+            if self._has("ts_recv"):
+                records["ts_recv"] = block.parse("ts_recv", self._times.parse)
+            is_timely = records["flags"] & (SNAPSHOT | BAD_RECEIVE_TIME) == 0
+            order.check(block, "ts_recv" if self._has("ts_recv") else "ts_event", records["ts_recv"], is_timely)
+            records["order_id"] = block.parse("order_id", order_id)
+            records["action"] = block.parse("action", lambda cell: _letter(cell, "ACMRTFN"))
+            records["side"] = block.parse("side", lambda cell: _letter(cell, "ABN"))
+            self._numbers.learn(block["price"])
+            if self._is_fixed is None:
+                self._is_fixed = _are_fixed(block["price"], block.parse("price", self._number))
+            records["price"] = block.parse("price", self._price)
+            if not self._has("instrument_id"):
+                records["instrument_id"] = block.parse(
+                    "symbol", lambda name: self._ids.setdefault(name, len(self._ids))
+                )
+            keys = zip(records["instrument_id"].tolist(), (records["ts_recv"] // DAY_NS).tolist(), strict=True)
+            self._names.update(zip(keys, block.parse("symbol", str), strict=True))
+            self.messages += len(records)
+            yield records, np.array(block.lines)
+
+    def _has(self, field: str) -> bool:
+        return field in self._table.header.columns
+
+    def _number(self, cell: str) -> Decimal | None:
+        """A price as it is written. The undefined one may have been rounded as a float."""
+        number = self._numbers.parse(cell)
+        return None if number is None or number > UNDEFINED_PRICE * Decimal("0.999") else number
+
+    def _price(self, cell: str) -> int:
+        if (number := self._number(cell)) is None:
+            return UNDEFINED_PRICE
+        price = number if self._is_fixed else number.scaleb(PRICE_DECIMALS)
+        if abs(price) >= UNDEFINED_PRICE or price != price.to_integral_value():
+            unit = "in units of 10^-9, like those before it" if self._is_fixed else "with at most nine decimals"
+            raise ValueError(f"is not a price {unit}")
+        return int(price)
+
+
+def _are_fixed(cells: list[str], numbers: list[Decimal | None]) -> bool | None:
+    """True if prices are in units of 10^-9, False if they are decimals, and None if there are none."""
+    if not (prices := [number for number in numbers if number]):
+        return None
+    if any(price != price.to_integral_value() for price in prices) or any(".000000000" in cell for cell in cells):
+        return False
+    return max(map(abs, prices)) >= FIXED_PRICE_MIN or math.gcd(*map(int, prices)) % FIXED_TICK == 0
+
+
+def _whole_number(cell: str, limit: int) -> int:
+    if (number := order_id(cell)) > limit or not cell:
+        raise ValueError(f"is not a whole number from 0 to {limit}")
+    return number
+
+
+def _letter(cell: str, letters: str) -> int:
+    if len(cell) != 1 or cell.upper() not in letters:
+        raise ValueError(f"is not one of {', '.join(letters)}")
+    return ord(cell.upper())

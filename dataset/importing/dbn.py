@@ -1,0 +1,130 @@
+"""A Databento Binary Encoding (DBN) file as a feed.
+
+Databento's library decodes the metadata and the rare records, whose layouts depend on the version. MBO records have one
+layout, and are viewed as arrays: the library would make an object of each.
+"""
+
+import io
+from collections.abc import Generator, Iterator
+from datetime import date
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from seriatim._common.extras import optional_extra
+from seriatim._common.text_files import open_binary
+from seriatim.dataset.importing.feed import ImportOptions
+from seriatim.dataset.importing.mbo import HALT, MBO_BYTES, RESUME, MboFeed, mbo_type
+from seriatim.errors import ConfigError
+
+PRELUDE_BYTES = 8
+"""The text DBN, the version, and the length of the metadata."""
+METADATA_BYTES_MAX = 1 << 30
+HEADER_BYTES = 16
+LENGTH_UNIT_BYTES = 4
+READ_BYTES = 1 << 20
+MBO, STATUS, SYMBOL_MAPPING = 0xA0, 0x12, 0x16
+STATUS_ACTIONS = {7: RESUME, 8: HALT, 9: HALT, 10: HALT}
+"""Trading, halt, pause and suspend."""
+EPOCH = date(1970, 1, 1)
+
+
+def is_dbn(head: bytes) -> bool:
+    """True if a file begins like DBN metadata."""
+    return head.startswith(b"DBN") and head[3:4] < b"\t"
+
+
+class DbnFeed(MboFeed):
+    """A file of the schema `mbo`, or a recorded live session that includes it."""
+
+    name = "dbn"
+    member = ".dbn"
+
+    def __init__(self, path: Path, options: ImportOptions) -> None:
+        super().__init__(path, options)
+        with optional_extra("dbn"):
+            import databento_dbn  # noqa: PLC0415 - optional
+        self._library: Any = databento_dbn
+        self._intervals: dict[int, list[tuple[range, str]]] = {}
+        """By instrument id: its symbols, each with its days."""
+
+    def symbol_of(self, instrument_id: int, day: int) -> str:
+        intervals = self._intervals.get(instrument_id, [(range(0), str(instrument_id))])
+        return next((symbol for days, symbol in intervals if day in days), intervals[0][1])
+
+    def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+        self.messages = 0
+        with open_binary(self.path, wanted=self.member, on_open=self.on_open) as file:
+            decoder, data = self._read_metadata(file), b""
+            while more := file.read(READ_BYTES):
+                data = yield from self._split(data + more, decoder)
+        if data:
+            raise ConfigError(f"{self.path} is cut short within record {self.messages + 1:,}: download it again")
+
+    def _read_metadata(self, file: io.BufferedReader) -> Any:
+        """Read the symbols, and return a decoder for the records."""
+        prelude = file.read(PRELUDE_BYTES)
+        length = int.from_bytes(prelude[4:], "little")
+        if not is_dbn(prelude) or length > METADATA_BYTES_MAX:
+            raise ConfigError(f"{self.path} does not begin with the metadata of a DBN file")
+        decoder = self._library.DBNDecoder()
+        metadata = self._decode(decoder, prelude + file.read(length))
+        if metadata.schema is not None and str(metadata.schema) != "mbo":
+            raise ConfigError(f"{self.path} has the schema {metadata.schema}, without orders: request the schema mbo")
+        self._intervals = {}
+        for requested, intervals in metadata.mappings.items():
+            for interval in intervals:
+                symbol, number = requested, interval["symbol"]
+                if str(metadata.stype_out) != "instrument_id":
+                    symbol, number = number, symbol
+                if number.isdecimal():
+                    days = range((interval["start_date"] - EPOCH).days, (interval["end_date"] - EPOCH).days)
+                    self._intervals.setdefault(int(number), []).append((days, symbol))
+        return decoder
+
+    def _decode(self, decoder: Any, data: bytes) -> Any:
+        """Decode the metadata, or one record."""
+        try:
+            decoder.write(data)
+            decoded = decoder.decode()
+        except (self._library.DBNError, ValueError) as error:
+            advice = "if its version is new, upgrade databento-dbn"
+            raise ConfigError(f"{self.path} is not a valid DBN file ({error}); {advice}") from None
+        if not decoded:
+            raise ConfigError(f"{self.path} is cut short within its metadata: download it again")
+        return decoded[0]
+
+    def _split(self, data: bytes, decoder: Any) -> Generator[tuple[np.ndarray, np.ndarray], None, bytes]:
+        """Yield the complete records in `data`, and return the rest."""
+        offset = 0
+        while offset + HEADER_BYTES <= len(data):
+            length, rtype, count = data[offset] * LENGTH_UNIT_BYTES, data[offset + 1], 1
+            if length < (MBO_BYTES if rtype == MBO else HEADER_BYTES):
+                raise ConfigError(f"{self.path} is not a valid DBN file: record {self.messages + 1:,} is too short")
+            if is_dbn(data[offset : offset + PRELUDE_BYTES]):
+                advice = "merge them with Databento's `dbn` command, or import each"
+                raise ConfigError(f"{self.path} has a second DBN file after record {self.messages:,}: {advice}")
+            if offset + length > len(data):
+                break
+            if rtype == MBO:
+                records = np.frombuffer(data, mbo_type(length), (len(data) - offset) // length, offset)
+                is_other = (records["length"] != data[offset]) | (records["rtype"] != MBO)
+                count = int(is_other.argmax()) or len(records)
+                yield records[:count], np.arange(count) + self.messages + 1
+            elif rtype == SYMBOL_MAPPING:
+                mapping = self._decode(decoder, data[offset : offset + length])
+                self._intervals[mapping.instrument_id] = [(range(0), mapping.stype_out_symbol)]
+            elif rtype == STATUS:
+                yield _as_mbo(self._decode(decoder, data[offset : offset + length])), np.array([self.messages + 1])
+            self.messages += count
+            offset += count * length
+        return data[offset:]
+
+
+def _as_mbo(status: Any) -> np.ndarray:
+    records = np.zeros(1, mbo_type())
+    for name in ("publisher_id", "instrument_id", "ts_event", "ts_recv"):
+        records[name] = int(getattr(status, name))
+    records["action"] = STATUS_ACTIONS.get(int(getattr(status.action, "value", status.action)), ord("N"))
+    return records

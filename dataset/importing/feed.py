@@ -1,0 +1,145 @@
+"""The base class of the readers of each format, and the options of an import."""
+
+import re
+from abc import ABC, abstractmethod
+from collections import Counter
+from collections.abc import Generator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from datetime import date, datetime, time, tzinfo
+from decimal import Decimal
+from functools import cached_property
+from pathlib import Path
+from typing import BinaryIO, ClassVar
+
+import numpy as np
+
+from seriatim._common.text_files import open_binary
+from seriatim.dataset.importing.rows import Crossing
+from seriatim.dataset.times import SECOND_NS, parse_zone
+from seriatim.engine import Instrument
+from seriatim.errors import ConfigError
+
+SYMBOL_BYTES = 16
+YEARS = range(1990, 2100)
+"""Years of market data. The range is narrow enough to tell a number's unit of time, and the order of a date's parts."""
+DATES_IN_NAMES = (
+    (r"(?<!\d)\d{4}([-_.])\d\d\1\d\d(?!\d)", ("%Y-%m-%d",)),
+    (r"(?<!\d)\d{8}(?!\d)", ("%Y%m%d", "%m%d%Y")),
+    (r"(?<=^S)\d{6}(?=-v)", ("%m%d%y",)),
+)
+"""As in AAPL_2012-06-21_…_message_10.csv, 01302019.NASDAQ_ITCH50.gz and S013019-v50.txt.gz."""
+STOCK_TICK = Decimal("0.0001")
+"""The unit of prices in ITCH and LOBSTER."""
+
+
+@dataclass(frozen=True, slots=True)
+class ImportOptions:
+    """The options of `seriatim journal import`, with the same names."""
+
+    format: str | None = None
+    symbol: tuple[str, ...] = ()
+    date: "date | None" = None
+    zone: tzinfo | None = None
+    tick_size: Decimal | None = None
+    lot_size: Decimal | None = None
+    column: dict[str, str] = field(default_factory=dict)
+    trades: Path | None = None
+
+
+class Feed(ABC):
+    """A file of market data. Raises ConfigError, also while it is read, if the file or an option is invalid."""
+
+    name: ClassVar[str]
+    crossing: ClassVar[Crossing]
+    supported: ClassVar[tuple[str, ...]]
+    """The options that apply to the format, besides `format` and `symbol`."""
+    passes: ClassVar[int] = 1
+    """How often the file is read."""
+    member: ClassVar[str] = "message"
+    """Part of the name of the file to read in a zip archive of several."""
+
+    def __init__(self, path: Path, options: ImportOptions) -> None:
+        for name in ImportOptions.__slots__:
+            if getattr(options, name) and name not in ("format", "symbol", *self.supported):
+                raise ConfigError(f"--{name.replace('_', '-')} does not apply to {path}, whose format is {self.name}")
+        self.path, self.options = path, options
+        self.instruments: list[Instrument] = []
+        """The instruments of the rows read so far. Their ids count from 1."""
+        self.messages = 0
+        self.skipped: Counter[str] = Counter()
+        """Messages that have no row although they concern a book, by cause."""
+        self.notes: list[str] = []
+        self._symbols: set[str] = set()
+        self._files: list[BinaryIO] = []
+
+    @abstractmethod
+    def batches(self) -> Generator[np.ndarray]:
+        """Read the file as MARKET_ROW arrays."""
+
+    def on_open(self, file: BinaryIO) -> None:
+        """Note the start of a pass over the file."""
+        self._files.append(file)
+
+    @property
+    def progress(self) -> float:
+        """The fraction of all passes that has been read."""
+        size = max(self.path.stat().st_size, 1)
+        return sum(1 if file.closed else file.tell() / size for file in self._files) / self.passes
+
+    def add_instrument(self, name: str, tick_size: Decimal, lot_size: Decimal = Decimal(1)) -> int:
+        """Add an instrument and return its id. A name that is not a valid symbol, or is in use, is adapted."""
+        instrument = len(self.instruments) + 1
+        symbol = re.sub(r"[^!-~]+", "_", name)
+        if not 0 < len(symbol) <= SYMBOL_BYTES or symbol in self._symbols:
+            suffix = f"~{instrument}"
+            symbol = symbol[: SYMBOL_BYTES - len(suffix)] + suffix
+        if symbol != name:
+            self.notes.append(f"{name!a} has the symbol {symbol}")
+        self._symbols.add(symbol)
+        self.instruments.append(Instrument(instrument, symbol, tick_size, lot_size))
+        return instrument
+
+    @cached_property
+    def file_names(self) -> tuple[str, str]:
+        """The name of the file that is read, which may be in a zip archive, and the name of the file on disk."""
+        with open_binary(self.path, wanted=self.member) as file:
+            return Path(getattr(file, "name", "") or self.path).name, self.path.name
+
+    def only_symbol(self) -> str:
+        """The symbol for a file that has none: that of the options, or else the first word of its name."""
+        if len(self.options.symbol) > 1:
+            raise ConfigError(f"{self.path} holds one instrument, so --symbol can only name it: give it once")
+        word = re.match(r"[A-Za-z][A-Za-z0-9]*(\.[A-Z](?=_))?", self.file_names[0])
+        return next(iter(self.options.symbol), word[0].upper()[:SYMBOL_BYTES] if word else "UNKNOWN")
+
+    def check_symbols(self, found: set[str]) -> None:
+        """Raise ConfigError unless the file has every symbol of the options."""
+        if missing := [symbol for symbol in self.options.symbol if symbol not in found]:
+            raise ConfigError(f"{self.path} has no symbol {', '.join(missing)}: check its spelling and case")
+
+    def day(self) -> date:
+        """The day for times that have none: that of the options, or else the one in the file's name."""
+        if (day := self.options.date or next(filter(None, map(date_in_name, self.file_names)), None)) is None:
+            raise ConfigError(f"{self.path} has only times of day, and no date in its name: add --date YYYY-MM-DD")
+        return day
+
+    def new_york_midnight_ns(self) -> int:
+        """The midnight from which a US stock market's timestamps count."""
+        return midnight_ns(self.day(), self.options.zone or parse_zone("America/New_York"))
+
+
+def midnight_ns(day: date, zone: tzinfo) -> int:
+    """The start of a day, at the UTC offset of its noon, so that a clock change does not shift the trading hours."""
+    return (int(datetime.combine(day, time(12), zone).timestamp()) - 12 * 3_600) * SECOND_NS
+
+
+def date_in_name(name: str) -> date | None:
+    """The first valid date in a file's name."""
+    for pattern, formats in DATES_IN_NAMES:
+        for match in re.finditer(pattern, name):
+            for form in formats:
+                with suppress(ValueError):
+                    if (day := datetime.strptime(re.sub("[_.]", "-", match[0]), form).date()).year in YEARS:
+                        return day
+    return None

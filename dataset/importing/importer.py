@@ -1,0 +1,195 @@
+"""Imports a file: detects its format, passes its rows through the native importer, and writes the journal."""
+
+import time
+from collections.abc import Callable
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from seriatim._common.text_files import open_binary
+from seriatim._core.importing import Importer
+from seriatim.dataset.importing import csv_mbo, csv_orders
+from seriatim.dataset.importing.csv_reader import find_header, first_lines, plain
+from seriatim.dataset.importing.dbn import DbnFeed, is_dbn
+from seriatim.dataset.importing.feed import SYMBOL_BYTES, Feed, ImportOptions
+from seriatim.dataset.importing.itch import ItchFeed, is_itch
+from seriatim.dataset.importing.lobster import LobsterFeed
+from seriatim.dataset.importing.new_journal import NewJournal, new_journal
+from seriatim.dataset.importing.numeric_text import cells_of, is_heading, number_of, split
+from seriatim.dataset.importing.report import FindingCallback, ImportReport
+from seriatim.dataset.importing.rows import MARKET_ROW, TRADE_ROW
+from seriatim.dataset.importing.trade_comparison import TradeComparison
+from seriatim.dataset.times import SECOND_NS, format_time
+from seriatim.engine.sizes import size_parts
+from seriatim.errors import ConfigError
+from seriatim.sequencer.replica import State, read_state
+
+FEEDS: dict[str, type[Feed]] = {
+    feed.name: feed for feed in (LobsterFeed, ItchFeed, DbnFeed, csv_mbo.CsvMboFeed, csv_orders.CsvFeed)
+}
+HEAD_BYTES = 512
+OTHER_FORMATS = {
+    **dict.fromkeys(
+        (b"\xd4\xc3\xb2\xa1", b"\x4d\x3c\xb2\xa1", b"\x0a\x0d\x0d\x0a"), "a packet capture: extract its messages"
+    ),
+    b"\x50\x2a\x4d\x18": "a DBZ file: convert it to DBN with Databento's `dbn` command",
+    b"\0\x05T": "ITCH 4.1: only version 5.0 is supported",
+    **dict.fromkeys((b"{", b"[{"), "JSON: save it as CSV"),
+}
+AHEAD_MAX_NS = 60 * SECOND_NS
+"""A node continues from the journal's last time, so that must not be in the future."""
+
+
+def detect_format(path: Path) -> str:
+    """The name of a file's format, from its content. Raises ConfigError if it is none of them."""
+    with open_binary(path, wanted=Feed.member) as file:
+        head = file.read(HEAD_BYTES)
+    if is_dbn(head) or is_itch(head):
+        return "dbn" if is_dbn(head) else "itch"
+    for magic, advice in OTHER_FORMATS.items():
+        if head.startswith(magic):
+            raise ConfigError(f"{path} is {advice}")
+    lines = first_lines(path)
+    if head[257:262] == b"ustar" or "\0" in "".join(lines):
+        kind = "a tar archive: unpack it" if head[257:262] == b"ustar" else "not text, ITCH 5.0 or DBN"
+        raise ConfigError(f"{path} is {kind}")
+    if not any(line.strip() for line in lines):
+        raise ConfigError(f"{path} is empty")
+    return "databento-csv" if _is_databento(lines) else "lobster" if _is_lobster(lines) else "csv"
+
+
+def _is_databento(lines: list[str]) -> bool:
+    """True if the columns have Databento's names, and the actions are not words."""
+    header = find_header(lines, csv_mbo.COLUMN_NAMES, {})
+    if not set(csv_mbo.REQUIRED) <= set(header.columns):
+        return False
+    actions = (split(line, header.separator)[header.columns["action"] :][:1] for line in lines[header.line :])
+    return not any(plain(cell) in csv_orders.ACTIONS and len(cell) > 1 for cells in actions for cell in cells)
+
+
+def _is_lobster(lines: list[str]) -> bool:
+    """True if the first message has numbers only, apart from LOBSTER's seventh column, and no header contradicts it."""
+    header = find_header(lines, csv_orders.COLUMN_NAMES, {})
+    rows = (cells_of(line)[0] for line in lines)
+    cells = next((cells for cells in rows if not is_heading(cells) and len(cells) > 3), [])
+    if len(header.columns) >= len(csv_orders.REQUIRED):
+        action = header.columns.get("action", len(cells))
+        return action < len(cells) and number_of(cells[action]) >= 0
+    return bool(cells) and not any(cell[:1].isalpha() for cell in cells[1:6])
+
+
+def import_file(
+    path: Path,
+    folder: Path,
+    options: ImportOptions | None = None,
+    *,
+    on_progress: Callable[[float], None] = lambda _: None,
+    on_finding: FindingCallback | None = None,
+) -> dict[str, Any]:
+    """Import a file of market data as a new journal in `folder`, and return the report.
+
+    Raises ConfigError for an invalid file or option, `JournalError` and OSError. No journal exists then.
+    """
+    options, start = options or ImportOptions(), time.monotonic()
+    for each in filter(None, (path, options.trades)):
+        if each.exists() and not each.is_file():
+            raise ConfigError(f"{each} is not a regular file, and must be read twice: save it, compressed or not")
+    feed = FEEDS[options.format or ("csv" if options.column else detect_format(path))](path, options)
+    with new_journal(folder) as journal, closing(feed.batches()) as batches:
+        run = _Import(feed, journal, ImportReport(feed, on_finding))
+        for rows in batches:
+            run.apply(rows)
+            on_progress(feed.progress)
+        result = run.finish()
+    return {
+        "journal": str(folder),
+        **result,
+        "snapshots": journal.snapshots,
+        "seconds": round(time.monotonic() - start, 3),
+    }
+
+
+class _Import:
+    """One import: passes a feed's rows to the native importer, and its output to the journal and the report."""
+
+    def __init__(self, feed: Feed, journal: NewJournal, report: ImportReport) -> None:
+        self._feed, self._journal, self._report = feed, journal, report
+        self._importer = Importer(feed.crossing)
+        self._declared = self._matched = 0
+        self._first_ns: int | None = None
+        self._comparison = None
+        if isinstance(feed, csv_orders.CsvFeed) and feed.options.trades is not None:
+            self._comparison = TradeComparison(feed.options.trades, feed)
+
+    def apply(self, rows: np.ndarray) -> None:
+        for terms in self._feed.instruments[self._declared :]:
+            sizes = size_parts("tick_size", terms.tick_size), size_parts("lot_size", terms.lot_size)
+            self._importer.declare(terms.id, terms.symbol.encode().ljust(SYMBOL_BYTES, b"\0"), *sizes)
+        self._declared = len(self._feed.instruments)
+        if len(rows):
+            if self._importer.state().seq >= self._journal.next_snapshot_seq:
+                self._journal.add_snapshot(*self._snapshot())
+            self._check_times(rows)
+            self._first_ns = self._first_ns or int(rows["time_ns"][0])
+            self._report.add_messages(rows)
+            self._importer.apply(rows)
+            self._take_output()
+
+    def _snapshot(self) -> tuple[bytes, State]:
+        data = self._importer.snapshot(self._journal.journal_id)
+        self._take_output()
+        return data, read_state(self._importer.state())
+
+    def _check_times(self, rows: np.ndarray) -> None:
+        is_invalid = (rows["time_ns"] <= 0) | (rows["time_ns"] > time.time_ns() + AHEAD_MAX_NS)
+        for row in rows[is_invalid][:1]:
+            time_ns = int(row["time_ns"])
+            problem = f"is in the future, at {format_time(time_ns)}" if time_ns > 0 else "has no valid time"
+            raise ConfigError(f"{self._feed.path}: message {row['message']:,} {problem}; check the date and the zone")
+
+    def _take_output(self) -> None:
+        blocks, findings, trades, times_adjusted, adjustment_max_ns = self._importer.take_output()
+        for block in blocks:
+            self._journal.append(block)
+        self._report.add_findings(np.frombuffer(findings, MARKET_ROW))
+        self._report.times_adjusted += times_adjusted
+        self._report.adjustment_max_ns = max(self._report.adjustment_max_ns, adjustment_max_ns)
+        self._matched += len(trades) // TRADE_ROW.itemsize
+        if self._comparison is not None:
+            self._comparison.add(np.frombuffer(trades, TRADE_ROW))
+
+    def finish(self) -> dict[str, Any]:
+        feed = self._feed
+        if self._first_ns is None:
+            raise ConfigError(f"{feed.path} has no orders among its {feed.messages:,} messages")
+        self._importer.finish()
+        (data, state), trades = self._snapshot(), self._importer.trades
+        del self._importer  # before the snapshot is loaded as a check
+        self._journal.add_last_snapshot(data, state)
+        exchange_trades = None
+        if self._comparison is not None:
+            exchange_trades, findings = self._comparison.compare()
+            self._report.add_findings(findings)
+        elif self._matched:
+            feed.notes.append("--trades FILE compares the journal's trades with the exchange's")
+        return {
+            **self._report.as_dict(),
+            "exchange_trades": exchange_trades,
+            "instruments": [
+                {
+                    "id": terms.id,
+                    "symbol": terms.symbol,
+                    "tick_size": f"{terms.tick_size:f}",
+                    "lot_size": f"{terms.lot_size:f}",
+                }
+                for terms in feed.instruments
+            ],
+            "commands": state.seq,
+            "trades": trades,
+            "live_orders": state.live_orders,
+            "first_time_ns": self._first_ns,
+            "last_time_ns": state.time_ns,
+            "outcome_hash": f"{state.outcome_hash:016x}",
+        }

@@ -1,0 +1,64 @@
+"""A Nasdaq TotalView-ITCH 5.0 file as a feed. `dataset/src/import/itch.rs` decodes the messages."""
+
+from collections.abc import Generator
+
+import numpy as np
+
+from seriatim._common.text_files import open_binary
+from seriatim._core.importing import ItchDecoder, itch_message_bytes
+from seriatim.dataset.importing.feed import STOCK_TICK, Feed
+from seriatim.dataset.importing.rows import MARKET_ROW, Crossing
+from seriatim.errors import ConfigError
+
+READ_BYTES = 1 << 20
+STOCK_BYTES = 8
+END_OF_SESSION = b"\0\0"
+"""An empty message may end a file in Nasdaq's BinaryFILE format."""
+
+
+def is_itch(head: bytes) -> bool:
+    """True if a file begins with ITCH messages, with or without their lengths."""
+    if len(head) < 12:
+        return False
+    if head[0] == 0:
+        return head[1] in (0, itch_message_bytes(head[2])) and itch_message_bytes(head[2]) is not None
+    try:
+        length = ItchDecoder(0, False, []).decode(head)[1]
+    except ValueError:
+        return head.startswith(b"S\0\0")  # the system event that starts a day; the reader will name the invalid message
+    return length > 0 and b"\0" in head[1:5]  # text has no stock locate or tracking number below 256
+
+
+class ItchFeed(Feed):
+    """Every visible order of all stocks on one day."""
+
+    name = "itch"
+    crossing = Crossing.SUSPEND
+    supported = ("date", "zone")
+    member = "itch"
+
+    def batches(self) -> Generator[np.ndarray]:
+        wanted = [symbol.encode().ljust(STOCK_BYTES) for symbol in self.options.symbol]
+        if any(len(stock) > STOCK_BYTES for stock in wanted):
+            raise ConfigError(f"a symbol in ITCH has at most {STOCK_BYTES} characters; repeat --symbol for several")
+        names: set[str] = set()
+        with open_binary(self.path, wanted=self.member, on_open=self.on_open) as file:
+            data = file.read(READ_BYTES)
+            decoder = ItchDecoder(self.new_york_midnight_ns(), data.startswith(b"\0"), wanted)
+            while True:
+                try:
+                    rows, length = decoder.decode(data)
+                except ValueError as error:
+                    problem = f"message {decoder.messages + 1:,} {error}"
+                    raise ConfigError(f"{self.path} is not a valid ITCH 5.0 file: {problem}") from None
+                for stock in decoder.stocks(len(self.instruments)):
+                    names.add(name := stock.decode().rstrip())
+                    self.add_instrument(name, STOCK_TICK)
+                self.messages, self.skipped["other_symbols"] = decoder.messages, decoder.unwanted
+                yield np.frombuffer(rows, MARKET_ROW)
+                data = data[length:] + (more := file.read(READ_BYTES))
+                if not more:
+                    break
+        if data not in (b"", END_OF_SESSION):
+            raise ConfigError(f"{self.path} is cut short within message {self.messages + 1:,}: download it again")
+        self.check_symbols(names)

@@ -1,0 +1,128 @@
+"""Databento's market by order (MBO) records as a feed, whatever their encoding."""
+
+from abc import abstractmethod
+from collections.abc import Generator, Iterator
+from decimal import Decimal
+
+import numpy as np
+
+from seriatim.dataset.importing.feed import Feed
+from seriatim.dataset.importing.rows import ABSENT, BUY, MARKET_ROW, SELL, Action, Crossing
+from seriatim.errors import ConfigError
+
+MBO_FIELDS = {
+    "length": ("u1", 0),
+    "rtype": ("u1", 1),
+    "publisher_id": ("<u2", 2),
+    "instrument_id": ("<u4", 4),
+    "ts_event": ("<u8", 8),
+    "order_id": ("<u8", 16),
+    "price": ("<i8", 24),
+    "size": ("<u4", 32),
+    "flags": ("u1", 36),
+    "action": ("u1", 38),
+    "side": ("u1", 39),
+    "ts_recv": ("<u8", 40),
+}
+"""Types and offsets of the fields that are read. They are the same in every version of DBN."""
+MBO_BYTES = 56
+PRICE_DECIMALS = 9
+UNDEFINED_PRICE = 2**63 - 1
+TOP_OF_BOOK, SNAPSHOT, PRICE_LEVEL, BAD_RECEIVE_TIME, MAYBE_BAD_BOOK = 1 << 6, 1 << 5, 1 << 4, 1 << 3, 1 << 2
+DAY_NS = 86_400 * 10**9
+
+HALT, RESUME = b"hr"
+"""Our own action codes, with which a status record is passed on as an MBO record."""
+NO_ACTION = ord("N")
+ACTIONS, SIDES = np.zeros((2, 256), np.uint8)
+ACTIONS[list(b"ACMRTF")] = Action.ADD, Action.REDUCE, Action.MODIFY, Action.CLEAR, Action.TRADE, Action.FILL
+ACTIONS[[HALT, RESUME]] = Action.HALT, Action.RESUME
+SIDES[list(b"BA")] = BUY, SELL
+
+Book = tuple[str, int]
+"""A symbol and a publisher. A dataset can have several venues, each with a book of its own."""
+
+
+def mbo_type(record_bytes: int = MBO_BYTES) -> np.dtype:
+    """The type of MBO records of this size; a live gateway can append a timestamp."""
+    formats, offsets = zip(*MBO_FIELDS.values(), strict=True)
+    return np.dtype({"names": list(MBO_FIELDS), "formats": formats, "offsets": offsets, "itemsize": record_bytes})
+
+
+class MboFeed(Feed):
+    """A feed of every visible order, for any number of instruments. The first pass finds their tick sizes."""
+
+    crossing = Crossing.SUSPEND
+    supported = ("tick_size",)
+    passes = 2
+
+    @abstractmethod
+    def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
+        """Read the file as arrays of MBO records and of their numbers, and count `messages` from 0."""
+
+    @abstractmethod
+    def symbol_of(self, instrument_id: int, day: int) -> str:
+        """The symbol of an instrument id in the records just yielded. `day` counts days since 1970."""
+
+    def batches(self) -> Generator[np.ndarray]:
+        divisors: dict[Book, int] = {}
+        for records, _ in self.records():
+            books, indices = self._books(records)
+            is_order = np.isin(records["action"], list(b"AM")) & (records["price"] != UNDEFINED_PRICE)
+            found = np.zeros(len(books), np.int64)
+            np.gcd.at(found, indices[is_order], records["price"][is_order])
+            for book, divisor in zip(books, found.tolist(), strict=True):
+                divisors[book] = int(np.gcd(divisors.get(book, 0), divisor))
+            yield np.zeros(0, MARKET_ROW)
+        self.check_symbols({symbol for symbol, _ in divisors})
+        ids, ticks = {}, [1]
+        for book, divisor in divisors.items():
+            if not self.options.symbol or book[0] in self.options.symbol:
+                tick_size = self._tick_size(book[0], divisor)
+                ids[book] = self.add_instrument(book[0], tick_size)
+                ticks.append(int(tick_size.scaleb(PRICE_DECIMALS)))
+        for records, numbers in self.records():
+            books, indices = self._books(records)
+            instruments = np.array([ids.get(book, 0) for book in books], np.uint32)[indices]
+            yield self._rows(records, numbers, instruments, np.array(ticks)[instruments])
+
+    def _books(self, records: np.ndarray) -> tuple[list[Book], np.ndarray]:
+        """The records' books, and each one's index among them. Instrument ids may change from day to day."""
+        days = np.minimum(records["ts_recv"] // DAY_NS, 0xFFFF)
+        keys = days << 48 | records["publisher_id"].astype(np.uint64) << 32 | records["instrument_id"]
+        distinct, indices = np.unique(keys, return_inverse=True)
+        return [(self.symbol_of(key & 0xFFFFFFFF, key >> 48), key >> 32 & 0xFFFF) for key in distinct.tolist()], indices
+
+    def _tick_size(self, symbol: str, divisor: int) -> Decimal:
+        """The options' tick size, or else the last decimal place that the prices, all multiples of `divisor`, use."""
+        step = Decimal(divisor).scaleb(-PRICE_DECIMALS).normalize()
+        if (given := self.options.tick_size) is None:
+            return Decimal(1).scaleb(min(int(step.as_tuple().exponent), 0)) if divisor else Decimal("0.01")
+        if step % given or given.scaleb(PRICE_DECIMALS) % 1:
+            raise ConfigError(f"--tick-size {given} does not fit {symbol}, whose prices are multiples of {step:f}")
+        return given
+
+    def _rows(self, records: np.ndarray, numbers: np.ndarray, instruments: np.ndarray, ticks: np.ndarray) -> np.ndarray:
+        flags, price = records["flags"], records["price"]
+        rows = np.zeros(len(records), MARKET_ROW)
+        rows["message"], rows["instrument"], rows["order"] = numbers, instruments, records["order_id"]
+        rows["action"], rows["side"] = ACTIONS[records["action"]], SIDES[records["side"]]
+        if (is_unknown := (rows["action"] == 0) & (records["action"] != NO_ACTION)).any():
+            number, action = numbers[is_unknown][0], chr(records["action"][is_unknown][0])
+            raise ConfigError(f"{self.path}: record {number:,} has the unknown action {action!a}")
+        # The `ts_event` of a snapshot's order is that of its last change, which may be days ago.
+        event_ns = records["ts_event"].astype(np.int64)
+        rows["time_ns"] = np.where(
+            (flags & SNAPSHOT != 0) | (event_ns <= 0), records["ts_recv"].astype(np.int64), event_ns
+        )
+        # Only a trade can be between two ticks, and any invalid price marks it as different from its order's.
+        rows["price"] = np.where(price == UNDEFINED_PRICE, ABSENT, np.where(price % ticks, 0, price // ticks))
+        rows["quantity"] = records["size"]
+        is_wanted = instruments != 0
+        is_level = is_wanted & (flags & (TOP_OF_BOOK | PRICE_LEVEL) != 0)
+        self.skipped["other_symbols"] += int(np.count_nonzero(~is_wanted))
+        self.skipped["price_levels"] += int(np.count_nonzero(is_level))
+        gap = "Databento has flagged a gap in this data, after which the book may be wrong"
+        if (flags[is_wanted] & MAYBE_BAD_BOOK).any() and gap not in self.notes:
+            self.notes.append(gap)
+        return rows[is_wanted & ~is_level & (rows["action"] != 0)]

@@ -1,0 +1,86 @@
+"""Writes a new journal, with snapshots, so that it appears complete or not at all."""
+
+import fcntl
+import os
+import shutil
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+
+from seriatim.errors import ConfigError
+from seriatim.journal import Block, JournalWriter
+from seriatim.journal.format.layout import snapshot_path, sync_parent
+from seriatim.journal.system.permissions import file_mode, make_folder
+from seriatim.schemas import SCHEMA
+from seriatim.schemas.dynamic import bundled_ir
+from seriatim.sequencer.recovery.snapshot_file import write_atomically
+from seriatim.sequencer.recovery.snapshot_store import history_interval, store_snapshot
+from seriatim.sequencer.replica import State
+
+
+class NewJournal:
+    """The blocks and snapshots of a journal that is being imported."""
+
+    def __init__(self, writer: JournalWriter) -> None:
+        self._writer, self.journal_id = writer, writer.meta.cluster_id
+        self.next_snapshot_seq = history_interval(0)
+        self.snapshots = 0
+
+    def append(self, block: bytes) -> None:
+        """Append the next block."""
+        self._writer.append(Block(block).index, block)
+
+    def add_snapshot(self, data: bytes, state: State) -> None:
+        """Store a snapshot without the check that it loads, for which all live orders would be in memory twice."""
+        folder = self._writer.folder
+        write_atomically(snapshot_path(folder, state.index), data, lambda fd: os.fchmod(fd, file_mode(folder)))
+        self.next_snapshot_seq = state.seq + history_interval(len(data))
+        self.snapshots += 1
+
+    def add_last_snapshot(self, data: bytes, state: State) -> None:
+        """Store a snapshot, and check that it loads."""
+        store_snapshot(self._writer.folder, data, state, self.journal_id, keeps_older=True)
+        self.snapshots += 1
+
+
+@contextmanager
+def new_journal(folder: Path) -> Iterator[NewJournal]:
+    """Yield a journal that moves to `folder` if the block ends without an exception, and is removed otherwise.
+
+    Raises ConfigError unless `folder` is missing or empty, `JournalError` and OSError.
+    """
+    schema = {"schema_ir": bundled_ir(), "schema_version": SCHEMA.version}
+    with _staged(folder) as staging, JournalWriter(staging, randomness=os.urandom, spares=0, **schema) as writer:
+        writer.pack_blocks()
+        yield NewJournal(writer)
+
+
+@contextmanager
+def _staged(folder: Path) -> Iterator[Path]:
+    """Yield a hidden directory beside `folder`. Its name is fixed, so that the next import clears what a kill left."""
+    target = folder.resolve()
+    if target.exists() and (not target.is_dir() or any(target.iterdir())):
+        raise ConfigError(f"{folder} is not empty: an import creates a journal, so name a new directory")
+    if target.is_mount() or target == Path.cwd():
+        raise ConfigError(f"{folder} cannot be replaced by the finished journal: name a new directory inside it")
+    staging = target.with_name(f".{target.name}.importing")
+    make_folder(staging)
+    with ExitStack() as stack:
+        descriptor = os.open(staging, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+        stack.callback(os.close, descriptor)
+        try:
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            raise ConfigError(f"another import into {folder} is running") from None
+        try:
+            for path in staging.iterdir():
+                path.unlink()
+            with suppress(FileNotFoundError, PermissionError):  # a prepared directory decides who may read
+                os.chown(staging, -1, target.stat().st_gid)
+                shutil.copymode(target, staging)
+            yield staging
+            staging.rename(target)
+        except BaseException:
+            shutil.rmtree(staging, ignore_errors=True)
+            raise
+    sync_parent(target)

@@ -1,0 +1,114 @@
+"""The rows that pass between the readers, the native importer and the report. See `dataset/src/import/row.rs`."""
+
+from enum import IntEnum, StrEnum, auto
+
+import numpy as np
+
+ABSENT = -(2**63)
+"""The price or quantity of a message that has none."""
+BUY, SELL = 1, 2
+
+MARKET_ROW = np.dtype(
+    [
+        ("message", "<u8"),
+        ("time_ns", "<i8"),
+        ("order", "<u8"),
+        ("new_order", "<u8"),
+        ("price", "<i8"),
+        ("quantity", "<i8"),
+        ("instrument", "<u4"),
+        ("action", "u1"),
+        ("side", "u1"),
+        ("finding", "u1"),
+        ("reserved", "u1"),
+    ]
+)
+TRADE_ROW = np.dtype(
+    [
+        ("time_ns", "<i8"),
+        ("buy_order", "<u8"),
+        ("sell_order", "<u8"),
+        ("price", "<i8"),
+        ("quantity", "<i8"),
+        ("instrument", "<u8"),
+    ]
+)
+
+
+class Crossing(StrEnum):
+    """The meaning of an order that crosses the book. See `dataset/src/import/importer.rs`."""
+
+    MATCH = auto()
+    SUSPEND = auto()
+    REMOVE_STALE = auto()
+
+
+class Action(IntEnum):
+    """The effect of a message."""
+
+    ADD = 1
+    ADD_UNTRADED = auto()
+    REDUCE = auto()
+    DELETE = auto()
+    MODIFY = auto()
+    REPLACE = auto()
+    EXECUTE = auto()
+    FILL = auto()
+    TRADE = auto()
+    HIDDEN_TRADE = auto()
+    CROSS_TRADE = auto()
+    CROSS_EXECUTION = auto()
+    BROKEN_TRADE = auto()
+    CLEAR = auto()
+    HALT = auto()
+    RESUME = auto()
+    LIST = auto()
+
+
+class Finding(IntEnum):
+    """How a message was imported. The values up to `EXECUTION_OF_UNKNOWN_ORDER` classify executions."""
+
+    REPRODUCED = 1
+    OTHER_ORDER_FIRST = auto()
+    OTHER_PRICE = auto()
+    ABOVE_OPEN_QUANTITY = auto()
+    BETTER_PRICE_OPEN = auto()
+    WHILE_NOT_MATCHING = auto()
+    EXECUTION_OF_UNKNOWN_ORDER = auto()
+    CROSSED_BOOK = auto()
+    STALE_ORDER = auto()
+    REUSED_ID = auto()
+    UNKNOWN_ORDER = auto()
+    HIDDEN_TRADE = auto()
+    CROSS_TRADE = auto()
+    BROKEN_TRADE = auto()
+    OUT_OF_RANGE = auto()
+    CANCELLED_ON_ENTRY = auto()
+    REJECTED = auto()
+    AUCTION_EXECUTION = auto()
+    TRADE_NOT_REPRODUCED = auto()
+    TRADE_NOT_IN_FILE = auto()
+
+
+DIFFERENCES = {
+    Finding.OTHER_ORDER_FIRST: "executions of an order that is not first in our queue",
+    Finding.OTHER_PRICE: "executions at a price other than the order's",
+    Finding.ABOVE_OPEN_QUANTITY: "executions of more than the order shows",
+    Finding.BETTER_PRICE_OPEN: "executions while our book has a better price",
+    Finding.WHILE_NOT_MATCHING: "executions in a crossed or halted book",
+    Finding.CROSSED_BOOK: "orders that crossed the book without a trade",
+    Finding.STALE_ORDER: "orders that left the book without a message",
+    Finding.REUSED_ID: "new orders with the id of a live one",
+    Finding.TRADE_NOT_REPRODUCED: "trades of the exchange that we did not make",
+    Finding.TRADE_NOT_IN_FILE: "trades of ours that the exchange did not make",
+}
+LEFT_OUT = {
+    Finding.EXECUTION_OF_UNKNOWN_ORDER: "executions of orders that are not in the book",
+    Finding.UNKNOWN_ORDER: "changes to orders that are not in the book",
+    Finding.HIDDEN_TRADE: "trades without a visible order",
+    Finding.CROSS_TRADE: "auction trades",
+    Finding.BROKEN_TRADE: "busts of trades",
+    Finding.OUT_OF_RANGE: "prices or quantities outside 1 to 10^12 ticks or lots",
+    Finding.CANCELLED_ON_ENTRY: "crossing orders that were removed at once, untraded",
+    Finding.REJECTED: "orders that the engine rejected",
+}

@@ -1,0 +1,225 @@
+"""Sends a journal's orders to a live venue at a multiple of their original pace."""
+
+import math
+import time
+from bisect import bisect_right
+from collections import Counter, deque
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import numpy as np
+
+from seriatim._common.log import Log
+from seriatim._core.importing import Player
+from seriatim.client import Client, administer
+from seriatim.dataset.playing.targets import find_targets
+from seriatim.dataset.source import JournalRange
+from seriatim.dataset.times import SECOND_NS
+from seriatim.engine import COMMAND, CancelOrder, EventKind, InstrumentTable, MassCancel, instrument_of
+from seriatim.engine.reasons import reject_text
+from seriatim.errors import CommandRejected, ConfigError, NoAnswer, SeriatimError
+from seriatim.schemas import MassCancelResponse, RejectReason, SetPhase
+
+log = Log("seriatim.play")
+
+IN_FLIGHT_MAX = 4_096
+"""Unanswered commands. More would delay other traders' orders, and the response to Ctrl-C."""
+WAIT_MAX_S = 0.1
+LAG_WARNING_S = 1.0
+TEMPLATE_ID = slice(2, 4)
+"""Its position in an SBE header."""
+ALREADY_FILLED = RejectReason.UNKNOWN_ORDER, RejectReason.QUANTITY_NOT_ABOVE_FILLED
+"""The rejects that a change gets after another trader has filled its order."""
+
+
+class Playback:
+    """Plays a range of a journal in a client's session, after cancelling the orders that the session has. `speed` may
+    be infinite, and no `symbols` means all. `on_progress` receives the fraction of the recorded time that has passed.
+    """
+
+    def __init__(
+        self,
+        source: JournalRange,
+        client: Client,
+        speed: float = 1,
+        symbols: Sequence[str] = (),
+        on_progress: Callable[[float], None] = lambda _: None,
+    ) -> None:
+        self._source, self._client, self._speed, self._on_progress = source, client, speed, on_progress
+        with source.replica_at(source.last_seq) as replica:
+            table = InstrumentTable(map(instrument_of, replica.instruments()))
+        self._instruments = [table[symbol] for symbol in dict.fromkeys(symbols)] or list(table)
+        if not self._instruments:
+            raise ConfigError(f"{source.folder} has no instrument, so there is nothing to play")
+        self._end_ns = source.time_of(source.last_seq)
+        self._start: tuple[int, float] | None = None
+        """The recorded time of the first paced command, and the monotonic time at which it was sent."""
+        self._live: set[int] = set()
+        self._ended: deque[tuple[int, int]] = deque()
+        """Pairs of a command number and an order that must have ended once that command is answered."""
+        self._answered_at = 0.0
+        self._last_trade = 0
+        self._counts: Counter[str] = Counter()
+        self._rejects: Counter[int] = Counter()
+        self._lag_max_s = 0.0
+        self._reached_ns: int | None = None
+        self._may_set_phases = False
+
+    def run(self) -> None:
+        """Play to the end, which leaves the last orders in the book. An error or an interrupt cancels them.
+
+        Raises ConfigError, and the errors of the source and the client.
+        """
+        targets = find_targets(self._client, self._instruments)
+        player = Player(dict(targets), self._source.first_seq)
+        self._cancel_all()
+        try:
+            with self._source.replay() as (replica, runs):
+                for run in runs:
+                    times, rows, bodies, ended, off_grid = player.translate(replica.release(), run.data)
+                    self._counts["off_grid"] += off_grid
+                    self._send(
+                        np.frombuffer(times, np.int64), np.frombuffer(rows, COMMAND), deque(bodies), deque(ended)
+                    )
+            self._drain()
+        except BaseException:
+            try:
+                self._cancel_all()
+            except SeriatimError as error:
+                log.warning("the orders may still be in the book; the next run cancels them", error=str(error))
+            raise
+
+    def _send(
+        self, times_ns: np.ndarray, rows: np.ndarray, bodies: deque[bytes], ended: deque[tuple[int, int]]
+    ) -> None:
+        client, position = self._client, 0
+        stops = [*np.flatnonzero(rows["kind"] == 0).tolist(), len(rows)]
+        while True:
+            while ended and ended[0][0] <= position:
+                self._ended.append((client.next_number - 1, ended.popleft()[1]))
+            if position == len(rows):
+                return
+            due, wait_s = self._due(times_ns, position)
+            end = min(due, position + IN_FLIGHT_MAX - self._in_flight(), stops[bisect_right(stops, position)])
+            if end > position:
+                self._note_lag(-wait_s)
+                if rows["kind"][position] == 0:
+                    self._submit(bodies.popleft())
+                    sent = 1
+                else:
+                    sent = client.send(rows[position:end])
+                position += sent
+                self._counts["commands"] += sent
+                self._reached_ns = int(times_ns[position - 1]) or self._reached_ns
+            else:
+                client.wait(min(wait_s, WAIT_MAX_S) if wait_s > 0 else WAIT_MAX_S)
+            self._poll()
+
+    def _submit(self, body: bytes) -> None:
+        """Send an encoded command. Raises ConfigError for the first `SetPhase` if the user may not send it."""
+        if self._may_set_phases or int.from_bytes(body[TEMPLATE_ID], "little") != SetPhase.TEMPLATE_ID:
+            self._client.submit(body)
+            return
+        try:
+            self._count(np.asarray(administer(self._client, body)))
+        except CommandRejected as error:
+            # In the wrong phase, the orders that an auction collects would trade with each other.
+            raise ConfigError(
+                f"the journal changes a trading phase, and the venue has refused that: {reject_text(error.reason)}; "
+                "play as a user with the role administer"
+            ) from None
+        self._may_set_phases = True
+
+    def _due(self, times_ns: np.ndarray, position: int) -> tuple[int, float]:
+        """The end of the rows that are due, and the time until the one at `position` is; negative if it is late."""
+        next_ns = int(times_ns[position])
+        if next_ns == 0:
+            return int(times_ns.searchsorted(0, "right")), 0
+        if self._start is None:
+            self._drain()  # the books are set up before the clock starts
+            self._start = next_ns, time.monotonic()
+        start_ns, start_s = self._start
+        self._on_progress((next_ns - start_ns) / max(self._end_ns - start_ns, 1))
+        if math.isinf(self._speed):
+            return len(times_ns), 0
+        now_ns = start_ns + int((time.monotonic() - start_s) * self._speed * SECOND_NS)
+        return int(times_ns.searchsorted(min(now_ns, self._end_ns), "right")), (
+            next_ns - now_ns
+        ) / self._speed / SECOND_NS
+
+    def _note_lag(self, lag_s: float) -> None:
+        if lag_s > LAG_WARNING_S >= self._lag_max_s:
+            log.warning("behind the recorded pace; nothing is skipped", lag_s=round(lag_s, 1))
+        self._lag_max_s = max(self._lag_max_s, lag_s)
+
+    def _in_flight(self) -> int:
+        return self._client.next_number - 1 - self._client.answered
+
+    def _poll(self) -> np.ndarray:
+        """Process and return the events that have arrived. Raises NoAnswer if commands get none in time."""
+        client, now = self._client, time.monotonic()
+        events = np.asarray(client.poll())
+        if len(events) or not self._in_flight():
+            self._answered_at = now
+        elif now - self._answered_at > (timeout_s := client.config.timeout_s + client.config.reconnect_s):
+            raise NoAnswer(f"the venue has not responded for {timeout_s:g} s: check its node's log")
+        if len(events):
+            self._count(events)
+        while self._ended and self._ended[0][0] <= client.answered:
+            if (order := self._ended.popleft()[1]) in self._live:
+                client.submit(CancelOrder(order))
+                self._counts["displaced"] += 1
+        return events
+
+    def _count(self, events: np.ndarray) -> None:
+        kind, ids = events["kind"], events["cl_ord_id"]
+        is_fill = kind == EventKind.FILLED
+        self._live.update(ids[(kind == EventKind.ACCEPTED) | (kind == EventKind.ACCEPTED_EXTENDED)].tolist())
+        self._live.difference_update(ids[(kind == EventKind.CANCELLED) | (is_fill & (events["leaves"] == 0))].tolist())
+        for reason in events["reason"][kind == EventKind.REJECTED].tolist():
+            if reason not in self._rejects and reason not in ALREADY_FILLED:
+                log.warning("the venue rejects commands, so its book will differ", reason=reject_text(reason))
+            self._rejects[reason] += 1
+        for trade in events["orig_cl_ord_id"][is_fill].tolist():  # the session gets both sides of its own trades
+            self._counts["second_sides" if trade == self._last_trade else "trades"] += 1
+            self._last_trade = trade
+
+    def _drain(self) -> None:
+        self._poll()
+        while self._in_flight():
+            self._client.wait(WAIT_MAX_S)
+            self._poll()
+
+    def _cancel_all(self) -> None:
+        self._ended.clear()
+        self._answered_at = time.monotonic()
+        events = administer(self._client, MassCancel())
+        deadline = time.monotonic() + self._client.config.timeout_s
+        while not (
+            (events["kind"] == EventKind.MASS_CANCELLED) & (events["reason"] == MassCancelResponse.COMPLETED)
+        ).any():
+            if self._client.wait(WAIT_MAX_S):
+                deadline = time.monotonic() + self._client.config.timeout_s
+            elif time.monotonic() > deadline:
+                raise NoAnswer("the venue has not confirmed the cancel of the session's orders: try again")
+            events = self._poll()
+        self._drain()
+        self._live.clear()
+
+    def result(self) -> dict[str, Any]:
+        """The totals so far."""
+        counts, rejects = self._counts, self._rejects.copy()
+        return {
+            "session": self._client.session,
+            "commands": counts["commands"],
+            "trades": counts["trades"],
+            "trades_with_others": counts["trades"] - counts["second_sides"],
+            "already_filled": sum(rejects.pop(reason, 0) for reason in ALREADY_FILLED),
+            "displaced": counts["displaced"],
+            "off_grid": counts["off_grid"],
+            "rejected": {RejectReason(reason).name.lower(): count for reason, count in rejects.items()},
+            "live_orders": len(self._live),
+            "reached_ns": self._reached_ns,
+            "lag_max_s": round(self._lag_max_s, 4),
+            "seconds": round(time.monotonic() - self._start[1], 3) if self._start else 0,
+        }

@@ -1,0 +1,184 @@
+//! Attribution: the users, session names and client order ids that event rows lack. A recorder stores them with each
+//! record, so that a sink needs no state to name them as the tables do. See `docs/internals/event-log-format.md`.
+
+use crate::batch::Batch;
+use crate::client_ids::{ClientId, ClientIds};
+use crate::identities::{Identities, Identity};
+use crate::listings::Listings;
+use crate::names::Label;
+use crate::tables::event_number;
+use crate::writer::{Output, Writer};
+use engine::event::Event;
+use fix::client::SessionState;
+use recorder::encoding::{Decoder, Encoder};
+use recorder::ledger::Ledger;
+use sequencer::collections::by_session::BySession;
+use sequencer::log::frame::SequencedFrame;
+use sequencer::replica::Replica;
+use std::collections::BTreeMap;
+
+/// The kinds of entries.
+const SEQS: u8 = 1;
+const SESSION: u8 = 2;
+const CLIENT_ID: u8 = 3;
+
+/// Encodes the attribution of the events about orders, record by record.
+pub struct Attributor {
+    identities: Identities,
+    ids: ClientIds,
+    /// The last record that names each session.
+    named_in: BySession,
+    record: u32,
+    first_seq: u64,
+    entries: Vec<u8>,
+}
+
+impl Attributor {
+    /// Starts at the position of a replica and its ledger.
+    pub fn new(replica: &Replica, ledger: &Ledger<SessionState>) -> Self {
+        Self {
+            identities: Identities::of(replica),
+            ids: ClientIds::of(replica, Some(ledger)),
+            named_in: BySession::default(),
+            record: 1,
+            first_seq: replica.position().seq + 1,
+            entries: Vec::new(),
+        }
+    }
+
+    /// Adds the events of the frame that the replica has just executed.
+    #[inline]
+    pub fn apply(&mut self, frame: &SequencedFrame, replica: &Replica) {
+        self.identities.apply(&frame.command, replica);
+        let is_idle = self.ids.is_idle(frame.command.has_trailer());
+        for (index, event) in replica.events().iter().enumerate() {
+            use Event::*;
+            let sides = match event {
+                Accepted(_) | AcceptedExtended(_) | Reduced(_) | Replaced(_) | Cancelled(_) => 1,
+                Filled(_) | TradeBusted(_) => 2,
+                _ => continue,
+            };
+            self.add_session(event.session());
+            if let Some(maker) = event.maker_session() {
+                self.add_session(maker);
+            }
+            if !is_idle || matches!(event, TradeBusted(_)) {
+                let ids = self.ids.apply(event, frame.command.body, replica);
+                for (id, is_maker) in ids[..sides].iter().zip([false, true]) {
+                    self.add_id(frame.seq, event_number(index, is_maker), id);
+                }
+            }
+        }
+    }
+
+    #[inline]
+    fn add_session(&mut self, session: u32) {
+        if self.named_in.get(session) != self.record {
+            self.named_in.replace(session, self.record);
+            if let Some(Identity { user, session_name }) = self.identities.get(session) {
+                let out = &mut Encoder(&mut self.entries);
+                out.unsigned(SESSION);
+                out.unsigned(session);
+                out.bytes(user.as_str().as_bytes());
+                out.bytes(session_name.as_ref().map_or("", Label::as_str).as_bytes());
+            }
+        }
+    }
+
+    fn add_id(&mut self, seq: u64, event: u32, id: &ClientId) {
+        let text = match id {
+            ClientId::Number(_) => return,
+            ClientId::Text(text) => text,
+            ClientId::Unknown => "",
+        };
+        let out = &mut Encoder(&mut self.entries);
+        out.unsigned(CLIENT_ID);
+        out.unsigned(seq);
+        out.unsigned(event);
+        out.bytes(text.as_bytes());
+    }
+
+    /// Ends the record with the replica's last command, and returns its attribution; empty if it needs none.
+    pub fn take(&mut self, replica: &Replica) -> Vec<u8> {
+        let last_seq = replica.position().seq;
+        let first_seq = std::mem::replace(&mut self.first_seq, last_seq + 1);
+        self.record = self.record.checked_add(1).unwrap_or_else(|| {
+            self.named_in = BySession::default();
+            1
+        });
+        if !self.entries.is_empty() {
+            let out = &mut Encoder(&mut self.entries);
+            out.unsigned(SEQS);
+            out.unsigned(first_seq);
+            out.unsigned(last_seq);
+        }
+        std::mem::take(&mut self.entries)
+    }
+}
+
+/// One side of an event about an order.
+pub struct OrderEvent {
+    /// The seq of its command.
+    pub seq: u64,
+    /// The column `event` of the tables.
+    pub event: u32,
+    /// The order's session.
+    pub session: u32,
+    /// The engine's client order id.
+    pub cl_ord_id: u64,
+}
+
+/// The decoded attribution of any records.
+#[derive(Default)]
+struct Attribution {
+    /// The last seq of each record, by its first.
+    records: BTreeMap<u64, u64>,
+    identities: Identities,
+    ids: BTreeMap<(u64, u32), ClientId>,
+}
+
+impl Attribution {
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        let (input, mut decoded) = (&mut Decoder(bytes), Self::default());
+        fn text<'a>(input: &mut Decoder<'a>) -> Option<Option<&'a str>> {
+            Some(Some(str::from_utf8(input.bytes()?).ok()?).filter(|text| !text.is_empty()))
+        }
+        while !input.0.is_empty() {
+            match input.unsigned()? {
+                SEQS => _ = decoded.records.insert(input.unsigned()?, input.unsigned()?),
+                SESSION => {
+                    let (session, user, name) = (input.unsigned()?, text(input)??, text(input)?);
+                    let identity = Identity { user: Label::new(user), session_name: name.map(Label::new) };
+                    decoded.identities.insert(session, identity);
+                }
+                CLIENT_ID => {
+                    let key = (input.unsigned()?, input.unsigned()?);
+                    decoded.ids.insert(key, ClientId::of_text(text(input)?.map(Into::into)));
+                }
+                _ => return None,
+            }
+        }
+        Some(decoded)
+    }
+
+    /// Returns an event's session and client order id, unless its record has no attribution.
+    fn row(&self, event: OrderEvent) -> (Option<u32>, ClientId) {
+        if self.records.range(..=event.seq).next_back().is_none_or(|(_, last_seq)| *last_seq < event.seq) {
+            return (None, ClientId::Unknown);
+        }
+        let id = self.ids.get(&(event.seq, event.event)).cloned();
+        (Some(event.session), id.unwrap_or(ClientId::Number(event.cl_ord_id)))
+    }
+}
+
+/// Returns the columns `user`, `session_name` and `client_order_id` of events, given the concatenated attribution of
+/// their records. Returns `None` if that is malformed.
+pub fn attribute(bytes: &[u8], events: impl Iterator<Item = OrderEvent>) -> Option<Batch> {
+    let attribution = Attribution::decode(bytes)?;
+    let rows = Vec::from_iter(events.map(|event| attribution.row(event)));
+    let mut output = Output::new(attribution.identities, Listings::new(0));
+    let out = &mut Writer::new(&rows, &mut output);
+    out.identity(["user", "session_name"], |(session, _)| *session);
+    out.client_id("client_order_id", |(_, id)| id);
+    Some(output.batch)
+}

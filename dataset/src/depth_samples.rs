@@ -1,0 +1,48 @@
+//! Samples one instrument's book at chosen times during a replay.
+
+use engine::Engine;
+use engine::command::Side;
+
+/// A price level at one of the times.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
+pub struct DepthRow {
+    /// Index of the time.
+    pub sample: u32,
+    /// 1 for a bid, 2 for an ask.
+    pub side: u32,
+    /// Price in ticks.
+    pub price: i64,
+    /// Displayed lots.
+    pub quantity: i64,
+}
+
+/// Takes each sample when all commands up to its time have been executed.
+pub struct DepthSampler {
+    instrument: u32,
+    depth: usize,
+    times_ns: Vec<i64>,
+    taken: usize,
+    /// The samples so far, each side with its best level first.
+    pub rows: Vec<DepthRow>,
+}
+
+impl DepthSampler {
+    /// Samples the best `depth` levels of each side at these times, which are in ascending order.
+    pub fn new(instrument: u32, depth: usize, times_ns: Vec<i64>) -> Self {
+        Self { instrument, depth, times_ns, taken: 0, rows: Vec::new() }
+    }
+
+    /// Takes the samples that are due before `engine` executes a command with this timestamp.
+    #[inline]
+    pub fn before_command(&mut self, time_ns: i64, engine: &Engine) {
+        while self.times_ns.get(self.taken).is_some_and(|&due_ns| due_ns < time_ns) {
+            for side in [Side::Buy, Side::Sell] {
+                let row =
+                    |(price, quantity, _)| DepthRow { sample: self.taken as u32, side: side as u32, price, quantity };
+                self.rows.extend(engine.levels(self.instrument, side, self.depth).map(row));
+            }
+            self.taken += 1;
+        }
+    }
+}

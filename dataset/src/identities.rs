@@ -1,0 +1,83 @@
+//! The user and the name of each session. They outlast the session, because its trades can still be busted.
+
+use crate::names::Label;
+use messages::{ReadBuf, close_session_codec, open_session_codec};
+use sequencer::collections::by_session::BySession;
+use sequencer::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES};
+use sequencer::replica::Replica;
+use sequencer::session::table::Session;
+use std::collections::BTreeMap;
+
+/// The owner of a session.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Identity {
+    /// The user's name, or `operator`.
+    pub user: Label,
+    /// The session's name.
+    pub session_name: Option<Label>,
+}
+
+/// The identity of every session that has been seen. A user's unnamed sessions share one.
+#[derive(Default)]
+pub struct Identities {
+    identities: Vec<Identity>,
+    /// Indices into `identities`, plus 1.
+    by_session: BySession,
+    slots: BTreeMap<Identity, u32>,
+}
+
+impl Identities {
+    /// Starts with a replica's sessions.
+    pub fn of(replica: &Replica) -> Self {
+        let mut identities = Self::default();
+        replica.sessions().iter().for_each(|(id, session)| identities.add(id, session));
+        identities
+    }
+
+    /// Adds the session that the replica's last command has opened, if any.
+    #[inline]
+    pub fn apply(&mut self, command: &CommandFrame, replica: &Replica) {
+        if command.session == 0
+            && let Some(id) = subject_of(command)
+            && let Some(session) = replica.sessions().get(id)
+        {
+            self.add(id, session);
+        }
+    }
+
+    fn add(&mut self, id: u32, session: &Session) {
+        let user = Label::from_padded(&session.owner).unwrap_or_else(|| Label::new("operator"));
+        let session_name = session.name.as_deref().and_then(|name| Label::from_padded(name));
+        self.insert(id, Identity { user, session_name });
+    }
+
+    /// Sets a session's identity.
+    pub fn insert(&mut self, id: u32, identity: Identity) {
+        let slot = self.slots.entry(identity).or_insert_with_key(|identity| {
+            self.identities.push(identity.clone());
+            self.identities.len() as u32
+        });
+        self.by_session.replace(id, *slot);
+    }
+
+    /// Returns a session's identity.
+    #[inline]
+    pub fn get(&self, session: u32) -> Option<&Identity> {
+        self.identities.get((self.by_session.get(session) as usize).wrapping_sub(1))
+    }
+}
+
+/// Returns the sender of an executed command, or the session that the node opens or closes with it.
+pub fn subject_of(command: &CommandFrame) -> Option<u32> {
+    let (body, offset) = (ReadBuf::new(command.body), MESSAGE_HEADER_BYTES);
+    match (command.session, command.template()) {
+        (0, open_session_codec::SBE_TEMPLATE_ID) => {
+            Some(open_session_codec::OpenSessionDecoder::default().wrap(body, offset, 0, 0).session())
+        }
+        (0, close_session_codec::SBE_TEMPLATE_ID) => {
+            Some(close_session_codec::CloseSessionDecoder::default().wrap(body, offset, 0, 0).session())
+        }
+        (0, _) => None,
+        (session, _) => Some(session),
+    }
+}

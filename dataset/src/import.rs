@@ -1,0 +1,9 @@
+//! Turns an exchange's market data into the blocks of a journal. Readers of each format produce [`row::MarketRow`]s,
+//! and [`importer::Importer`] turns these into the commands that keep the engine's book equal to the exchange's.
+
+mod executions;
+pub mod importer;
+pub mod itch;
+mod log_builder;
+mod order_ids;
+pub mod row;

@@ -1,0 +1,435 @@
+//! Turns market data messages into commands. The importer keeps no book of its own; it reads the engine's.
+
+use super::log_builder::{BOOK_SESSION, LogBuilder};
+use super::order_ids::{Aliases, OrderKey, Unreported, UnreportedFills};
+use super::row::{ABSENT, Action, Finding, MarketRow, TradeRow};
+use engine::LiveOrder;
+use engine::command::{
+    CancelOrder, Command, Instrument, NewOrder, OrdType, ReduceOrder, ReplaceOrder, Side, TimeInForce, TradingPhase,
+};
+use engine::event::Event;
+use engine::index::Secret;
+use engine::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
+use sequencer::replica::Replica;
+use sequencer::replica::snapshot::ClusterId;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The meaning of an order that crosses the book, which depends on the kind of feed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Crossing {
+    /// The feed shows orders as they arrive, so the engine matches it.
+    Match,
+    /// The feed shows every resting order, so the exchange is not matching, as before an auction.
+    Suspend,
+    /// The feed shows only the best levels, so the orders that it crosses have left the book unseen.
+    RemoveStale,
+}
+
+/// Maximum messages with one timestamp that are reordered together. Only a snapshot of a book has more.
+const EVENT_ROWS_MAX: usize = 1 << 16;
+
+/// The output since it was last taken.
+#[derive(Default)]
+pub struct Output {
+    /// Sealed blocks.
+    pub blocks: Vec<Vec<u8>>,
+    /// The messages with a [`Finding`].
+    pub findings: Vec<MarketRow>,
+    /// The trades under [`Crossing::Match`].
+    pub trades: Vec<TradeRow>,
+    /// Number of messages that were stamped with the time of an earlier one, because theirs was before it.
+    pub times_adjusted: u64,
+    /// The largest of those adjustments.
+    pub adjustment_max_ns: i64,
+}
+
+/// Builds a log from market data messages.
+pub struct Importer {
+    pub(super) log: LogBuilder,
+    pub(super) crossing: Crossing,
+    /// Instruments that their first message will define.
+    declared: BTreeMap<u32, Instrument>,
+    halted: BTreeSet<u32>,
+    aliases: Aliases,
+    pub(super) unreported: UnreportedFills,
+    /// By instrument: the last [`Action::Trade`], whose fills may still arrive, and the finding to report if none does.
+    pub(super) open_trades: BTreeMap<u32, (MarketRow, Option<Finding>)>,
+    /// The latest messages, which have one timestamp and have not been imported yet.
+    event: Vec<MarketRow>,
+    pub(super) last_taker: u64,
+    output: Output,
+}
+
+impl Importer {
+    /// Creates an importer. `replica` must be new.
+    pub fn new(replica: Replica, secret: Secret, crossing: Crossing) -> Self {
+        Self {
+            log: LogBuilder::new(replica, secret),
+            crossing,
+            declared: BTreeMap::new(),
+            halted: BTreeSet::new(),
+            aliases: Aliases::default(),
+            unreported: UnreportedFills::default(),
+            open_trades: BTreeMap::new(),
+            event: Vec::new(),
+            last_taker: 0,
+            output: Output::default(),
+        }
+    }
+
+    /// Declares an instrument, which is defined at the time of its first message.
+    pub fn declare(&mut self, terms: Instrument) {
+        self.declared.insert(terms.id, terms);
+    }
+
+    /// Imports the next message, possibly together with later ones.
+    pub fn apply(&mut self, row: &MarketRow) {
+        if self.crossing != Crossing::Suspend {
+            return self.import(row);
+        }
+        if self.event.len() == EVENT_ROWS_MAX || self.event.first().is_some_and(|first| first.time_ns != row.time_ns) {
+            self.import_event();
+        }
+        self.event.push(*row);
+    }
+
+    /// Imports the messages of one timestamp, beginning with the cancels of orders that nothing else has affected. CME
+    /// reports a self-match prevention cancel late: after the fills or the new order that followed it in the book.
+    fn import_event(&mut self) {
+        let mut rows = std::mem::take(&mut self.event);
+        if rows.iter().skip(1).any(|row| row.action == Action::Reduce as u8) {
+            let mut affected = BTreeSet::new();
+            rows.retain(|row| {
+                let goes_first = row.action == Action::Reduce as u8 && !affected.contains(&(row.instrument, row.order));
+                if goes_first {
+                    self.import(row);
+                } else {
+                    affected.extend([(row.instrument, row.order), (row.instrument, row.new_order)]);
+                }
+                !goes_first
+            });
+        }
+        rows.drain(..).for_each(|row| self.import(&row));
+        self.event = rows;
+    }
+
+    fn import(&mut self, row: &MarketRow) {
+        let Some(action) = Action::of(row.action) else { return };
+        let is_later = |(trade, _): &(MarketRow, _)| trade.time_ns != row.time_ns;
+        if action == Action::Trade || self.open_trades.get(&row.instrument).is_some_and(is_later) {
+            self.close_trade(row.instrument);
+        }
+        let adjustment_ns = self.log.advance(row.time_ns);
+        self.output.times_adjusted += u64::from(adjustment_ns > 0);
+        self.output.adjustment_max_ns = self.output.adjustment_max_ns.max(adjustment_ns);
+        if let Some(terms) = self.declared.remove(&row.instrument) {
+            self.log.define(&terms);
+        }
+        match action {
+            Action::Add | Action::AddUntraded => self.add(row, side_of(row)),
+            Action::Reduce | Action::CrossExecution => self.reduce(row),
+            Action::Delete => self.delete(row),
+            Action::Modify => self.modify(row),
+            Action::Replace => self.replace(row),
+            Action::Execute => self.execute(row),
+            Action::Fill => self.fill(row),
+            Action::Trade => _ = self.open_trades.insert(row.instrument, (*row, Some(Finding::HiddenTrade))),
+            Action::HiddenTrade => self.report(row, Finding::HiddenTrade),
+            Action::CrossTrade => self.report(row, Finding::CrossTrade),
+            Action::BrokenTrade => self.report(row, Finding::BrokenTrade),
+            Action::Clear => self.clear(row.instrument),
+            Action::Halt if self.halted.insert(row.instrument) => {
+                self.log.set_phase(row.instrument, TradingPhase::Halt)
+            }
+            Action::Resume => _ = self.halted.remove(&row.instrument),
+            Action::Halt | Action::List => {}
+        }
+        self.resume_if_possible(row.instrument);
+    }
+
+    /// Returns the state after the last command.
+    pub fn replica(&self) -> &Replica {
+        self.log.replica()
+    }
+
+    /// Ends the current block, and returns a snapshot of the state after it.
+    pub fn snapshot(&mut self, cluster_id: &ClusterId) -> Vec<u8> {
+        self.log.snapshot(cluster_id)
+    }
+
+    /// Ends the log.
+    pub fn finish(&mut self) {
+        self.import_event();
+        while let Some(&instrument) = self.open_trades.keys().next() {
+            self.close_trade(instrument);
+        }
+        self.log.close();
+    }
+
+    /// Returns the output since the last call.
+    pub fn take_output(&mut self) -> Output {
+        Output { blocks: std::mem::take(&mut self.log.blocks), ..std::mem::take(&mut self.output) }
+    }
+
+    pub(super) fn report(&mut self, row: &MarketRow, finding: Finding) {
+        self.output.findings.push(MarketRow { finding: finding as u8, ..*row });
+    }
+
+    /// Returns the instrument and client order id of the message's order.
+    pub(super) fn key(&self, row: &MarketRow) -> OrderKey {
+        (row.instrument, self.aliases.cl_ord_id((row.instrument, row.order)))
+    }
+
+    pub(super) fn live(&self, (instrument, cl_ord_id): OrderKey) -> Option<LiveOrder> {
+        self.log.engine().order(BOOK_SESSION, cl_ord_id).filter(|order| order.instrument == instrument)
+    }
+
+    /// Returns the client order id for a new order, after removing a live order that has its id.
+    fn claim_id(&mut self, row: &MarketRow) -> u64 {
+        let key = self.key(row);
+        self.unreported.remove(key);
+        if self.live(key).is_some() {
+            self.report(row, Finding::ReusedId);
+            self.cancel(key.1);
+        }
+        self.aliases.remove((row.instrument, row.order));
+        let (engine, unreported) = (self.log.engine(), &self.unreported);
+        let is_live = |cl_ord_id| engine.order(BOOK_SESSION, cl_ord_id).is_some();
+        let mut cl_ord_id = row.order;
+        while cl_ord_id == 0 || is_live(cl_ord_id) {
+            self.aliases.prune(|key| is_live(key.1) || unreported.get(key).is_some());
+            cl_ord_id = self.aliases.issue((row.instrument, row.order));
+        }
+        cl_ord_id
+    }
+
+    fn add(&mut self, row: &MarketRow, side: Side) {
+        let is_market = row.price == ABSENT && self.crossing == Crossing::Match;
+        if side == Side::NullVal || !is_in_range(if is_market { 1 } else { row.price }, row.quantity) {
+            return self.report(row, Finding::OutOfRange);
+        }
+        let cl_ord_id = self.claim_id(row);
+        if row.action == Action::AddUntraded as u8 && (is_market || self.crosses(row.instrument, side, row.price)) {
+            self.unreported.add((row.instrument, cl_ord_id), 0, row.price); // its removal is then not of an unknown order
+            return self.report(row, Finding::CancelledOnEntry);
+        }
+        let (price, ord_type, time_in_force) = if is_market {
+            (None, OrdType::Market, TimeInForce::ImmediateOrCancel)
+        } else {
+            self.admit(row, side);
+            (Some(row.price), OrdType::Limit, TimeInForce::GoodTillCancel)
+        };
+        let (quantity, instrument) = (row.quantity, row.instrument);
+        let order = NewOrder { cl_ord_id, price, quantity, instrument, account: 0, side, ord_type, time_in_force };
+        self.enter(row, &Command::New(order));
+    }
+
+    /// Prepares the book for an order at the message's price.
+    fn admit(&mut self, row: &MarketRow, side: Side) {
+        match self.log.engine().phase(row.instrument) {
+            // Exchanges collect orders during a halt, which the engine's phase of that name rejects.
+            Some(TradingPhase::Halt) => self.log.set_phase(row.instrument, TradingPhase::PreOpen),
+            Some(TradingPhase::Continuous) if self.crosses(row.instrument, side, row.price) => match self.crossing {
+                Crossing::Match => {}
+                Crossing::Suspend => {
+                    self.report(row, Finding::CrossedBook);
+                    self.log.set_phase(row.instrument, TradingPhase::PreOpen);
+                }
+                Crossing::RemoveStale => self.remove_stale(row, opposite(side), row.price),
+            },
+            _ => {}
+        }
+    }
+
+    /// Executes a command that may trade.
+    fn enter(&mut self, row: &MarketRow, command: &Command) {
+        if !self.log.order_command(BOOK_SESSION, command) {
+            return self.report(row, Finding::Rejected);
+        }
+        for event in self.log.events() {
+            let Event::Filled(fill) = event else { continue };
+            let ids = [fill.taker.cl_ord_id, fill.maker.cl_ord_id];
+            for id in ids {
+                self.unreported.add((fill.instrument, id), fill.quantity, fill.price);
+            }
+            let buyer = usize::from(fill.taker_side == Side::Sell);
+            self.output.trades.push(TradeRow {
+                time_ns: row.time_ns,
+                buy_order: self.aliases.order(ids[buyer]),
+                sell_order: self.aliases.order(ids[1 - buyer]),
+                price: fill.price,
+                quantity: fill.quantity,
+                instrument: fill.instrument.into(),
+            });
+        }
+    }
+
+    fn reduce(&mut self, row: &MarketRow) {
+        let key = self.key(row);
+        let was_filled = self.unreported.get(key).is_some();
+        let confirmed = if self.crossing == Crossing::Match { 0 } else { self.unreported.confirm(key, row.quantity) };
+        match self.live(key) {
+            Some(order) => self.take_off(&order, row.quantity.max(0) - confirmed),
+            None if was_filled => {}
+            None => self.report(row, Finding::UnknownOrder),
+        }
+    }
+
+    /// Reduces an order by `quantity`, or cancels it if nothing would remain.
+    pub(super) fn take_off(&mut self, order: &LiveOrder, quantity: i64) {
+        if quantity >= leaves(order) {
+            self.cancel(order.cl_ord_id);
+        } else if quantity > 0 {
+            let reduce = ReduceOrder { orig_cl_ord_id: order.cl_ord_id, quantity };
+            self.log.order_command(BOOK_SESSION, &Command::Reduce(reduce));
+        }
+    }
+
+    fn cancel(&mut self, orig_cl_ord_id: u64) {
+        self.log.order_command(BOOK_SESSION, &Command::Cancel(CancelOrder { orig_cl_ord_id }));
+    }
+
+    fn delete(&mut self, row: &MarketRow) {
+        let key = self.key(row);
+        let was_filled = self.unreported.remove(key).is_some();
+        match self.live(key) {
+            Some(_) => self.cancel(key.1),
+            None if was_filled => {}
+            None => self.report(row, Finding::UnknownOrder),
+        }
+    }
+
+    fn modify(&mut self, row: &MarketRow) {
+        let key = self.key(row);
+        let (order, fills) = (self.live(key), self.unreported.remove(key));
+        let open = order.as_ref().map_or(0, leaves);
+        if let Some(mut fills) =
+            fills.filter(|fills| self.crossing == Crossing::Match && reports_fill(row, order.as_ref(), fills))
+        {
+            fills.lots = (row.quantity - open).max(0);
+            self.unreported.set(key, fills);
+            return order.iter().for_each(|order| self.take_off(order, open - row.quantity));
+        }
+        let Some(order) = order else {
+            let is_complete = row.price != ABSENT && row.quantity > 0 && side_of(row) != Side::NullVal;
+            return if is_complete { self.add(row, side_of(row)) } else { self.report(row, Finding::UnknownOrder) };
+        };
+        let or_else = |value, unchanged| if value == ABSENT { unchanged } else { value };
+        let row =
+            &MarketRow { price: or_else(row.price, price_of(&order)), quantity: or_else(row.quantity, open), ..*row };
+        if row.quantity > 0 && side_of(row) == opposite(order.side) {
+            self.cancel(order.cl_ord_id);
+            self.add(row, side_of(row));
+        } else if row.quantity == 0 || keeps_priority(&order, row) {
+            self.take_off(&order, open - row.quantity.max(0));
+        } else {
+            self.move_order(row, &order, order.cl_ord_id);
+        }
+    }
+
+    fn replace(&mut self, row: &MarketRow) {
+        let Some(order) = self.live(self.key(row)) else { return self.report(row, Finding::UnknownOrder) };
+        let new = &MarketRow { order: row.new_order, ..*row };
+        if keeps_priority(&order, row) || row.new_order == row.order {
+            self.cancel(order.cl_ord_id);
+            self.add(new, order.side);
+        } else {
+            let cl_ord_id = self.claim_id(new);
+            self.move_order(row, &order, cl_ord_id);
+        }
+    }
+
+    /// Gives a live order the message's price and open quantity.
+    fn move_order(&mut self, row: &MarketRow, order: &LiveOrder, cl_ord_id: u64) {
+        let quantity = row.quantity.saturating_add(order.filled);
+        if row.quantity < 1 || !is_in_range(row.price, quantity) {
+            self.cancel(order.cl_ord_id);
+            return self.report(row, Finding::OutOfRange);
+        }
+        self.admit(row, order.side);
+        let replace = ReplaceOrder { cl_ord_id, orig_cl_ord_id: order.cl_ord_id, price: row.price, quantity };
+        self.enter(row, &Command::Replace(replace));
+    }
+
+    fn clear(&mut self, instrument: u32) {
+        for side in [Side::Buy, Side::Sell] {
+            while let Some(price) = self.best(instrument, side) {
+                self.queue(instrument, side, price).into_iter().for_each(|id| self.cancel(id));
+            }
+        }
+        self.unreported.clear(instrument);
+    }
+
+    /// Cancels the orders of one side at `price` or better.
+    pub(super) fn remove_stale(&mut self, row: &MarketRow, side: Side, price: i64) {
+        while let Some(best) = self.best(row.instrument, side).filter(|&best| !is_better(side, price, best)) {
+            for order in self.queue(row.instrument, side, best) {
+                let quantity = self.live((row.instrument, order)).as_ref().map_or(0, leaves);
+                self.report(
+                    &MarketRow { order, price: best, quantity, side: side.into(), ..*row },
+                    Finding::StaleOrder,
+                );
+                self.cancel(order);
+            }
+        }
+    }
+
+    /// Returns to continuous trading once the instrument is neither halted nor crossed.
+    fn resume_if_possible(&mut self, instrument: u32) {
+        let is_suspended = self.log.engine().phase(instrument).is_some_and(|phase| phase != TradingPhase::Continuous);
+        if is_suspended
+            && !self.halted.contains(&instrument)
+            && !self.best(instrument, Side::Buy).is_some_and(|bid| self.crosses(instrument, Side::Buy, bid))
+        {
+            self.log.set_phase(instrument, TradingPhase::Continuous);
+        }
+    }
+
+    fn crosses(&self, instrument: u32, side: Side, price: i64) -> bool {
+        self.best(instrument, opposite(side)).is_some_and(|best| !is_better(side, best, price))
+    }
+
+    pub(super) fn best(&self, instrument: u32, side: Side) -> Option<i64> {
+        self.log.engine().levels(instrument, side, 1).next().map(|(price, ..)| price)
+    }
+
+    /// Returns the client order ids at a price.
+    fn queue(&self, instrument: u32, side: Side, price: i64) -> Vec<u64> {
+        self.log.engine().queue(instrument, side, price).map(|order| order.cl_ord_id).collect()
+    }
+}
+
+fn side_of(row: &MarketRow) -> Side {
+    Side::from(row.side)
+}
+
+pub(super) fn opposite(side: Side) -> Side {
+    if side == Side::Buy { Side::Sell } else { Side::Buy }
+}
+
+/// Returns true if an order of this side has priority at `price` over one at `other`.
+fn is_better(side: Side, price: i64, other: i64) -> bool {
+    if side == Side::Buy { price > other } else { price < other }
+}
+
+pub(super) fn leaves(order: &LiveOrder) -> i64 {
+    order.quantity - order.filled
+}
+
+pub(super) fn price_of(order: &LiveOrder) -> i64 {
+    order.price.expect("only limit orders rest")
+}
+
+/// Returns true if a change only reports fills that the engine has made already. Its price may be a trade's.
+fn reports_fill(row: &MarketRow, order: Option<&LiveOrder>, fills: &Unreported) -> bool {
+    let moves = order.is_some_and(|order| ![ABSENT, price_of(order)].contains(&row.price));
+    (0..order.map_or(0, leaves) + fills.lots).contains(&row.quantity) && (!moves || fills.prices().contains(&row.price))
+}
+
+fn keeps_priority(order: &LiveOrder, row: &MarketRow) -> bool {
+    row.price == price_of(order) && row.quantity <= leaves(order)
+}
+
+fn is_in_range(price: i64, quantity: i64) -> bool {
+    (1..=PRICE_MAX_TICKS).contains(&price) && (1..=QUANTITY_MAX_LOTS).contains(&quantity)
+}

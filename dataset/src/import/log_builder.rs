@@ -1,0 +1,176 @@
+//! Builds a log without a node: stamps commands with given times, executes them, and seals them into blocks.
+
+use engine::command::{Command, Instrument, TradingPhase};
+use engine::event::Event;
+use engine::index::Secret;
+use engine::limits::COMMAND_BODY_BYTES_MAX;
+use engine::rows::EventRow;
+use engine::{Engine, LOGIC_VERSION, OPERATOR, encode_order_command, message};
+use fix::client::SessionState;
+use messages::{durability::Durability, session_end::SessionEnd};
+use recorder::frame_rows::{append_rows, eventless_command};
+use recorder::ledger::{Ledger, Record};
+use sequencer::log::block::{Block, Stamp};
+use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFields, SequencedFrame, write_command_header};
+use sequencer::replica::snapshot::ClusterId;
+use sequencer::replica::{LogPosition, Replica};
+use sequencer::session::users::ALL_ROLES;
+
+/// The session of the file's orders.
+pub const BOOK_SESSION: u32 = 1;
+/// The session of the aggressors, which market data does not identify.
+pub const TAKER_SESSION: u32 = 2;
+const SESSIONS: [(u32, &[u8]); 2] = [(BOOK_SESSION, b"book"), (TAKER_SESSION, b"takers")];
+
+/// The log's epoch, the logons' epoch and the blocks' term, as at a node's first start.
+const FIRST: u32 = 1;
+/// More than the longest frame, which is `OpenSession`.
+const FRAME_BYTES_MAX: usize = 512;
+
+/// A log under construction, and the state after its last frame.
+pub struct LogBuilder {
+    replica: Replica,
+    /// Snapshots include it. It is kept here because a second replica for it would double the memory.
+    ledger: Ledger<SessionState>,
+    /// The events of the open block, and its commands without an event for their sender.
+    rows: Vec<EventRow>,
+    eventless: Vec<(u64, u32, u64)>,
+    block: Block,
+    time_ns: i64,
+    /// Sealed blocks that the caller has not taken yet.
+    pub blocks: Vec<Vec<u8>>,
+}
+
+impl LogBuilder {
+    /// Creates an empty log. `replica` must be new.
+    pub fn new(replica: Replica, secret: Secret) -> Self {
+        let mut block = Block::default();
+        block.clear();
+        let (rows, eventless, blocks) = Default::default();
+        Self { replica, ledger: Ledger::new(secret), rows, eventless, block, time_ns: 0, blocks }
+    }
+
+    pub fn replica(&self) -> &Replica {
+        &self.replica
+    }
+
+    /// Seals the open block, and returns a snapshot of the state after it.
+    pub fn snapshot(&mut self, cluster_id: &ClusterId) -> Vec<u8> {
+        self.seal();
+        self.ledger.prune(&self.replica);
+        self.replica.save_with_ledger(cluster_id, Some(&self.ledger.encode(true)))
+    }
+
+    pub fn engine(&self) -> &Engine {
+        self.replica.engine()
+    }
+
+    /// Returns the events of the last command.
+    pub fn events(&self) -> &[Event] {
+        self.replica.events()
+    }
+
+    /// Sets the time of the following commands. Time never goes back: returns how far `time_ns` was raised.
+    pub fn advance(&mut self, time_ns: i64) -> i64 {
+        self.time_ns = self.time_ns.max(time_ns);
+        if self.replica.position().seq == 0 {
+            self.open();
+        }
+        self.time_ns.saturating_sub(time_ns)
+    }
+
+    fn open(&mut self) {
+        self.node_command(|body| {
+            message!(open_epoch_codec::OpenEpochEncoder, body, |open| {
+                open.epoch(FIRST).logic_version(LOGIC_VERSION).durability(Durability::Fsync);
+                open.first_session(BOOK_SESSION).session_expiry(0)
+            })
+        });
+        for (session, name) in SESSIONS {
+            self.node_command(|body| {
+                message!(open_session_codec::OpenSessionEncoder, body, |open| {
+                    open.session(session).session_epoch(FIRST).instance(0).user(&OPERATOR).roles(ALL_ROLES);
+                    open.name_zero_padded(name).tenant_zero_padded(b"").client_tag(&[0; 16])
+                })
+            });
+        }
+    }
+
+    /// Ends the logons, which leaves their orders in the book, and seals the last block.
+    pub fn close(&mut self) {
+        for (session, _) in SESSIONS.into_iter().filter(|(id, _)| self.replica.logon(*id).is_some()).collect::<Vec<_>>()
+        {
+            self.node_command(|body| {
+                message!(close_session_codec::CloseSessionEncoder, body, |close| {
+                    close.session(session).session_epoch(FIRST).end(SessionEnd::Disconnected)
+                })
+            });
+        }
+        self.seal();
+    }
+
+    /// Appends and executes an order command. Returns false if the engine rejects it.
+    pub fn order_command(&mut self, session: u32, command: &Command) -> bool {
+        self.session_command(session, |body| encode_order_command(command, body))
+    }
+
+    /// Appends and executes a `DefineInstrument`. Returns false if the engine rejects it.
+    pub fn define(&mut self, terms: &Instrument) -> bool {
+        self.session_command(BOOK_SESSION, |body| {
+            message!(define_instrument_codec::DefineInstrumentEncoder, body, |define| {
+                define.instrument(terms.id).symbol(&terms.symbol);
+                let mut tick = define.tick_size_encoder();
+                tick.mantissa(terms.tick_size.mantissa).exponent(terms.tick_size.exponent);
+                let mut lot = tick.parent().expect("a composite is inside a message").lot_size_encoder();
+                lot.mantissa(terms.lot_size.mantissa).exponent(terms.lot_size.exponent);
+            })
+        })
+    }
+
+    /// Appends and executes a `SetPhase`.
+    pub fn set_phase(&mut self, instrument: u32, phase: TradingPhase) {
+        self.session_command(BOOK_SESSION, |body| {
+            message!(set_phase_codec::SetPhaseEncoder, body, |set| set.instrument(instrument).phase(phase))
+        });
+    }
+
+    fn session_command(&mut self, session: u32, write: impl FnOnce(&mut [u8]) -> usize) -> bool {
+        let number = self.replica.sessions().get(session).expect("the log has been opened").next_number;
+        let fields = CommandFields { number, acked_through: number - 1, session, session_epoch: FIRST };
+        let mut command = [0; COMMAND_HEADER_BYTES + COMMAND_BODY_BYTES_MAX];
+        let body_length = write(&mut command[COMMAND_HEADER_BYTES..]);
+        let length = write_command_header(&mut command, &fields, body_length);
+        self.append(|block, stamp| block.append(stamp, &command[..length]));
+        !matches!(self.events(), [Event::Rejected(_)])
+    }
+
+    fn node_command(&mut self, write: impl FnOnce(&mut [u8]) -> usize) {
+        self.append(|block, stamp| block.append_node_command(stamp, write));
+    }
+
+    fn append(&mut self, append: impl FnOnce(&mut Block, Stamp)) {
+        if self.block.remaining() < FRAME_BYTES_MAX {
+            self.seal();
+        }
+        let start = self.block.bytes().len();
+        append(&mut self.block, Stamp { seq: self.replica.position().seq + 1, time_ns: self.time_ns, epoch: FIRST });
+        let frame = SequencedFrame::read(&self.block.bytes()[start..]).expect("the frame was just written");
+        self.replica.apply(&frame).expect("the frame continues the log");
+        append_rows(&frame, self.replica.events(), &mut self.rows);
+        self.eventless.extend(eventless_command(&frame, self.replica.events()));
+    }
+
+    fn seal(&mut self) {
+        if !self.block.is_empty() {
+            let last = self.replica.log_position();
+            let hash = self.block.seal(last.index + 1, FIRST.into(), &last.hash);
+            self.replica.end_block(LogPosition { index: last.index + 1, hash });
+            let record = Record { rows: &self.rows, eventless: &self.eventless, commands: &[], epoch: FIRST };
+            self.ledger.apply(record, Some(&self.replica));
+            self.rows.clear();
+            self.eventless.clear();
+            self.blocks.push(self.block.bytes().to_vec());
+            self.block.clear();
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! What the importer remembers about the file's orders besides the engine's book.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+/// An instrument id and an order id.
+pub type OrderKey = (u32, u64);
+
+/// A feed reports a fill within this many fills of other orders. A file of plain orders never does.
+const UNREPORTED_ORDERS_MAX: usize = 1 << 16;
+
+/// Client order ids for the orders that cannot have their own id, because it is 0 or live in another instrument.
+#[derive(Default)]
+pub struct Aliases {
+    by_order: BTreeMap<OrderKey, u64>,
+    by_alias: BTreeMap<u64, u64>,
+    issued: u64,
+    /// The number that the last [`Aliases::prune`] kept.
+    kept: usize,
+}
+
+impl Aliases {
+    /// Returns the client order id of one of the file's orders.
+    pub fn cl_ord_id(&self, order: OrderKey) -> u64 {
+        self.by_order.get(&order).copied().unwrap_or(order.1)
+    }
+
+    /// Returns the file's id for a client order id.
+    pub fn order(&self, cl_ord_id: u64) -> u64 {
+        self.by_alias.get(&cl_ord_id).copied().unwrap_or(cl_ord_id)
+    }
+
+    /// Gives an order an alias that has not been issued before.
+    pub fn issue(&mut self, order: OrderKey) -> u64 {
+        self.remove(order);
+        self.issued += 1;
+        let alias = u64::MAX - self.issued;
+        self.by_order.insert(order, alias);
+        self.by_alias.insert(alias, order.1);
+        alias
+    }
+
+    pub fn remove(&mut self, order: OrderKey) {
+        if let Some(alias) = self.by_order.remove(&order) {
+            self.by_alias.remove(&alias);
+        }
+    }
+
+    /// Drops the aliases that are not needed, whenever their number has doubled.
+    pub fn prune(&mut self, is_needed: impl Fn(OrderKey) -> bool) {
+        if self.by_order.len() > 2 * self.kept {
+            self.by_order.retain(|&(instrument, _), alias| {
+                is_needed((instrument, *alias)) || self.by_alias.remove(alias).is_none()
+            });
+            self.kept = self.by_order.len();
+        }
+    }
+}
+
+/// The fills of an order that the engine has made, and that the file has yet to take off the order.
+#[derive(Clone, Copy)]
+pub struct Unreported {
+    /// Their quantity.
+    pub lots: i64,
+    lowest_price: i64,
+    highest_price: i64,
+}
+
+impl Unreported {
+    /// Returns the range of their prices.
+    pub fn prices(&self) -> RangeInclusive<i64> {
+        self.lowest_price..=self.highest_price
+    }
+}
+
+/// The [`Unreported`] fills of the most recently filled orders, by client order id.
+#[derive(Default)]
+pub struct UnreportedFills {
+    newer: BTreeMap<OrderKey, Unreported>,
+    older: BTreeMap<OrderKey, Unreported>,
+}
+
+impl UnreportedFills {
+    pub fn get(&self, key: OrderKey) -> Option<Unreported> {
+        self.newer.get(&key).or_else(|| self.older.get(&key)).copied()
+    }
+
+    pub fn remove(&mut self, key: OrderKey) -> Option<Unreported> {
+        self.newer.remove(&key).or_else(|| self.older.remove(&key))
+    }
+
+    /// Adds a fill.
+    pub fn add(&mut self, key: OrderKey, lots: i64, price: i64) {
+        let before = self.remove(key).unwrap_or(Unreported { lots: 0, lowest_price: price, highest_price: price });
+        let (lowest_price, highest_price) = (before.lowest_price.min(price), before.highest_price.max(price));
+        self.set(key, Unreported { lots: before.lots + lots, lowest_price, highest_price });
+    }
+
+    /// Stores the fills of an order that has been removed.
+    pub fn set(&mut self, key: OrderKey, fills: Unreported) {
+        if self.newer.len() == UNREPORTED_ORDERS_MAX {
+            self.older = std::mem::take(&mut self.newer);
+        }
+        self.newer.insert(key, fills);
+    }
+
+    /// Notes that the file has taken up to `quantity` filled lots off an order, and returns how many.
+    pub fn confirm(&mut self, key: OrderKey, quantity: i64) -> i64 {
+        let Some(mut fills) = self.remove(key) else { return 0 };
+        let confirmed = quantity.clamp(0, fills.lots);
+        fills.lots -= confirmed;
+        if fills.lots > 0 {
+            self.set(key, fills);
+        }
+        confirmed
+    }
+
+    /// Forgets the orders of an instrument.
+    pub fn clear(&mut self, instrument: u32) {
+        for fills in [&mut self.newer, &mut self.older] {
+            let keys = Vec::from_iter(fills.range((instrument, 0)..=(instrument, u64::MAX)).map(|(key, _)| *key));
+            keys.iter().for_each(|key| _ = fills.remove(key));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_never_reports_fills_or_ends_orders_takes_bounded_memory() {
+        let (mut fills, mut aliases) = (UnreportedFills::default(), Aliases::default());
+        let first = aliases.issue((1, 0));
+        for order in 1..=3 * UNREPORTED_ORDERS_MAX as u64 {
+            fills.add((1, order), 5, 100);
+            assert!(fills.get((1, order.saturating_sub(UNREPORTED_ORDERS_MAX as u64).max(1))).is_some());
+            aliases.prune(|(_, alias)| alias == first);
+            aliases.issue((1, order));
+        }
+        assert!(fills.newer.len() + fills.older.len() <= 2 * UNREPORTED_ORDERS_MAX);
+        assert!(aliases.by_order.len() + aliases.by_alias.len() <= 6);
+        assert_eq!((aliases.cl_ord_id((1, 0)), aliases.order(first)), (first, 0));
+    }
+}

@@ -1,0 +1,147 @@
+//! The rows that pass between the readers, the importer and its report. `dataset/importing/rows.py` has their NumPy
+//! types.
+
+/// The value of a price or quantity that a message does not have.
+pub const ABSENT: i64 = i64::MIN;
+
+/// The effect of a market data message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+pub enum Action {
+    /// A new order; without a price, a market order.
+    Add = 1,
+    /// A new order that the exchange removed again at once, whole.
+    AddUntraded,
+    /// Takes the quantity off an order.
+    Reduce,
+    /// Removes an order.
+    Delete,
+    /// Sets an order's price and open quantity. It keeps its priority unless it moves or grows.
+    Modify,
+    /// Replaces an order by `new_order`, which joins the end of the queue.
+    Replace,
+    /// A resting order traded, and lost that quantity.
+    Execute,
+    /// A resting order traded. A later `Reduce` or `Modify` takes the quantity off.
+    Fill,
+    /// The aggressor's side of the `Fill`s that follow.
+    Trade,
+    /// A trade without a visible order.
+    HiddenTrade,
+    /// The total of an auction.
+    CrossTrade,
+    /// A resting order lost this quantity in an auction.
+    CrossExecution,
+    /// The exchange voided a trade.
+    BrokenTrade,
+    /// Removes all orders of the instrument.
+    Clear,
+    /// Matching stops.
+    Halt,
+    /// Matching continues.
+    Resume,
+    /// Lists the instrument.
+    List,
+}
+
+impl Action {
+    const ALL: [Self; 17] = {
+        use Action::*;
+        [
+            Add,
+            AddUntraded,
+            Reduce,
+            Delete,
+            Modify,
+            Replace,
+            Execute,
+            Fill,
+            Trade,
+            HiddenTrade,
+            CrossTrade,
+            CrossExecution,
+            BrokenTrade,
+            Clear,
+            Halt,
+            Resume,
+            List,
+        ]
+    };
+
+    /// Returns the action with this code.
+    pub fn of(code: u8) -> Option<Self> {
+        Self::ALL.get(usize::from(code).checked_sub(1)?).copied()
+    }
+}
+
+/// A market data message in a form that is common to all formats.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(C)]
+pub struct MarketRow {
+    /// Number of the message or line in its file, from 1.
+    pub message: u64,
+    /// The exchange's timestamp.
+    pub time_ns: i64,
+    /// The exchange's order id, which is unique within the instrument.
+    pub order: u64,
+    /// The order id after an [`Action::Replace`].
+    pub new_order: u64,
+    /// Price in ticks, or [`ABSENT`].
+    pub price: i64,
+    /// Quantity in lots, or [`ABSENT`].
+    pub quantity: i64,
+    /// The id with which the instrument was declared.
+    pub instrument: u32,
+    /// An [`Action`].
+    pub action: u8,
+    /// 1 buy, 2 sell, 0 unknown.
+    pub side: u8,
+    /// A [`Finding`], in the rows that the importer returns.
+    pub finding: u8,
+    /// Padding.
+    pub reserved: u8,
+}
+
+/// How an execution, or a message that did not simply become a command, was imported. `dataset/importing/rows.py`
+/// describes each for the report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u8)]
+#[allow(missing_docs)]
+pub enum Finding {
+    Reproduced = 1,
+    OtherOrderFirst,
+    OtherPrice,
+    AboveOpenQuantity,
+    BetterPriceOpen,
+    WhileNotMatching,
+    ExecutionOfUnknownOrder,
+    CrossedBook,
+    StaleOrder,
+    ReusedId,
+    UnknownOrder,
+    HiddenTrade,
+    CrossTrade,
+    BrokenTrade,
+    OutOfRange,
+    CancelledOnEntry,
+    Rejected,
+    AuctionExecution,
+}
+
+/// A trade that the engine made when two of the file's orders crossed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(C)]
+pub struct TradeRow {
+    /// Timestamp.
+    pub time_ns: i64,
+    /// Client order id of the buyer.
+    pub buy_order: u64,
+    /// Client order id of the seller.
+    pub sell_order: u64,
+    /// Price in ticks.
+    pub price: i64,
+    /// Quantity in lots.
+    pub quantity: i64,
+    /// Instrument id.
+    pub instrument: u64,
+}

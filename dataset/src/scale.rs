@@ -1,0 +1,51 @@
+//! Exact conversion of ticks and lots to the integers of a decimal column.
+
+use engine::command::Decimal;
+
+/// Exclusive bound of a value with 38 digits, the most that `decimal128` holds.
+const VALUE_END: u128 = 10_u128.pow(38);
+
+/// The reason why a value has no exact representation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Unfit {
+    /// It has too many decimal places.
+    Places,
+    /// It has more than 38 digits.
+    Digits,
+}
+
+/// A tick size or lot size, for a column with a given number of decimal places.
+#[derive(Clone, Copy, Debug)]
+pub struct Scale {
+    /// The size in units of the column, if that is a whole number that fits; otherwise 0.
+    factor: i64,
+    mantissa: i64,
+    /// The power of ten that turns the mantissa into units of the column.
+    shift: i32,
+}
+
+impl Scale {
+    /// Creates the scale of a positive size.
+    pub fn new(size: Decimal, decimals: u8) -> Self {
+        let (mantissa, shift) = (size.mantissa, i32::from(size.exponent) + i32::from(decimals));
+        let mut scale = Self { factor: 0, mantissa, shift };
+        scale.factor = scale.apply_any(1).ok().and_then(|factor| factor.try_into().ok()).unwrap_or(0);
+        scale
+    }
+
+    /// Returns the column's integer for this many ticks or lots.
+    #[inline]
+    pub fn apply(&self, count: i64) -> Result<i128, Unfit> {
+        // Two factors of 63 bits have at most 38 digits.
+        if self.factor == 0 { self.apply_any(count) } else { Ok(i128::from(count) * i128::from(self.factor)) }
+    }
+
+    #[cold]
+    fn apply_any(&self, count: i64) -> Result<i128, Unfit> {
+        let (product, power) = (i128::from(count) * i128::from(self.mantissa), 10_i128.pow(self.shift.unsigned_abs()));
+        if self.shift < 0 {
+            return if product % power == 0 { Ok(product / power) } else { Err(Unfit::Places) };
+        }
+        product.checked_mul(power).filter(|value| value.unsigned_abs() < VALUE_END).ok_or(Unfit::Digits)
+    }
+}

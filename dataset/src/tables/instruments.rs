@@ -1,0 +1,41 @@
+//! The table `instruments`.
+
+use crate::tables::Table;
+use crate::writer::{Priced, Writer};
+use engine::command::TradingPhase;
+use sequencer::log::frame::SequencedFrame;
+use sequencer::replica::Replica;
+
+pub struct Row {
+    id: u32,
+    phase: TradingPhase,
+    last_price: Option<i64>,
+}
+
+impl Priced for Row {
+    fn instrument(&self) -> Option<u32> {
+        Some(self.id)
+    }
+}
+
+pub struct Instruments;
+
+impl Table for Instruments {
+    type Row = Row;
+
+    fn apply(&mut self, _: &SequencedFrame, _: &Replica, _: &mut Vec<Row>) {}
+
+    fn finish(&mut self, replica: &Replica, rows: &mut Vec<Row>) {
+        let engine = replica.engine();
+        let row = |id| Row { id, phase: engine.phase(id).unwrap_or_default(), last_price: engine.last_price(id) };
+        rows.extend(engine.instruments().map(|instrument| row(instrument.id)));
+    }
+
+    fn write(out: &mut Writer<Row>) {
+        out.instrument(|_| None);
+        out.price("tick_size", |_| Some(1));
+        out.quantity("lot_size", |_| Some(1));
+        out.name("phase", |row| row.phase);
+        out.price("last_price", |row| row.last_price);
+    }
+}

@@ -1,0 +1,166 @@
+//! Turns rows into columns. A table lists its columns once, as calls of a [`Writer`], which also yields its schema.
+
+use crate::batch::{Batch, Column, Type};
+use crate::client_ids::ClientId;
+use crate::identities::Identities;
+use crate::listings::{Listing, Listings};
+use crate::names::{Label, Named};
+use crate::scale::{Scale, Unfit};
+
+/// A batch, and the names and scales that its rows refer to.
+pub struct Output {
+    /// The columns.
+    pub batch: Batch,
+    /// The sessions.
+    pub identities: Identities,
+    /// The instruments.
+    pub listings: Listings,
+    /// The message about the first value that did not fit. The batch is invalid if there is one.
+    pub error: Option<String>,
+}
+
+impl Output {
+    pub fn new(identities: Identities, listings: Listings) -> Self {
+        Self { batch: Batch::default(), identities, listings, error: None }
+    }
+}
+
+/// A row with prices or quantities.
+pub trait Priced {
+    /// Returns the instrument whose ticks and lots they count.
+    fn instrument(&self) -> Option<u32>;
+
+    /// Returns true if the engine may have refused the values, so that they can be of any size.
+    fn is_unchecked(&self) -> bool {
+        false
+    }
+}
+
+/// Appends rows to a batch, column by column.
+pub struct Writer<'a, R> {
+    rows: &'a [R],
+    output: &'a mut Output,
+    next_column: usize,
+}
+
+impl<'a, R> Writer<'a, R> {
+    pub fn new(rows: &'a [R], output: &'a mut Output) -> Self {
+        output.batch.add_rows(rows.len());
+        Self { rows, output, next_column: 0 }
+    }
+
+    /// Fills the next column, if it is selected.
+    #[inline]
+    fn column(&mut self, name: &'static str, kind: Type, fill: impl FnOnce(&mut Column, &[R], &Identities, &Listings)) {
+        let Output { batch, identities, listings, .. } = self.output;
+        if let Some(column) = batch.column(self.next_column, name, kind) {
+            fill(column, self.rows, identities, listings);
+        }
+        self.next_column += 1;
+    }
+
+    pub fn bool(&mut self, name: &'static str, value: impl Fn(&R) -> Option<bool>) {
+        self.column(name, Type::Bool, |column, rows, _, _| column.extend_bits(rows, value));
+    }
+
+    pub fn u32<T: Into<Option<u32>>>(&mut self, name: &'static str, value: impl Fn(&R) -> T) {
+        self.fixed(name, Type::U32, |row| value(row).into().map(u32::to_le_bytes));
+    }
+
+    pub fn u64<T: Into<Option<u64>>>(&mut self, name: &'static str, value: impl Fn(&R) -> T) {
+        self.fixed(name, Type::U64, |row| value(row).into().map(u64::to_le_bytes));
+    }
+
+    pub fn time<T: Into<Option<i64>>>(&mut self, name: &'static str, value: impl Fn(&R) -> T) {
+        self.fixed(name, Type::Time, |row| value(row).into().map(i64::to_le_bytes));
+    }
+
+    fn fixed<const N: usize>(&mut self, name: &'static str, kind: Type, value: impl Fn(&R) -> Option<[u8; N]>) {
+        self.column(name, kind, |column, rows, _, _| column.extend_fixed(rows, value));
+    }
+
+    pub fn text(&mut self, name: &'static str, value: impl Fn(&R) -> Option<&str>) {
+        self.texts(name, |row, _, _, out| value(row).map(|text| out.extend_from_slice(text.as_bytes())));
+    }
+
+    pub fn name<T: Named>(&mut self, name: &'static str, value: impl Fn(&R) -> T) {
+        self.label(name, |row| value(row).label());
+    }
+
+    pub fn label(&mut self, name: &'static str, value: impl Fn(&R) -> Option<&Label>) {
+        self.texts(name, |row, _, _, out| value(row).map(|label| label.append_to(out)));
+    }
+
+    pub fn client_id(&mut self, name: &'static str, value: impl Fn(&R) -> &ClientId) {
+        self.texts(name, |row, _, _, out| value(row).append_to(out));
+    }
+
+    /// Writes a session's id, user and name.
+    pub fn session(&mut self, [id, user, name]: [&'static str; 3], session: impl Fn(&R) -> Option<u32>) {
+        self.u32(id, &session);
+        self.identity([user, name], session);
+    }
+
+    /// Writes a session's user and name.
+    pub fn identity(&mut self, [user, name]: [&'static str; 2], session: impl Fn(&R) -> Option<u32>) {
+        self.texts(user, |row, identities, _, out| identities.get(session(row)?).map(|it| it.user.append_to(out)));
+        self.texts(name, |row, identities, _, out| {
+            identities.get(session(row)?)?.session_name.as_ref().map(|name| name.append_to(out))
+        });
+    }
+
+    fn texts(&mut self, name: &'static str, append: impl Fn(&R, &Identities, &Listings, &mut Vec<u8>) -> Option<()>) {
+        self.column(name, Type::Text, |column, rows, identities, listings| {
+            column.extend_texts(rows, |row, out| append(row, identities, listings, out));
+        });
+    }
+}
+
+/// The usual names for [`Writer::session`].
+pub const SESSION: [&str; 3] = ["session", "user", "session_name"];
+
+impl<R: Priced> Writer<'_, R> {
+    /// Writes the instrument's id and symbol. `stated` is the symbol of a row without an instrument.
+    pub fn instrument(&mut self, stated: impl Fn(&R) -> Option<&str>) {
+        self.u32("instrument", R::instrument);
+        self.texts("symbol", |row, _, listings, out| match row.instrument() {
+            Some(id) => listings.get(id).map(|listing| listing.symbol.append_to(out)),
+            None => stated(row).map(|symbol| out.extend_from_slice(symbol.as_bytes())),
+        });
+    }
+
+    pub fn price(&mut self, name: &'static str, ticks: impl Fn(&R) -> Option<i64>) {
+        self.decimal(name, |listing| &listing.tick, ticks);
+    }
+
+    pub fn quantity(&mut self, name: &'static str, lots: impl Fn(&R) -> Option<i64>) {
+        self.decimal(name, |listing| &listing.lot, lots);
+    }
+
+    fn decimal(&mut self, name: &'static str, scale: impl Fn(&Listing) -> &Scale, count: impl Fn(&R) -> Option<i64>) {
+        let mut error = None;
+        self.column(name, Type::Decimal, |column, rows, _, listings| {
+            column.extend_fixed(rows, |row| {
+                let (count, listing) = (count(row)?, listings.get(row.instrument()?)?);
+                match scale(listing).apply(count) {
+                    Ok(value) => return Some(value.to_le_bytes()),
+                    Err(Unfit::Digits) if row.is_unchecked() => {}
+                    Err(unfit) => _ = error.get_or_insert_with(|| describe(unfit, name, listing, listings.decimals)),
+                }
+                None
+            });
+        });
+        self.output.error = self.output.error.take().or(error);
+    }
+}
+
+#[cold]
+fn describe(unfit: Unfit, column: &str, listing: &Listing, decimals: u8) -> String {
+    let subject = format!("a {column} of {}", listing.symbol.as_str());
+    match unfit {
+        Unfit::Places => format!("{subject} has more than {decimals} decimal places; set decimals to up to 18"),
+        Unfit::Digits => format!(
+            "{subject} has more than 38 digits with {decimals} decimal places; lower decimals, or select other columns"
+        ),
+    }
+}

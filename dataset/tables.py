@@ -1,0 +1,150 @@
+"""A journal's tables as Arrow streams. `docs/reference/tables.md` specifies their columns."""
+
+import copy
+from collections.abc import Generator, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from types import ModuleType
+from typing import TYPE_CHECKING, Self
+
+from seriatim._core import tables as native
+from seriatim._core.ledger import Ledger
+from seriatim.dataset.source import JournalRange
+from seriatim.errors import ConfigError, PositionGone, SeriatimError
+from seriatim.journal.format.run import Run
+from seriatim.recorder.ledger import LedgerReplica
+from seriatim.sequencer.replica import Replica
+
+if TYPE_CHECKING:
+    import pyarrow as pa
+
+__all__ = ["TABLE_NAMES", "Table"]
+
+TABLE_NAMES = "commands", "order_events", "trades", "quotes", "sessions", "instruments"
+"""The tables, each of which is a property of a `Journal`."""
+DECIMALS = 9
+"""The default number of decimal places. It leaves the product of a price and a quantity 20 digits before the point."""
+DECIMALS_MAX = 18
+"""The places of the finest tick or lot size."""
+BATCH_BYTES = 2 << 20
+"""Size at which a batch is complete: it stays in the processor's cache, yet Python's share of the work is small."""
+
+Start = tuple[Replica, Ledger | None, Iterator[Run]]
+
+
+class Table:
+    """One of a journal's tables: an Arrow stream that DuckDB, Polars, pandas and PyArrow read as it is.
+
+    Each scan replays the journal, and any number may run at once, in any threads. Raises ConfigError without pyarrow.
+    """
+
+    def __init__(self, source: JournalRange, name: str, *, decimals: int = DECIMALS) -> None:
+        check_decimals(decimals)
+        self.name = name
+        self.schema: pa.Schema = _arrow().schema_of(native.columns(name), decimals)
+        """The columns, which do not depend on the journal."""
+        self.error: BaseException | None = None
+        """The error of the last scan that failed. Other libraries keep only its message."""
+        self._source, self._decimals = source, decimals
+
+    def __repr__(self) -> str:
+        return f"<Table {self.name} of {self._source.folder}: {', '.join(self.schema.names)}>"
+
+    def select(self, *columns: str) -> Self:
+        """The table with only these columns, in this order. The others are not computed. Raises ConfigError."""
+        if not columns or len(set(columns)) < len(columns):
+            raise ConfigError(f"select at least one column of {self.name}, and each only once")
+        if unknown := [name for name in columns if name not in self.schema.names]:
+            raise ConfigError(f"{self.name} has no column {unknown[0]!r}; it has {', '.join(self.schema.names)}")
+        part = copy.copy(self)
+        part.schema, part.error = _arrow().pa.schema(map(self.schema.field, columns)), None
+        return part
+
+    def batches(self) -> Generator["pa.RecordBatch", None, None]:
+        """Scan the table. The journal's files are open until the generator ends or is closed.
+
+        Raises the errors of the journal and of a replay, and ConfigError if a value does not fit a decimal column.
+        """
+        try:
+            yield from self._scan()
+        except GeneratorExit:
+            raise
+        except BaseException as error:
+            self.error = error
+            raise
+
+    def _scan(self) -> Iterator["pa.RecordBatch"]:
+        """Start as late as possible. If an earlier trade is busted, start again from the oldest state, for its ids."""
+        first_seq = self._source.first_seq
+        may_restart = self.name in ("order_events", "trades") and self._has_any("client_order_id", "user", "_name")
+        for is_from_oldest in (False, True):
+            with self._start(is_from_oldest=is_from_oldest) as (replica, ledger, runs):
+                state = replica.release()
+                pending = native.Scan(self.name, self.schema.names, self._decimals, state, ledger, first_seq)
+                for run in runs:
+                    size_bytes = pending.apply(state, run.data)
+                    if may_restart and not is_from_oldest and pending.has_unseen_bust():
+                        break
+                    if size_bytes >= BATCH_BYTES:
+                        first_seq = run.end.next_seq
+                        yield self._take(pending)
+                else:
+                    pending.finish(state)
+                    break
+        if len(last := self._take(pending)):
+            yield last
+
+    def _has_any(self, *suffixes: str) -> bool:
+        return any(name.endswith(suffixes) for name in self.schema.names)
+
+    def _take(self, pending: native.Scan) -> "pa.RecordBatch":
+        return _arrow().record_batch(self.schema, pending.take(_arrow().pa.allocate_buffer))
+
+    @contextmanager
+    def _start(self, *, is_from_oldest: bool) -> Iterator[Start]:
+        """Gateways' ids of earlier orders are only in a ledger, or in their commands."""
+        source = self._source
+        with ExitStack() as stack:
+            from_seq = 0 if is_from_oldest else source.last_seq + 1 if self.name == "instruments" else None
+            replica, runs = stack.enter_context(source.replay(from_seq))
+            start: Start = replica, None, runs
+            if self._has_any("client_order_id") and (is_from_oldest or native.has_named_orders(replica.release())):
+                with suppress(PositionGone):  # the journal was truncated, and no snapshot has a ledger
+                    other, runs = stack.enter_context(source.replay(from_seq, LedgerReplica))
+                    if other.state.seq <= replica.state.seq:
+                        start = other, other.ledger, runs
+                    (replica if start[0] is other else other).close()
+            yield start
+
+    def to_reader(self) -> "pa.RecordBatchReader":
+        """Begin a scan as a PyArrow reader."""
+        return _arrow().pa.RecordBatchReader.from_batches(self.schema, _without_tracebacks(self.batches()))
+
+    def to_arrow(self) -> "pa.Table":
+        """All rows as a PyArrow table. Raises as `batches`."""
+        return _arrow().pa.Table.from_batches(list(self.batches()), self.schema)
+
+    def __arrow_c_schema__(self) -> object:
+        return self.schema.__arrow_c_schema__()
+
+    def __arrow_c_stream__(self, requested_schema: object = None) -> object:
+        return self.to_reader().__arrow_c_stream__(requested_schema)
+
+
+def _arrow() -> ModuleType:
+    from seriatim.dataset import arrow  # noqa: PLC0415 - pyarrow is optional
+
+    return arrow
+
+
+def _without_tracebacks(batches: Iterator["pa.RecordBatch"]) -> Iterator["pa.RecordBatch"]:
+    """PyArrow passes an error on as the text of its traceback, which would bury the message."""
+    try:
+        yield from batches
+    except (SeriatimError, KeyboardInterrupt) as error:
+        raise error.with_traceback(None) from None
+
+
+def check_decimals(decimals: int) -> None:
+    """Raise ConfigError unless decimal columns can have this many places."""
+    if not isinstance(decimals, int) or not 0 <= decimals <= DECIMALS_MAX:
+        raise ConfigError(f"decimals is {decimals!r}; it must be an integer from 0 to {DECIMALS_MAX}")

@@ -1,0 +1,225 @@
+//! Reads the B+ tree of an LMDB file (data version 1, 64 bits) without trusting it.
+//!
+//! LMDB follows the offsets in its mapped pages unchecked, so a flipped bit or a bad sector kills the reader. Here each
+//! page is copied and validated, and damage is an error. LMDB still writes the file, and the caller holds one of its
+//! read transactions, which keeps the pages of its own and all later trees from being reused.
+
+use std::fs::File;
+use std::io;
+use std::ops::{ControlFlow, Range};
+use std::os::unix::fs::FileExt;
+
+/// Length of a page's header: its number, padding, flags, and the bounds of its free space.
+pub(crate) const PAGE_HEADER_BYTES: usize = 16;
+/// Length of a node's header: the size of its value or the number of its child, flags, and the size of its key.
+pub(crate) const NODE_HEADER_BYTES: usize = 8;
+const BRANCH: usize = 1;
+const LEAF: usize = 2;
+const OVERFLOW: usize = 4;
+/// The flag of a node whose value is in overflow pages.
+const BIG_VALUE: usize = 1;
+/// Offset in a meta page of the unnamed database's number of entries. Its root, the last used page and the
+/// transaction id follow.
+const ENTRIES_OFFSET: u64 = 120;
+const NO_PAGE: u64 = u64::MAX;
+/// LMDB's own limit.
+const DEPTH_MAX: usize = 32;
+
+/// The unnamed database, as of one transaction.
+pub struct Tree<'a> {
+    file: &'a File,
+    page_bytes: usize,
+    root: u64,
+    last_page: u64,
+    /// Number of entries, according to the meta page.
+    pub entries: u64,
+}
+
+/// A value that has not been copied yet.
+pub enum Value<'a> {
+    /// A value in its leaf page.
+    Inline(&'a [u8]),
+    /// A value in overflow pages: the number of the first, and its size in bytes.
+    Overflow(u64, usize),
+}
+
+/// The keys that a page may hold: from the first bound, and below the second.
+type Bounds<'a> = (&'a [u8], Option<&'a [u8]>);
+/// Receives an entry, and decides whether the walk continues.
+pub type Visitor<'a> = dyn FnMut(&[u8], Value<'_>) -> io::Result<ControlFlow<()>> + 'a;
+
+impl<'a> Tree<'a> {
+    /// Returns the tree of the last commit. That of the caller's transaction may be overwritten by now, and the id in
+    /// LMDB's lock file trails the meta pages, so following it could return an older tree than the previous call.
+    pub fn open(file: &'a File, page_bytes: usize) -> io::Result<Self> {
+        let read_page = |start: usize| {
+            let mut fields = [[0; 8]; 4];
+            file.read_exact_at(fields.as_flattened_mut(), start as u64 + ENTRIES_OFFSET)?;
+            io::Result::Ok(fields.map(u64::from_le_bytes))
+        };
+        let read = || io::Result::Ok([read_page(0)?, read_page(page_bytes)?]);
+        // A read that overlaps a commit is torn. A commit overwrites the older page, and its id last.
+        let mut pages = read()?;
+        while std::mem::replace(&mut pages, read()?) != pages {}
+        let [entries, root, last_page, _] = pages[usize::from(pages[0][3] < pages[1][3])];
+        Ok(Self { file, page_bytes, root, last_page, entries })
+    }
+
+    /// Visits the entries in order, from the first whose key is at least `from`. A key below `lowest` is damage.
+    pub fn walk(&self, lowest: &[u8], from: &[u8], visit: &mut Visitor<'_>) -> io::Result<()> {
+        match self.root {
+            NO_PAGE => Ok(()),
+            root => self.walk_page(root, (lowest, None), DEPTH_MAX, from, visit).map(drop),
+        }
+    }
+
+    fn walk_page(
+        &self,
+        number: u64,
+        (lower, upper): Bounds<'_>,
+        levels: usize,
+        from: &[u8],
+        visit: &mut Visitor<'_>,
+    ) -> io::Result<ControlFlow<()>> {
+        let page = self.page(number).and_then(|page| match levels > 0 && page.is_within((lower, upper)) {
+            true => Ok(page),
+            false => Err(damaged(number, "has keys that are out of order")),
+        })?;
+        let first = match page.is_leaf {
+            true => page.keys.partition_point(|key| &page.bytes[key.clone()] < from),
+            false => page.keys[1..].partition_point(|key| &page.bytes[key.clone()] <= from),
+        };
+        for slot in first..page.keys.len() {
+            let flow = if page.is_leaf {
+                visit(page.key(slot), page.value(slot).ok_or_else(|| damaged(number, "has an invalid node"))?)?
+            } else {
+                let lower = if slot == 0 { lower } else { page.key(slot) };
+                let upper = if slot + 1 == page.keys.len() { upper } else { Some(page.key(slot + 1)) };
+                self.walk_page(page.child(slot), (lower, upper), levels - 1, from, visit)?
+            };
+            if flow.is_break() {
+                return Ok(flow);
+            }
+        }
+        Ok(ControlFlow::Continue(()))
+    }
+
+    /// Returns the greatest key, or `None` if the tree is empty.
+    pub fn last_key(&self) -> io::Result<Option<Vec<u8>>> {
+        let mut number = self.root;
+        if number == NO_PAGE {
+            return Ok(None);
+        }
+        for _ in 0..DEPTH_MAX {
+            let page = self.page(number)?;
+            if page.is_leaf {
+                return Ok(Some(page.key(page.keys.len() - 1).to_vec()));
+            }
+            number = page.child(page.keys.len() - 1);
+        }
+        Err(damaged(number, "is part of a cycle"))
+    }
+
+    /// Returns a copy of a value.
+    pub fn copy(&self, value: Value<'_>) -> io::Result<Vec<u8>> {
+        let (number, size_bytes) = match value {
+            Value::Inline(bytes) => return Ok(bytes.to_vec()),
+            Value::Overflow(number, size_bytes) => (number, size_bytes),
+        };
+        let pages = (PAGE_HEADER_BYTES + size_bytes).div_ceil(self.page_bytes);
+        let mut header = [0; PAGE_HEADER_BYTES];
+        self.read(number, 0, &mut header)?;
+        let is_valid = has_number(&header, number) && u16_at(&header, 10) == OVERFLOW && u32_at(&header, 12) >= pages;
+        if !is_valid || pages as u64 - 1 > self.last_page - number {
+            return Err(damaged(number, "does not begin a value of that size"));
+        }
+        let mut bytes = vec![0; size_bytes];
+        self.read(number, PAGE_HEADER_BYTES, &mut bytes)?;
+        Ok(bytes)
+    }
+
+    fn page(&self, number: u64) -> io::Result<Page> {
+        let mut bytes = vec![0; self.page_bytes];
+        self.read(number, 0, &mut bytes)?;
+        Page::parse(bytes, number).ok_or_else(|| damaged(number, "is invalid"))
+    }
+
+    fn read(&self, number: u64, offset: usize, buffer: &mut [u8]) -> io::Result<()> {
+        let start = number.checked_mul(self.page_bytes as u64).filter(|_| number <= self.last_page);
+        let start = start.ok_or_else(|| damaged(number, "does not exist"))?;
+        let result = self.file.read_exact_at(buffer, start + offset as u64);
+        result.map_err(|error| damaged(number, &format!("cannot be read: {error}")))
+    }
+}
+
+/// A branch or a leaf with at least one node, whose headers and keys lie within the page.
+struct Page {
+    bytes: Vec<u8>,
+    is_leaf: bool,
+    /// The position of each node's key, which follows the node's header.
+    keys: Vec<Range<usize>>,
+}
+
+impl Page {
+    fn parse(bytes: Vec<u8>, number: u64) -> Option<Self> {
+        let flags = u16_at(&bytes, 10);
+        let keys = node_offsets(&bytes, number)?.map(|node| {
+            let start = node + NODE_HEADER_BYTES;
+            let key = start..start + u16_at(bytes.get(node..start)?, 6);
+            (key.end <= bytes.len()).then_some(key)
+        });
+        let keys: Vec<_> = keys.collect::<Option<_>>()?;
+        (matches!(flags, BRANCH | LEAF) && !keys.is_empty()).then_some(Self { bytes, is_leaf: flags == LEAF, keys })
+    }
+
+    fn key(&self, slot: usize) -> &[u8] {
+        &self.bytes[self.keys[slot].clone()]
+    }
+
+    /// Returns true if the keys ascend within the bounds. A branch's first key has no meaning.
+    fn is_within(&self, (lower, upper): Bounds<'_>) -> bool {
+        let mut keys = (usize::from(!self.is_leaf)..self.keys.len()).map(|slot| self.key(slot)).chain(upper).peekable();
+        keys.peek().is_none_or(|first| *first >= lower) && keys.is_sorted_by(|key, next| key < next)
+    }
+
+    fn node_header(&self, slot: usize) -> &[u8] {
+        &self.bytes[self.keys[slot].start - NODE_HEADER_BYTES..]
+    }
+
+    fn child(&self, slot: usize) -> u64 {
+        let header = self.node_header(slot);
+        u32_at(header, 0) as u64 | (u16_at(header, 4) as u64) << 32
+    }
+
+    fn value(&self, slot: usize) -> Option<Value<'_>> {
+        let (header, rest) = (self.node_header(slot), &self.bytes[self.keys[slot].end..]);
+        match u16_at(header, 4) {
+            0 => rest.get(..u32_at(header, 0)).map(Value::Inline),
+            BIG_VALUE => Some(Value::Overflow(u64::from_le_bytes(*rest.first_chunk()?), u32_at(header, 0))),
+            _ => None,
+        }
+    }
+}
+
+/// Returns the offsets of a page's nodes, or `None` if it is not the page with this number.
+pub(crate) fn node_offsets(page: &[u8], number: u64) -> Option<impl Iterator<Item = usize>> {
+    let header = page.get(..PAGE_HEADER_BYTES).filter(|header| has_number(header, number))?;
+    Some(page.get(PAGE_HEADER_BYTES..u16_at(header, 12))?.chunks_exact(2).map(|offset| u16_at(offset, 0)))
+}
+
+/// Returns true if a page begins with this number.
+pub(crate) fn has_number(page: &[u8], number: u64) -> bool {
+    page.starts_with(&number.to_le_bytes())
+}
+
+fn damaged(number: u64, problem: &str) -> io::Error {
+    io::Error::other(format!("page {number} {problem}"))
+}
+
+fn u16_at(bytes: &[u8], offset: usize) -> usize {
+    usize::from(bytes[offset]) | usize::from(bytes[offset + 1]) << 8
+}
+
+fn u32_at(bytes: &[u8], offset: usize) -> usize {
+    u16_at(bytes, offset) | u16_at(bytes, offset + 2) << 16
+}

@@ -1,0 +1,174 @@
+//! `seriatim._core.importing`: market data into the blocks of a journal, and a journal into commands for a live venue.
+
+use super::buffer::{Buffer, Plain, row_bytes};
+use super::call::detached;
+use super::replica::ReplicaHandle;
+use crate::sequencer::replica::{State, apply_block, new_replica};
+use dataset::import::importer::{Crossing, Importer};
+use dataset::import::itch::{ItchDecoder, Stock, message_bytes};
+use dataset::import::row::{MarketRow, TradeRow};
+use dataset::play::{Player, Target};
+use engine::command::{Decimal, Instrument};
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+use pyo3::types::PyByteArray;
+use sequencer::log::block::split;
+use sequencer::replica::Replica;
+use sequencer::replica::snapshot::ClusterId;
+use sequencer_io::secret::secret;
+use std::collections::BTreeMap;
+
+// SAFETY: a `repr(C)` struct of integers without padding.
+unsafe impl Plain for MarketRow {}
+// SAFETY: likewise.
+unsafe impl Plain for TradeRow {}
+
+type Rows<'py> = Bound<'py, PyByteArray>;
+
+#[pyclass(name = "Importer", module = "seriatim._core.importing")]
+struct ImporterHandle(Box<Importer>);
+
+#[pymethods]
+impl ImporterHandle {
+    #[new]
+    fn new(crossing: &str) -> PyResult<Self> {
+        let crossing = match crossing {
+            "match" => Crossing::Match,
+            "suspend" => Crossing::Suspend,
+            "remove_stale" => Crossing::RemoveStale,
+            _ => return Err(PyValueError::new_err("crossing must be match, suspend or remove_stale")),
+        };
+        Ok(Self(Box::new(Importer::new(new_replica(), secret(), crossing))))
+    }
+
+    fn declare(&mut self, instrument: u32, symbol: [u8; 16], tick_size: (i64, i8), lot_size: (i64, i8)) {
+        let [tick_size, lot_size] = [tick_size, lot_size].map(|(mantissa, exponent)| Decimal { mantissa, exponent });
+        self.0.declare(Instrument { id: instrument, symbol, tick_size, lot_size });
+    }
+
+    fn apply(&mut self, py: Python<'_>, rows: Buffer<'_, MarketRow>) -> PyResult<()> {
+        let rows = &*rows;
+        detached(py, || {
+            rows.iter().for_each(|row| self.0.apply(row));
+            Ok(())
+        })
+    }
+
+    #[getter]
+    fn trades(&self) -> u64 {
+        self.0.replica().engine().last_trade_id()
+    }
+
+    fn state(&self) -> State {
+        State::of(self.0.replica(), self.0.replica().log_position())
+    }
+
+    fn snapshot(&mut self, py: Python<'_>, cluster_id: ClusterId) -> PyResult<Vec<u8>> {
+        detached(py, || Ok(self.0.snapshot(&cluster_id)))
+    }
+
+    fn finish(&mut self) {
+        self.0.finish();
+    }
+
+    fn take_output<'py>(&mut self, py: Python<'py>) -> (Vec<Vec<u8>>, Rows<'py>, Rows<'py>, u64, i64) {
+        let output = self.0.take_output();
+        let (findings, trades) = (row_bytes(py, &output.findings), row_bytes(py, &output.trades));
+        (output.blocks, findings, trades, output.times_adjusted, output.adjustment_max_ns)
+    }
+}
+
+#[pyclass(name = "ItchDecoder", module = "seriatim._core.importing")]
+struct ItchHandle(ItchDecoder);
+
+#[pymethods]
+impl ItchHandle {
+    #[new]
+    fn new(midnight_ns: i64, has_prefixes: bool, wanted: Vec<Stock>) -> Self {
+        Self(ItchDecoder::new(midnight_ns, has_prefixes, wanted.into_iter().collect()))
+    }
+
+    fn decode<'py>(&mut self, py: Python<'py>, data: Buffer<'_, u8>) -> PyResult<(Rows<'py>, usize)> {
+        let (data, mut rows) = (&*data, Vec::new());
+        let length = detached(py, || Ok(self.0.decode(data, &mut rows)))?.map_err(PyValueError::new_err)?;
+        Ok((row_bytes(py, &rows), length))
+    }
+
+    fn stocks(&self, start: usize) -> Vec<Stock> {
+        self.0.stocks.get(start..).unwrap_or_default().to_vec()
+    }
+
+    #[getter]
+    fn messages(&self) -> u64 {
+        self.0.messages
+    }
+
+    #[getter]
+    fn unwanted(&self) -> u64 {
+        self.0.unwanted
+    }
+}
+
+#[pyfunction]
+fn itch_message_bytes(kind: u8) -> Option<usize> {
+    message_bytes(kind)
+}
+
+/// The fields of a [`Target`], in its order.
+type TargetFields = (u32, u8, (i64, i64), (i64, i64));
+/// The fields of a `Script`, in its order.
+type ScriptFields<'py> = (Rows<'py>, Rows<'py>, Vec<Vec<u8>>, Vec<(usize, u64)>, u64);
+
+#[pyclass(name = "Player", module = "seriatim._core.importing")]
+struct PlayerHandle {
+    player: Player,
+    first_seq: u64,
+    has_started: bool,
+}
+
+impl PlayerHandle {
+    /// Follows a replica to its current frame.
+    fn observe(&mut self, replica: &Replica) {
+        if self.has_started {
+            self.player.frame(replica.engine(), replica.events());
+        } else if replica.position().seq + 1 >= self.first_seq {
+            self.has_started = true;
+            self.player.start(replica.engine());
+        }
+    }
+}
+
+#[pymethods]
+impl PlayerHandle {
+    #[new]
+    fn new(targets: BTreeMap<u32, TargetFields>, first_seq: u64) -> Self {
+        let target =
+            |(instrument, phase, ticks, lots): TargetFields| Target { instrument, phase: phase.into(), ticks, lots };
+        let player = Player::new(targets.into_iter().map(|(id, fields)| (id, target(fields))).collect());
+        Self { player, first_seq, has_started: false }
+    }
+
+    fn translate<'py>(
+        &mut self,
+        py: Python<'py>,
+        replica: &ReplicaHandle,
+        blocks: Buffer<'_, u8>,
+    ) -> PyResult<ScriptFields<'py>> {
+        let blocks = &*blocks;
+        replica.call(py, |replica| {
+            if !self.has_started {
+                self.observe(replica);
+            }
+            split(blocks)
+                .try_for_each(|block| apply_block(replica, block, |_, replica| self.observe(replica)).map(drop))
+        })?;
+        let script = std::mem::take(&mut self.player.script);
+        Ok((row_bytes(py, &script.times_ns), row_bytes(py, &script.rows), script.bodies, script.ended, script.off_grid))
+    }
+}
+
+#[pymodule(submodule)]
+pub mod importing {
+    #[pymodule_export]
+    use super::{ImporterHandle, ItchHandle, PlayerHandle, itch_message_bytes};
+}

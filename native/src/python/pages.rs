@@ -1,0 +1,157 @@
+//! `seriatim._core.pages`: checked reads of the journal's LMDB files, and raw scans of damaged files.
+
+use super::call::Shared;
+use super::journal::file_call;
+use journal_io::pages::Tree;
+use journal_io::scan::{Found, Links, scan_segment};
+use journal_io::segment::{RunBuffer, stored_blocks};
+use pyo3::prelude::*;
+use sequencer::log::block::HeaderHash;
+use std::ffi::OsString;
+use std::fs::File;
+use std::io;
+use std::ops::{ControlFlow, Range};
+use std::os::unix::fs::FileExt;
+
+#[pyclass(frozen, module = "seriatim._core.pages")]
+pub struct PageFile {
+    file: Shared<File>,
+    page_bytes: usize,
+}
+
+impl PageFile {
+    fn with_tree<T: Send>(&self, py: Python<'_>, read: impl FnOnce(&Tree<'_>) -> io::Result<T> + Send) -> PyResult<T> {
+        let (file, page_bytes) = (self.file.get(py)?, self.page_bytes);
+        file_call(py, || read(&Tree::open(&file, page_bytes)?))
+    }
+}
+
+#[pymethods]
+impl PageFile {
+    #[new]
+    fn new(py: Python<'_>, path: OsString, page_bytes: usize) -> PyResult<Self> {
+        file_call(py, || Ok(Self { file: Shared::new(File::open(path)?), page_bytes }))
+    }
+
+    fn entries(&self, py: Python<'_>, start: &[u8], count: usize) -> PyResult<Vec<(Vec<u8>, Vec<u8>)>> {
+        self.with_tree(py, |tree| {
+            let mut entries = Vec::new();
+            tree.walk(&[], start, &mut |key, value| {
+                entries.push((key.to_vec(), tree.copy(value)?));
+                Ok(if entries.len() < count { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
+            })?;
+            if start.is_empty() && entries.len() < count && entries.len() as u64 != tree.entries {
+                return Err(io::Error::other(format!("they hold {} of {} entries", entries.len(), tree.entries)));
+            }
+            Ok(entries)
+        })
+    }
+
+    fn extent(&self, py: Python<'_>) -> PyResult<(u64, Option<Vec<u8>>)> {
+        self.with_tree(py, |tree| Ok((tree.entries, tree.last_key()?)))
+    }
+
+    fn stored(
+        &self,
+        py: Python<'_>,
+        first_index: u64,
+        indexes: (u64, u64),
+        bytes_max: usize,
+    ) -> PyResult<Vec<Vec<u8>>> {
+        self.with_tree(py, |tree| {
+            let (mut values, mut total_bytes) = (Vec::new(), 0);
+            stored_blocks(tree, first_index, indexes.0..indexes.1, |value| {
+                total_bytes += value.len();
+                if values.is_empty() || total_bytes <= bytes_max {
+                    values.push(value);
+                }
+                total_bytes < bytes_max
+            })?;
+            Ok(values)
+        })
+    }
+
+    fn run(
+        &self,
+        py: Python<'_>,
+        first_index: u64,
+        indexes: (u64, u64),
+        bytes_max: usize,
+    ) -> PyResult<(Vec<u8>, bool)> {
+        self.with_tree(py, |tree| {
+            let mut run = RunBuffer::default();
+            stored_blocks(tree, first_index, indexes.0..indexes.1, |value| run.push(value, bytes_max))?;
+            Ok((run.bytes, run.is_stored))
+        })
+    }
+
+    fn close(&self, py: Python<'_>) {
+        let file = self.file.close(py);
+        py.detach(|| drop(file));
+    }
+}
+
+/// A segment's file, and the index and the position of each block that a scan has selected.
+type Scanned = (File, Vec<(u64, Range<usize>)>);
+
+#[pyclass(frozen, module = "seriatim._core.pages")]
+pub struct SegmentScan(Shared<Scanned>);
+
+#[pymethods]
+impl SegmentScan {
+    #[new]
+    fn new(
+        py: Python<'_>,
+        path: OsString,
+        page_bytes: usize,
+        indexes: (u64, u64),
+        previous_hash: Option<HeaderHash>,
+        last_hash: Option<HeaderHash>,
+    ) -> PyResult<Self> {
+        file_call(py, || {
+            let (file, links) = (File::open(path)?, Links { previous: previous_hash, last: last_hash });
+            let found = scan_segment(&file, page_bytes, indexes.0..indexes.1, links)?;
+            Ok(Self(Shared::new((file, found.into_iter().map(|Found { index, place, .. }| (index, place)).collect()))))
+        })
+    }
+
+    fn ranges(&self, py: Python<'_>) -> PyResult<Vec<(u64, u64)>> {
+        let scanned = self.0.get(py)?;
+        let runs = scanned.1.chunk_by(|block, next| block.0 + 1 == next.0);
+        Ok(runs.map(|run| (run[0].0, run[0].0 + run.len() as u64)).collect())
+    }
+
+    fn run(&self, py: Python<'_>, indexes: (u64, u64), bytes_max: usize) -> PyResult<(Vec<u8>, bool)> {
+        let scanned = self.0.get(py)?;
+        file_call(py, || {
+            let ((file, blocks), mut run) = (&*scanned, RunBuffer::default());
+            let blocks = blocks[blocks.partition_point(|block| block.0 < indexes.0)..].iter().zip(indexes.0..indexes.1);
+            for ((_, place), _) in blocks.take_while(|(block, index)| block.0 == *index) {
+                let mut stored = vec![0; place.len()];
+                file.read_exact_at(&mut stored, place.start as u64)?;
+                if !run.push(stored, bytes_max) {
+                    break;
+                }
+            }
+            Ok((run.bytes, run.is_stored))
+        })
+    }
+
+    fn close(&self, py: Python<'_>) {
+        let scanned = self.0.close(py);
+        py.detach(|| drop(scanned));
+    }
+}
+
+#[pymodule(submodule)]
+pub mod pages {
+    use super::*;
+
+    #[pymodule_export]
+    use super::{PageFile, SegmentScan};
+
+    #[pyfunction]
+    fn scan_wal(py: Python<'_>, folder: OsString) -> PyResult<Vec<Vec<u8>>> {
+        file_call(py, || journal_io::scan::scan_wal(folder.as_ref()))
+    }
+}

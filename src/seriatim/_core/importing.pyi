@@ -1,0 +1,57 @@
+from typing import Any, Self, final
+
+from numpy.typing import NDArray
+from typing_extensions import Buffer
+
+from seriatim._core.replica import Replica, State
+
+__all__ = ["Importer", "ItchDecoder", "Player", "itch_message_bytes"]
+
+@final
+class Importer:
+    """Builds a log from `MARKET_ROW` arrays. `crossing` is a value of `seriatim.dataset.importing.rows.Crossing`."""
+
+    def __new__(cls, crossing: str) -> Self: ...
+    def declare(self, instrument: int, symbol: bytes, tick_size: tuple[int, int], lot_size: tuple[int, int]) -> None:
+        """The symbol is padded to 16 bytes, and a size is a mantissa and an exponent."""
+
+    def apply(self, rows: NDArray[Any]) -> None: ...
+    @property
+    def trades(self) -> int: ...
+    def state(self) -> State: ...
+    def snapshot(self, cluster_id: bytes) -> bytes:
+        """End the current block, and serialise the state after it, with a ledger."""
+
+    def finish(self) -> None: ...
+    def take_output(self) -> tuple[list[bytes], bytearray, bytearray, int, int]:
+        """The fields of the `Output` of `dataset/src/import/importer.rs` since the last call."""
+
+@final
+class ItchDecoder:
+    """Decodes ITCH 5.0. Stocks are padded with spaces to 8 bytes; an empty `wanted` means all."""
+
+    def __new__(cls, midnight_ns: int, has_prefixes: bool, wanted: list[bytes]) -> Self: ...
+    def decode(self, data: Buffer) -> tuple[bytearray, int]:
+        """The `MARKET_ROW`s and the length of the complete messages in `data`. Raises ValueError at an invalid one."""
+
+    def stocks(self, start: int) -> list[bytes]:
+        """The stocks whose instrument ids are above `start`."""
+
+    @property
+    def messages(self) -> int: ...
+    @property
+    def unwanted(self) -> int: ...
+
+def itch_message_bytes(kind: int) -> int | None: ...
+
+@final
+class Player:
+    """Translates a journal from `first_seq` on. `targets` has, by recorded instrument id: the live id, the live phase
+    or 0, and the live ticks per tick and lots per lot as fractions.
+    """
+
+    def __new__(cls, targets: dict[int, tuple[int, int, tuple[int, int], tuple[int, int]]], first_seq: int) -> Self: ...
+    def translate(
+        self, replica: Replica, blocks: Buffer
+    ) -> tuple[bytearray, bytearray, list[bytes], list[tuple[int, int]], int]:
+        """Apply blocks to the replica, and return the fields of a `Script` of `dataset/src/play.rs`."""

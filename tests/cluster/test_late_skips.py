@@ -1,0 +1,231 @@
+"""Readers that are already running when a skip reaches their journal.
+
+No fault is planted, so a reader that misses the skip executes the command, and reaches another state.
+"""
+
+import shutil
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, closing, contextmanager
+from functools import partial
+
+import pytest
+
+from seriatim._common.log import Log
+from seriatim.cluster.catch_up import segment_repair
+from seriatim.cluster.peer_service.source import Source
+from seriatim.config import RecorderConfig
+from seriatim.dataset.source import JournalRange
+from seriatim.errors import OverrideRefused
+from seriatim.journal import Block, JournalReader, Meta
+from seriatim.journal.format.block import crc32c
+from seriatim.journal.format.layout import segment_path
+from seriatim.marketdata import Publisher
+from seriatim.marketdata.journal_books import JournalBooks
+from seriatim.marketdata.state_transfer import StateTransfer
+from seriatim.recorder import Recorder
+from seriatim.recorder.builder.log_builder import LogBuilder
+from seriatim.recorder.follow.sources import ReplicaSource
+from seriatim.sequencer.recovery.overrides import seal
+from seriatim.sequencer.recovery.replay import remaining_blocks, replay
+from seriatim.sequencer.recovery.snapshot_store import restore_replica
+from seriatim.sequencer.replica import Replica, Skip, State
+from tests.bus.bus_help import wait_for
+from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log, members
+from tests.cluster.test_publisher_state import config, name_publishers, publish, store_truncated
+
+__all__ = ["log", "members", "name_publishers"]  # fixtures
+
+Step = Callable[[], State]
+"""Advances a reader, and returns its state."""
+Reader = Callable[[Members], AbstractContextManager[Step]]
+
+
+def skip_of(members: Members) -> Skip:
+    """The skip of a client's command in the second segment."""
+    frame = next(frame for block in members.log[14:20] for frame in Block(block).frames())
+    return Skip(frame.seq, crc32c(0, bytes(frame.body)))
+
+
+def put_skip(members: Members, member: int, key: bytes = KEY) -> None:
+    skip = skip_of(members)
+    with Meta(members.journal(member)) as meta:
+        meta.put_skip(skip.seq, seal(key, meta.cluster_id, skip.seq, skip.crc))
+
+
+def state_with_skip(members: Members, index: int = BLOCKS) -> State:
+    with Replica([skip_of(members)]) as skipping, Replica() as plain:
+        for replica in (skipping, plain):
+            replay(map(memoryview, members.log[:index]), replica)
+        assert skipping.state != plain.state
+        return skipping.state
+
+
+def advance(step: Step, index: int = BLOCKS) -> State:
+    return wait_for(lambda: state if (state := step()).index == index else None, 60)
+
+
+def turn(builder: LogBuilder) -> State:
+    builder.turn()
+    return builder.state
+
+
+@contextmanager
+def running_publisher(members: Members) -> Iterator[Step]:
+    with Publisher(config(members, 1)) as builder:
+        yield partial(turn, builder)
+
+
+@contextmanager
+def running_recorder(members: Members) -> Iterator[Step]:
+    folder = members.own.parent
+    settings = {"aeron_dir": str(folder / "no-driver"), "key": KEY, "segment_bytes": 1 << 20}
+    with Recorder(RecorderConfig(journal=members.own, log=folder / "events", **settings)) as builder:
+        yield partial(turn, builder)
+
+
+@contextmanager
+def follower(members: Members) -> Iterator[Step]:
+    with closing(ReplicaSource(members.own, 1, key=KEY)) as source:
+        yield lambda: (source.poll(), source._replica.state)[1]
+
+
+@contextmanager
+def books(members: Members) -> Iterator[Step]:
+    with JournalBooks(members.own, key=KEY) as source:
+        yield lambda: (source.poll(), source._market.state)[1]
+
+
+@contextmanager
+def plain_replay(members: Members) -> Iterator[Step]:
+    """As in `journal state`, `journal snapshot` and the snapshots of an archive."""
+    with JournalReader(members.own) as reader, restore_replica(reader, KEY, Log("test")) as replica:
+        yield lambda: (replay(remaining_blocks(reader), replica), replica.state)[1]
+
+
+READERS = running_publisher, running_recorder, follower, books, plain_replay
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_a_reader_of_an_empty_journal_applies_the_skip_that_a_catch_up_copies(members: Members, reader: Reader):
+    members.store(2, BLOCKS)
+    put_skip(members, 2)
+    members.serve(2)
+    members.wait_served(2)
+    with reader(members) as step:
+        assert step().index == 0
+        members.catch_up()
+        assert advance(step) == state_with_skip(members)
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_a_lagging_reader_applies_a_skip_that_is_stored_after_its_block(members: Members, reader: Reader):
+    members.store(1, 10)
+    members.truncate(1, 1, 10)  # only takes a snapshot
+    publish(config(members, 1))
+    with reader(members) as step:
+        advance(step, 10)
+        members.store(1, BLOCKS, 10)
+        put_skip(members, 1)
+        assert advance(step) == state_with_skip(members)
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_a_reader_that_has_executed_a_command_stops_at_its_skip_and_applies_it_after_a_restart(
+    members: Members, reader: Reader
+):
+    members.store(1, 20)
+    with reader(members) as step:
+        advance(step, 20)
+        put_skip(members, 1)
+        members.store(1, BLOCKS, 20)
+        with pytest.raises(OverrideRefused, match="after this process had executed"):
+            advance(step)
+    with reader(members) as step:
+        assert advance(step) == state_with_skip(members)
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_a_running_reader_refuses_a_skip_with_another_key(members: Members, reader: Reader):
+    with reader(members) as step:
+        put_skip(members, 1, b"another")
+        members.store(1, BLOCKS)
+        with pytest.raises(OverrideRefused, match="with this key"):
+            advance(step)
+
+
+@pytest.mark.parametrize("reader", READERS)
+def test_a_running_reader_continues_when_its_skip_is_signed_again_with_a_new_key(members: Members, reader: Reader):
+    members.store(1, 20)
+    put_skip(members, 1)
+    with reader(members) as step:
+        advance(step, 20)
+        put_skip(members, 1, b"new")
+        members.store(1, BLOCKS, 20)
+        assert advance(step) == state_with_skip(members)
+
+
+@pytest.mark.parametrize("reader", [follower, books])
+def test_a_reader_applies_the_skips_of_a_journal_that_replaces_its_own(members: Members, reader: Reader):
+    members.store(1, 10)
+    members.store(2, BLOCKS)
+    put_skip(members, 2)
+    with reader(members) as step:
+        advance(step, 10)
+        shutil.rmtree(members.own)
+        members.journal(2).rename(members.own)
+        assert advance(step) == state_with_skip(members)
+
+
+def test_a_skip_from_before_a_readers_snapshot_does_not_stop_it(members: Members):
+    store_truncated(members, 1)
+    with plain_replay(members) as step:
+        put_skip(members, 1)
+        advance(step)
+
+
+def test_a_dataset_applies_a_skip_that_is_stored_after_it_was_opened(members: Members):
+    members.store(1, BLOCKS)
+    source = JournalRange(members.own, key=KEY)
+    put_skip(members, 1)
+    with source.replica_at(source.last_seq) as replica:
+        assert replica.state.state_hash == state_with_skip(members).state_hash
+
+
+def test_a_publisher_applies_a_skip_that_is_stored_while_it_waits_for_another_member(members: Members):
+    store_truncated(members, 1)
+    members.store(2, BLOCKS)
+    members.serve(2)
+    with JournalReader(members.own) as reader:
+        transfer = StateTransfer(members.file, reader, KEY, lambda: False)
+        put_skip(members, 1)
+        market = transfer.run()
+        assert market is not None
+        with market:
+            assert market.state == state_with_skip(members, 20)
+
+
+@pytest.mark.parametrize(("snapshot_index", "step"), [(0, "write_segment"), (25, "begin_at")])
+def test_a_repair_stores_a_skip_before_its_block_or_a_later_snapshot_is_in_use(
+    members: Members, monkeypatch: pytest.MonkeyPatch, snapshot_index: int, step: str
+):
+    read_blocks = Source.blocks
+
+    def blocks_that_have_just_arrived(source: Source, first_index: int) -> list[bytes]:
+        put_skip(members, 2)
+        return read_blocks(source, first_index)
+
+    def crash(*_: object) -> None:
+        raise KeyboardInterrupt
+
+    for member in (1, 2):
+        members.store(member, BLOCKS)
+    segment_path(members.own, 11).unlink()
+    if snapshot_index:
+        members.truncate(2, 21, snapshot_index)
+    members.serve(2)
+    monkeypatch.setattr(Source, "blocks", blocks_that_have_just_arrived)
+    monkeypatch.setattr(segment_repair, step, crash)
+    with pytest.raises(KeyboardInterrupt):
+        members.repair()
+    with Meta(members.own) as meta:
+        assert list(meta.skips()) == [skip_of(members).seq]

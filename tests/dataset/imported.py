@@ -1,0 +1,84 @@
+"""Imports market data, and reads the resulting journal with the reference engine."""
+
+import json
+import os
+from decimal import Decimal
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from seriatim.engine import Filled, Rejected
+from seriatim.engine.reference import ReferenceEngine
+from seriatim.journal import JournalReader
+from seriatim.schemas import Side
+from tests.command_line import error_of, output_of
+
+ROOT = Path(__file__).resolve().parents[2]
+AAPL = Path(os.environ.get("SERIATIM_DATA", ROOT.parent / "shared/data/aapl-2012-06-21-message-50.csv.gz"))
+DATA = AAPL.parent
+needs_data = pytest.mark.skipif(not (DATA / "bitstamp").is_dir(), reason=f"the real files are not in {DATA}")
+
+
+def save(folder: Path, content: bytes | str, name: str = "OAK_2012-06-21.dat") -> Path:
+    path = folder / name
+    path.write_bytes(content.encode() if isinstance(content, str) else content)
+    return path
+
+
+def import_file(file: Path, journal: Path, *options: object) -> dict[str, Any]:
+    return json.loads(output_of("journal", "import", file, journal, "--json", *options))
+
+
+def refusal(folder: Path, content: bytes | str, *options: object, name: str = "OAK_2012-06-21.dat") -> str:
+    """The message of an import that fails, and leaves nothing."""
+    file = save(folder, content, name)
+    before = set(folder.iterdir())
+    message = error_of("journal", "import", file, folder / "refused", *options)
+    assert set(folder.iterdir()) == before
+    return message
+
+
+class Imported:
+    """An import's report, and its journal as the reference engine executes it."""
+
+    def __init__(self, folder: Path, content: bytes | str, *options: object) -> None:
+        self.journal = folder / f"journal-{len(list(folder.iterdir()))}"
+        self.report = import_file(save(folder, content), self.journal, *options)
+        self.engine = ReferenceEngine()
+        self.trades: list[tuple[int, str, Decimal, Decimal]] = []
+        """Time, symbol, price and quantity."""
+        self.makers: list[int] = []
+        with JournalReader(self.journal) as reader:
+            for block in reader:
+                for frame in block.frames():
+                    self._execute(frame.time_ns, bytes(frame.body))
+
+    def _execute(self, time_ns: int, command: bytes) -> None:
+        """Execute a session's command. Its 40-byte header has the session id at offset 24."""
+        if not (session := int.from_bytes(command[24:28], "little")):
+            return
+        for event in self.engine.execute_bytes(session, command[40:], time_ns):
+            assert not isinstance(event, Rejected), event
+            if isinstance(event, Filled):
+                terms = self.engine.instrument(event.instrument)
+                assert terms is not None
+                self.trades.append(
+                    (time_ns, terms.symbol, event.price * terms.tick_size, event.quantity * terms.lot_size)
+                )
+                self.makers.append(event.contra.cl_ord_id)
+
+    def orders(self, side: int, symbol: str = "OAK") -> list[tuple[int, Decimal, Decimal]]:
+        """ClOrdID, price and quantity, in priority order."""
+        (instrument,) = (terms["id"] for terms in self.report["instruments"] if terms["symbol"] == symbol)
+        terms = self.engine.instrument(instrument)
+        assert terms is not None
+        return [
+            (cl_ord_id, price * terms.tick_size, leaves * terms.lot_size)
+            for price, _, _ in self.engine.levels(instrument, Side(side), 1_000)
+            for _, cl_ord_id, leaves, _, _ in self.engine.queue(instrument, side, price)
+        ]
+
+    @property
+    def findings(self) -> dict[str, int]:
+        return {name: found["count"] for name, found in (self.report["differences"] | self.report["left_out"]).items()}

@@ -1,0 +1,190 @@
+"""`seriatim journal import`: an exchange's market data as a journal."""
+
+import json
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import datetime, tzinfo
+from decimal import Decimal, InvalidOperation
+from pathlib import Path
+from typing import Any
+
+import click
+
+from seriatim.dataset.times import format_time, parse_zone
+from seriatim.errors import InvalidMoment
+from seriatim.tools.options.param_types import NonEmptyPath
+from seriatim.tools.options.shared import FILE, json_option, option
+from seriatim.tools.output import progress
+from seriatim.tools.output.tables import console, plain_table, print_line
+
+FORMATS = ("lobster", "itch", "dbn", "databento-csv", "csv")
+INSTRUMENTS_SHOWN = 3
+CONTENTS = {
+    "messages": "messages",
+    "adds": "new orders",
+    "cancels": "cancels",
+    "replaces": "replaces",
+    "clears": "books cleared",
+    "halts": "halts",
+    "hidden_trades": "hidden trades",
+    "auction_executions": "executions in auctions",
+    "executions": "executions",
+    "executed_quantity": "executed quantity",
+    "times_adjusted": "times moved up to the previous message's",
+}
+
+
+def _zone(_context: click.Context, _parameter: click.Parameter, name: str | None) -> tzinfo | None:
+    try:
+        return None if name is None else parse_zone(name)
+    except InvalidMoment as error:
+        raise click.BadParameter(f"{error}.") from None
+
+
+def _size(_context: click.Context, _parameter: click.Parameter, text: str | None) -> Decimal | None:
+    try:
+        size = None if text is None else Decimal(text)
+        if size is None or (0 < size < 10**9 and size.scaleb(18) % 1 == 0 and len(size.as_tuple().digits) <= 18):
+            return size if size is None else size.quantize(Decimal(1)) if size % 1 == 0 else size.normalize()
+    except InvalidOperation:
+        pass
+    raise click.BadParameter(f"{text!r} is not a size such as 0.01.")
+
+
+def _columns(_context: click.Context, _parameter: click.Parameter, pairs: tuple[str, ...]) -> dict[str, str]:
+    if invalid := [pair for pair in pairs if not pair.partition("=")[2]]:
+        raise click.BadParameter(f"{invalid[0]!r} is not FIELD=NAME, such as time=ts_exchange.")
+    return {field: name for field, _, name in (pair.partition("=") for pair in pairs)}
+
+
+@click.command("import", short_help="Create a journal from an exchange's market data.")
+@click.argument("file", type=FILE)
+@click.argument("folder", metavar="JOURNAL", type=NonEmptyPath(file_okay=False))
+@option("--format", type=click.Choice(FORMATS), help="Format of FILE. [default: detected from its content]")
+@option(
+    "--symbol",
+    multiple=True,
+    metavar="SYMBOL",
+    help="Import only this symbol; repeatable. Names the instrument of a file without symbols.",
+)
+@option(
+    "--date",
+    "day",
+    type=click.DateTime(["%Y-%m-%d"]),
+    metavar="YYYY-MM-DD",
+    help="Date for timestamps that have none. [default: the date in the name of FILE]",
+)
+@option(
+    "--zone",
+    callback=_zone,
+    metavar="ZONE",
+    help="Time zone for timestamps that have none. [default: New York; for CSV, UTC]",
+)
+@option(
+    "--tick-size",
+    callback=_size,
+    metavar="SIZE",
+    help="Tick size, for DBN and CSV. [default: the finest decimal place in FILE]",
+)
+@option(
+    "--lot-size", callback=_size, metavar="SIZE", help="Lot size, for CSV. [default: the finest decimal place in FILE]"
+)
+@option(
+    "--column",
+    multiple=True,
+    callback=_columns,
+    metavar="FIELD=NAME",
+    help="CSV column of a field: time, date, id, action, side, price, quantity or symbol. Repeatable.",
+)
+@option(
+    "--trades", type=FILE, help="CSV file of the exchange's trades, to compare with those that a CSV's orders make."
+)
+@option(
+    "--findings",
+    type=NonEmptyPath(dir_okay=False),
+    help="Write every message that differs or is left out to this new file, as JSON lines.",
+)
+@json_option
+def import_command(
+    file: Path, folder: Path, day: datetime | None, findings: Path | None, as_json: bool, **settings: Any
+) -> None:
+    """Create a journal in the new directory JOURNAL from the market data in FILE, with its original times.
+
+    FILE is a LOBSTER message file, Nasdaq ITCH 5.0, Databento's market by order (DBN or CSV), or a CSV file of order
+    events with named columns. It may be compressed. The report shows where our matching differs from the exchange's,
+    and what was left out. If the import fails or is interrupted, no journal is created.
+
+    \b
+    Examples:
+      seriatim journal import AAPL_2012-06-21_message_50.csv.gz aapl
+      seriatim journal import 01302019.NASDAQ_ITCH50.gz day --symbol MSFT
+      seriatim journal import orders.csv.gz btc --trades trades.csv --json
+    """
+    from seriatim.dataset.importing.feed import ImportOptions  # noqa: PLC0415 - loads NumPy and the engine
+    from seriatim.dataset.importing.importer import import_file  # noqa: PLC0415
+
+    options = ImportOptions(date=day and day.date(), **settings)
+    if findings is not None and findings.resolve().is_relative_to(folder.resolve()):
+        raise click.UsageError("--findings must be outside JOURNAL")
+    with _json_lines(findings) as write, progress("importing", 1) as advance_to:
+        report = import_file(file, folder, options, on_progress=advance_to, on_finding=write)
+    if as_json:
+        print(json.dumps(report))
+    else:
+        _print_report(file, report)
+
+
+@contextmanager
+def _json_lines(path: Path | None) -> Iterator[Any]:
+    """Yield a function that writes a line to a new file, or None. The file is removed after an exception."""
+    if path is None:
+        yield None
+        return
+    with path.open("xb", buffering=0) as file:  # so that a full disk stops the import before its journal appears
+
+        def write(value: dict[str, Any]) -> None:
+            line = json.dumps(value).encode() + b"\n"
+            try:
+                while line:
+                    line = line[file.write(line) :]
+            except OSError as error:
+                error.filename = str(path)
+                raise
+
+        try:
+            yield write
+        except BaseException:
+            path.unlink()
+            raise
+
+
+def _print_report(file: Path, report: dict[str, Any]) -> None:
+    contents = {label: report[name] for name, label in CONTENTS.items() if report[name]}
+    if report["executions"]:
+        contents["executions that our matching reproduces"] = report["executions_reproduced"]
+    if trades := report["exchange_trades"]:
+        contents |= {"trades of the exchange": trades["trades"], "traded quantity": trades["quantity"]}
+        contents["trades that our matching reproduces"] = trades["reproduced"]
+    _print_counts(f"{file.name} ({report['format']})", contents)
+    for name, title in (("differences", "Where our matching differs"), ("left_out", "Left out")):
+        if report[name]:
+            table = plain_table(title, "count", "first message")
+            for finding in report[name].values():
+                first = next((example["message"] for example in finding.get("examples", ())), None)
+                table.add_row(finding["description"], f"{finding['count']:,}", f"{first:,}" if first else "")
+            console.print(table)
+    counts = {name.replace("_", " "): report[name] for name in ("commands", "trades", "live_orders", "snapshots")}
+    _print_counts(f"Journal {report['journal']}", {"instruments": len(report["instruments"]), **counts})
+    print_line(f"From {format_time(report['first_time_ns'])} to {format_time(report['last_time_ns'])}")
+    for terms in report["instruments"][:INSTRUMENTS_SHOWN]:
+        print_line("Instrument {id} is {symbol}, with tick size {tick_size} and lot size {lot_size}".format(**terms))
+    for note in report["notes"]:
+        print_line(f"Note: {note}")
+
+
+def _print_counts(title: str, counts: dict[str, int | float]) -> None:
+    table = plain_table("", "", show_header=False)
+    for label, count in counts.items():
+        table.add_row(label, f"{count:,}")
+    print_line(title)
+    console.print(table)
