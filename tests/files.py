@@ -1,6 +1,17 @@
-"""Helpers for tests that damage files, or check that none has changed."""
+"""Helpers for tests that damage files, or check that none has changed or is left open."""
 
+import os
+from contextlib import suppress
 from pathlib import Path
+
+
+def open_files(prefix: Path | str = "", pid: int | str = "self") -> dict[int, str]:
+    """The targets of a process's descriptors that begin with `prefix`. Other threads may close some meanwhile."""
+    targets: dict[int, str] = {}
+    for descriptor in os.listdir(f"/proc/{pid}/fd"):
+        with suppress(FileNotFoundError):
+            targets[int(descriptor)] = os.readlink(f"/proc/{pid}/fd/{descriptor}")
+    return {descriptor: target for descriptor, target in targets.items() if target.startswith(str(prefix))}
 
 
 def file_contents(folder: Path, ignored: str = "lock") -> dict[str, bytes]:

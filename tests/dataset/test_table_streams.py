@@ -1,6 +1,5 @@
 """The tables as Arrow streams: in DuckDB, Polars and pandas, in threads, stopped early, interrupted and failing."""
 
-import os
 import shutil
 import signal
 import subprocess
@@ -24,6 +23,7 @@ from seriatim.engine import NewOrder, Side
 from seriatim.journal import JournalDamaged
 from seriatim.journal.format.layout import scan, segment_path
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
+from tests.files import open_files
 
 TRADES, MARKER = 6_000, b"oid=the last order"
 
@@ -95,11 +95,6 @@ def test_scans_run_at_once_and_move_between_threads(folder: Path):
             moved.append(pool.submit(next, batches, None).result())
     assert len(moved) > 10
     assert pa.Table.from_batches(moved[:-1]) == expected
-
-
-def open_files(folder: Path) -> list[str]:
-    links = (os.path.realpath(path) for path in Path("/proc/self/fd").iterdir())
-    return [link for link in links if link.startswith(str(folder))]
 
 
 def test_a_consumer_that_stops_early_ends_the_scan(folder: Path):

@@ -17,6 +17,7 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.wal import PAGE_BYTES
 from seriatim.tools.journal.inspect import journal_info
+from tests.files import open_files
 from tests.journal.journal_chain import (
     LARGE,
     WAL_BLOCKS,
@@ -34,7 +35,7 @@ from tests.journal.journal_chain import (
 @contextmanager
 def replaced_by(path: Path, device: str) -> Iterator[None]:
     """Point this process's descriptors of a file to a device: flushes fail on /dev/null, and writes on /dev/full."""
-    descriptors = [int(link.name) for link in Path("/proc/self/fd").iterdir() if link.resolve() == path]
+    descriptors = [fd for fd, target in open_files().items() if target == str(path)]
     originals = [os.dup(fd) for fd in descriptors]
     with open(device, "r+b") as file:
         for fd in descriptors:

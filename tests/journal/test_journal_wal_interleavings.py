@@ -27,6 +27,7 @@ from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage import recent
 from seriatim.journal.storage.bounds import first_after_epoch
 from seriatim.journal.storage.preallocation import discard
+from tests.files import open_files
 from tests.journal.journal_chain import LARGE, WAL_BLOCKS, chain, crash_copy, fill, indices, wal_writer
 
 FULL_PAGE = {"message_bytes": 1_280}
@@ -175,8 +176,7 @@ def test_a_reader_at_the_live_end_closes_deleted_segments(folder: Path):
         discard(segment_path(folder, 1))
         fill(writer, 1)
         assert reader.run() is not None
-        files = [os.readlink(path) for path in Path("/proc/self/fd").iterdir() if path.is_symlink()]
-    assert not [file for file in files if file.startswith(str(segment_path(folder, 1)))]
+        assert not open_files(segment_path(folder, 1))
 
 
 def test_an_in_doubt_block_survives_a_full_disk_at_close(folder: Path, monkeypatch: pytest.MonkeyPatch):

@@ -4,7 +4,6 @@ import json
 import os
 import shutil
 from contextlib import closing
-from glob import glob
 from pathlib import Path
 from typing import Any
 
@@ -48,6 +47,7 @@ from seriatim.tools.top import view
 from seriatim.tools.up import api_key, plan_components
 from tests.bus.bus_help import replayed, wait_for
 from tests.bus.test_bus_full_disk import on_a_small_disk
+from tests.files import open_files
 from tests.recorder.recorder_help import (
     logged,
     make_journal,
@@ -193,8 +193,7 @@ def test_a_reader_notices_segments_that_are_removed_after_its_scan(venue_folder:
 
 
 def open_removed_segments(folder: Path) -> list[str]:
-    targets = [os.path.realpath(descriptor) for descriptor in glob("/proc/self/fd/*")]
-    return [target for target in targets if target.startswith(str(folder)) and target.endswith("(deleted)")]
+    return [target for target in open_files(folder).values() if target.endswith("(deleted)")]
 
 
 def test_a_sink_closes_removed_segments_while_its_store_is_down(venue_folder: Path):
