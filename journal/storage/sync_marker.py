@@ -24,6 +24,30 @@ def mark_in_sync(folder: Path) -> None:
             (folder / IN_SYNC_NAME).touch(file_mode(folder))
 
 
+class SyncMarker:
+    """Renews a member's mark, except for `settle_s` after a pause. A member that resumes still takes itself for the
+    leader, or reads the outdated reports that its socket has buffered.
+    """
+
+    def __init__(self, folder: Path, settle_s: float) -> None:
+        self._folder, self._settle_s = folder, settle_s
+        self._updated_at = self._settled_at = _uptime_s()
+
+    def update(self, *, seems_in_sync: bool) -> None:
+        """Call this several times a second, also while the member is behind."""
+        now = _uptime_s()
+        if now - self._updated_at > IN_SYNC_S:
+            self._settled_at = now + self._settle_s
+        self._updated_at = now
+        if seems_in_sync and now >= self._settled_at:
+            mark_in_sync(self._folder)
+
+
+def _uptime_s() -> float:
+    """Unlike `time.monotonic`, this includes the time that the machine was suspended."""
+    return time.clock_gettime(time.CLOCK_BOOTTIME)
+
+
 def is_in_sync(folder: Path) -> bool:
     """True if the journal had all of the cluster's committed blocks a moment ago."""
     try:

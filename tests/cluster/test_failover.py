@@ -1,6 +1,5 @@
 """When a cluster of real processes changes its leader, and what its clients notice."""
 
-import os
 import signal
 import subprocess
 import sys
@@ -8,6 +7,7 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
+from pathlib import Path
 from threading import Event
 
 import numpy as np
@@ -17,11 +17,15 @@ from seriatim.client import Client, Link
 from seriatim.cluster.clients import client_config
 from seriatim.config import ClientConfig
 from seriatim.engine import CancelOn, CancelReason, ConfigureSession, DropCopy, EventKind
+from seriatim.journal.storage import sync_marker
+from seriatim.journal.storage.bounds import journal_end
+from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.tools.supervisor.cluster import SupervisedCluster
 from seriatim.tools.supervisor.driver import supervised_driver
 from tests.bus.bus_help import instrument, order, popen, wait_for
 from tests.cluster.cluster_help import BOUND_S, new_cluster
 from tests.cluster.traders import ClientTrader
+from tests.files import open_files
 
 ELECTION_TIMEOUT_S = 4.0
 """So long that a test can tell an early election from an ordinary one on a loaded machine."""
@@ -68,8 +72,7 @@ def watch_connections(pid: int) -> int:
     """The number of a process's established TCP connections: two for each peer, once both watch each other."""
     with open(f"/proc/{pid}/net/tcp") as table:
         established = {f"socket:[{fields[9]}]" for line in table if (fields := line.split())[3] == "01"}
-    links = (os.path.realpath(entry.path).rpartition("/")[2] for entry in os.scandir(f"/proc/{pid}/fd"))
-    return sum(link in established for link in links)
+    return sum(target in established for target in open_files(pid=pid).values())
 
 
 @pytest.mark.serial
@@ -146,3 +149,32 @@ def test_the_orders_of_a_client_that_died_with_the_leader_are_cancelled(venue: V
         assert subscriber.wait(BOUND_S)
         events: np.ndarray = subscriber.poll()
         assert events[["kind", "reason"]].tolist() == [(EventKind.CANCELLED, CancelReason.DISCONNECTED)]
+
+
+def test_a_leader_that_resumes_is_not_in_sync_while_it_lacks_blocks(venue: Venue):
+    cluster, config = venue
+    leader = cluster.leader()
+    others = [member for member in cluster.members if member is not leader]
+    leader.pause()
+    with Client(config) as client:
+        for number in range(1, 200):
+            seq = int(client.call(order(number))["seq"][0])
+    wait_for(lambda: not is_in_sync(leader.journal), BOUND_S)
+    for member in others:
+        member.pause()
+    try:
+        leader.resume()
+        deadline = time.monotonic() + ELECTION_TIMEOUT_S
+        wait_for(lambda: is_in_sync(leader.journal) or time.monotonic() > deadline, BOUND_S)
+        assert not is_in_sync(leader.journal) or journal_end(leader.journal) >= seq
+    finally:
+        for member in others:
+            member.resume()
+
+
+def test_a_member_is_marked_again_once_it_has_settled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(sync_marker, "_uptime_s", iter([0, 10, 11, 12]).__next__)
+    marker = sync_marker.SyncMarker(tmp_path, settle_s=1.5)
+    for is_marked in (False, False, True):
+        marker.update(seems_in_sync=True)
+        assert any(tmp_path.iterdir()) == is_marked

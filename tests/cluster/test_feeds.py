@@ -210,7 +210,8 @@ def test_every_consumer_has_everything_once_although_each_machine_fails_in_turn(
         check_rows(consumers.rows, journal, seq)
         record_once(journal, tmp_path / "oracle", "--snapshot-every", "0")
         expected = expected_contents(tmp_path / "oracle")
-        assert [store.contents() == expected for store in (*stores, once)] == [True] * 5
+        for store in (*stores, once):
+            assert store.contents() == expected, store.arguments
         names = stores[3].fetch_all("SELECT DISTINCT user, client_order_id = cl_ord_id::VARCHAR FROM executions")
         assert names == [("operator", True)]
         assert any(has_logged(sink, "standing by") for sink in pairs[:2])
