@@ -50,9 +50,11 @@ nav:
       - guides/rust-and-c.md
       - guides/fix.md
       - guides/http.md
+      - guides/encryption.md
       - guides/grpc-fallback.md
       - guides/market-data.md
       - guides/recorder.md
+      - guides/instruments.md
       - guides/sinks.md
       - guides/journal-questions.md
       - guides/moments.md
@@ -63,12 +65,15 @@ nav:
       - guides/aeron.md
   - Operations:
       - operations/running.md
+      - operations/venue-file.md
       - operations/cluster.md
       - operations/membership.md
       - operations/growing.md
       - operations/disaster-recovery.md
       - operations/administration.md
+      - operations/calendars.md
       - operations/security.md
+      - operations/reloading.md
       - operations/journal.md
       - operations/retention.md
       - operations/snapshots.md

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from seriatim._core import certificates
+from seriatim.cluster.config import ClusterConfig
 from seriatim.errors import ConfigError
 
 
@@ -44,6 +45,17 @@ def tls_context(certificate: Path, key: Path, ca: Path, *, is_server: bool) -> s
     with _naming_errors(f"{certificate} with {key}"):
         context.load_cert_chain(certificate, key, password="")
     return context
+
+
+class MemberCredentials:
+    """The checked contents of a member's certificate files. Raises ConfigError."""
+
+    def __init__(self, cluster: ClusterConfig, member_id: int) -> None:
+        own = cluster.node(member_id)
+        self.cluster_id, self.member_id = cluster.cluster_id, member_id
+        self.pems = [read_pem(file) for file in (cluster.ca, own.certificate, own.key)]
+        certificates.check_member(self.cluster_id, member_id, self.pems)
+        self.client_context = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
 
 
 def read_pem(path: Path) -> bytes:

@@ -40,7 +40,7 @@ class FailureDetector(Closeable):
 
     def __init__(self, cluster: ClusterConfig, member_id: int, suspect: Callable[[int, int], None]) -> None:
         own = cluster.member(member_id)
-        self._tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
+        self.tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
         self._member_id, self._suspect = member_id, suspect
         self._interval_ns = max(cluster.election_timeout_ns // PROBES_PER_ELECTION_TIMEOUT, PROBE_INTERVAL_MIN_NS)
         self._stops: dict[tuple[int, str], threading.Event] = {}
@@ -69,7 +69,7 @@ class FailureDetector(Closeable):
         while not stop.is_set():
             # A refused connection is no evidence: a firewall refuses in the same way.
             with suppress(CopyFailed, Stopped, OSError):
-                with Source(cluster, peer, self._tls, CONNECT_TIMEOUT_S, stop) as source:
+                with Source(cluster, peer, self.tls, CONNECT_TIMEOUT_S, stop) as source:
                     connection = source.watch(self._member_id)
                 with connection:
                     self._watch(connection, peer, stop)

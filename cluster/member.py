@@ -9,15 +9,17 @@ disk thread          native: writes the write-ahead log
 
 import os
 import threading
-from collections.abc import Callable
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
+from seriatim.auth._tls import read_server_certificate, reload_server_certificate
 from seriatim.cluster.catch_up import catch_up, repair
+from seriatim.cluster.certificates import MemberCredentials
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
@@ -33,6 +35,7 @@ from seriatim.sequencer.node.ingress import check_channels
 from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from seriatim.sequencer.node.resources import check_driver, start_own_driver
 from seriatim.sequencer.replica import Replica, State
+from seriatim.sequencer.service.reload import APPLY_TIMEOUT_MS, check_reassignment, check_reload
 
 log = Log("seriatim.node")
 
@@ -63,6 +66,9 @@ class ClusterMember(NodeLifecycle):
         self._stack = ExitStack()
         self._full_log = ThrottledLog("seriatim.node")
         self._run: MemberRun | None = None
+        self._reload_lock = threading.Lock()
+        self._active_run: MemberRun | None = None
+        self._reloaded_credentials: MemberCredentials | None = None
         self._state: State | None = None
         self._failure: BaseException | None = None
         self._supervisor: threading.Thread | None = None
@@ -74,17 +80,21 @@ class ClusterMember(NodeLifecycle):
         is not this member's, the journal or a channel is in use, or there is no media driver.
         """
         self._pid = os.getpid()
+        self._reloaded_credentials = None
         self._stopping.clear()
         self._ended.clear()
         with avoiding_core(self.config.core), ExitStack() as stack:
             check_channels(self.config.ingress)
+            self._certificate = read_server_certificate(self.config.tls_certificate, self.config.tls_key)
             check_unlocked(Path(self.config.journal))
             check_identity(Path(self.config.journal), self.cluster, self.member_id)
             check_driver(stack, self.config)
             start_own_driver(stack, self.config)
             self._service = stack.enter_context(PeerService(self.cluster, self.member_id))
             with suppress(JournalDamaged):  # the supervisor repairs it, which may have to wait for other members
-                self._run = MemberRun(self.config, self.cluster, self.member_id, on_replay=self._on_replay)
+                self._run = MemberRun(
+                    self.config, self.cluster, self.member_id, self._certificate, on_replay=self._on_replay
+                )
             self._supervisor = threading.Thread(target=self._supervise, name="seriatim-supervisor", daemon=True)
             self._supervisor.start()
             self._stack = stack.pop_all()
@@ -110,6 +120,35 @@ class ClusterMember(NodeLifecycle):
         log.info("node stopped", **state_summary(self._state))
         return self._state
 
+    def reload(self, config: NodeConfig) -> None:
+        """Like `Node.reload`, for this member only. It also reads the member's certificate and authority again."""
+        self._check_not_forked()
+        if not self._is_running():
+            raise NodeFailed("this member is not running; start it first")
+        with self._reload_lock:
+            check_reload(self.config, config)
+            credentials = MemberCredentials(self.cluster, self.member_id)
+            if (run := self._active_run) is not None:
+                check_reassignment(self.config, config, run.status.get("logic_version"))
+            reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
+            if run is not None:
+                run.reload(config, credentials, APPLY_TIMEOUT_MS)
+            self.config, self._reloaded_credentials = config, credentials
+            self._service.reloads += 1
+
+    @contextmanager
+    def _activated(self, run: MemberRun) -> Iterator[None]:
+        """Pass reloads to `run`, including one that came while it was recovering."""
+        with self._reload_lock:
+            if self._reloaded_credentials is not None:
+                run.reload(self.config, self._reloaded_credentials, 0)
+            self._active_run = run
+        try:
+            yield
+        finally:
+            with self._reload_lock:
+                self._active_run = None
+
     def _is_running(self) -> bool:
         return self._supervisor is not None
 
@@ -118,7 +157,8 @@ class ClusterMember(NodeLifecycle):
             run, self._run = self._run or self._wait_for_space(partial(self._reopen, None)), None
             while run is not None:
                 with run:
-                    through_index = run.run(self._stopping, partial(self._report, run))
+                    with self._activated(run):
+                        through_index = run.run(self._stopping, partial(self._report, run))
                     self._state = run.state()
                     replica = run.release_replica()
                 if not through_index:
@@ -179,10 +219,12 @@ class ClusterMember(NodeLifecycle):
             return None
         self.cluster = self._service.cluster
         try:
-            return MemberRun(self.config, self.cluster, self.member_id, replica=replica)
+            return MemberRun(self.config, self.cluster, self.member_id, self._certificate, replica=replica)
         except JournalDamaged as damage:
             if len(self.cluster.members) == 1:
                 raise  # no other member has the lost blocks
             log.warning("journal damaged, fetching segments from another member", error=str(damage))
             self._repair()
-        return None if self._stopping.is_set() else MemberRun(self.config, self._service.cluster, self.member_id)
+        if self._stopping.is_set():
+            return None
+        return MemberRun(self.config, self._service.cluster, self.member_id, self._certificate)

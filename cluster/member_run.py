@@ -9,19 +9,20 @@ from typing import Any
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._core.member import Member
-from seriatim.cluster.certificates import read_pem
+from seriatim._core.tls import ServerCertificate
+from seriatim.cluster.certificates import MemberCredentials, read_pem
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.failure_detector import FailureDetector
 from seriatim.cluster.reports import MemberReports
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
-from seriatim.journal.storage.sync_marker import mark_in_sync
+from seriatim.journal.storage.sync_marker import SyncMarker
 from seriatim.journal.storage.wal import CANNOT_REJOIN, WalDamaged
 from seriatim.schemas import AssignedKind
 from seriatim.sequencer.node.conductor import open_writer, recover_replica
 from seriatim.sequencer.node.notices import log_notices
-from seriatim.sequencer.node.resources import NodeResources
+from seriatim.sequencer.node.resources import NodeResources, native_users
 from seriatim.sequencer.node.retention import start_retention
 from seriatim.sequencer.recovery.overrides import authenticated_skips
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
@@ -31,6 +32,8 @@ log = Log("seriatim.node")
 
 CHECKPOINT_INTERVAL_S = 0.2
 """The write-ahead log and its index hold several times as many blocks as a disk can flush in this interval."""
+SETTLE_TIMEOUTS = 4
+"""Election timeouts after a pause until a member knows whether it is in sync. A peer's report expires after three."""
 RETAINED_BYTES = 64 << 20
 """Memory for recent blocks, about nine million orders. A follower that is further behind copies segments."""
 
@@ -38,7 +41,8 @@ RETAINED_BYTES = 64 << 20
 class MemberRun(Closeable):
     """A native member with its journal writer and Aeron client. A context manager; use it from one thread at a time.
 
-    `replica` is that of an earlier run, which saves replaying the journal from its start.
+    `replica` is that of an earlier run, which saves replaying the journal from its start. `certificate` is the one for
+    encrypted clients.
     """
 
     def __init__(
@@ -46,12 +50,16 @@ class MemberRun(Closeable):
         config: NodeConfig,
         cluster: ClusterConfig,
         member_id: int,
+        certificate: ServerCertificate | None = None,
         *,
         replica: Replica | None = None,
         on_replay: Callable[[int, int], None] | None = None,
     ) -> None:
         self._is_full = self._is_moved = False
+        self._settle_s = SETTLE_TIMEOUTS * cluster.election_timeout_ns / 1e9
         self._addresses = _addresses(cluster)
+        own = cluster.member(member_id)
+        self._pems = [read_pem(file) for file in (cluster.ca, own.certificate, own.key)]
         self.status: dict[str, Any] = {}
         """The last status that was reported."""
         with ExitStack() as stack:
@@ -59,7 +67,7 @@ class MemberRun(Closeable):
             if replica is None or not _continue_replay(replica, config, self._writer.position.index):
                 replica, _ = recover_replica(config, on_replay)
             _check_logic_version(config, replica)
-            self._resources = NodeResources(stack, config, cluster.cluster_id)
+            self._resources = NodeResources(stack, config, cluster.cluster_id, certificate)
             retention = start_retention(stack, config, log)
             self._watchdog = self._resources.watchdog(self._writer, self._set_moved, retention)
             self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id)
@@ -72,7 +80,7 @@ class MemberRun(Closeable):
         """Run until `stopping` is set, and return 0; or until the member has fallen behind, and return the index
         through which it must copy blocks. Raises the member's failure.
         """
-        agent = _AgentThread(self._native.run)
+        agent, marker = _AgentThread(self._native.run), SyncMarker(self._writer.folder, self._settle_s)
         try:
             while agent.is_alive():
                 if stopping.wait(CHECKPOINT_INTERVAL_S):
@@ -82,8 +90,7 @@ class MemberRun(Closeable):
                 log_notices(self._native.take_notices())
                 self.status = self._reports.publish(self._native)
                 set_status(self.status)
-                if self._reports.is_in_sync:
-                    mark_in_sync(self._writer.folder)
+                marker.update(seems_in_sync=self._reports.is_in_sync)
                 self._watchdog.do_work()
         except BaseException:
             self._set_full(True)  # checkpoints have ended, so a leader must hand over without draining
@@ -106,6 +113,14 @@ class MemberRun(Closeable):
             self._addresses = addresses
             self._native.set_members(addresses)
         self._detector.set_peers(cluster)
+
+    def reload(self, config: NodeConfig, credentials: MemberCredentials, timeout_ms: int) -> None:
+        """Replace users and certificates, and wait up to the timeout for the agent. Another thread may be in `run`."""
+        if credentials.pems != self._pems:
+            self._native.replace_credentials(credentials.cluster_id, credentials.member_id, credentials.pems)
+            self._pems, self._detector.tls = credentials.pems, credentials.client_context
+        native_config = self._resources.native_config | native_users(config)
+        self._native.replace_users(native_config, _settings_digest(config), timeout_ms)
 
     def operate(self, operation: str, member_id: int) -> tuple[str, bool] | None:
         """Pass on an operator's request. Return None if it is accepted, else the reason and whether it is temporary."""
@@ -201,10 +216,10 @@ def _addresses(cluster: ClusterConfig) -> list[tuple[int, str]]:
 def _settings_digest(config: NodeConfig) -> int:
     """A digest of the settings that should not change when another member becomes the leader."""
     users = sorted(
-        (user.name, user.key, int(user.roles), [list(user.owned(kind)) for kind in AssignedKind])
+        (user.name, user.key, user.retiring_key, int(user.roles), [list(user.owned(kind)) for kind in AssignedKind])
         for user in config.users
     )
-    settings = (config.key, users, config.listed_users_only, config.session_expiry_ns)
+    settings = (config.key, config.retiring_key, users, config.listed_users_only, config.session_expiry_ns)
     return int.from_bytes(hashlib.sha256(repr(settings).encode()).digest()[:8])
 
 

@@ -2,13 +2,13 @@
 
 import re
 import socket
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import ip_address
 from pathlib import Path
 from typing import Annotated, Any
 
-from seriatim._common.validation import Range, check_keys, check_types, from_table, path_in
+from seriatim._common.validation import Range, check_keys, check_reloadable, check_types, from_table, path_in
 from seriatim.auth.keys import check_channel
 from seriatim.cluster.clients import venue_config, watch_of
 from seriatim.cluster.file_watch import ClusterView
@@ -41,6 +41,11 @@ class Tls:
 
     def __post_init__(self) -> None:
         check_types(self, "[tls]")
+
+
+def certificate_files(tls: Tls | None) -> list[Path]:
+    """Return the files whose certificates can expire."""
+    return [] if tls is None else [file for file in (tls.certificate, tls.authorities) if file is not None]
 
 
 def address_of(text: str) -> tuple[str, int]:
@@ -100,9 +105,11 @@ def open_listening_socket(text: str) -> socket.socket:
 def read_venue(path: Path, settings: Mapping[str, Any], aeron_dir: str) -> ClientConfig:
     """Parse the table [venue] of the file at `path`, with `aeron_dir` as the default. Raises ConfigError."""
     table = settings.get("venue", {})
-    check_keys(table, VENUE_FIELDS | {"key-file", "cluster"}, "[venue]")
+    check_keys(table, VENUE_FIELDS | {"key-file", "tls-ca-file", "cluster"}, "[venue]")
     overrides = {name.replace("-", "_"): table[name] for name in table.keys() & VENUE_FIELDS}
     key_file = path_in(path.parent, "[venue]: key-file", table["key-file"]) if "key-file" in table else None
+    if "tls-ca-file" in table:
+        overrides["tls_ca_file"] = path_in(path.parent, "[venue]: tls-ca-file", table["tls-ca-file"])
     try:
         if "cluster" in table and table.keys() & {"ingress", "members"}:
             raise ConfigError("cluster names the members; remove ingress and members")
@@ -163,9 +170,17 @@ def check_distinct(*addresses: str | None) -> None:
         seen.add((host, port))
 
 
-def read_pem(path: Path) -> bytes:
-    """Read a PEM file, without zero bytes, because the contents are passed as a C string. Raises ConfigError."""
-    try:
-        return path.read_bytes().replace(b"\0", b"")
-    except OSError as error:
-        raise ConfigError(f"{path} cannot be read: {error.strerror}") from error
+def cluster_file_of(venue: ClientConfig) -> Path | None:
+    """Return the cluster file that `venue` follows, if any."""
+    watch = watch_of(venue)
+    return None if watch is None else watch.cluster.file
+
+
+def check_gateway_reload(old: Any, new: Any, reloadable: Collection[str]) -> None:
+    """Raise ConfigError if a gateway's settings differ in more than `reloadable` and the venue's key."""
+    file = cluster_file_of(old.venue)
+    watched = {"members", "recorders", "publishers"} if file and file == cluster_file_of(new.venue) else set[str]()
+    check_reloadable(old, new, {"venue", *watched, *reloadable})
+    check_reloadable(old.venue, new.venue, {"key", *watched})
+    if (old.tls is None) != (new.tls is None):
+        raise ConfigError("adding or removing [tls] needs a restart")

@@ -3,7 +3,8 @@
 import resource
 import socket
 
-from seriatim.gateways.settings import Tls, open_listening_socket, read_pem
+from seriatim.auth.certificates import read_pem
+from seriatim.gateways.settings import Tls, open_listening_socket
 
 
 def nonblocking_listener(text: str) -> socket.socket:

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 
 from seriatim._common.log import Log
+from seriatim._core.tls import ServerCertificate
 from seriatim.aeron import Aeron, Counter
 from seriatim.config import FOLLOW_STREAM, RecorderConfig
 from seriatim.errors import ServiceTaken
@@ -43,6 +44,11 @@ class Endpoints:
         """Serve followers. Return True if any work was done."""
         return self._replay is not None and self._replay.do_work()
 
+    def set_users(self, config: RecorderConfig) -> None:
+        """Accept the keys in `config`."""
+        if self._replay is not None:
+            self._replay.set_users(config)
+
     def close_removed_segments(self) -> None:
         """Free the disk space of truncated segments."""
         if self._replay is not None:
@@ -61,13 +67,23 @@ class EndpointOpener:
     """
 
     def __init__(
-        self, config: RecorderConfig, cluster_id: bytes, replica: LedgerReplica, may_be_stale: Callable[[], bool]
+        self,
+        config: RecorderConfig,
+        cluster_id: bytes,
+        replica: LedgerReplica,
+        may_be_stale: Callable[[], bool],
+        certificate: ServerCertificate | None,
     ) -> None:
+        self._certificate = certificate
         self._may_be_stale = may_be_stale
         self._config = config
         self._replica = replica
         self._cluster_id = cluster_id
         self._open_guard = ChannelOpenGuard(f"followers cannot be served on {', '.join(config.serve)}")
+
+    def set_users(self, config: RecorderConfig) -> None:
+        """Accept the keys in `config` on later drivers."""
+        self._config = config
 
     def __call__(self, aeron: Aeron, stack: ExitStack) -> Endpoints:
         counters = aeron.add_counters(RECORDER, COUNTERS, self._cluster_id)
@@ -78,5 +94,7 @@ class EndpointOpener:
     def _serve(self, aeron: Aeron, stack: ExitStack) -> ReplayService:
         lock_channels(stack, FOLLOWERS, self._config.aeron_dir, self._config.serve)
         with self._open_guard.attempt():
-            service = ReplayService(aeron, self._config, self._cluster_id, self._replica, self._may_be_stale)
+            service = ReplayService(
+                aeron, self._config, self._cluster_id, self._replica, self._may_be_stale, certificate=self._certificate
+            )
             return stack.enter_context(service)

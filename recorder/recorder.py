@@ -8,6 +8,7 @@ journal ──▶ second engine ──▶ records ──▶ event log ──▶ 
 from pathlib import Path
 from typing import Any
 
+from seriatim.auth._tls import read_server_certificate, reload_server_certificate
 from seriatim.config import RecorderConfig, check_settings
 from seriatim.errors import PositionGone, ReplicaDiffers
 from seriatim.journal import HistoryTruncated
@@ -23,6 +24,7 @@ from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.resend_holds import ResendHolds
 from seriatim.sequencer.service.driver_link import DriverLink
 from seriatim.sequencer.service.lag import Lag
+from seriatim.sequencer.service.reload import check_reload
 
 
 class Recorder(LogBuilder):
@@ -40,8 +42,19 @@ class Recorder(LogBuilder):
         check_settings(config, RecorderConfig)
         super().__init__(config, on_progress=on_progress, stopped=stopped)
         self.config = config
+        self._certificate = read_server_certificate(config.tls_certificate, config.tls_key)
         self.events = 0
         """Events recorded since it was started."""
+
+    def reload(self, config: RecorderConfig) -> None:
+        """Replace the keys, users and certificate, and end the followers that have lost access. Call it between two
+        turns. Raises ConfigError, and changes nothing, if another setting differs.
+        """
+        check_reload(self.config, config)
+        reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
+        self.config = config
+        self._opener.set_users(config)
+        self._link.attempt(lambda endpoints: endpoints.set_users(config), None)
 
     @property
     def _snapshot_folder(self) -> Path:
@@ -104,7 +117,9 @@ class Recorder(LogBuilder):
         self._resend_holds = ResendHolds(self.config.log, self.config.fix_hold_ns)
         self.watch = HashChecker(self.live)  # `live` has the running node's counters
         self.watch.skip_lost_sample(self.config.journal)
-        opener = EndpointOpener(self.config, cluster_id, self._recording, lambda: self._is_stale)
+        self._opener = opener = EndpointOpener(
+            self.config, cluster_id, self._recording, lambda: self._is_stale, self._certificate
+        )
         self._link = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.who, opener))
 
     def _serve(self) -> bool:

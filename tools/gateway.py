@@ -22,9 +22,12 @@ from seriatim.gateways.http.keys import ApiKey, Scope, hash_of, new_secret, toml
 from seriatim.gateways.http.settings import LISTEN as HTTP_LISTEN
 from seriatim.gateways.http.settings import MARKET_LISTEN, HttpConfig
 from seriatim.gateways.http.settings import read_config as read_http_config
+from seriatim.gateways.settings import certificate_files, cluster_file_of
 from seriatim.marketdata import publishers_of
 from seriatim.tools.options.gateway_settings import SettingsFile
 from seriatim.tools.options.shared import FILE, client_options, driver_option, option
+from seriatim.tools.runtime.gateway_reload import serve_reloading
+from seriatim.tools.runtime.reload import Reloader
 from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.runtime.systemd import notify_ready
@@ -35,9 +38,12 @@ log = Log("seriatim.gateway")
 node_driver_option = driver_option("Directory of the node's media driver")
 
 
-def refuse_venue_options(cluster_file: Path | None, key_file: Path | None, user: str) -> None:
+def refuse_venue_options(
+    cluster_file: Path | None, key_file: Path | None, user: str, tls_ca_file: Path | None = None
+) -> None:
     """Raise UsageError for options that cannot be combined with --config."""
-    if given := [name for name, value in (("cluster", cluster_file), ("user", user), ("key-file", key_file)) if value]:
+    options = {"cluster": cluster_file, "user": user, "key-file": key_file, "tls-ca-file": tls_ca_file}
+    if given := [name for name, value in options.items() if value]:
         raise click.UsageError(f"with --config, set {' and '.join(given)} in the file's [venue] table")
 
 
@@ -80,6 +86,7 @@ def fix(
     cluster_file: Path | None,
     key_file: Path | None,
     user: str,
+    tls_ca_file: Path | None,
     aeron_dir: str,
     parent_exited: Callable[[], bool],
 ) -> None:
@@ -93,20 +100,46 @@ def fix(
       seriatim gateway fix
       seriatim gateway fix --config fix.toml
     """
-    if config_file is not None:
-        refuse_venue_options(cluster_file, key_file, user)
-        config = read_config(config_file, aeron_dir)
-    else:
-        venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user)
-        config = FixConfig(venue=venue, publishers=publishers_of(cluster_file) if cluster_file else ())
+
+    def read() -> FixConfig:
+        if config_file is not None:
+            refuse_venue_options(cluster_file, key_file, user, tls_ca_file)
+            return read_config(config_file, aeron_dir)
+        venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user, tls_ca_file=tls_ca_file)
+        return FixConfig(venue=venue, publishers=publishers_of(cluster_file) if cluster_file else ())
+
+    def with_options(config: FixConfig) -> FixConfig:
+        return replace(config, listen=listen or config.listen, market_data=market_data or config.market_data)
+
+    config = with_options(read())
     file = checked_settings_file(config_file, config.venue, aeron_dir)
     warn(*file.overrides("listen", "--listen", listen), *file.overrides("market-data", "--market-data", market_data))
-    config = replace(config, listen=listen or config.listen, market_data=market_data or config.market_data)
     if config.market_data == () or (config.market_data is None and config.listen != (LISTEN,)):
         warn(*file.unused_market_keys("market-data"))
+    run_fix(config, lambda: with_options(read()), config_file, parent_exited)
+
+
+def run_fix(
+    config: FixConfig, read: Callable[[], FixConfig], file: Path | None, parent_exited: Callable[[], bool]
+) -> None:
+    """Run a FIX gateway that serves the operator's requests, and reloads the settings that `read` returns."""
+
+    def reload() -> None:
+        gateway.reopen_messages()
+        gateway.reload(read())
+
     with stop_signals() as stopped, FixGateway(config) as gateway:
-        notify_ready()
-        gateway.run(lambda: stopped.is_set() or parent_exited())
+        reloader = Reloader(
+            "fix",
+            config.venue.aeron_dir,
+            reload,
+            files={"fix": file, "cluster": cluster_file_of(config.venue)},
+            certificates=lambda: certificate_files(gateway.config.tls),
+            commands=gateway.operations.commands,
+        )
+        with reloader:
+            notify_ready()
+            gateway.run(reloader.polling(lambda: stopped.is_set() or parent_exited()))
 
 
 @command.command("http")
@@ -124,6 +157,7 @@ def http(
     cluster_file: Path | None,
     key_file: Path | None,
     user: str,
+    tls_ca_file: Path | None,
     aeron_dir: str,
     parent_exited: Callable[[], bool],
 ) -> None:
@@ -139,13 +173,13 @@ def http(
     from seriatim.gateways.http.server import serve  # noqa: PLC0415 - FastAPI takes long to load
 
     if config_file is not None:
-        refuse_venue_options(cluster_file, key_file, user)
+        refuse_venue_options(cluster_file, key_file, user, tls_ca_file)
         config = read_http_config(config_file, aeron_dir)
     else:
         secret = new_secret()
         click.echo(f"API key for this run: {secret}")
-        venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user)
-        api_key = ApiKey(name="first", hash=hash_of(secret), scopes=frozenset((Scope.TRADE, Scope.OPERATE)))
+        venue = venue_config(cluster_file, aeron_dir=aeron_dir, key_file=key_file, user=user, tls_ca_file=tls_ca_file)
+        api_key = ApiKey(name="first", hash=hash_of(secret), scopes=frozenset((Scope.TRADE, Scope.ADMINISTER)))
         config = HttpConfig(
             venue=venue,
             keys=(api_key,),
@@ -160,8 +194,14 @@ def http(
     )
     if config.market_listen is None and config.listen != HTTP_LISTEN:
         warn(*file.unused_market_keys("market-listen"))
-    with stop_signals() as stopped:
-        serve(config, lambda: stopped.is_set() or parent_exited(), lambda _: notify_ready())
+
+    def read_again() -> HttpConfig:
+        if config_file is None:
+            return replace(config, venue=replace(config.venue, key=b"", key_file=key_file))
+        new = read_http_config(config_file, aeron_dir)
+        return replace(new, listen=listen or new.listen, market_listen=market_data or new.market_listen)
+
+    serve_reloading("http", serve, config, read_again, file=config_file, parent_exited=parent_exited)
 
 
 @command.command("grpc")
@@ -202,8 +242,12 @@ def grpc(
         warn(f"user and key-file in {config_file} have no effect: each client logs on with its own key")
     if listen is not None:
         config = replace(config, listen=listen)
-    with stop_signals() as stopped:
-        serve(config, lambda: stopped.is_set() or parent_exited(), lambda _: notify_ready())
+
+    def read_again() -> GrpcConfig:
+        new = config if config_file is None else read_grpc_config(config_file, aeron_dir)
+        return replace(new, listen=listen or new.listen)
+
+    serve_reloading("grpc", serve, config, read_again, file=config_file, parent_exited=parent_exited)
 
 
 @command.command("key")

@@ -1,14 +1,14 @@
 """`seriatim node`: run a node."""
 
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import click
 
 from seriatim._common.limits import ORDERS_MAX
-from seriatim.auth.keys import read_key
-from seriatim.auth.users import read_users
+from seriatim.auth.users import read_credentials
 from seriatim.config import NodeConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
@@ -22,15 +22,17 @@ from seriatim.tools.options.shared import (
     durability_option,
     option,
     segment_option,
+    server_tls_options,
     user_options,
 )
 from seriatim.tools.output import progress
+from seriatim.tools.runtime.reload import Reloader
 from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.runtime.systemd import notify_ready
 
 POLL_S = 0.25
-"""Interval between checks for a stop signal."""
+"""Interval between checks for a stop signal or a reload."""
 
 
 @click.command("node")
@@ -62,6 +64,7 @@ POLL_S = 0.25
     help="Use the standalone driver (`seriatim driver`) in --aeron-dir instead of an embedded one.",
 )
 @user_options("clients")
+@server_tls_options
 @beyond_loopback_option
 @option("--low-latency", is_flag=True, help="Busy-spin when idle: lowest latency, but uses at least one core.")
 @option(
@@ -116,7 +119,7 @@ def command(
     """Run a node on the journal in directory JOURNAL, which is created if missing. With --cluster, run a member.
 
     The node replays the journal and then accepts commands until SIGINT or SIGTERM. It finishes the commands that it has
-    accepted and prints its final state.
+    accepted and prints its final state. SIGHUP reloads its keys, users and certificates.
 
     \b
     Examples:
@@ -133,19 +136,25 @@ def command(
         ingress=placement.ingress,
         aeron_dir=placement.aeron_dir,
         own_driver=not outside_driver,
-        key=read_key(key_file),
-        users=read_users(users_file),
+        **read_credentials(key_file, users_file),
         segment_bytes=segment_mib << 20,
         session_expiry_ns=session_expiry_s * 1_000_000_000,
         **settings,
     )
-    with stop_signals() as stopped:
+
+    def reload() -> None:
+        node.reload(replace(config, **read_credentials(key_file, users_file)))
+
+    files = {"key": key_file, "users": users_file, "cluster": cluster_file}
+    certificates = list(filter(None, [*placement.certificates, config.tls_certificate]))
+    reloader = Reloader("node", config.aeron_dir, reload, files=files, certificates=lambda: certificates)
+    with stop_signals() as stopped, reloader:
         with progress("recovering", last_seq(config.journal)) as advance_to:
             node = placement.create(config, on_replay=lambda _, seq: advance_to(seq))
             node.start()
         notify_ready()
         while not stopped.is_set() and not node.wait(POLL_S) and not parent_exited():
-            pass
+            reloader.poll()
         return node.stop().as_dict()
 
 

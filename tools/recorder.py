@@ -3,13 +3,13 @@
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import click
 
-from seriatim.auth.keys import read_key
-from seriatim.auth.users import read_users
+from seriatim.auth.users import read_credentials
 from seriatim.cluster.config import load_cluster
 from seriatim.config import RecorderConfig
 from seriatim.errors import ConfigError
@@ -25,9 +25,11 @@ from seriatim.tools.options.shared import (
     channels_option,
     driver_option,
     option,
+    server_tls_options,
     user_options,
 )
 from seriatim.tools.output import progress
+from seriatim.tools.runtime.reload import Reloader
 from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.runtime.systemd import notify_ready
@@ -46,6 +48,7 @@ from seriatim.tools.runtime.systemd import notify_ready
 @driver_option("Directory of the node's media driver, which may start later or restart")
 @channels_option("--serve", description="Aeron channel for followers' requests")
 @user_options("followers")
+@server_tls_options
 @beyond_loopback_option
 @option("--follower-mib-per-s", type=Integer(1), default=64, help="Rate limit per follower, in MiB/s.")
 @option("--segment-mib", type=Integer(1, 65_536), default=256, help="Event log segment size, in MiB.")
@@ -91,14 +94,14 @@ def command(
         serve, settings["aeron_dir"] = member_endpoints(cluster_file, settings["journal"], serve, settings["aeron_dir"])
     config = RecorderConfig(
         serve=() if once else serve,
-        key=read_key(key_file),
-        users=read_users(users_file),
+        **read_credentials(key_file, users_file),
         follower_bytes_per_s=follower_mib_per_s << 20,
         segment_bytes=segment_mib << 20,
         **settings,
     )
+    files = {"key": key_file, "users": users_file, "cluster": cluster_file}
     with stop_signals() as stopped:
-        return record(config, once, lambda: stopped.is_set() or parent_exited())
+        return record(config, once, lambda: stopped.is_set() or parent_exited(), files)
 
 
 def member_endpoints(file: Path, journal: Path, serve: tuple[str, ...], aeron_dir: str) -> tuple[tuple[str, ...], str]:
@@ -120,14 +123,22 @@ def member_endpoints(file: Path, journal: Path, serve: tuple[str, ...], aeron_di
     return channels, aeron_dir if is_given("aeron_dir") else member.aeron_dir or aeron_dir
 
 
-def record(config: RecorderConfig, once: bool, should_stop: Callable[[], bool]) -> dict[str, Any]:
+def record(
+    config: RecorderConfig, once: bool, should_stop: Callable[[], bool], files: dict[str, Path | None]
+) -> dict[str, Any]:
     """Run a recorder until `should_stop()` or, with `once`, until it has caught up. Return its statistics."""
-    end_seq = journal_end(config.journal)
+
+    def reload() -> None:
+        recorder.reload(replace(config, **read_credentials(files["key"], files["users"])))
+
+    end_seq, certificates = journal_end(config.journal), list(filter(None, [config.tls_certificate]))
+    reloader = Reloader("recorder", config.aeron_dir, reload, files=files, certificates=lambda: certificates)
     with ExitStack() as stack:
+        poll = should_stop if once else stack.enter_context(reloader).polling(should_stop)
         with progress("catching up", end_seq) as advance_to:
             recorder = stack.enter_context(Recorder(config, on_progress=advance_to, stopped=should_stop))
             start_s = time.monotonic()
-            recorder.catch_up(should_stop)
+            recorder.catch_up(poll)
             elapsed_s = time.monotonic() - start_s
         catch_up_stats = {
             "commands": recorder.recorded,
@@ -139,5 +150,5 @@ def record(config: RecorderConfig, once: bool, should_stop: Callable[[], bool]) 
             recorder.truncate_log()
         else:
             notify_ready()
-            recorder.run(should_stop)
+            recorder.run(poll)
     return {**recorder.state.as_dict(), "hashes_agreed": recorder.watch.agreed, "catching_up": catch_up_stats}

@@ -187,6 +187,7 @@ impl<T: Transport> Link<T> {
     }
 
     /// Adopts the longer lists of members and recorders in `config`. The transport must have routes for them.
+    /// It also adopts a new key.
     pub fn add_members(&mut self, config: Config) -> Result<(), Error> {
         if !config.members.starts_with(&self.config.members) || config.recorders < self.config.recorders {
             return Err(Error::InvalidArgument("new members and recorders must follow those that the link has".into()));
@@ -195,6 +196,7 @@ impl<T: Transport> Link<T> {
             connector.add_members(self.config.members.len()..config.members.len());
         }
         (self.config.members, self.config.recorders) = (config.members, config.recorders);
+        self.set_key(config.key);
         Ok(())
     }
 

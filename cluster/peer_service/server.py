@@ -16,6 +16,7 @@ import lmdb
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
+from seriatim._reload.apply import apply_for_member
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.peer_service.peer_claims import PeerClaims, StandbyClaims
 from seriatim.cluster.peer_service.protocol import (
@@ -30,6 +31,7 @@ from seriatim.cluster.peer_service.protocol import (
 from seriatim.cluster.peer_service.publisher_state import publisher_snapshot_path, publisher_snapshots
 from seriatim.cluster.peer_service.requests import OPERATIONS, RequestRelay
 from seriatim.cluster.peer_service.service import MESSAGE_BYTES_MAX, ServerSettings
+from seriatim.errors import ConfigError
 from seriatim.journal import JournalError, Meta
 from seriatim.journal.conversion import whole_log_end
 from seriatim.journal.format.layout import scan, snapshot_path
@@ -49,7 +51,8 @@ class PeerServer:
     def __init__(self, settings: ServerSettings, parent: socket.socket) -> None:
         self._parent, self._requests = parent, RequestRelay(parent)
         self._journal = Path(settings.journal)
-        self._tls = tls_context(Path(settings.certificate), Path(settings.key), Path(settings.ca), is_server=True)
+        self._tls_files = Path(settings.certificate), Path(settings.key), Path(settings.ca)
+        self._tls = tls_context(*self._tls_files, is_server=True)
         self._claims = PeerClaims(self._journal)
         self._standby_claims = StandbyClaims(self._journal)
         self._log = ThrottledLog("seriatim.cluster")
@@ -72,6 +75,8 @@ class PeerServer:
                 self._set_status(message)
 
     def _set_status(self, latest: Fields) -> None:
+        if latest["reloads"] != self._latest.get("reloads", 0):
+            self._reload_tls()
         self._latest = latest
         self._standby_claims.unlock_silent()
         status = latest["status"]
@@ -82,6 +87,17 @@ class PeerServer:
                 self._claims.update(peer["id"], is_connected=peer["connected"], checkpointed=peer["checkpointed"])
         except OSError as error:
             self._log.warning("cannot record what another member needs, so truncation may remove it", error=str(error))
+
+    def _reload_tls(self) -> None:
+        try:
+            self._tls = tls_context(*self._tls_files, is_server=True)
+        except ConfigError as error:
+            self._log.warning("the peer service keeps its previous certificate", error=str(error))
+
+    def _is_trusted(self, connection: ssl.SSLSocket) -> bool:
+        """False if a reload has removed an authority since the handshake. A peer then connects again."""
+        old, new = connection.context, self._tls
+        return old is new or set(old.get_ca_certs(binary_form=True)) <= set(new.get_ca_certs(binary_form=True))
 
     def _accept(self, listener: socket.socket) -> None:
         try:
@@ -110,6 +126,8 @@ class PeerServer:
                 self._authorize(names)
                 while True:
                     request, _ = receive_message(connection.recv_into, REQUEST_BYTES_MAX)
+                    if not self._is_trusted(connection):
+                        return None
                     is_member = self._authorize(names)
                     if is_member and request.get("get") == "watch":
                         return self._pass_to_member(connection, request)
@@ -160,6 +178,8 @@ class PeerServer:
                 return {"status": latest["status"], "age_ms": round(1e3 * (time.monotonic() - latest["at"]))}, b""
             case {"do": str(operation), "member": int(member)} if operation in OPERATIONS and 0 <= member < 1 << 63:
                 return self._requests.forward(operation, member), b""
+            case {"do": "change", "change": dict(fields)}:
+                return {"outcomes": apply_for_member(fields, os.getppid())}, b""
             case {"get": "inventory"}:
                 return self._inventory() | {"publisher_snapshots": sorted(publisher_snapshots(self._journal))}, b""
             case {"get": "end"}:

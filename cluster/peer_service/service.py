@@ -62,6 +62,8 @@ class PeerService(Closeable):
         self._member = cluster.node(member_id)
         self._log = Log("seriatim.cluster")
         tls_context(self._member.certificate, self._member.key, cluster.ca, is_server=True)
+        self.reloads = 0
+        """Increment it to make the child read its certificate files again."""
         self._watchers = Watchers()
         self._listener = _listen(self._member)
         try:
@@ -127,7 +129,8 @@ class PeerService(Closeable):
             with contextlib.suppress(OSError):  # tried again after the interval
                 self._start()
         with contextlib.suppress(OSError):  # the next status replaces one that is dropped
-            self._channel.send(json.dumps({"status": status, "at": time.monotonic(), "names": self._names()}).encode())
+            latest = {"status": status, "at": time.monotonic(), "names": self._names(), "reloads": self.reloads}
+            self._channel.send(json.dumps(latest).encode())
 
     def _respond(self, request: Fields, operate: Operate | None) -> None:
         result = NOT_RUNNING

@@ -77,6 +77,13 @@ class Source(Closeable):
         """Make an operator's request. Return `refused`, a reason or None, and `temporary`, true if a retry may work."""
         return self._request(do=operation, member=member_id)[0]
 
+    def change(self, fields: Fields) -> list[list[Any]]:
+        """Apply a change of settings on the member's machine, and return the fields of each outcome."""
+        response, _ = self._request(do="change", change=fields)
+        if "refused" in response:
+            raise CopyFailed(response["refused"])
+        return response["outcomes"]
+
     def log_end(self) -> Position:
         """The end of the member's log, with the blocks that it does not know to be committed. It has no hash."""
         return Position(**self._request(get="end")[0])

@@ -157,6 +157,11 @@ impl Consensus {
         &self.config
     }
 
+    /// Replaces the digest that this member reports, after a reload.
+    pub fn set_settings_digest(&mut self, digest: u64) {
+        self.config.settings_digest = digest;
+    }
+
     /// Returns the current term.
     pub fn term(&self) -> u64 {
         self.raft.raft.term

@@ -5,12 +5,15 @@ from decimal import Decimal
 from typing import Self
 
 from seriatim.engine.bodies import command_body, template_of
+from seriatim.engine.calendar_commands import CalendarCommand
 from seriatim.engine.commands import (
+    AmendInstrument,
     BustTrade,
     CancelOrder,
     ClearSchedule,
     Command,
     ConfigureSession,
+    DelistInstrument,
     Instrument,
     MassCancel,
     NewOrder,
@@ -35,7 +38,9 @@ from seriatim.engine.queue import QueuePosition
 from seriatim.engine.reference import (
     administration,
     auction,
+    calendars,
     cancelling,
+    life_cycle,
     ownership,
     phases,
     queries,
@@ -76,7 +81,15 @@ class ReferenceEngine:
     def follow_logic(self, version: int) -> None:
         state = self._state
         if (version < 5 and state.users) or (
-            version < 7 and (state.tenants or state.statuses or state.skipped_trade_ids)
+            version < 7
+            and (
+                state.tenants
+                or state.statuses
+                or state.calendars
+                or state.calendar_draft
+                or state.skipped_trade_ids
+                or state.retired
+            )
         ):
             raise FieldOutOfRangeError(
                 "logic_version", version, "a version that supports the existing users and tenants"
@@ -92,6 +105,9 @@ class ReferenceEngine:
 
     def set_listed(self, user: str, *, listed: bool) -> bool:
         return user_status.set_listed(self._state, user, listed=listed)
+
+    def clear_assignments(self) -> None:
+        self._state.assigned = []
 
     def assign(self, user: str, kind: int, first: int, last: int) -> bool:
         return ownership.assign(self._state, user, AssignedKind(kind), first, last)
@@ -231,6 +247,10 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int)
             cancelling.mass_cancel(state, session, command)
         case Instrument():
             administration.define(state, session, command)
+        case AmendInstrument():
+            life_cycle.amend(state, session, command)
+        case DelistInstrument():
+            life_cycle.delist(state, session, command)
         case ConfigureSession():
             risk.configure_session(state, session, command)
         case SetInstrumentRules():
@@ -243,6 +263,8 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int)
             phases.schedule_phase(state, session, command)
         case ClearSchedule():
             phases.clear_schedule(state, session, command)
+        case _ if isinstance(command, CalendarCommand):
+            calendars.execute(state, session, command)
         case BustTrade():
             administration.bust(state, command)
         case SetLimits():

@@ -52,6 +52,9 @@ pub const GRACE_PERIODS: u32 = 6;
 /// A session can request that only `ConfigureSession`, and not a logon, ends its grace period.
 pub const CONFIRMED_LOGONS: u32 = 7;
 
+/// A session can exempt its GoodTillCancel and GoodTillDate orders from the cancel at the end of a logon.
+pub const KEEP_GOOD_TILL: u32 = 7;
+
 /// A cancel or replace can address its order by order id, and state the instrument, side and terms that it expects.
 pub const ORDER_ADDRESSING: u32 = 7;
 
@@ -70,8 +73,20 @@ pub const TENANTS: u32 = 7;
 /// A session with a name, a position or a kill switch does not expire.
 pub const PERSISTENT_SESSIONS: u32 = 7;
 
+/// Instruments can follow trading calendars.
+pub const CALENDARS: u32 = 7;
+
+/// Adds the times in force `AtTheOpening` and `AtTheClose`.
+pub const AUCTION_ORDERS: u32 = 7;
+
 /// A restore opens a generation, whose order and trade ids skip ahead.
 pub const GENERATIONS: u32 = 7;
+
+/// Assignments of accounts and self-trade groups can be cleared within an epoch.
+pub const REASSIGNMENT: u32 = 7;
+
+/// An instrument can be amended and delisted.
+pub const LIFE_CYCLES: u32 = 7;
 
 /// The schema version that introduced keys. From [`KEYS_ACROSS_SCHEMAS`] on, a keyed command is checksummed as if its
 /// header had this version. A sender that must also be recognised under older logic versions puts it in the header.

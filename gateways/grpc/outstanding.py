@@ -43,6 +43,8 @@ class OutstandingLogons:
         self._requested: set[int] = set()  # correlation ids
         self._open: dict[int, int] = {}  # session epochs, by session
         self._disconnecting: dict[int, int] = {}
+        self.is_locked_out = False
+        """True if the node has ended the last logon, because a key was revoked or a user disabled."""
 
     def __bool__(self) -> bool:
         return bool(self._requested or self._open or self._disconnecting)
@@ -65,8 +67,10 @@ class OutstandingLogons:
                 self._requested.discard(frame.correlation_id)
                 self._open[frame.session] = frame.session_epoch
             case SessionClosed() | Refused(number=0, reason=RefusalReason.STALE_EPOCH | RefusalReason.NOT_LOGGED_ON):
-                self._open.pop(frame.session, None)
+                was_open = self._open.pop(frame.session, None) is not None
                 self._disconnecting.pop(frame.session, None)
+                if was_open and isinstance(frame, Refused) and frame.reason == RefusalReason.NOT_LOGGED_ON:
+                    self.is_locked_out = not self
             case Refused():
                 self._requested.discard(frame.number)
             case Challenge():  # from a new node, or a leader that has stepped down

@@ -7,7 +7,7 @@ node, which then disconnects it like any slow consumer. While the node does not 
 import asyncio
 import time
 from collections.abc import Callable
-from contextlib import closing, suppress
+from contextlib import closing, nullcontext, suppress
 from typing import Any
 
 import grpc
@@ -20,10 +20,11 @@ from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, un
 from seriatim.aeron import Aeron, AeronError
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.gateways.grpc.connection import VenueConnection, is_heartbeat, read_connect
+from seriatim.gateways.grpc.credentials import CertificateRevoked, ServerCredentials
 from seriatim.gateways.grpc.quota import ConnectionQuota, QuotaExceeded
 from seriatim.gateways.grpc.routes import VenueRoutes
-from seriatim.gateways.grpc.settings import GrpcConfig
-from seriatim.gateways.settings import Tls, address_of, read_pem
+from seriatim.gateways.grpc.settings import RELOADABLE, GrpcConfig
+from seriatim.gateways.settings import address_of, check_gateway_reload
 from seriatim.metrics.counters import Counts
 
 log, throttled_log = Log("seriatim.grpc"), ThrottledLog("seriatim.grpc")
@@ -58,16 +59,37 @@ def server_options() -> list[tuple[str, int]]:
     ]
 
 
-def serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str], None] = lambda _: None) -> None:
-    """Serve until `ended()` is true, and pass the address to `on_start`. Raises ConfigError if it cannot listen."""
-    asyncio.run(_serve(config, ended, on_start))
+OnReloadable = Callable[[Callable[[GrpcConfig], None]], None]
 
 
-async def _serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str], None]) -> None:
+def serve(
+    config: GrpcConfig,
+    ended: Callable[[], bool],
+    on_start: Callable[[str], None] = lambda _: None,
+    *,
+    on_reloadable: OnReloadable = lambda _: None,
+) -> None:
+    """Serve until `ended()` is true, and pass the address to `on_start`. Raises ConfigError if it cannot listen.
+
+    `on_reloadable` receives a function that applies new settings or raises ConfigError. Call that from `ended`.
+    """
+    asyncio.run(_serve(config, ended, on_start, on_reloadable))
+
+
+async def _serve(
+    config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str], None], on_reloadable: OnReloadable
+) -> None:
+    def reload(new: GrpcConfig) -> None:
+        check_gateway_reload(config, new, RELOADABLE)
+        if credentials is not None and new.tls is not None:
+            credentials.reload(new.tls)
+
+    credentials = None if config.tls is None else ServerCredentials(config.tls)
     server = grpc.aio.server(options=server_options())
-    address = listen(server, config)
+    address = listen(server, config, credentials)
+    on_reloadable(reload)
     with Counts("grpc", address, config.venue.aeron_dir) as counts, closing(VenueRoutes(config.venue)) as routes:
-        relay = RelayService(config, routes, counts)
+        relay = RelayService(config, routes, counts, credentials)
         service, method = METHOD.removeprefix("/").split("/")
         handlers = {method: grpc.stream_stream_rpc_method_handler(relay.carry)}
         server.add_generic_rpc_handlers((grpc.method_handlers_generic_handler(service, handlers),))
@@ -83,25 +105,17 @@ async def _serve(config: GrpcConfig, ended: Callable[[], bool], on_start: Callab
             relay.close()
 
 
-def listen(server: Any, config: GrpcConfig) -> str:
+def listen(server: Any, config: GrpcConfig, credentials: ServerCredentials | None) -> str:
     """Bind the server and return its address. Raises ConfigError."""
     host, _ = address_of(config.listen)
     try:
-        if config.tls is None:
+        if credentials is None:
             port = server.add_insecure_port(config.listen)
         else:
-            port = server.add_secure_port(config.listen, credentials(config.tls))
+            port = server.add_secure_port(config.listen, credentials.for_port())
     except RuntimeError as error:
         raise ConfigError(f"cannot listen on {config.listen}: {error}; use another address") from error
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-
-
-def credentials(tls: Tls) -> Any:
-    """Load the server's certificate, and the authorities for client certificates. Raises ConfigError."""
-    authorities = None if tls.authorities is None else read_pem(tls.authorities)
-    return grpc.ssl_server_credentials(
-        [(read_pem(tls.key), read_pem(tls.certificate))], authorities, require_client_auth=authorities is not None
-    )
 
 
 class VenueUnavailable(SeriatimError):
@@ -115,7 +129,10 @@ class DrainTimeout(SeriatimError):
 class RelayService:
     """The handler of the `Carry` call."""
 
-    def __init__(self, config: GrpcConfig, routes: VenueRoutes, counts: Counts) -> None:
+    def __init__(
+        self, config: GrpcConfig, routes: VenueRoutes, counts: Counts, credentials: ServerCredentials | None
+    ) -> None:
+        self._credentials = credentials
         self._config, self._routes, self._counts = config, routes, counts
         self._aeron: Aeron | None = None
         self._quota = ConnectionQuota(config.connections_max)
@@ -143,7 +160,10 @@ class RelayService:
         """Relay one connection until either side ends it."""
         self._counts["connections"] += 1
         try:
-            await self._carry(requests, context)
+            async with nullcontext() if self._credentials is None else self._credentials.while_trusted(context):
+                await self._carry(requests, context)
+        except CertificateRevoked as error:
+            await context.abort(grpc.StatusCode.UNAUTHENTICATED, str(error))
         except QuotaExceeded as error:
             self._counts["refused"] += 1
             throttled_log.warning("a client was refused", why=str(error))
@@ -256,6 +276,8 @@ async def forward_responses(
             active_at = time.monotonic()
             if half_closed.is_set() and not all(map(is_heartbeat, responses)):
                 progress_at = active_at
+            if connection.logons.is_locked_out:
+                raise VenueUnavailable("the venue has ended this client's logons; call again, and log on")
         elif time.monotonic() - progress_at > DRAIN_TIMEOUT_S and half_closed.is_set():
             raise DrainTimeout
         elif not connection.is_connected:

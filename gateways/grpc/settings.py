@@ -11,6 +11,7 @@ from seriatim.gateways.settings import Tls, is_beyond_loopback, read_tls, read_v
 
 LISTEN = "127.0.0.1:9321"
 CONNECTIONS_MAX = 64
+RELOADABLE = {"tls"}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -20,8 +20,11 @@ from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.page import PageRoutes
 from seriatim.gateways.http.responses import MODEL, error_response
+from seriatim.gateways.http.routes.administration import AdministrationRoutes
+from seriatim.gateways.http.routes.history import HistoryRoutes
 from seriatim.gateways.http.routes.market import MarketRoutes
 from seriatim.gateways.http.routes.operations import OperationRoutes
+from seriatim.gateways.http.routes.order_entry import OrderEntryRoutes
 from seriatim.gateways.http.routes.stream import StreamRoutes
 from seriatim.gateways.http.routes.trading import TradingRoutes
 from seriatim.gateways.http.settings import HttpConfig
@@ -34,27 +37,32 @@ EMPTY_BODIES = (b"", b"{}", b"null")
 DESCRIPTION = """
 Order entry, executions and market data of a venue. An order is on the venue's disk before its response is sent.
 
-Every request needs an API key: `Authorization: Bearer KEY`. Errors have a stable code (`error`) for programs and a
-text (`message`) for people.
+Requests need an API key, `Authorization: Bearer KEY`, unless the operator has made market data public. Errors have a
+stable code (`error`) for programs and a text (`message`) for people.
+
+The WebSocket `/trade` takes a `TradeRequest` or a list of them, and responds with a `TradeResponse` for each. The
+WebSocket `/stream` sends orders and executions. Both take the parameter `cancel_on_disconnect`, in seconds.
 """
 
 
 def make_app(
-    config: HttpConfig, venue: VenueLink, bodies: BodyReader, market_data: MarketDataServer
+    config: HttpConfig, venue: VenueLink, bodies: BodyReader, market_data: MarketDataServer, auth: Authenticator
 ) -> tuple[ASGIApp, FastPath]:
     """Build the application and the fast path for orders. `venue` must be connected; the caller manages `bodies` and
     `market_data`.
     """
-    auth = Authenticator(config.keys)
     trading = TradingRoutes(auth, venue, bodies)
     # FastAPI's documentation pages load third-party scripts, which could read API keys.
     app = FastAPI(title="Seriatim", version="1", description=DESCRIPTION, docs_url=None, redoc_url=None)
     app.router.redirect_slashes = False  # /orders/ may be /orders/ID without its id
     input_checks = [Depends(_input_check(bodies))]
     app.include_router(trading.router, dependencies=input_checks)
-    market = MarketRoutes(auth, market_data, config)
+    market = MarketRoutes(auth, market_data, config, venue)
     app.include_router(market.router, dependencies=input_checks)
     app.include_router(StreamRoutes(auth, venue).router)
+    app.include_router(OrderEntryRoutes(auth, venue).router)
+    app.include_router(HistoryRoutes(auth, venue).router, dependencies=input_checks)
+    app.include_router(AdministrationRoutes(auth, venue, bodies).router, dependencies=input_checks)
     operations = OperationRoutes(auth, config.venue)
     app.include_router(operations.router, dependencies=input_checks)
     app.include_router(PageRoutes(market.address).router)
@@ -72,7 +80,8 @@ def make_app(
 
 def check_parameters(request: Request) -> None:
     """Refuse a query parameter that the route does not have, or that has two values. Raises HttpError."""
-    parameters = [field.alias for field in request.scope["route"].dependant.query_params]
+    fields = request.scope["route"].dependant.query_params  # each is one parameter, or a model of several
+    parameters = [name for each in fields for name in getattr(each.field_info.annotation, "model_fields", [each.alias])]
     for name in request.query_params:
         if name not in parameters:
             hint = f"its parameters are: {', '.join(parameters)}" if parameters else "it takes none"
@@ -110,8 +119,9 @@ def _complete_openapi(app: FastAPI) -> None:
     """Complete the OpenAPI description with the bodies that handlers parse themselves."""
     description = app.openapi()  # FastAPI caches and serves this object
     components = description["components"]
-    _, bodies = models_json_schema([(schema.NewOrder, "validation"), (schema.Change, "validation")], ref_template=MODEL)
-    components["schemas"].update(bodies["$defs"])
+    models = schema.TradeRequest, schema.TradeResponse  # they refer to the bodies of orders and changes
+    _, bodies = models_json_schema([(model, "validation") for model in models], ref_template=MODEL)
+    components["schemas"] = bodies["$defs"] | components["schemas"]
     for model in components["schemas"].values():
         for field in model.get("properties", {}).values():
             field.pop("default", None)  # openapi-typescript makes a field with a default a required one

@@ -1,5 +1,7 @@
 """Authentication, authorization and rate limiting of requests."""
 
+import asyncio
+
 from starlette.requests import HTTPConnection
 
 from seriatim.gateways.http.errors import HttpError
@@ -11,21 +13,40 @@ from seriatim.gateways.http.venue_link import Owner
 Headers = list[tuple[bytes, bytes]]
 """ASGI headers, with lower-case names."""
 USER_SESSION_NAME = "http"
+IMPLIED = {Scope.TRADE: Scope.READ, Scope.ADMINISTER: Scope.OPERATE}
 
 
 class KeyHolder:
     """The holder of an API key, with that key's scopes and rate limits."""
 
     def __init__(self, key: ApiKey) -> None:
+        self.revoked = asyncio.Event()
+        """Set once a reload has removed the key, taken a scope from it, or given it another owner."""
+        self._configure(key)
+
+    def update(self, key: ApiKey | None) -> None:
+        """Apply the key's reloaded settings, or revoke this holder."""
+        if key is None or owner_of(key) != self.owner or not self.allowed <= KeyHolder(key).allowed:
+            self.revoked.set()
+        elif key != self.key:
+            self._configure(key)
+
+    def check_not_revoked(self) -> None:
+        """Raise HttpError if the key was revoked after the request or the WebSocket had begun."""
+        if self.revoked.is_set():
+            raise HttpError(401, "wrong_key", "this API key has been revoked or changed")
+
+    def _configure(self, key: ApiKey) -> None:
         self.key, self.owner = key, owner_of(key)
-        self.allowed = key.scopes | ({Scope.READ} if Scope.TRADE in key.scopes else set())
-        """The effective scopes: `trade` implies `read`."""
+        self.allowed = key.scopes | {IMPLIED[scope] for scope in key.scopes if scope in IMPLIED}
+        """The effective scopes."""
         self.may_trade = Scope.TRADE in key.scopes
         self.is_limited = bool(key.requests_per_second or key.orders_per_second)
         self._requests, self._orders = Throttle(key.requests_per_second), Throttle(key.orders_per_second)
 
     def check_scope(self, scope: Scope | None) -> None:
         """Raise HttpError unless the key has this scope. None accepts any key."""
+        self.check_not_revoked()
         if scope is not None and scope not in self.allowed:
             raise HttpError(403, "not_allowed", f"this key lacks the scope '{scope}'")
 
@@ -36,6 +57,7 @@ class KeyHolder:
 
     def take_orders(self, count: int) -> None:
         """Count new or changed orders. Raises HttpError, and counts none, if they exceed the rate limit."""
+        self.check_not_revoked()
         limit = self.key.orders_per_second
         if 0 < limit < count:  # waiting would not help
             raise HttpError(422, "too_many_orders", f"this key may send {limit} orders a second; send shorter lists")
@@ -51,6 +73,15 @@ class Authenticator:
         self._by_header: dict[bytes, KeyHolder] = {}
         """Cache of Authorization headers that have authenticated before, which covers most requests."""
 
+    def replace_keys(self, keys: tuple[ApiKey, ...]) -> None:
+        """Accept only these keys from now on."""
+        by_hash = {key.hash: key for key in keys}
+        for key_hash, caller in self._callers.items():
+            caller.update(by_hash.get(key_hash))
+        kept = {key_hash: caller for key_hash, caller in self._callers.items() if not caller.revoked.is_set()}
+        self._callers = {key.hash: kept.get(key.hash) or KeyHolder(key) for key in keys}
+        self._by_header.clear()
+
     def authorize(self, connection: HTTPConnection, scope: Scope | None) -> KeyHolder:
         """Authenticate a request, check its scope (None accepts any key) and count it. Raises HttpError."""
         return _admit(self._authenticate(connection), scope)
@@ -60,6 +91,13 @@ class Authenticator:
         caller = self._authenticate(connection)
         caller.check_scope(Scope.TRADE)
         return caller
+
+    def owner_named(self, name: str) -> Owner:
+        """Return the owner of the key with this name. Raises HttpError."""
+        for caller in self._callers.values():
+            if caller.key.name == name:
+                return caller.owner
+        raise HttpError(404, "unknown_key", f"this gateway has no API key with the name {name!r}")
 
     def cached(self, value: bytes) -> KeyHolder | None:
         """Return the caller of an Authorization header that has authenticated before. Checks neither scope nor rate."""

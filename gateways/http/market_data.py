@@ -25,6 +25,7 @@ from seriatim.gateways.http.settings import LISTEN, MARKET_LISTEN, HttpConfig
 from seriatim.gateways.market_feed import MarketFeed
 from seriatim.gateways.settings import address_of, market_source
 from seriatim.gateways.sockets import nonblocking_listener, raise_open_file_limit, tls_pems
+from seriatim.gateways.tls import LoadedTls
 
 log = Log("seriatim.http")
 
@@ -53,15 +54,15 @@ class MarketDataServer:
 
     def __enter__(self) -> Self:
         config = self._config
-        read_keys = [key for key in config.keys if key.scopes & {Scope.READ, Scope.TRADE}]
-        key_hashes = [bytes.fromhex(key.hash) for key in read_keys]
+        key_hashes = _reading_hashes(config)
         tls = None if config.tls is None else tls_pems(config.tls)
         raise_open_file_limit()
         listener = self._listener()
         if listener is not None:
             self.address = address_of(config.market_listen or MARKET_LISTEN)[0], listener.getsockname()[1]
         descriptor = None if listener is None else listener.detach()
-        self._gateway = MarketGateway(descriptor, tls, key_hashes, config.market_per_second)
+        public = config.public and (config.public.connections, config.public.connections_per_address)
+        self._gateway = MarketGateway(descriptor, tls, key_hashes, config.market_per_second, public)
         self._feed = MarketFeed(
             market_source(config.market_channel, config.publishers, config.venue),
             config.venue.aeron_dir,
@@ -84,6 +85,12 @@ class MarketDataServer:
             self._loop_thread.join()
         self._query_threads.shutdown()
         self._gateway.close()
+
+    def reload(self, config: HttpConfig, tls: LoadedTls | None) -> None:
+        """Replace the keys and the certificates. Raises ConfigError, and then changes nothing."""
+        if tls is not None:
+            self._gateway.replace_tls(tls.pems)
+        self._gateway.replace_keys(_reading_hashes(config))
 
     def _listener(self) -> Any:
         if self._config.market_listen is not None:
@@ -137,3 +144,7 @@ class MarketDataServer:
                 message = "no market data: the gateway receives nothing from a publisher (`seriatim marketdata`)"
                 raise HttpError(503, "no_market_data", message, retry_after_s=1.0)
             await asyncio.sleep(QUERY_RETRY_S)
+
+
+def _reading_hashes(config: HttpConfig) -> list[bytes]:
+    return [bytes.fromhex(key.hash) for key in config.keys if key.scopes & {Scope.READ, Scope.TRADE}]

@@ -5,7 +5,6 @@ import functools
 import gc
 import logging
 import socket
-import ssl
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -17,10 +16,12 @@ from seriatim._common.log import Log
 from seriatim._transport.recorder_connection import recorder_channel
 from seriatim.errors import NoAnswer
 from seriatim.gateways.http.app import make_app
-from seriatim.gateways.http.body import BodyReader
+from seriatim.gateways.http.auth import Authenticator
+from seriatim.gateways.http.body import BYTES_MAX, BodyReader
 from seriatim.gateways.http.connection import connection_class
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.metrics import RequestMetrics
+from seriatim.gateways.http.reload import GatewayReload
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
 from seriatim.gateways.settings import address_of, open_listening_socket, outage_timeout
@@ -31,6 +32,8 @@ log = Log("seriatim.http")
 POLL_INTERVAL_S = 0.05
 SHUTDOWN_TIMEOUT_S = 5
 """Time that the gateway waits at shutdown for requests in progress."""
+
+OnReloadable = Callable[[Callable[[HttpConfig], None]], None]
 
 
 class _Loop(uvloop.Loop):
@@ -55,9 +58,17 @@ class _Server(uvicorn.Server):
         yield
 
 
-def serve(config: HttpConfig, ended: Callable[[], bool], on_start: Callable[[str], None] = lambda _: None) -> None:
+def serve(
+    config: HttpConfig,
+    ended: Callable[[], bool],
+    on_start: Callable[[str], None] = lambda _: None,
+    *,
+    on_reloadable: OnReloadable = lambda _: None,
+) -> None:
     """Serve until `ended()` is true, and pass the address to `on_start`. Raises ConfigError if it cannot listen,
     SeriatimError if a single node is unreachable. It waits for a cluster's leader, and for a recorder.
+
+    `on_reloadable` receives a function that applies new settings or raises ConfigError. Call that from `ended`.
     """
     with (
         open_listening_socket(config.listen) as listener,
@@ -66,7 +77,7 @@ def serve(config: HttpConfig, ended: Callable[[], bool], on_start: Callable[[str
     ):
         host, port = listener.getsockname()[:2]
         with Counts("http", f"{host}:{port}", config.venue.aeron_dir) as counts:
-            runner.run(_serve(config, listener, ended, on_start, market_data=market_data, counts=counts))
+            runner.run(_serve(config, listener, ended, on_start, on_reloadable, market_data=market_data, counts=counts))
 
 
 async def _complete(step: Callable[[], Awaitable[None]], ended: Callable[[], bool], *, retries: bool) -> bool:
@@ -87,6 +98,7 @@ async def _serve(
     listener: socket.socket,
     ended: Callable[[], bool],
     on_start: Callable[[str], None],
+    on_reloadable: OnReloadable,
     *,
     market_data: MarketDataServer,
     counts: Counts,
@@ -100,14 +112,15 @@ async def _serve(
         if not await _complete(functools.partial(venue.load, config.keys), ended, retries=has_recorder):
             return
         tls = config.tls
-        authorities = None if tls is None else tls.authorities
-        app, fast_path = make_app(config, venue, bodies, market_data)
+        auth = Authenticator(config.keys)
+        app, fast_path = make_app(config, venue, bodies, market_data, auth)
         metrics = RequestMetrics(app, counts)
         server = _Server(
             uvicorn.Config(
                 metrics,
                 http=connection_class(fast_path, metrics, market_data.address if tls is None else None),
                 ws="websockets-sansio",
+                ws_max_size=BYTES_MAX,
                 ws_per_message_deflate=False,  # compression costs more time than it saves
                 lifespan="off",
                 log_config=None,
@@ -116,12 +129,9 @@ async def _serve(
                 proxy_headers=False,
                 timeout_keep_alive=config.silence_s,
                 timeout_graceful_shutdown=SHUTDOWN_TIMEOUT_S,
-                ssl_certfile=None if tls is None else tls.certificate,
-                ssl_keyfile=None if tls is None else tls.key,
-                ssl_ca_certs=None if authorities is None else str(authorities),
-                ssl_cert_reqs=ssl.CERT_NONE if authorities is None else ssl.CERT_REQUIRED,
             )
         )
+        on_reloadable(GatewayReload(config, server, auth, venue, market_data).apply)
         host, port = address_of(config.listen)[0], listener.getsockname()[1]  # a certificate may name no IP address
         address = f"{'http' if tls is None else 'https'}://{f'[{host}]' if ':' in host else host}:{port}"
         market = "nowhere" if market_data.address is None else "{}:{}".format(*market_data.address)

@@ -24,11 +24,31 @@ from seriatim.marketdata.settings import PublisherChannels
 
 LISTEN, MARKET_LISTEN = "127.0.0.1:8080", "127.0.0.1:8081"
 PER_SECOND, PER_SECOND_MAX = 10, 50
+RELOADABLE = {"keys", "tls"}
 SILENCE_S = 75
 """Longer than proxies keep an idle connection by default: if the gateway closes it first, a request may be lost."""
 ORIGIN = re.compile(r"[a-z][a-z0-9+.-]*://([a-z0-9_.-]+|\[[0-9a-f:]+\])(:[1-9][0-9]{0,4})?")
 WEBSOCKET_URL = re.compile(r"wss?://([A-Za-z0-9_.-]+|\[[0-9A-Fa-f:]+\])(:[1-9][0-9]{0,4})?(/[A-Za-z0-9._~%/-]*)?")
 DEFAULT_PORT = re.compile(r"http://.*:80|https://.*:443")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PublicAccess:
+    """The limits for clients that read market data without an API key.
+
+    requests_per_second: Requests of all such clients together; also the burst size.
+    requests_per_second_per_address: The same for one IPv4 address or IPv6 /64 network.
+    connections: Subscribers of the market data WebSocket.
+    connections_per_address: The same for one address.
+    """
+
+    requests_per_second: Annotated[int, Range(1, 10_000)] = 100
+    requests_per_second_per_address: Annotated[int, Range(1, 10_000)] = 10
+    connections: Annotated[int, Range(1, 100_000)] = 200
+    connections_per_address: Annotated[int, Range(1, 100_000)] = 10
+
+    def __post_init__(self) -> None:
+        check_types(self, "[public]")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -53,6 +73,7 @@ class HttpConfig:
     outage_timeout_s: Time without the venue for which requests wait. After it they are refused and order streams are
         closed, so that clients try another gateway. By default 10 for a cluster; with a single node, requests are
         refused at once and streams stay open.
+    public: Serve market data without a key, within these limits. By default every client needs a key.
     """
 
     venue: ClientConfig = field(default_factory=ClientConfig)
@@ -68,6 +89,7 @@ class HttpConfig:
     tls: Tls | None = None
     origins: tuple[str, ...] = ()
     outage_timeout_s: OutageTimeout = None
+    public: PublicAccess | None = None
 
     def __post_init__(self) -> None:
         check_settings(self.venue, ClientConfig)
@@ -124,7 +146,8 @@ def read_config(path: Path, aeron_dir: str) -> HttpConfig:
             table,
             "the file",
             path.parent,
-            tables=("venue", "key", "tls"),
+            tables=("venue", "key", "tls", "public"),
+            public=from_table(PublicAccess, table["public"], "[public]", path.parent) if "public" in table else None,
             venue=read_venue(path, table, aeron_dir),
             publishers=read_publishers(path, table),
             tls=read_tls(path, table),

@@ -11,8 +11,10 @@ import asyncio
 import contextlib
 import time
 from collections.abc import Callable
+from dataclasses import replace
 from typing import NamedTuple, TypeVar
 
+import numpy as np
 from starlette.requests import HTTPConnection
 
 from seriatim._common.log import Log
@@ -23,14 +25,15 @@ from seriatim.client import Link, LinkSession
 from seriatim.client._instruments import instruments
 from seriatim.client._named_sessions import named_sessions
 from seriatim.config import ClientConfig
-from seriatim.engine import Instrument, instrument_of
+from seriatim.engine import Instrument, InstrumentTable
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, OutcomeUnknown, SeriatimError
 from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
-from seriatim.gateways.http.key_sessions import KeySession, assign_sessions
+from seriatim.gateways.http.key_sessions import KeySession, assign_sessions, default_name
 from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.session_loader import load_session
 from seriatim.gateways.http.trading_session import COMMAND_TIMEOUT_S, PendingCommand, TradingSession
+from seriatim.gateways.retirement_watch import RetirementWatch
 from seriatim.schemas import RefusalReason
 
 T = TypeVar("T")
@@ -76,9 +79,11 @@ class VenueLink:
         self._outage_end: asyncio.Future[None] | None = None
         """Set while requests wait for the venue; done when it is back, or the outage has timed out."""
         self._link = Link(config, waits=False)
-        self._recorder_pool = RecorderConnectionPool()
+        self.recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession]] = {}
         self._key_sessions: dict[str, KeySession] = {}
+        self._keys: tuple[ApiKey, ...] = ()
+        self._reloading: asyncio.Task[None] | None = None
         self._refused_at: dict[Owner, float] = {}
         self._refusal_log = ThrottledLog("seriatim.http")
         self._by_session: dict[LinkSession, TradingSession] = {}
@@ -88,6 +93,7 @@ class VenueLink:
         self._is_stopping = False
         self._instrument_query: asyncio.Task[None] | None = None
         self._next_instrument_query_at = 0.0
+        self._instrument_table = InstrumentTable(())
         self._watched_fd: int | None = None
         self._checked_connection = 0
         """The last connection on which the sessions were checked for a restore."""
@@ -98,13 +104,51 @@ class VenueLink:
         await self._run_blocking(self._link.connect)
         self._checked_connection = self._link.connections
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
+        self._retirements = RetirementWatch(
+            lambda: self._config, lambda terms: self._loop.call_soon_threadsafe(self._add_instruments, terms)
+        )
 
     async def load(self, keys: tuple[ApiKey, ...]) -> None:
         """Query a recorder for the instruments and for the session of each key without a user, and warn of live orders
         that no key owns. Raises SeriatimError, after which it can be repeated.
         """
         await self.refresh_instruments()
-        self._key_sessions, unclaimed = assign_sessions(keys, await asyncio.to_thread(named_sessions, self._config))
+        self._keys = keys
+        await self._assign_sessions()
+
+    def reload(self, keys: tuple[ApiKey, ...], venue_key: bytes) -> None:
+        """Adopt new API keys, and the gateway's own. The logons of changed keys without a user end, and their next
+        requests wait until a recorder has named their sessions.
+        """
+        if venue_key != self._config.key:
+            self._config = replace(self._config, key=venue_key)
+            self._link.set_key(venue_key)
+        old, new = ({(default_name(key), key.hash) for key in each if not key.user} for each in (self._keys, keys))
+        self._keys = keys
+        if names := {name for name, _ in old ^ new}:
+            self._key_sessions = {name: kept for name, kept in self._key_sessions.items() if name not in names}
+            logons = [logon for name in names if (logon := self._logons.pop(Owner("", name), None))]
+            self._reloading = self._loop.create_task(self._reassign(logons, self._reloading))
+
+    async def _reassign(self, ended: list[asyncio.Future[TradingSession]], previous: asyncio.Task[None] | None) -> None:
+        for trader in await asyncio.gather(*ended, return_exceptions=True):
+            async with self._link_lock:
+                if isinstance(trader, TradingSession) and not trader.is_logged_off:
+                    self._drop_session(trader, "its key was changed or removed")
+        self._poll()
+        if previous is not None:
+            await previous
+        while not self._is_stopping:
+            try:
+                return await self._assign_sessions()
+            except SeriatimError as error:
+                self._refusal_log.warning("new keys cannot trade until a recorder responds", error=str(error))
+                await asyncio.sleep(INSTRUMENTS_PAUSE_S)
+        return None
+
+    async def _assign_sessions(self) -> None:
+        sessions = await asyncio.to_thread(named_sessions, self._config)
+        self._key_sessions, unclaimed = assign_sessions(self._keys, sessions)
         for session in unclaimed:
             if session.has_orders:
                 log.warning(
@@ -114,8 +158,9 @@ class VenueLink:
                     session=session.session,
                     name=session.name,
                 )
-        for key_session in self._key_sessions.values():
-            if key_session.is_tag_stale:  # the key may change again before its first request
+        for name, key_session in self._key_sessions.items():
+            # The key may change again before its first request.
+            if key_session.is_tag_stale and Owner("", name) not in self._logons and not self._is_stopping:
                 try:
                     await self._run_blocking(
                         lambda key_session=key_session: self._open_key_session(key_session, yields=True).close()
@@ -129,16 +174,19 @@ class VenueLink:
                     )
 
     async def stop(self) -> None:
-        """Disconnect from the venue. Orders stay live."""
+        """Disconnect from the venue. Orders stay live, unless they are cancelled on disconnect."""
+        for trader in self._by_session.values():
+            trader.cancel_on_disconnect.stop()
         self._timeout_timer.cancel()
         self._is_stopping = True
+        await asyncio.to_thread(self._retirements.close)
         if self._reconnecting is not None:
             await self._reconnecting  # a thread is using the link and cannot be cancelled
         async with self._link_lock:
             self._watch(False)
             with contextlib.suppress(OutcomeUnknown):  # their requests have ended without a response
                 self._link.close()
-        self._recorder_pool.close()
+        self.recorder_pool.close()
 
     def _check_timeouts(self) -> None:
         for trader in self._by_session.values():
@@ -149,9 +197,28 @@ class VenueLink:
         if self._has_lost_connection():  # even while a logon holds the link
             self._on_disconnect()
         self._poll()
-        if self._recorder_pool.has_expired:
-            self._loop.run_in_executor(None, self._recorder_pool.close)
+        if self.recorder_pool.has_expired:
+            self._loop.run_in_executor(None, self.recorder_pool.close)
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
+
+    @property
+    def config(self) -> ClientConfig:
+        """The settings of the gateway's logon, with its current key."""
+        return self._config
+
+    async def session_of(self, owner: Owner) -> int | None:
+        """Return the session of a key without a user, or None if it has never logged on. Raises SeriatimError."""
+        sessions = await asyncio.to_thread(named_sessions, self._config)
+        assigned = self._key_sessions.get(owner.session)
+        return next((named.session for named in sessions if assigned and named.name == assigned.name), None)
+
+    async def instrument(self, symbol: str) -> Instrument:
+        """Return the instrument with this symbol. Raises HttpError."""
+        if symbol not in self.instruments:
+            await self.refresh_instruments()
+        if symbol not in self.instruments:
+            raise HttpError(404, "unknown_instrument", f"the venue does not trade {symbol!r}")
+        return self.instruments[symbol]
 
     @property
     def is_unreachable(self) -> bool:
@@ -189,13 +256,16 @@ class VenueLink:
     async def _fetch_instruments(self) -> None:
         await asyncio.sleep(self._next_instrument_query_at - time.monotonic())
         self._next_instrument_query_at = time.monotonic() + INSTRUMENTS_PAUSE_S
-        terms = await asyncio.to_thread(instruments, self._config)
-        for instrument in map(instrument_of, terms):
-            if instrument.id < self.instruments.setdefault(instrument.symbol, instrument).id:
-                self.instruments[instrument.symbol] = instrument
+        self._add_instruments(await asyncio.to_thread(instruments, self._config))
+
+    def _add_instruments(self, terms: np.ndarray) -> None:
+        """Merge a recorder's response, which may be older than another recorder's before it."""
+        self._instrument_table = table = self._instrument_table.with_terms(terms)
+        self.instruments.clear()
+        self.instruments.update({each.symbol: each for each in sorted(table, key=lambda each: -each.id)})
         self.codec.add(terms)
 
-    async def with_instruments(self, call: Callable[[], bytes | None]) -> bytes:
+    async def with_instruments(self, call: Callable[[], T | None]) -> T:
         """Call an `OrderTracker` method, and retry after refreshing the instruments if it lacks one. Raises
         HttpError.
         """
@@ -228,6 +298,8 @@ class VenueLink:
 
     async def _log_on(self, owner: Owner) -> TradingSession:
         check_session_name(owner.session)
+        if self._reloading is not None and not owner.user and owner.session not in self._key_sessions:
+            await asyncio.wait([self._reloading], timeout=self._config.timeout_s)
         if owner in self._refused_at:
             await asyncio.sleep(self._refused_at.pop(owner) + REFUSED_PAUSE_S - time.monotonic())
         try:
@@ -258,7 +330,9 @@ class VenueLink:
     def _open(self, owner: Owner) -> LinkSession:
         if owner.user:
             return self._link.session(name=owner.session, on_behalf_of=owner.user)
-        return self._open_key_session(self._key_sessions[owner.session], yields=False)
+        if (key_session := self._key_sessions.get(owner.session)) is None:
+            raise venue_unreachable()  # no recorder has responded since the key was changed
+        return self._open_key_session(key_session, yields=False)
 
     def _open_key_session(self, key_session: KeySession, *, yields: bool) -> LinkSession:
         """Log on. With `yields`, that is refused while another client holds the session."""
@@ -271,9 +345,7 @@ class VenueLink:
         if session.last_event.epoch:
             raise ConfigError("the node's durability is `relaxed`, so a crash could lose acknowledged orders")
         self._by_session[session] = trader = TradingSession(session, self._link.connections, self._enqueue, self.codec)
-        await asyncio.to_thread(
-            load_session, self._config, self._recorder_pool, trader, session.session, session.last_event.number
-        )
+        await asyncio.to_thread(load_session, self._config, self.recorder_pool, trader, session.last_event.number)
         return trader
 
     def _enqueue(self, pending: PendingCommand) -> None:
@@ -416,6 +488,7 @@ class VenueLink:
         earlier = {session for session, trader in self._by_session.items() if trader.connection < connection}
         if earlier <= set(failed):  # the id of a lost instrument may now be another's
             self.instruments.clear()
+            self._instrument_table = InstrumentTable(())
             self.codec.clear()
 
     async def _run_blocking(self, work: Callable[[], T]) -> T:

@@ -9,7 +9,8 @@ executed, and ends all sessions once the first user appears.
 
 A client may send a query instead of a `FollowRequest`. `EventsRequest`, `OrdersRequest` and `CheckpointRequest` return
 a session's events, live orders or checkpoint to anyone who may log on to it. `InstrumentsRequest` returns the
-instruments to any user, and `NamedSessionsRequest` the user's own named sessions. A disabled user is refused.
+instruments to any user, and `NamedSessionsRequest` the user's own named sessions. `FixSessionsRequest` returns
+the FIX sessions that the user may log on to. A disabled user is refused.
 """
 
 import contextlib
@@ -22,10 +23,12 @@ from seriatim._common.closeable import Closeable
 from seriatim._common.limits import FOLLOWER_TERM_BYTES
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
+from seriatim._core import tls
+from seriatim._transport.tunnel import TunnelBroken, TunnelEnd
 from seriatim.aeron import Aeron, AeronError, Header, StorageSpaceError
 from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, has_valid_proof
-from seriatim.auth.users import key_of
-from seriatim.config import FOLLOW_STREAM, RecorderConfig
+from seriatim.auth.users import accepted_keys, key_of
+from seriatim.config import FOLLOW_STREAM, IPC, RecorderConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log import EventLog
@@ -43,6 +46,7 @@ from seriatim.schemas import (
     CodecError,
     Connect,
     EventsRequest,
+    FixSessionsRequest,
     FollowEnd,
     FollowRequest,
     Instruments,
@@ -63,7 +67,9 @@ NO_SPACE = (
     "the recorder's media driver has no space in its directory for another follower. Stop an unneeded follower, or "
     "give the directory more memory (in a container: --shm-size)"
 )
-Query = EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest | CheckpointRequest
+Query = (
+    EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest | CheckpointRequest | FixSessionsRequest
+)
 RESPONSES_MAX_S = 0.25
 """Responses share as much time as the rest of the duty cycle took, up to this. A logon waits for them, and with fixed
 time slices a busy recorder would hardly advance it.
@@ -84,7 +90,10 @@ class ReplayService(Closeable):
         cluster_id: bytes,
         replica: LedgerReplica,
         may_be_stale: Callable[[], bool],
+        *,
+        certificate: tls.ServerCertificate | None,
     ) -> None:
+        self._certificate = certificate
         self._replica = replica
         self._may_be_stale = may_be_stale
         self._session_count = 0
@@ -96,8 +105,9 @@ class ReplayService(Closeable):
         self._throttled_log = ThrottledLog("seriatim.recorder")
         self._event_log = EventLog(config.log)
         self._subscriptions = [aeron.add_subscription(channel, FOLLOW_STREAM) for channel in config.serve]
-        self._requests: list[tuple[int, bytes]] = []
+        self._requests: list[tuple[int, bytes, bool]] = []
         self._followers: dict[int, ReplaySession] = {}
+        self.set_users(config)
         self._cycles = 0
         self._served_at = time.monotonic()
         self._end_seq = 0
@@ -107,6 +117,20 @@ class ReplayService(Closeable):
         """Number of connected followers."""
         return len(self._followers)
 
+    def set_users(self, config: RecorderConfig) -> None:
+        """Accept the keys in `config`, and end the sessions that have lost their key or the role `observe`."""
+        self._config = config
+        self._roles_by_key: dict[str, dict[bytes, Roles]] = {}
+        for name, key, roles in accepted_keys(config.users, config.key, config.retiring_key):
+            self._roles_by_key.setdefault(name, {})[key] = roles
+        for follower in self._followers.values():
+            if follower.key is None or not follower.is_following or follower.is_ending:
+                continue  # each further request is authenticated
+            roles = self._roles_by_key.get(follower.user, {}).get(follower.key)
+            if roles is None or not (follower.is_responding or roles & Roles.OBSERVE):
+                log.warning("a follower was ended: its key or its role was revoked", user=follower.user)
+                follower.end(FollowEnd.DENIED if roles is None else FollowEnd.NOT_ALLOWED)
+
     def close_removed_segments(self) -> None:
         """Free the disk space of truncated segments that an earlier follower has read."""
         self._event_log.close_removed_segments()
@@ -114,13 +138,13 @@ class ReplayService(Closeable):
     def do_work(self) -> bool:
         """Process requests and send to followers within their quotas. Return True if any work was done."""
         for subscription in self._subscriptions:
-            subscription.poll(self._enqueue, REQUESTS_PER_CYCLE)
+            subscription.poll(partial(self._enqueue, subscription.channel.startswith(IPC)), REQUESTS_PER_CYCLE)
         requests, self._requests = self._requests, []
         if not requests and not self._followers:
             return False
         last_index = None if self._config.key else self._last_keyless_index()
-        for session_id, data in requests:
-            self._on_request(session_id, data)
+        for session_id, data, is_ipc in requests:
+            self._on_received(session_id, data, is_ipc=is_ipc)
         if requests or self._cycles % END_REFRESH_CYCLES == 0:
             with contextlib.suppress(JournalError, OSError):  # a follower that reaches the damage gets the error
                 self._end_seq = journal_end(self._config.journal)
@@ -153,8 +177,40 @@ class ReplayService(Closeable):
                     follower.end(FollowEnd.DENIED)
         return state.index
 
-    def _enqueue(self, data: memoryview, header: Header) -> None:
-        self._requests.append((header.session_id, bytes(data)))
+    def _enqueue(self, is_ipc: bool, data: memoryview, header: Header) -> None:
+        self._requests.append((header.session_id, bytes(data), is_ipc))
+
+    def _on_received(self, session_id: int, data: bytes, *, is_ipc: bool) -> None:
+        """A follower's first message decides whether it is encrypted."""
+        follower = self._followers.get(session_id)
+        if follower is not None and follower.tunnel is not None:
+            try:
+                for request in follower.tunnel.decrypt(data):
+                    self._on_request(session_id, request)
+            except TunnelBroken:
+                follower.ended = True
+                self._refuse_tls(session_id, tls.BROKEN)
+        elif follower is None and tls.is_packet(data):
+            self._on_hello(session_id, data)
+        elif self._config.require_tls and not is_ipc:
+            self._refuse_tls(session_id, tls.REQUIRED)
+        else:
+            self._on_request(session_id, data)
+
+    def _on_hello(self, session_id: int, hello: bytes) -> None:
+        if self._certificate is None:
+            self._refuse_tls(session_id, tls.NOT_OFFERED)
+            return
+        try:
+            tunnel = tls.Tunnel.accept(self._certificate, hello)
+        except ValueError:
+            self._refuse_tls(session_id, tls.BROKEN)
+        else:
+            self._open(session_id, *tunnel.response_stream(), tunnel)
+
+    def _refuse_tls(self, session_id: int, reason: str) -> None:
+        self._throttled_log.warning("a follower was refused: its encryption is missing or invalid", reason=reason)
+        self._reject(session_id, reason)
 
     def _on_request(self, session_id: int, data: bytes) -> None:
         try:
@@ -163,9 +219,9 @@ class ReplayService(Closeable):
         except CodecError:
             return
         follower = self._followers.get(session_id)
-        if isinstance(message, Connect) and follower is None:
-            self._open(session_id, message)
-        elif follower is None or follower.is_following:
+        if isinstance(message, Connect):
+            self._on_connect(session_id, message)
+        elif follower is None or follower.is_following or not follower.nonce:
             return
         elif isinstance(message, FollowRequest) and self._admit(follower, message):
             self._start_stream(follower, message, attributed=data[len(message.encode()) :] == MARK)
@@ -183,6 +239,9 @@ class ReplayService(Closeable):
             return TableSource(self._config.journal, self._replica, read, NamedSessions, self._may_be_stale)
         credentials = key_of(self._config.users, self._config.key, name)
         is_gateway = credentials is not None and Roles.GATEWAY in credentials[1]
+        if isinstance(request, FixSessionsRequest):
+            read = partial(self._replica.fix_sessions, name, is_gateway=is_gateway)
+            return TableSource(self._config.journal, self._replica, read, NamedSessions, self._may_be_stale)
         is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=is_gateway)
         if isinstance(request, OrdersRequest):
             return OrdersSource(self._replica, request, is_allowed)
@@ -190,28 +249,36 @@ class ReplayService(Closeable):
             return CheckpointSource(self._event_log, self._replica, request, is_allowed)
         return SessionSource(self._event_log, self._replica, request, is_allowed)
 
-    def _open(self, session_id: int, connect: Connect) -> None:
+    def _open(self, session_id: int, uri: str, stream_id: int, tunnel: tls.Tunnel | None) -> None:
+        if self._config.require_tls and tunnel is None and not uri.startswith(IPC):
+            self._refuse_tls(session_id, tls.REQUIRED)
+            return
         if len(self._followers) >= 2 * self._config.followers_max:
             return  # slots free up as unauthenticated peers time out
         try:
             beyond_loopback = self._config.listen_beyond_loopback
-            channel = response_channel_for(
-                connect.response_channel, FOLLOWER_TERM_BYTES, beyond_loopback=beyond_loopback
-            )
-            publication = self._aeron.add_exclusive_publication(channel, connect.response_stream)
+            channel = response_channel_for(uri, FOLLOWER_TERM_BYTES, beyond_loopback=beyond_loopback)
+            publication = self._aeron.add_exclusive_publication(channel, stream_id)
         except AeronError as error:
             event = "a follower's channel cannot be opened"
-            self._throttled_log.warning(event, channel=connect.response_channel, error=str(error))
+            self._throttled_log.warning(event, channel=uri, error=str(error))
             if isinstance(error, StorageSpaceError):
                 self._reject(session_id, NO_SPACE)
             return
-        nonce = os.urandom(32)
-        follower = ReplaySession(publication, connect.correlation_id, nonce, self._config.follower_bytes_per_s)
-        self._followers[session_id] = follower
+        end = None if tunnel is None else TunnelEnd(tunnel, publication)
+        self._followers[session_id] = ReplaySession(publication, end, self._config.follower_bytes_per_s)
+
+    def _on_connect(self, session_id: int, connect: Connect) -> None:
+        if session_id not in self._followers:
+            self._open(session_id, connect.response_channel, connect.response_stream, None)
+        follower = self._followers.get(session_id)
+        if follower is None or follower.nonce:
+            return
+        follower.correlation_id, follower.nonce = connect.correlation_id, os.urandom(32)
         if connect.protocol_version != PROTOCOL_VERSION:
             follower.end(FollowEnd.UNSUPPORTED_VERSION)
         else:
-            follower.send(Challenge(correlation_id=connect.correlation_id, nonce=nonce).encode())
+            follower.send(Challenge(correlation_id=connect.correlation_id, nonce=follower.nonce).encode())
 
     def _reject(self, session_id: int, reason: str) -> None:
         """Report an error to a peer that has no response channel, by rejecting its image."""
@@ -224,16 +291,17 @@ class ReplayService(Closeable):
         """True if the peer is authenticated, authorised and within the quota. Otherwise ends its session with the
         reason.
         """
-        credentials = key_of(self._config.users, self._config.key, request.user or "")
+        roles_by_key = self._roles_by_key.get(request.user or "", {})
+        follower.key = next((key for key in roles_by_key if has_valid_proof(request, follower.nonce, key)), None)
         if self._refuses_all:
             follower.end(FollowEnd.DENIED)
-        elif credentials is None or not has_valid_proof(request, follower.nonce, credentials[0]):
+        elif follower.key is None:
             self._throttled_log.warning("a follower was refused: its key is not its user's", user=request.user)
             follower.end(FollowEnd.DENIED)
         elif self._replica.is_disabled(request.user or ""):
             self._throttled_log.warning("a follower was refused: its user is disabled", user=request.user)
             follower.end(FollowEnd.NOT_ALLOWED)
-        elif isinstance(request, FollowRequest) and not credentials[1] & Roles.OBSERVE:
+        elif isinstance(request, FollowRequest) and not roles_by_key[follower.key] & Roles.OBSERVE:
             self._throttled_log.warning("a follower was refused: it lacks the role `observe`", user=request.user)
             follower.end(FollowEnd.NOT_ALLOWED)
         elif not self._has_slot_for(request.user or ""):

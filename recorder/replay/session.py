@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from seriatim._common.log import Log
+from seriatim._transport.tunnel import TunnelEnd
 from seriatim.aeron import AeronError, ExclusivePublication, OfferResult
 from seriatim.engine import EVENT
 from seriatim.errors import FollowRefused, LogRewound, PositionGone, SeriatimError
@@ -38,12 +39,15 @@ READ_ERRORS = (SeriatimError, OSError)
 class ReplaySession:
     """Sends to one follower without ever blocking. `ended` is True when the session can be closed."""
 
-    def __init__(self, publication: ExclusivePublication, correlation_id: int, nonce: bytes, bytes_per_s: int) -> None:
-        self.publication = publication
-        self.correlation_id = correlation_id
-        self.nonce = nonce
+    def __init__(self, publication: ExclusivePublication, tunnel: TunnelEnd | None, bytes_per_s: int) -> None:
+        self.publication, self.tunnel = publication, tunnel
+        self.correlation_id = 0
+        self.nonce = b""
+        """The challenge; empty until the follower's `Connect` has arrived."""
         self.user = ""
         """The authenticated user; empty for the operator."""
+        self.key: bytes | None = None
+        """The key that its last request has proven."""
         self.ended = False
         self.is_evicted = False
         self._quota = SendQuota(bytes_per_s, STALLED_S)
@@ -118,6 +122,8 @@ class ReplaySession:
         now = time.monotonic()
         self._quota.refill(now)
         try:
+            if self.tunnel is not None and not self.nonce:
+                self.tunnel.flush()
             if not is_stale or (not self.is_responding and self.next_seq <= end_seq):
                 self._send_position(now, end_seq)
             sent = sum(self._offer_queued(now + max(TIME_SLICE_S, response_s if self.is_responding else 0.0)))
@@ -149,7 +155,7 @@ class ReplaySession:
             if self._quota.is_spent and not is_response:
                 return
             message = self._queue[0]
-            result = self.publication.offer(message)
+            result = (self.tunnel or self.publication).offer(message)
             if result == OfferResult.NOT_CONNECTED and self._was_connected:
                 self.ended = True
             if result < 0:

@@ -22,6 +22,7 @@ from typing import Any
 from seriatim._common.log import Log
 from seriatim._core.engine import LOGIC_VERSION
 from seriatim._core.node import Node as NativeNode
+from seriatim.auth._tls import read_server_certificate, reload_server_certificate
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import NodeFailed, SeriatimError
 from seriatim.journal import JournalFull, JournalMoved, JournalReader, JournalWriter
@@ -34,13 +35,14 @@ from seriatim.sequencer.node.affinity import avoiding_core
 from seriatim.sequencer.node.ingress import check_channels
 from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from seriatim.sequencer.node.notices import log_notices
-from seriatim.sequencer.node.resources import NodeResources, check_driver, start_own_driver
+from seriatim.sequencer.node.resources import NodeResources, check_driver, native_users, start_own_driver
 from seriatim.sequencer.node.retention import start_retention
 from seriatim.sequencer.recovery.generation import open_generation_if_backup
 from seriatim.sequencer.recovery.overrides import check_overrides_reached
 from seriatim.sequencer.recovery.replay import Replayed, remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica, State, read_state
+from seriatim.sequencer.service.reload import APPLY_TIMEOUT_MS, check_reassignment, check_reload
 
 log = Log("seriatim.node")
 
@@ -82,6 +84,7 @@ class Node(NodeLifecycle):
         try:
             sys.setswitchinterval(SWITCH_INTERVAL_S)
             check_channels(self.config.ingress)
+            self._certificate = read_server_certificate(self.config.tls_certificate, self.config.tls_key)
             check_unlocked(Path(self.config.journal))  # first: this is the clearest error for a second node
             check_driver(self._stack, self.config)
             self._writer = open_writer(self.config)
@@ -169,13 +172,27 @@ class Node(NodeLifecycle):
             raise self._failure
         return state
 
+    def reload(self, config: NodeConfig) -> None:
+        """Replace the keys, users and certificate, and end the logons that have lost their key or a role. Raises
+        ConfigError, and changes nothing, if another setting differs.
+        """
+        self._check_not_forked()
+        with self._stop_lock:
+            if self._native is None:
+                raise NodeFailed("this node is not running; start it first")
+            check_reload(self.config, config)
+            check_reassignment(self.config, config, config.logic_version)
+            reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
+            self._native.replace_users(self._resources.native_config | native_users(config), APPLY_TIMEOUT_MS)
+            self.config = config
+
     def _is_running(self) -> bool:
         return self._native is not None
 
     def _build(self, replica: Replica) -> NativeNode:
         retention = start_retention(self._stack, self.config, log)
         start_own_driver(self._stack, self.config)
-        self._resources = NodeResources(self._stack, self.config, self._writer.meta.cluster_id)
+        self._resources = NodeResources(self._stack, self.config, self._writer.meta.cluster_id, self._certificate)
         self._watchdog = self._resources.watchdog(self._writer, self._set_intake_stopped, retention)
         term = max(self._writer.position.term, 1)  # a cluster's backup has later terms
         return NativeNode(self._resources.native_config, term, replica.release())

@@ -7,6 +7,7 @@ from typing import Any
 
 from seriatim._common.log import Log
 from seriatim._core.node import counter_labels
+from seriatim._core.tls import ServerCertificate
 from seriatim._native import ffi
 from seriatim._transport.drivers import (
     add_asleep_counter,
@@ -22,7 +23,7 @@ from seriatim.aeron import (
     DriverActiveError,
     DriverTimeoutError,
 )
-from seriatim.auth.users import ALL_ROLES
+from seriatim.auth.users import accepted_keys
 from seriatim.config import DURABILITIES, NodeConfig
 from seriatim.metrics.counters import NODE, NODE_PARTS
 from seriatim.schemas import AssignedKind
@@ -66,8 +67,10 @@ class NodeResources:
     the native node lives, because garbage collection closes the subscriptions and counters.
     """
 
-    def __init__(self, stack: ExitStack, config: NodeConfig, journal_id: bytes) -> None:
-        self._config = config
+    def __init__(
+        self, stack: ExitStack, config: NodeConfig, journal_id: bytes, certificate: ServerCertificate | None = None
+    ) -> None:
+        self._config, self._certificate = config, certificate
         self.aeron = aeron = stack.enter_context(Aeron(config.aeron_dir, name="seriatim-node"))
         self._subscriptions = [open_ingress(aeron, channel) for channel in config.ingress]
         labels = counter_labels()
@@ -101,19 +104,12 @@ class NodeResources:
 
     def _native_config(self) -> dict[str, Any]:
         config = self._config
-        users = [("", config.key, ALL_ROLES), *((user.name, user.key, user.roles) for user in config.users)]
         return {
             "client": _address(self.aeron.pointer),
             "subscriptions": [_address(ingress.pointer) for ingress in self._subscriptions],
             "counters": [counter.address for counter in self._counters],
             "asleep": self._asleep.address,
-            "users": [(native_name(name), bytes(key), int(roles)) for name, key, roles in users],
-            "assigned": [
-                (native_name(user.name), kind, first, last)
-                for user in config.users
-                for kind in AssignedKind
-                for first, last in user.owned(kind)
-            ],
+            **native_users(config),
             "nonce_seed": os.urandom(32),
             "tick_interval_ns": config.tick_interval_ns,
             "session_expiry_ns": config.session_expiry_ns,
@@ -123,9 +119,25 @@ class NodeResources:
             "logic_version": config.logic_version or 0,
             "durability": DURABILITIES[config.durability],
             "hot": config.low_latency,
+            "certificate": self._certificate,
+            "requires_tls": config.require_tls,
             "responds_beyond_loopback": config.listen_beyond_loopback,
             "listed_users_only": config.listed_users_only,
         }
+
+
+def native_users(config: NodeConfig) -> dict[str, Any]:
+    """The part of the native configuration that a reload replaces."""
+    keys = accepted_keys(config.users, config.key, config.retiring_key)
+    return {
+        "users": [(native_name(name), bytes(key), int(roles)) for name, key, roles in keys],
+        "assigned": [
+            (native_name(user.name), kind, first, last)
+            for user in config.users
+            for kind in AssignedKind
+            for first, last in user.owned(kind)
+        ],
+    }
 
 
 def _address(pointer: Any) -> int:

@@ -460,6 +460,10 @@ impl Replica {
             }
             (assign_to_user_codec::SBE_TEMPLATE_ID, 25..) => {
                 let fields = assign_to_user_codec::AssignToUserDecoder::default().wrap(buffer, offset, 0, 0);
+                if fields.user() == users::OPERATOR && self.logic_version >= engine::logic::REASSIGNMENT {
+                    self.engine.clear_assignments();
+                    return Ok(Applied::Nothing);
+                }
                 let is_assigned = self.engine.assign(fields.kind(), fields.first(), fields.last(), fields.user());
                 if is_assigned { Ok(Applied::Nothing) } else { Err(BlockError::Frame) }
             }

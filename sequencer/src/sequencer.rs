@@ -22,7 +22,6 @@ use crate::sequencer::last_tick::LastTick;
 use crate::sequencer::node_commands::{NODE_BODY_BYTES_MAX, NODE_COMMAND_BYTES_MAX};
 use crate::session::drop_copies::DropCopies;
 use crate::session::tenants::ClientTag;
-use crate::session::users::Assigned;
 use access::Access;
 use engine::event::Event;
 use engine::logic::{GATEWAYS, GENERATIONS, QUOTAS, TENANTS};
@@ -321,6 +320,7 @@ impl Sequencer {
     pub fn persisted(&mut self, index: u64) {
         if let Some(seq) = self.blocks.persist(index) {
             self.positions.persisted = seq;
+            self.stamp_access_changes();
             self.release();
             if let Some((_, end)) = self.grant.take_if(|(granted_seq, _)| *granted_seq <= seq) {
                 self.intake.grant(end);
@@ -344,12 +344,6 @@ impl Sequencer {
             Durability::Relaxed if self.is_epoch_persisted() => self.positions.stamped,
             _ => self.positions.persisted,
         };
-    }
-
-    /// Assigns accounts or self-trade groups to a user for this epoch. Call it before any logon, after checking
-    /// capacity.
-    pub fn assign(&mut self, assigned: &Assigned) {
-        self.stamp_node_command(|body| node_commands::assign_to_user(assigned, body));
     }
 
     fn stamp_node_command(&mut self, write: impl FnOnce(&mut [u8]) -> usize) {

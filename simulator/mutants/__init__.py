@@ -264,7 +264,7 @@ MUTANTS = (
     _mutant(
         "leave a disabled user logged on",
         "sequencer/access.rs",
-        "self.intake.logons_of(|name| self.is_disabled(name))",
-        "self.intake.logons_of(|name| !PLANTED && self.is_disabled(name))",
+        "names.iter().any(|name| self.is_disabled(name))",
+        "names.iter().any(|name| !PLANTED && self.is_disabled(name))",
     ),
 )

@@ -9,7 +9,8 @@ from typing import Annotated, Any
 
 from seriatim._common.limits import CLIENT_TIMEOUT_S, NODE_SEGMENT_BYTES_MIN, ORDERS_MAX
 from seriatim._common.validation import Range, check_types
-from seriatim.auth.keys import check_channel, check_listening, one_key
+from seriatim.auth._tls import check_server_tls, one_ca
+from seriatim.auth.keys import bare_key, check_channel, check_listening, one_key
 from seriatim.auth.users import User, check_owned, check_user_name, check_users
 from seriatim.errors import ConfigError
 
@@ -128,6 +129,7 @@ class NodeConfig:
         own_driver: Run an embedded media driver that stops with the node. If false, use the one that is running.
         key: The operator's key, which grants every role. Required for any channel other than IPC.
         key_file: File that holds the key, in place of `key`.
+        retiring_key: The operator's old key, which is also accepted during a rotation.
         users: Other users, each with a key and roles; `read_users` loads them from a file.
         listen_beyond_loopback: Allow ingress and response channels on addresses other than loopback.
         low_latency: Busy-spin when idle: the lowest latency, at the cost of one core.
@@ -148,6 +150,9 @@ class NodeConfig:
         archive: Directory of a backup that receives segments before they are removed.
         core: Pin the agent thread to this core, and keep the node's other threads off it.
         listed_users_only: Refuse a gateway's logon on behalf of a name that is not in `users`.
+        tls_certificate: PEM file of the certificate for clients that encrypt their UDP (`seriatim keygen --tls`).
+        tls_key: PEM file of that certificate's private key.
+        require_tls: Refuse UDP clients that do not encrypt.
     """
 
     journal: Path
@@ -157,6 +162,7 @@ class NodeConfig:
     own_driver: bool = True
     key: bytes = field(default=b"", repr=False)
     key_file: InitVar[Path | str | None] = None
+    retiring_key: bytes = field(default=b"", repr=False)
     users: tuple[User, ...] = ()
     listen_beyond_loopback: bool = False
     low_latency: bool = False
@@ -172,6 +178,9 @@ class NodeConfig:
     archive: Path | None = None
     core: Annotated[int, Range(0, hint="None for any core")] | None = None
     listed_users_only: bool = False
+    tls_certificate: Path | None = None
+    tls_key: Path | None = None
+    require_tls: bool = False
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", one_key(self.key, key_file))
@@ -181,9 +190,11 @@ class NodeConfig:
             raise ConfigError(f"durability is {self.durability!r}; a single node supports {' or '.join(DURABILITIES)}")
         if not self.ingress:
             raise ConfigError("ingress is empty; name at least one Aeron channel, such as aeron:ipc")
-        check_users(self.users, self.key)
+        object.__setattr__(self, "retiring_key", bare_key(self.retiring_key))
+        check_users(self.users, self.key, self.retiring_key)
         check_owned(self.users, self.logic_version)  # assigned accounts and groups need a recent logic version
         check_listening(self.ingress, self.key, self.listen_beyond_loopback)
+        check_server_tls(self.tls_certificate, self.tls_key, self.require_tls)
         self.retention.check()
         if self.archive is not None and self.archive.resolve() == self.journal.resolve():
             raise ConfigError(f"the archive {self.archive} is the journal itself; give it a directory of its own")
@@ -248,6 +259,8 @@ class ClientConfig:
         members: For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
         recorders: For a cluster, in place of `recorder`: the channels of several recorders, which are tried in turn.
         member_source: Adds the members that join later. `seriatim.cluster.clients` sets it, to follow a cluster file.
+        tls_ca: The venue's certificate authorities, as PEM. With them all UDP to nodes and recorders is encrypted.
+        tls_ca_file: File that holds them, as `seriatim keygen --tls` writes it, in place of `tls_ca`.
     """
 
     aeron_dir: str = field(default_factory=default_aeron_dir)
@@ -263,12 +276,17 @@ class ClientConfig:
     members: tuple[str, ...] = ()
     recorders: tuple[str, ...] = ()
     member_source: MemberSource | None = field(default=None, repr=False, compare=False)
+    tls_ca: bytes | None = field(default=None, repr=False)
+    tls_ca_file: InitVar[Path | str | None] = None
 
-    def __post_init__(self, key_file: Path | str | None) -> None:
+    def __post_init__(self, key_file: Path | str | None, tls_ca_file: Path | str | None) -> None:
+        object.__setattr__(self, "tls_ca", one_ca(self.tls_ca, tls_ca_file))
         object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
         object.__setattr__(self, "key", one_key(self.key, key_file))
         if not isinstance(self.fallback, Fallback | None):
             object.__setattr__(self, "fallback", Fallback(self.fallback))
+        if self.tls_ca and isinstance(self.fallback, Fallback) and self.fallback.authorities is None:
+            raise ConfigError("an encrypted client needs an encrypted fallback; use Fallback(address, authorities=…)")
         check_user_name(self.user)
         check_time("timeout_s", self.timeout_s)
         check_time("reconnect_s", self.reconnect_s, positive=False)
@@ -311,6 +329,7 @@ class RecorderConfig:
         serve: Aeron channels of the replay service; empty to disable it.
         key: The operator's key, shared with followers. Required for any channel other than IPC.
         key_file: File that holds the key, in place of `key`.
+        retiring_key: The operator's old key, which is also accepted during a rotation.
         users: Other users; those with the role `observe` may follow.
         listen_beyond_loopback: Allow request and response channels on addresses other than loopback.
         follower_bytes_per_s: Rate limit per follower.
@@ -322,6 +341,9 @@ class RecorderConfig:
         keep_ns: Also remove those that are older than this. None for no limit.
         archive: Directory of an event log that receives segments before they are removed.
         fix_hold_ns: Time for which reports that a FIX client has not confirmed are exempt from removal.
+        tls_certificate: PEM file of the certificate for clients that encrypt their UDP (`seriatim keygen --tls`).
+        tls_key: PEM file of that certificate's private key.
+        require_tls: Refuse UDP clients that do not encrypt.
     """
 
     journal: Path
@@ -330,6 +352,7 @@ class RecorderConfig:
     serve: tuple[str, ...] = (IPC,)
     key: bytes = field(default=b"", repr=False)
     key_file: InitVar[Path | str | None] = None
+    retiring_key: bytes = field(default=b"", repr=False)
     users: tuple[User, ...] = ()
     listen_beyond_loopback: bool = False
     follower_bytes_per_s: Annotated[int, Range(1 << 20)] = 64 << 20
@@ -340,17 +363,22 @@ class RecorderConfig:
     keep_ns: Annotated[int, Range(0, hint="None for no age limit")] | None = None
     archive: Path | None = None
     fix_hold_ns: Annotated[int, Range(0, hint="0 for no exemption")] = FIX_HOLD_NS
+    tls_certificate: Path | None = None
+    tls_key: Path | None = None
+    require_tls: bool = False
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", one_key(self.key, key_file))
         object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
         check_types(self)
-        check_users(self.users, self.key)
+        object.__setattr__(self, "retiring_key", bare_key(self.retiring_key))
+        check_users(self.users, self.key, self.retiring_key)
         for channel in self.serve:
             check_channel("serve (--serve)", channel)
         if len(set(self.serve)) < len(self.serve):
             raise ConfigError("serve (--serve) names a channel twice; name it once")
         check_listening(self.serve, self.key, self.listen_beyond_loopback)
+        check_server_tls(self.tls_certificate, self.tls_key, self.require_tls)
         journal, log = Path(self.journal).resolve(), Path(self.log).resolve()
         if log != journal and journal in log.parents:
             raise ConfigError(f"the event log {self.log} is inside the journal's directory; choose another directory")

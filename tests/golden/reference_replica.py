@@ -129,7 +129,10 @@ class ReferenceReplica:
             return self._closed(closed.session, closed.end) if applies else []
         if template == AssignToUser.TEMPLATE_ID:
             assigned = AssignToUser.wrap(body)
-            assert self.engine.assign(assigned.user, assigned.kind, assigned.first, assigned.last)
+            if assigned.user:
+                assert self.engine.assign(assigned.user, assigned.kind, assigned.first, assigned.last)
+            else:
+                self.engine.clear_assignments()
             return []
         if template == ListUser.TEMPLATE_ID:
             entry = ListUser.wrap(body)

@@ -14,7 +14,7 @@ SECTIONS = {
 }
 """The text of each section, by page and heading."""
 
-OWN_TESTS = {"cluster", "membership", "growing", "disaster-recovery"}
+OWN_TESTS = {"calendars", "venue-file", "reloading", "cluster", "membership", "growing", "disaster-recovery"}
 """The pages about clusters. Each is followed by a test other than that of a single node's procedures."""
 
 PROGRAMS = "seriatim|systemctl|docker|runuser|chmod|chown|install|cp|mv|rm|ln|kill|pip|prlimit|sysctl|cpupower"

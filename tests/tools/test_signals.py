@@ -2,7 +2,6 @@
 
 import os
 import pty
-import signal
 import subprocess
 import sys
 
@@ -16,9 +15,9 @@ with stop_signals() as stopped:
 """
 
 
-def service(*wrapper: str, stdin: int = subprocess.DEVNULL) -> subprocess.Popen[str]:
+def service(*wrapper: str, stdin: int = subprocess.DEVNULL, program: str = PROGRAM) -> subprocess.Popen[str]:
     """Start the program in a new session."""
-    command = ["setsid", *wrapper, sys.executable, "-c", PROGRAM]
+    command = ["setsid", *wrapper, sys.executable, "-c", program]
     return subprocess.Popen(command, stdin=stdin, stdout=subprocess.PIPE, text=True)
 
 
@@ -38,11 +37,28 @@ def test_sighup_stops_a_service_only_after_it_loses_its_terminal():
         assert process.stdout.read() == "ends\n"
 
 
-def test_nohup_is_respected():
-    with service("nohup") as process:
-        assert process.stdout.readline() == "goes on True\n"
-        process.send_signal(signal.SIGTERM)
-        assert process.stdout.read() == "ends\n"
+NOHUP_PROGRAM = """
+import os, signal, subprocess, sys, time
+from seriatim.tools.runtime.signals import on_hangup, stop_signals
+hangups = []
+with stop_signals() as stopped, on_hangup(lambda: hangups.append(1)):
+    child = subprocess.run([sys.executable, "-c", "import os; os.kill(os.getpid(), 1)"])
+    print(child.returncode, flush=True)
+    deadline = time.monotonic() + 60
+    while not (hangups or stopped.wait(0.01)) and time.monotonic() < deadline:
+        pass
+    print("reloads" if hangups else "does not reload")
+"""
+
+
+def test_under_nohup_a_service_and_its_children_outlive_the_terminal_and_sighup_reloads():
+    controller_fd, terminal_fd = pty.openpty()
+    keep_terminal = "sh", "-c", 'exec nohup "$@" 3<&0', "sh"
+    with service("--ctty", *keep_terminal, stdin=terminal_fd, program=NOHUP_PROGRAM) as process:
+        os.close(terminal_fd)
+        assert process.stdout.readline() == "0\n"
+        os.close(controller_fd)
+        assert process.stdout.read() == "reloads\n"
 
 
 SIGNAL_UNDER_LOCK_PROGRAM = """

@@ -3,7 +3,7 @@
 import click
 
 from seriatim.engine import RiskScope
-from seriatim.tools.admin import halt, instrument, limits, show, trade, user
+from seriatim.tools.admin import calendar, credentials, fix_session, halt, instrument, limits, reload, show, trade, user
 from seriatim.tools.admin.kill_switch import kill_switch_group
 
 
@@ -14,6 +14,9 @@ def command() -> None:
     Each subcommand logs on, sends one command and prints the result. It needs the operator's key or the key of a user
     with the role `administer`, unless the node runs without keys. A rejected command prints the reason and exits with
     code 1. `show` is the exception: it reads the settings from the journal.
+
+    The commands that add, rotate or remove credentials do not log on either: they edit the settings files of the
+    running processes, and `reload` them.
 
     `session` and `account` stop one session or account; `user` stops a user in all sessions.
 
@@ -28,10 +31,16 @@ def command() -> None:
 
 
 command.add_command(instrument.command)
+command.add_command(calendar.command)
 command.add_command(limits.command)
 command.add_command(kill_switch_group(RiskScope.SESSION, "a session"))
 command.add_command(kill_switch_group(RiskScope.ACCOUNT, "an account"))
 command.add_command(user.command)
+command.add_command(credentials.operator_key)
+command.add_command(credentials.api_key)
+command.add_command(credentials.fix_client)
+command.add_command(fix_session.command)
+command.add_command(reload.command)
 command.add_command(halt.command)
 command.add_command(trade.command)
 command.add_command(show.command)

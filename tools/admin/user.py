@@ -36,9 +36,9 @@ Examples:
 """
 
 
-@click.group("user", short_help="Disable, enable, kill or release a user.")
+@click.group("user", short_help="Add, remove, disable or kill a user, or rotate its key.")
 def command() -> None:
-    """Disable, enable, kill or release a user, in all sessions and through all gateways."""
+    """Manage users and their keys, in all sessions and through all gateways."""
 
 
 def status_command(action: UserAction) -> click.Command:

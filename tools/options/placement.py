@@ -22,6 +22,7 @@ class Placement(NamedTuple):
     ingress: tuple[str, ...]
     aeron_dir: str
     create: "Callable[..., Node | ClusterMember]"
+    certificates: tuple[Path, ...] = ()
 
 
 def place_node(
@@ -47,7 +48,7 @@ def place_node(
     if member.aeron_dir is not None and not is_given("aeron_dir"):
         aeron_dir = member.aeron_dir
     create = partial(ClusterMember, cluster=cluster, member_id=member.id)
-    return Placement(member.journal, member.ingress, aeron_dir, create)
+    return Placement(member.journal, member.ingress, aeron_dir, create, (member.certificate, cluster.ca))
 
 
 def is_given(parameter: str) -> bool:

@@ -2,20 +2,23 @@
 
 import os
 from collections.abc import Callable
+from contextlib import nullcontext
 from functools import wraps
+from pathlib import Path
 from typing import Any
 
 import click
 
-from seriatim.tools.options.param_types import Integer
+from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import emit
 from seriatim.tools.output.logs import set_up_logs
+from seriatim.tools.runtime.log_file import logging_to
 from seriatim.tools.runtime.parent import continue_without_parent
 
 
 def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..., None]]:
-    """Add `--with-parent`, `--parent-pid` and `--json` to a command, and set up its logs.
+    """Add `--with-parent`, `--parent-pid`, `--log-file` and `--json` to a command, and set up its logs.
 
     The command receives `parent_exited`, a function that is true once `--with-parent` asks it to stop. With
     `state_title` it returns its final state, which is printed.
@@ -30,16 +33,20 @@ def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..
             metavar="PID",
             help="With --with-parent: the parent's PID, in case it exits during startup.",
         )
+        @option("--log-file", type=NonEmptyPath(dir_okay=False), help="Append the log to this file. SIGHUP reopens it.")
         @option("--json", "as_json", is_flag=True, help=json_help)
         @wraps(command)
-        def run(*, with_parent: bool, parent_pid: int | None, as_json: bool, **options: Any) -> None:
+        def run(
+            *, with_parent: bool, parent_pid: int | None, log_file: Path | None, as_json: bool, **options: Any
+        ) -> None:
             if parent_pid is not None and not with_parent:
                 raise click.UsageError("--parent-pid requires --with-parent")
             parent = parent_pid or os.getppid()  # first, because the parent may exit at any time
             if with_parent:
                 continue_without_parent()
-            set_up_logs(as_json)
-            state = command(parent_exited=lambda: with_parent and os.getppid() != parent, **options)
+            with nullcontext() if log_file is None else logging_to(log_file):
+                set_up_logs(as_json)
+                state = command(parent_exited=lambda: with_parent and os.getppid() != parent, **options)
             if state_title:
                 emit(state, as_json, state_title)
 

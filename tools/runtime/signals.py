@@ -4,11 +4,13 @@ import _thread
 import os
 import signal
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, nullcontext
 
 INTERRUPTED = 130
 """The exit code after Ctrl-C."""
+
+_hangup_callbacks: list[Callable[[], None]] = []
 
 
 class Terminated(BaseException):
@@ -43,10 +45,12 @@ def raise_on_terminate() -> Iterator[None]:
 def stop_signals() -> Iterator[threading.Event]:
     """Yield an event that SIGINT and SIGTERM set instead of ending the process.
 
-    SIGHUP sets it only once the process has lost its terminal, because log rotation also sends SIGHUP.
+    SIGHUP sets it only if the process has lost its terminal, and not under nohup. Otherwise it goes to `on_hangup`.
     """
     stopped = threading.Event()
-    had_terminal = has_terminal()
+    is_nohup = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN
+    is_nohup |= signal.SIGHUP in signal.pthread_sigmask(signal.SIG_BLOCK, ())
+    had_terminal = has_terminal() and not is_nohup
 
     def stop(*_: object) -> None:
         # Set it from another thread: the handler may interrupt this one while it holds the event's lock in `wait`.
@@ -55,16 +59,44 @@ def stop_signals() -> Iterator[threading.Event]:
     def hang_up(*_: object) -> None:
         if had_terminal and not has_terminal():
             stop()
+            return
+        for callback in _hangup_callbacks:
+            callback()
 
-    handlers = {signal.SIGINT: stop, signal.SIGTERM: stop}
-    if signal.getsignal(signal.SIGHUP) is not signal.SIG_IGN:  # under nohup it stays ignored
-        handlers[signal.SIGHUP] = hang_up
+    handlers = {signal.SIGINT: stop, signal.SIGTERM: stop, signal.SIGHUP: hang_up}
     previous = {number: signal.signal(number, handler) for number, handler in handlers.items()}
     try:
-        yield stopped
+        with _hangup_blocked_in_children() if is_nohup else nullcontext():
+            yield stopped
     finally:
         for number, handler in previous.items():
             signal.signal(number, handler)
+
+
+@contextmanager
+def on_hangup(callback: Callable[[], None]) -> Iterator[None]:
+    """Call `callback` for each SIGHUP inside `stop_signals`. It runs in a signal handler, so it must take no lock."""
+    _hangup_callbacks.append(callback)
+    try:
+        yield
+    finally:
+        _hangup_callbacks.remove(callback)
+
+
+@contextmanager
+def _hangup_blocked_in_children() -> Iterator[None]:
+    """Keep nohup's protection for child processes: exec resets a handled signal to its default, but keeps the mask.
+    An idle thread receives the signal for this process.
+    """
+    done = threading.Event()
+    mask = signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGHUP})
+    threading.Thread(target=done.wait, name="seriatim-hangup", daemon=True).start()
+    signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGHUP})
+    try:
+        yield
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+        done.set()
 
 
 def has_terminal() -> bool:

@@ -86,6 +86,7 @@ impl<T: Transport> Link<T> {
                     {
                         responses.push(LogonResponse::Refused { number, reason, expected });
                     }
+                    EgressFrame::Refused { number: super::logons::KEY_PROOF_ID, .. } => {}
                     EgressFrame::Refused { session, .. } => {
                         let logged_on = sole.filter(|slot| sessions.get(*slot).is_logged_on());
                         sessions.deliver(logged_on.or_else(|| sessions.route(session)), bytes, reader, now_ns);

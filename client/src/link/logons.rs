@@ -16,6 +16,8 @@ use sequencer::client::missed::Missed;
 const RETRY_NS: i64 = 250 * MS_NS;
 /// Time for which a session waits for the last events on the path that it is leaving.
 const MOVE_NS: i64 = SECOND_NS;
+/// Correlation id of the logon that only proves a new key.
+pub(super) const KEY_PROOF_ID: u64 = u64::MAX - 1;
 
 /// The node's response to a logon.
 pub(super) enum LogonResponse {
@@ -41,6 +43,19 @@ impl<T: Transport> Link<T> {
         self.send_logon(slot, now_ns);
         self.flush();
         Ok(())
+    }
+
+    /// Uses a new key, and proves it on the current connection, so that its logons outlast the old key. The proof is a
+    /// logon that resumes no session, which the node authenticates and then refuses.
+    pub(super) fn set_key(&mut self, key: Vec<u8>) {
+        if std::mem::replace(&mut self.config.key, key) == self.config.key {
+            return;
+        }
+        let Some(peer) = self.active.as_mut() else { return };
+        let Some(nonce) = peer.handshake.nonce else { return };
+        let claim = Claim { resumes: true, ..Claim::new(0) };
+        peer.connection.push_message(&requests::logon(KEY_PROOF_ID, &claim, None, None, &self.config, &nonce));
+        self.flush();
     }
 
     /// Takes the new logon of a session without catch-up, and the events that it has missed since its last poll.

@@ -157,6 +157,14 @@ impl Agent {
     }
 
     fn read_inbox(&mut self, control: &Control) -> Result<usize, Error> {
+        control.credentials.poll(|credentials| self.peers.set_credentials(credentials));
+        control.users.poll(|(list, settings_digest)| {
+            let names = list.users.names();
+            if let Some(revoked) = self.member.connections().map(|connections| connections.replace_users(list.users)) {
+                self.member.replace_users(names, list.assigned, revoked.predicate());
+                self.member.consensus.set_settings_digest(settings_digest);
+            }
+        });
         let Ok(mut inbox) = control.inbox.try_lock() else { return Ok(0) };
         if let Some(endpoints) = inbox.endpoints.take() {
             self.peers.set_endpoints(&endpoints)?;

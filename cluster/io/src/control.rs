@@ -1,12 +1,15 @@
 //! The state that a member's agent shares with the threads that supervise it.
 
 use crate::disk::DiskState;
+use crate::peers::Credentials;
 use aeron_io::parking::Unparker;
 use cluster::config::MemberId;
 use cluster::consensus::ConsensusCounts;
 use cluster::request::{Refusal, Request};
 use cluster::wire::Status;
+use sequencer_io::mailbox::Mailbox;
 use sequencer_io::node::notices::Notices;
+use sequencer_io::node::users::UserList;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, SyncSender};
@@ -80,6 +83,10 @@ pub struct Control {
     pub disk: DiskState,
     /// Warnings about clients.
     pub notices: Notices,
+    /// A reloaded user list, with the digest of the new settings.
+    pub users: Mailbox<(UserList, u64)>,
+    /// Reloaded certificates for the connections to the peers.
+    pub credentials: Mailbox<Credentials>,
     pub(crate) agent: Unparker,
     pub(crate) progress: Mutex<Progress>,
     pub(crate) inbox: Mutex<Inbox>,
@@ -92,7 +99,8 @@ impl Control {
     pub fn new(agent: Unparker, checkpointed: u64) -> Self {
         let (disk, notices, progress, inbox, events, is_stopping): (DiskState, _, _, _, _, _) = Default::default();
         disk.checkpointed.store(checkpointed, Ordering::Relaxed);
-        Self { disk, notices, agent, progress, inbox, events, is_stopping }
+        let (users, credentials) = Default::default();
+        Self { disk, notices, users, credentials, agent, progress, inbox, events, is_stopping }
     }
 
     /// Asks the agent to hand over and end.

@@ -345,3 +345,22 @@ fn a_member_does_not_start_with_files_that_its_peers_would_refuse() {
         assert!(message.contains(text), "{message}");
     }
 }
+
+#[test]
+fn members_change_their_authority_while_connected_and_shut_out_one_that_keeps_the_old() {
+    let (mut network, new) = (Network::new(3), Authority::new(CLUSTER));
+    let both = [network.authority.config(1).ca_pem, new.config(1).ca_pem].concat();
+    let mut steps = Vec::from([1, 2, 3].map(|id| PeersConfig { ca_pem: both.clone(), ..network.authority.config(id) }));
+    steps.extend([1, 2].map(|id| PeersConfig { ca_pem: both.clone(), ..new.config(id) }));
+    steps.extend([1, 2].map(|id| new.config(id)));
+    for config in steps {
+        let credentials = cluster_io::peers::Credentials::new(&config).unwrap();
+        network.processes[config.id as usize - 1].mesh.set_credentials(credentials);
+        network.run(30);
+        assert!(network.processes[0].mesh.is_connected(2) && network.processes[1].mesh.is_connected(1));
+    }
+    assert!(network.send(1, 1, Lane::Control, b"new") && network.send(2, 1, Lane::Control, b"old"));
+    network.run(30);
+    assert_eq!(network.take(0), [(2, b"new".to_vec())]);
+    assert!(!network.send(0, 3, Lane::Control, b"secret"));
+}

@@ -18,6 +18,7 @@ use sequencer::node::responses::ResponseStreams;
 use sequencer::node::{Journal, Node, NodeObserver};
 use sequencer::replica::{Applied, LogPosition, Replica};
 use sequencer::sequencer::{CheckedCommand, Sequencer, SequencerConfig};
+use sequencer::session::users::{Assigned, UserName};
 
 /// Election timeouts between two transfers. No block is accepted during a transfer, so without this pause repeated
 /// failed transfers would stop all progress.
@@ -49,6 +50,20 @@ impl<A: ResponseStreams> Member<A> {
         sequencer.list_users(epoch.users.iter().copied(), epoch.listed_users_only);
         let node = redirector.promote(sequencer);
         self.role = Role::Leader(Box::new(Leader { node, term, released, plan: None }));
+    }
+
+    /// Replaces the users of this member's later epochs and, if it leads, of the current one. See
+    /// [`Sequencer::replace_users`].
+    pub fn replace_users(
+        &mut self,
+        users: Vec<UserName>,
+        assigned: Vec<Assigned>,
+        is_revoked: impl Fn(ConnectionId, &UserName, &UserName) -> bool,
+    ) {
+        if let Some(node) = self.node_mut() {
+            node.sequencer.replace_users(&users, &assigned, is_revoked);
+        }
+        (self.epoch_config.users, self.epoch_config.assigned) = (users, assigned);
     }
 
     /// Returns the logic version of an empty log: the highest that all members which have reported support.

@@ -56,6 +56,11 @@ impl Engine {
         self.users.assign(kind, Range { first, last, user })
     }
 
+    /// Clears all assignments within an epoch.
+    pub fn clear_assignments(&mut self) {
+        self.users.release_all();
+    }
+
     /// Clears all assignments for a new epoch. On an upgrade to [`OWNERSHIP`], each account's position becomes the
     /// starting position for every user of that account number.
     pub(crate) fn reset_ownership(&mut self, version: u32) {

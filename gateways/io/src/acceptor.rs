@@ -1,10 +1,9 @@
 //! Accepts clients' connections, and polls their sockets for readiness.
 
 use crate::connection::Connection;
-use crate::tls::Tls;
+use crate::tls::{ServerTls, Tls};
 use mio::net::TcpListener;
 use mio::{Events, Interest, Poll, Token, Waker};
-use rustls::ServerConfig;
 use sequencer_io::error::{Code, Error};
 use std::net::SocketAddr;
 use std::ops::Range;
@@ -40,7 +39,7 @@ pub struct Acceptor {
     poll: Poll,
     events: Events,
     listeners: Vec<TcpListener>,
-    tls: Option<Arc<ServerConfig>>,
+    tls: Option<Arc<ServerTls>>,
     ids: Range<ClientId>,
     next_id: ClientId,
     /// True if `accept` ran out of file descriptors and must be retried.
@@ -51,7 +50,7 @@ impl Acceptor {
     /// Accepts on non-blocking `listeners`, over TLS if `tls` is given, and assigns ids from `ids`.
     pub fn new(
         listeners: Vec<std::net::TcpListener>,
-        tls: Option<Arc<ServerConfig>>,
+        tls: Option<Arc<ServerTls>>,
         ids: Range<ClientId>,
     ) -> Result<Self, Error> {
         let poll = Poll::new().map_err(|error| listen_error(&error))?;

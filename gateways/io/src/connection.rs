@@ -26,6 +26,14 @@ pub struct Connection {
     close_reason: Option<Box<str>>,
 }
 
+impl Drop for Connection {
+    fn drop(&mut self) {
+        if let Some(mut tls) = self.tls.take() {
+            tls.close(&mut self.socket);
+        }
+    }
+}
+
 impl Connection {
     pub(crate) fn new(socket: TcpStream, tls: Option<Tls>) -> Self {
         Self { socket, tls, input: Vec::new(), consumed: 0, is_readable: true, is_writable: true, close_reason: None }
@@ -68,9 +76,14 @@ impl Connection {
         self.set_option(libc::SO_SNDBUF, &bytes);
     }
 
-    /// Shuts down the sending direction.
-    pub fn shutdown_write(&self) {
-        self.socket.shutdown(Shutdown::Write).ok(); // the client may have done so first
+    /// Shuts down the sending direction. Call it again if it leaves pending output.
+    pub fn shutdown_write(&mut self) {
+        if let Some(tls) = &mut self.tls {
+            tls.close(&mut self.socket);
+        }
+        if !self.has_pending_output() {
+            self.socket.shutdown(Shutdown::Write).ok(); // the client may have done so first
+        }
     }
 
     /// Makes closing the socket reset the connection and discard unsent data.

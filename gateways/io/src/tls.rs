@@ -1,95 +1,187 @@
-//! TLS for clients: [`server_config`] loads the venue's certificate, and [`Tls`] encrypts one connection.
+//! TLS for clients: [`ServerTls`] holds the venue's certificate, and [`Tls`] encrypts one connection.
 #![allow(
     deprecated,
     reason = "ring lacks post-quantum algorithms, but builds in seconds; the alternative takes minutes"
 )]
 
+use crate::client_verifier::ClientVerifier;
 use mio::net::TcpStream;
-pub use rustls::ServerConfig;
 use rustls::crypto::ring::default_provider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::server::WebPkiClientVerifier;
-use rustls::{RootCertStore, ServerConnection};
+use rustls::{ServerConfig, ServerConnection};
 use sequencer_io::error::{Code, Error};
+use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::io::{ErrorKind, Read, Result, Write};
-use std::sync::Arc;
+use std::os::fd::{AsRawFd, RawFd};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Maximum of encrypted output buffered for a client that does not read.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// Builds the server configuration from PEM: the certificate chain, leaf first, and its key. With `authorities`, each
-/// client needs a certificate that one of them has signed.
-pub fn server_config(
-    certificates: &[u8],
-    key: &[u8],
-    authorities: Option<&[u8]>,
-) -> std::result::Result<Arc<ServerConfig>, Error> {
-    let tls_error = |subject: &str, error: &dyn std::fmt::Display| {
-        Error::new(Code::InvalidArgument, format!("{subject} cannot be used for TLS: {error}"))
-    };
-    let parse_certificates = |pem: &[u8], subject: &str| {
-        let read = CertificateDer::pem_slice_iter(pem).collect::<std::result::Result<Vec<_>, _>>();
-        let parsed = read.map_err(|error| tls_error(subject, &error))?;
-        if parsed.is_empty() { Err(tls_error(subject, &"it contains no PEM certificate")) } else { Ok(parsed) }
-    };
-    let provider = Arc::new(default_provider());
-    let builder = ServerConfig::builder_with_provider(Arc::clone(&provider))
-        .with_safe_default_protocol_versions()
-        .map_err(|error| tls_error("the protocol", &error))?;
-    let builder = match authorities {
-        None => builder.with_no_client_auth(),
-        Some(authorities) => {
-            let mut roots = RootCertStore::empty();
-            for authority in parse_certificates(authorities, "the CA file")? {
-                roots.add(authority).map_err(|error| tls_error("a CA certificate", &error))?;
-            }
-            let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider).build();
-            builder.with_client_cert_verifier(verifier.map_err(|error| tls_error("the CA file", &error))?)
-        }
-    };
-    let key = PrivateKeyDer::from_pem_slice(key).map_err(|error| tls_error("the key", &error))?;
-    let config = builder.with_single_cert(parse_certificates(certificates, "the certificate")?, key);
-    config.map(Arc::new).map_err(|error| tls_error("the certificate with its key", &error))
+/// The certificate chain, leaf first, and its key, as PEM. With the third, the authorities, each client needs a
+/// certificate that one of them has signed.
+pub type Pems = (Vec<u8>, Vec<u8>, Option<Vec<u8>>);
+type Chain = Vec<CertificateDer<'static>>;
+
+#[derive(Clone)]
+struct Settings {
+    config: Arc<ServerConfig>,
+    verifier: Option<Arc<ClientVerifier>>,
 }
 
-/// The encryption of one connection.
-pub struct Tls(ServerConnection);
+impl Settings {
+    fn new((chain, key, authorities): &Pems) -> std::result::Result<Self, Error> {
+        let verifier = authorities.as_deref().map(ClientVerifier::new).transpose()?.map(Arc::new);
+        let builder = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+            .with_safe_default_protocol_versions()
+            .map_err(tls_error("the protocol"))?;
+        let builder = match verifier.clone() {
+            None => builder.with_no_client_auth(),
+            Some(verifier) => builder.with_client_cert_verifier(verifier),
+        };
+        let key = PrivateKeyDer::from_pem_slice(key).map_err(tls_error("the key"))?;
+        let config = builder.with_single_cert(parse_certificates(chain, "the certificate")?, key);
+        Ok(Self { config: Arc::new(config.map_err(tls_error("the certificate with its key"))?), verifier })
+    }
+
+    fn trusts(&self, chain: &Chain) -> bool {
+        self.verifier.as_ref().is_none_or(|verifier| verifier.trusts(chain))
+    }
+}
+
+pub(crate) fn tls_error<E: Display>(subject: &str) -> impl Fn(E) -> Error {
+    move |error| Error::new(Code::InvalidArgument, format!("{subject} cannot be used for TLS: {error}"))
+}
+
+pub(crate) fn parse_certificates(pem: &[u8], subject: &str) -> std::result::Result<Chain, Error> {
+    let parsed: std::result::Result<Chain, _> = CertificateDer::pem_slice_iter(pem).collect();
+    let parsed = parsed.map_err(tls_error(subject))?;
+    if parsed.is_empty() { Err(tls_error(subject)("it contains no PEM certificate")) } else { Ok(parsed) }
+}
+
+/// A client that has completed its handshake.
+struct Client {
+    socket: RawFd,
+    chain: Chain,
+    is_revoked: AtomicBool,
+}
+
+struct Shared {
+    settings: Settings,
+    clients: BTreeMap<RawFd, Arc<Client>>,
+}
+
+/// The TLS settings of a gateway's ports, which any thread may replace. A connection takes the lock only when it opens
+/// and closes.
+pub struct ServerTls(Mutex<Shared>);
+
+impl ServerTls {
+    /// Parses and checks the settings.
+    pub fn new(pems: &Pems) -> std::result::Result<Arc<Self>, Error> {
+        Ok(Arc::new(Self(Mutex::new(Shared { settings: Settings::new(pems)?, clients: BTreeMap::new() }))))
+    }
+
+    /// Uses these settings for new connections, and ends those whose certificates they do not trust. An error changes
+    /// nothing.
+    pub fn replace(&self, pems: &Pems) -> std::result::Result<(), Error> {
+        let settings = Settings::new(pems)?;
+        self.lock().settings = settings.clone();
+        let clients: Vec<_> = self.lock().clients.values().cloned().collect();
+        for client in clients.iter().filter(|client| !settings.trusts(&client.chain)) {
+            client.is_revoked.store(true, Ordering::Release);
+            let shared = self.lock();
+            if shared.clients.get(&client.socket).is_some_and(|open| Arc::ptr_eq(open, client)) {
+                // SAFETY: the socket is open, because a connection leaves `clients` before it closes it, and the lock
+                // is held. The shutdown wakes the connection's agent.
+                unsafe { libc::shutdown(client.socket, libc::SHUT_RDWR) };
+            }
+        }
+        Ok(())
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Shared> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The encryption of one connection. It must be dropped before its socket.
+pub(crate) struct Tls {
+    connection: ServerConnection,
+    server: Arc<ServerTls>,
+    /// The configuration with which the handshake began.
+    config: Arc<ServerConfig>,
+    client: Option<Arc<Client>>,
+}
+
+impl Drop for Tls {
+    fn drop(&mut self) {
+        if let Some(client) = &self.client {
+            self.server.lock().clients.remove(&client.socket);
+        }
+    }
+}
 
 impl Tls {
-    pub(crate) fn new(config: &Arc<ServerConfig>) -> Option<Self> {
-        let mut connection = ServerConnection::new(Arc::clone(config)).ok()?;
+    pub fn new(server: &Arc<ServerTls>) -> Option<Self> {
+        let config = Arc::clone(&server.lock().settings.config);
+        let mut connection = ServerConnection::new(Arc::clone(&config)).ok()?;
         connection.set_buffer_limit(Some(BUFFER_BYTES));
-        Some(Self(connection))
+        Some(Self { connection, server: Arc::clone(server), config, client: None })
+    }
+
+    /// Registers the client after its handshake, during which the settings may have been replaced.
+    #[cold]
+    fn register(&mut self, socket: RawFd) {
+        let chain = self.connection.peer_certificates().unwrap_or_default().to_vec();
+        let mut shared = self.server.lock();
+        let is_revoked = !Arc::ptr_eq(&self.config, &shared.settings.config) && !shared.settings.trusts(&chain);
+        let client = Arc::new(Client { socket, chain, is_revoked: is_revoked.into() });
+        shared.clients.insert(socket, Arc::clone(&client));
+        self.client = Some(client);
+    }
+
+    /// Sends `close_notify` once, as RFC 8446, 6.1 requires before the socket is shut down.
+    pub fn close(&mut self, socket: &mut TcpStream) {
+        self.connection.send_close_notify();
+        self.flush(socket).ok(); // the client may be gone
     }
 
     /// Reads like a socket: 0 at the end, `WouldBlock` without data. `InvalidData` reports the client's protocol error.
     pub fn read(&mut self, socket: &mut TcpStream, bytes: &mut [u8]) -> Result<usize> {
         loop {
-            match self.0.reader().read(bytes) {
+            if self.client.as_ref().is_some_and(|client| client.is_revoked.load(Ordering::Acquire)) {
+                return Err(std::io::Error::new(ErrorKind::InvalidData, "its certificate is no longer trusted"));
+            }
+            match self.connection.reader().read(bytes) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 read => return read,
             }
-            if self.0.read_tls(socket)? == 0 {
+            if self.connection.read_tls(socket)? == 0 {
                 return Ok(0);
             }
-            let processed = self.0.process_new_packets();
+            let processed = self.connection.process_new_packets();
             self.flush(socket)?; // the handshake, or an alert
             processed.map_err(|error| std::io::Error::new(ErrorKind::InvalidData, error))?;
+            if self.client.is_none() && !self.connection.is_handshaking() {
+                self.register(socket.as_raw_fd());
+            }
         }
     }
 
     /// Encrypts and sends as many bytes as fit into the buffer.
     pub fn write(&mut self, socket: &mut TcpStream, bytes: &[u8]) -> Result<usize> {
-        let written = self.0.writer().write(bytes)?;
+        let written = self.connection.writer().write(bytes)?;
         self.flush(socket)?;
         if written == 0 && !bytes.is_empty() { Err(ErrorKind::WouldBlock.into()) } else { Ok(written) }
     }
 
     /// Writes as much encrypted output as the socket accepts.
     pub fn flush(&mut self, socket: &mut TcpStream) -> Result<()> {
-        while self.0.wants_write() {
-            match self.0.write_tls(socket) {
+        while self.connection.wants_write() {
+            match self.connection.write_tls(socket) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
                 written => written?,
             };
@@ -99,6 +191,6 @@ impl Tls {
 
     /// Returns true if encrypted output is buffered.
     pub fn has_pending_output(&self) -> bool {
-        self.0.wants_write()
+        self.connection.wants_write()
     }
 }

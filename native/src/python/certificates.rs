@@ -1,12 +1,26 @@
 //! `seriatim._core.certificates`
 
+use super::error::exception;
+use gateways_io::tls::{Pems, ServerTls};
 use pyo3::prelude::*;
+use sequencer_io::error::Error;
+
+/// Replaces the TLS settings of a gateway's native ports.
+pub(super) fn replace_tls(py: Python<'_>, tls: Option<&ServerTls>, pems: &Pems) -> PyResult<()> {
+    let tls = tls.ok_or_else(|| exception("ConfigError", ("adding [tls] needs a restart",)))?;
+    py.detach(|| tls.replace(pems)).map_err(config_error)
+}
+
+fn config_error(error: Error) -> PyErr {
+    exception("ConfigError", (error.message,))
+}
 
 #[pymodule(submodule)]
 pub mod certificates {
     use crate::python::call::detached;
     use cluster::config::{ClusterId, MemberId};
     use cluster_io::peers::check_identity;
+    use gateways_io::client_verifier::ClientVerifier;
     use pyo3::prelude::*;
     use sequencer_io::error::{Code, Error};
 
@@ -18,6 +32,22 @@ pub mod certificates {
             let identities = std::iter::once(authority).chain(members);
             Ok(identities.map(|identity| (identity.certificate_pem, identity.key_pem)).collect())
         })
+    }
+
+    #[pyfunction]
+    fn expiries(pem: &[u8]) -> Vec<(i64, String)> {
+        gateways_io::x509::expiries(pem)
+    }
+
+    #[pyfunction]
+    fn trusts(py: Python<'_>, authorities_pem: &[u8], chain_pem: &[u8]) -> bool {
+        py.detach(|| ClientVerifier::new(authorities_pem).is_ok_and(|verifier| verifier.trusts_pem(chain_pem)))
+    }
+
+    #[pyfunction]
+    fn check_member(cluster_id: ClusterId, member_id: MemberId, pems: [Vec<u8>; 3]) -> PyResult<()> {
+        let checked = cluster_io::peers::Credentials::of_member(cluster_id, member_id, pems);
+        checked.map(drop).map_err(super::config_error)
     }
 
     #[pyfunction]

@@ -3,12 +3,14 @@
 
 use super::buffer::Buffer;
 use super::call::{Exclusive, Shared, catching, detached};
+use super::certificates::replace_tls;
 use super::error::exception;
 use super::marketdata::Books;
 use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS};
-use gateways_io::tls::server_config;
+use gateways_io::tls::{Pems, ServerTls};
 use http_io::ClientPolicy;
 use http_io::agent::{AgentShared, WebSocketAgent};
+use http_io::public_clients::PublicLimits;
 use load::websocket::{WebSocketLoad, WebSocketTotals};
 use marketdata::HistorySnapshot;
 use pyo3::exceptions::PyKeyError;
@@ -18,10 +20,7 @@ use std::os::fd::{FromRawFd, RawFd};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
-use web::market::query::{MarketQuery, run_query};
-
-/// The certificate chain, the key, and the authorities that sign the clients' certificates, as PEM.
-pub(super) type Tls = (Vec<u8>, Vec<u8>, Option<Vec<u8>>);
+use web::market::query::{MarketQuery, run_query, tickers};
 
 /// A query's JSON response, or `None` while market data are unavailable.
 type Response = PyResult<Option<Vec<u8>>>;
@@ -33,6 +32,7 @@ unsafe impl Send for Exclusive<WebSocketAgent> {}
 pub struct MarketGateway {
     agent: Shared<Exclusive<WebSocketAgent>>,
     shared: Arc<AgentShared>,
+    tls: Option<Arc<ServerTls>>,
 }
 
 impl MarketGateway {
@@ -47,22 +47,25 @@ impl MarketGateway {
 #[pymethods]
 impl MarketGateway {
     #[new]
+    #[pyo3(signature = (listener, tls, key_hashes, per_second, public=None))]
     fn new(
         py: Python<'_>,
         listener: Option<RawFd>,
-        tls: Option<Tls>,
+        tls: Option<Pems>,
         key_hashes: Vec<[u8; 32]>,
         per_second: u32,
+        public: Option<(usize, usize)>,
     ) -> PyResult<Self> {
         // SAFETY: Python has detached the descriptor from its socket object.
         let listeners = Vec::from_iter(listener.map(|fd| unsafe { TcpListener::from_raw_fd(fd) }));
         let build = || {
-            let tls = tls.map(|(chain, key, authorities)| server_config(&chain, &key, authorities.as_deref()));
-            let acceptor = Acceptor::new(listeners, tls.transpose()?, MARKET_DATA_IDS)?;
-            let policy = ClientPolicy { keys: key_hashes.into_iter().collect(), per_second };
+            let tls = tls.as_ref().map(ServerTls::new).transpose()?;
+            let acceptor = Acceptor::new(listeners, tls.clone(), MARKET_DATA_IDS)?;
+            let public = public.map(|(total, per_address)| PublicLimits { total, per_address });
+            let policy = ClientPolicy { keys: key_hashes.into_iter().collect(), per_second, public };
             let shared = Arc::<AgentShared>::default();
             let agent = Shared::new(Exclusive::new(WebSocketAgent::new(acceptor, policy, Arc::clone(&shared))));
-            Ok(Self { agent, shared })
+            Ok(Self { agent, shared, tls })
         };
         py.detach(|| catching(build)).map_err(|error| exception("ConfigError", (error.message,)))
     }
@@ -70,6 +73,14 @@ impl MarketGateway {
     fn run(&self, py: Python<'_>) -> PyResult<()> {
         let agent = self.agent.get(py)?;
         detached(py, || agent.lock().run())
+    }
+
+    fn replace_keys(&self, py: Python<'_>, key_hashes: Vec<[u8; 32]>) {
+        py.detach(|| self.shared.keys.send(key_hashes.into_iter().collect(), Duration::ZERO));
+    }
+
+    fn replace_tls(&self, py: Python<'_>, pems: Pems) -> PyResult<()> {
+        replace_tls(py, self.tls.as_deref(), &pems)
     }
 
     fn stop(&self) {
@@ -116,6 +127,10 @@ impl MarketGateway {
 
     fn bars(&self, py: Python<'_>, symbol: &[u8], interval_s: u32, after: u64) -> Response {
         self.query(py, symbol, MarketQuery::Bars { interval_s: interval_s.into(), after })
+    }
+
+    fn tickers(&self, py: Python<'_>) -> Response {
+        detached(py, || Ok(self.shared.source.read(|view, _| view.cache.is_current().then(|| tickers(view)))))
     }
 
     fn statistics(&self, py: Python<'_>, symbol: &[u8]) -> Response {

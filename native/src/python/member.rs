@@ -14,7 +14,7 @@ use cluster::wire::Status;
 use cluster_io::agent::{Agent, Ended, now};
 use cluster_io::control::Control;
 use cluster_io::error::{damage_error, wal_error};
-use cluster_io::peers::{AeronPeers, PeersConfig};
+use cluster_io::peers::{AeronPeers, Credentials, PeersConfig};
 use journal::membership::Membership;
 use journal::recovery::recover;
 use journal_io::WalFiles;
@@ -25,6 +25,7 @@ use sequencer_io::error::Error;
 use std::mem::ManuallyDrop;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 /// A member's configuration, from a dict, in addition to that of its node.
 #[derive(FromPyObject)]
@@ -181,6 +182,26 @@ impl MemberHandle {
 
     fn set_members(&self, py: Python<'_>, members: Vec<(MemberId, String)>) -> PyResult<()> {
         self.0.get(py).map(|member| member.control.set_endpoints(members))
+    }
+
+    fn replace_users(&self, py: Python<'_>, config: NodeConfig, settings_digest: u64, timeout_ms: u64) -> PyResult<()> {
+        let timeout = Duration::from_millis(timeout_ms);
+        self.call(py, |member| {
+            config.user_list().map(|list| member.control.users.send((list, settings_digest), timeout))
+        })
+    }
+
+    fn replace_credentials(
+        &self,
+        py: Python<'_>,
+        cluster_id: ClusterId,
+        member_id: MemberId,
+        pems: [Vec<u8>; 3],
+    ) -> PyResult<()> {
+        self.call(py, |member| {
+            member.control.credentials.send(Credentials::of_member(cluster_id, member_id, pems)?, Duration::ZERO);
+            Ok(())
+        })
     }
 
     fn transfer(&self, py: Python<'_>, member_id: MemberId) -> PyResult<RefusalFields> {

@@ -81,6 +81,11 @@ impl NodeHandle {
         Ok((has_ended, Some((index, view(bytes)?, view(packed)?))))
     }
 
+    fn replace_users(&self, py: Python<'_>, config: NodeConfig, timeout_ms: u64) -> PyResult<()> {
+        let (node, timeout) = (self.0.get(py)?, Duration::from_millis(timeout_ms));
+        detached(py, || config.user_list().map(|list| node.handoff.users.send(list, timeout)))
+    }
+
     fn pack_blocks(&self, py: Python<'_>) -> PyResult<()> {
         self.0.get(py).map(|node| node.handoff.pack_blocks())
     }

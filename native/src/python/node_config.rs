@@ -1,6 +1,7 @@
 //! The configuration of a node or a cluster member, and the parts that both build from it.
 
 use super::engine::class::flag;
+use super::tls::tls::ServerCertificate;
 use aeron_io::idle::IdleStrategy;
 use aeron_io::parking::{Parker, Unparker};
 use engine::Engine;
@@ -16,8 +17,9 @@ use sequencer::session::users::{self, Assigned, UserName};
 use sequencer_io::error::{Code, Error};
 use sequencer_io::node::connections::Connections;
 use sequencer_io::node::counters::Counters;
+use sequencer_io::node::encryption::TlsAcceptor;
 use sequencer_io::node::ingress::Ingress;
-use sequencer_io::node::users::{Credentials, Users};
+use sequencer_io::node::users::{Credentials, UserList, Users};
 use std::time::Duration;
 
 /// A node's configuration, from a dict. Python owns the Aeron objects and counters at these addresses, and keeps them
@@ -55,6 +57,9 @@ pub struct NodeConfig {
     pub hot: bool,
     #[pyo3(from_py_with = flag)]
     responds_beyond_loopback: bool,
+    /// The certificate for encrypted clients.
+    certificate: Option<Py<ServerCertificate>>,
+    requires_tls: bool,
     /// True if gateways cannot log on for unlisted names.
     #[pyo3(from_py_with = flag)]
     pub listed_users_only: bool,
@@ -86,23 +91,30 @@ impl NodeConfig {
         let assigned = check_assigned(&self.assigned, logic_version)?;
         let users = self.known_users();
         let (parker, park_max) = (Parker::new(self.asleep as _), Duration::from_nanos(self.park_max_ns));
+        let tls = TlsAcceptor::new(self.certificate.as_ref().map(|shared| shared.get().0.clone()), self.requires_tls);
         Ok(Parts {
             sequencer: SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version },
             assigned,
-            users: users.0.iter().map(|known| known.user.name).collect(),
+            users: users.names(),
             connections: Connections::new(
                 self.client as _,
                 users,
                 nonce_seed,
                 responds_beyond_loopback,
+                self.requires_tls,
                 self.backlog_bytes,
             ),
-            ingress: Ingress::new(self.subscriptions.iter().map(|&address| address as _).collect()),
+            ingress: Ingress::new(self.subscriptions.iter().map(|&address| address as _).collect(), tls),
             counters: Counters::new(self.counters.iter().map(|&address| address as _).collect()),
             unparker: parker.unparker(),
             idle: IdleStrategy::new(self.hot, park_max, parker),
             park_max,
         })
+    }
+
+    /// Checks and returns the settings that a reload replaces.
+    pub fn user_list(&self) -> Result<UserList, Error> {
+        Ok(UserList { users: self.known_users(), assigned: check_assigned(&self.assigned, LOGIC_VERSION)? })
     }
 
     fn known_users(&self) -> Users {

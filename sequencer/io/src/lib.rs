@@ -3,6 +3,7 @@
 pub mod clock;
 pub mod error;
 pub mod histogram;
+pub mod mailbox;
 pub mod node;
 pub mod outbox;
 pub mod secret;

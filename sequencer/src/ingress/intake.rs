@@ -287,11 +287,11 @@ impl Intake {
         true
     }
 
-    /// Returns connection, session and epoch of each logon with a principal for which `matches` is true.
-    pub fn logons_of(&self, matches: impl Fn(&UserName) -> bool) -> Vec<(ConnectionId, u32, u32)> {
+    /// Returns connection, session and epoch of each logon whose connection and principals match.
+    pub fn logons_of(&self, matches: impl Fn(ConnectionId, &[UserName; 3]) -> bool) -> Vec<(ConnectionId, u32, u32)> {
         let matching_logon = |(connection, session)| {
             let overlay = self.overlays.get(session)?;
-            overlay.principals.iter().any(&matches).then_some((connection, session, overlay.epoch))
+            matches(connection, &overlay.principals).then_some((connection, session, overlay.epoch))
         };
         self.attached.iter().filter_map(matching_logon).collect()
     }

@@ -1,19 +1,33 @@
-//! Access control: writes the user list to the log, refuses disabled users and ends their logons.
+//! Access control: writes the user list to the log, refuses disabled users, and ends logons that have lost access.
 
 use super::Sequencer;
-use crate::ingress::intake::Claim;
+use crate::ingress::intake::{Claim, ConnectionId};
 use crate::sequencer::node_commands::{self, NODE_COMMAND_BYTES_MAX};
-use crate::session::users::{OPERATOR, UserName};
-use engine::logic::USER_STATUS;
+use crate::session::users::{Assigned, OPERATOR, UserName};
+use engine::logic::{REASSIGNMENT, USER_STATUS};
+use messages::assigned_kind::AssignedKind;
 use messages::refusal_reason::RefusalReason;
 use messages::session_end::SessionEnd;
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
+
+/// An assignment to the operator, which clears all others.
+const CLEAR_ASSIGNMENTS: Assigned = Assigned { user: OPERATOR, kind: AssignedKind::Account, first: 1, last: u32::MAX };
+
+/// A node command that follows from a new user list.
+enum Change {
+    List { user: UserName, is_listed: bool },
+    Assign(Assigned),
+    Close { session: u32, epoch: u32 },
+}
 
 /// The node's user list, and the progress of logging off disabled users.
 #[derive(Default)]
 pub(super) struct Access {
     listed: BTreeSet<UserName>,
     listed_only: bool,
+    assigned: Vec<Assigned>,
+    /// Changes that wait for capacity. They get it before the ingress does, so no command comes between them.
+    pending: VecDeque<Change>,
     /// The engine's status revision at which no disabled user was logged on.
     enforced_revision: u64,
 }
@@ -30,6 +44,61 @@ impl Sequencer {
             }
         }
         (self.access.listed, self.access.listed_only) = (listed, listed_only);
+    }
+
+    /// Assigns accounts or self-trade groups to a user for this epoch. Call it before any logon, after checking
+    /// capacity.
+    pub fn assign(&mut self, assigned: &Assigned) {
+        self.access.assigned.push(*assigned);
+        self.stamp_node_command(|body| node_commands::assign_to_user(assigned, body));
+    }
+
+    /// Replaces the user list and the assignments within the epoch. Ends each logon for which `is_revoked`, given its
+    /// connection, the authenticated user and the user that it runs as. Before [`REASSIGNMENT`] the assignments stay.
+    pub fn replace_users(
+        &mut self,
+        users: &[UserName],
+        assigned: &[Assigned],
+        is_revoked: impl Fn(ConnectionId, &UserName, &UserName) -> bool,
+    ) {
+        let access = &mut self.access;
+        let revoked =
+            self.intake.logons_of(|connection, [authenticated, user, _]| is_revoked(connection, authenticated, user));
+        for (connection, session, epoch) in revoked {
+            self.intake.leave(connection, session, epoch);
+            access.pending.push_back(Change::Close { session, epoch });
+        }
+        let listed: BTreeSet<_> = users.iter().copied().filter(|name| *name != OPERATOR).collect();
+        if self.config.logic_version >= USER_STATUS {
+            let changed = listed.symmetric_difference(&access.listed);
+            access.pending.extend(changed.map(|user| Change::List { user: *user, is_listed: listed.contains(user) }));
+        }
+        access.listed = listed;
+        if self.config.logic_version >= REASSIGNMENT && access.assigned != assigned {
+            access.assigned = assigned.to_vec();
+            access.pending.extend([CLEAR_ASSIGNMENTS].iter().chain(assigned).copied().map(Change::Assign));
+        }
+        self.stamp_access_changes();
+    }
+
+    /// Stamps as many pending changes as fit. A draining node leaves them to the next epoch.
+    #[inline]
+    pub(super) fn stamp_access_changes(&mut self) {
+        while !self.access.pending.is_empty() && !self.draining && self.has_capacity(NODE_COMMAND_BYTES_MAX) {
+            self.stamp_next_change();
+        }
+    }
+
+    #[cold]
+    fn stamp_next_change(&mut self) {
+        match self.access.pending.pop_front() {
+            Some(Change::List { user, is_listed }) => {
+                self.stamp_node_command(|body| node_commands::list_user(&user, is_listed, body));
+            }
+            Some(Change::Assign(range)) => self.stamp_node_command(|body| node_commands::assign_to_user(&range, body)),
+            Some(Change::Close { session, epoch }) => self.stamp_close(session, epoch, SessionEnd::UserDisabled),
+            None => {}
+        }
     }
 
     pub(super) fn check_access(&self, claim: &Claim) -> Result<(), RefusalReason> {
@@ -53,6 +122,7 @@ impl Sequencer {
     /// Ends the logons of disabled users, including logons stamped before the disabling command was executed.
     #[inline]
     pub(super) fn enforce_access(&mut self) {
+        self.stamp_access_changes();
         if self.access.enforced_revision != self.replica.engine().status_revision() && !self.draining {
             self.log_off_disabled();
         }
@@ -60,7 +130,9 @@ impl Sequencer {
 
     #[cold]
     fn log_off_disabled(&mut self) {
-        for (connection, session, epoch) in self.intake.logons_of(|name| self.is_disabled(name)) {
+        for (connection, session, epoch) in
+            self.intake.logons_of(|_, names| names.iter().any(|name| self.is_disabled(name)))
+        {
             if !self.has_capacity(NODE_COMMAND_BYTES_MAX) {
                 return; // the next duty cycle continues
             }

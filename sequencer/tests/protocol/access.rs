@@ -128,3 +128,25 @@ fn a_node_that_accepts_listed_users_only_refuses_other_names_under_any_logic_ver
         assert_eq!(node.replayed().state_hash(), node.sequencer.replica().state_hash());
     }
 }
+
+#[test]
+fn a_reload_without_capacity_is_stamped_once_the_journal_catches_up() {
+    let mut node = restart_with(TestSequencer::new(Fsync), b"ab");
+    let [revoked, kept] = [b'a', b'b'].map(|letter| log_on(&mut node, claim(letter, letter)));
+    let mut large = new_order(1);
+    large.resize(1_000, 0);
+    for number in 1.. {
+        let body = if node.sequencer.has_capacity(2_000) { &large } else { &new_order(1) };
+        if !node.sequencer.has_capacity(200) {
+            break;
+        }
+        assert_eq!(node.send(&crate::harness::acknowledging(kept, number, number - 1, body)), Verdict::Stamp);
+    }
+    let stamped = node.sequencer.positions().stamped;
+    node.sequencer.replace_users(&[name(b'a'), name(b'b'), name(b'c')], &[], |_, user, _| *user == name(b'a'));
+    assert_eq!(node.sequencer.positions().stamped, stamped);
+    node.settle();
+    node.advance_and_settle();
+    assert_eq!(session_ends(&node), [(revoked.session, SessionEnd::UserDisabled)]);
+    assert!(node.replayed().engine().user_status(&name(b'c')).listed);
+}

@@ -98,3 +98,19 @@ fn the_upgrade_splits_a_shared_account_into_one_per_user() {
     node.settle();
     assert_snapshots_match_replay(&node.log);
 }
+
+#[test]
+fn a_reload_moves_and_frees_accounts_within_the_epoch() {
+    let account = |user, first| Assigned { user, kind: AssignedKind::Account, first, last: 8 };
+    let mut node = TestSequencer::new(Fsync);
+    node.sequencer.assign(&account(DESK, 7));
+    let (desk, other, operator) = (log_on(&mut node, DESK), log_on(&mut node, OTHER), node.log_on());
+    node.send(&command(operator, 1, &instrument()));
+    node.sequencer.replace_users(&[DESK, OTHER], &[account(OTHER, 8)], |_, _, _| false);
+    for (logon, number, account) in [(desk, 1, 8), (other, 1, 8), (other, 2, 7)] {
+        node.send(&command(logon, number, &order_of_account(number, account)));
+    }
+    node.settle();
+    assert_eq!(reasons(&node, 3), [Some(RejectReason::AnotherUsers), None, None]);
+    assert_eq!(node.replayed().state_hash(), node.sequencer.replica().state_hash());
+}

@@ -193,3 +193,10 @@ def named_tables(table: Mapping[str, Any], key: str) -> Iterable[tuple[str, Any]
     if not isinstance(subtables, dict) or not all(isinstance(subtable, dict) for subtable in subtables.values()):
         raise ConfigError(f"each {key} must be a table with a name: [{key}.NAME]")
     return subtables.items()
+
+
+def check_reloadable(old: Any, new: Any, reloadable: Collection[str]) -> None:
+    """Raise ConfigError if two instances of a configuration class differ in a field that is not in `reloadable`."""
+    fixed = (field.name for field in fields(old) if field.compare and field.name not in reloadable)
+    if changed := [_toml_key(name) for name in fixed if getattr(old, name) != getattr(new, name)]:
+        raise ConfigError(f"a change of {' and '.join(changed)} needs a restart; undo it to reload the other settings")

@@ -18,13 +18,11 @@ class Gateway:
         order_sockets: Sequence[int],
         market_sockets: Sequence[int],
         tls: tuple[bytes, bytes, bytes | None] | None,
-        dictionaries: Sequence[str],
         logs_messages: bool,
     ) -> Self:
         """Take over the descriptors of non-blocking listeners, even on failure.
 
-        `tls` is the certificate chain, the key and the clients' authorities, as PEM. `dictionaries` are in the format
-        of `gateways/fix/src/session/dictionary.rs`; the standard ones are built in.
+        `tls` is the certificate chain, the key and the clients' authorities, as PEM.
         """
 
     def run_orders(self) -> None:
@@ -32,6 +30,9 @@ class Gateway:
 
     def run_market(self, on_failure: Callable[[str], object]) -> None:
         """Like `run_orders`. After a failure it calls `on_failure`, and then starts again."""
+
+    def replace_tls(self, pems: tuple[bytes, bytes, bytes | None]) -> None:
+        """Use these for new connections, and close those that are no longer trusted. Raises ConfigError."""
 
     def stop(self) -> None: ...
     def next_request(self, timeout_ns: int) -> Request | None:
@@ -47,6 +48,12 @@ class Gateway:
         """Look the venue's host names up again, and adopt the members that `venue` adds to the previous settings."""
 
     def log_on(self, client: int, admission: Any, claim: Any) -> None: ...
+    def renumber(self, claim: Any, next_in: int | None, next_out: int | None) -> None:
+        """Set a session's sequence numbers. A `Request.Renumbered` follows within 16 seconds."""
+
+    def add_dictionary(self, text: str) -> None:
+        """Append a dictionary in the format of `gateways/fix/src/session/dictionary.rs` to the configured ones."""
+
     def admit_subscriber(self, client: int, admission: Any) -> None: ...
     def log_out(self, client: int, reason: str) -> None:
         """Send the client a Logout with this text."""
@@ -54,15 +61,19 @@ class Gateway:
     def refuse(self, client: int, reason: str) -> None:
         """Close the connection without a Logout. `reason` is for the gateway's log."""
 
-    def deliver_events(self, client: int, first: int, epoch: int, rows: Buffer, commands: Buffer) -> None:
+    def deliver_events(self, client: int, session: int, first: int, epoch: int, rows: Buffer, commands: Buffer) -> None:
         """Supply a session's events of one epoch and its own commands, both in a recorder's format."""
 
-    def report_events_gone(self, client: int, first: int) -> None:
+    def report_events_gone(self, client: int, session: int, first: int) -> None:
         """Report that the recorder lacks events of the `Request.Events` that began with `first`."""
 
-    def deliver_checkpoint(self, client: int, event: int, checkpoint: bytes) -> None:
+    def deliver_checkpoint(self, client: int, session: int, event: int, checkpoint: bytes) -> None:
         """Supply the result of a `Request.Checkpoint`. Raises a SeriatimError if it cannot be decoded."""
 
+    def deliver_sources(self, client: int, sources: Sequence[Any], newest_session: int) -> None:
+        """Supply the sources of a drop copy session, and the highest id of any FIX session."""
+
+    def retire_instruments(self, terms: NDArray[Any]) -> None: ...
     def deliver_instruments(self, terms: NDArray[Any]) -> None: ...
     def set_books(self, books: Books) -> None:
         """Replace the books that are served. Another thread feeds them, and leaves their updates to the gateway."""
@@ -142,6 +153,12 @@ class Request:
         client: Final[int]
         session: Final[int]
         is_accepted: Final[bool]
+
+    @final
+    class Renumbered(Request):
+        __match_args__ = ("error",)
+        def __new__(cls, error: str | None) -> Self: ...
+        error: Final[str | None]
 
     @final
     class Closed(Request):

@@ -20,15 +20,23 @@ class MarketGateway:
         tls: tuple[bytes, bytes, bytes | None] | None,
         key_hashes: Sequence[bytes],
         per_second: int,
+        public: tuple[int, int] | None = None,
     ) -> Self:
         """Take over the descriptor of a non-blocking listening socket, even on failure. Raises ConfigError.
 
         `tls` is the certificate chain, the key, and the clients' authorities, as PEM. A client is sent `per_second`
-        messages per instrument unless it requests another rate.
+        messages per instrument unless it requests another rate. `public` allows that many clients without a key, in
+        total and per address.
         """
 
     def run(self) -> None:
         """Run in the calling thread until the gateway is stopped."""
+
+    def replace_keys(self, key_hashes: list[bytes]) -> None:
+        """Accept only these keys, and close the WebSockets of others."""
+
+    def replace_tls(self, pems: tuple[bytes, bytes, bytes | None]) -> None:
+        """Use these for new connections, and close those that are no longer trusted. Raises ConfigError."""
 
     def stop(self) -> None: ...
     def set_books(self, books: Books) -> None:
@@ -47,6 +55,7 @@ class MarketGateway:
     def book(self, symbol: bytes, depth: int) -> bytes | None: ...
     def trades(self, symbol: bytes, after: int) -> bytes | None: ...
     def bars(self, symbol: bytes, interval_s: int, after: int) -> bytes | None: ...
+    def tickers(self) -> bytes | None: ...
     def statistics(self, symbol: bytes) -> bytes | None: ...
     def close(self) -> None:
         """Close the sockets."""

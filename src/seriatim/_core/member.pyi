@@ -35,6 +35,12 @@ class Member:
     def set_members(self, members: Sequence[tuple[int, str]]) -> None:
         """Replace the ids and addresses of the members."""
 
+    def replace_users(self, config: dict[str, Any], settings_digest: int, timeout_ms: int) -> None:
+        """Pass the users and assignments in `config` to the agent, and wait up to the timeout until they apply."""
+
+    def replace_credentials(self, cluster_id: bytes, member_id: int, pems: list[bytes]) -> None:
+        """Connect to the peers again, with this authority, certificate and key."""
+
     def transfer(self, member_id: int) -> tuple[str, bool] | None:
         """An operator's request, as are the next three. Return None if it was accepted, and otherwise the reason and
         whether that is temporary.

@@ -27,6 +27,9 @@ class Node:
         `persisted` or `close`.
         """
 
+    def replace_users(self, config: dict[str, Any], timeout_ms: int) -> None:
+        """Pass the users and assignments in `config` to the agent, and wait up to the timeout until they apply."""
+
     def pack_blocks(self) -> None:
         """Request packed blocks, as the newest journal format stores them."""
 

@@ -35,9 +35,9 @@ def check_reach(channels: Sequence[str], beyond_loopback: bool) -> None:
     for text, channel in _network_channels(channels):
         if not beyond_loopback and not resolves_to_loopback(channel):
             raise ConfigError(
-                f"channel {text!r} listens beyond this machine. Aeron's traffic is not encrypted: on a network "
-                "that you trust, allow it with --listen-beyond-loopback (listen_beyond_loopback); otherwise use "
-                "127.0.0.1, or ::1"
+                f"channel {text!r} listens beyond this machine. Plain Aeron traffic is not encrypted: with "
+                "--require-tls on a node or recorder, or on a network that you trust, allow it with "
+                "--listen-beyond-loopback (listen_beyond_loopback); otherwise use 127.0.0.1, or ::1"
             )
 
 
@@ -106,6 +106,16 @@ def read_key(path: Path | str | None) -> bytes:
     if not key:
         raise ConfigError(f"{path} holds no key: it is empty or blank; write a key into it, or omit --key-file")
     return key
+
+
+def retiring_file(key_file: Path) -> Path:
+    """The file that holds the old key during a rotation. Servers accept both keys while it exists."""
+    return key_file.expanduser().with_name(f"{key_file.name}.retiring")
+
+
+def read_retiring_key(key_file: Path | None) -> bytes:
+    """Read the `retiring_file` of a key file; empty if there is none. Raises as `read_key`."""
+    return read_key(retiring_file(key_file)) if key_file and retiring_file(key_file).exists() else b""
 
 
 def bare_key(key: bytes) -> bytes:

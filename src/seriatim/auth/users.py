@@ -20,7 +20,7 @@ from typing import Any
 
 from seriatim._common.validation import check_types, path_in, read_toml
 from seriatim.auth._assignments import RANGES_MAX, Span, check_disjoint, read_numbers, spans
-from seriatim.auth.keys import bare_key, read_key
+from seriatim.auth.keys import bare_key, read_key, read_retiring_key
 from seriatim.errors import ConfigError
 from seriatim.schemas import AssignedKind, Roles
 
@@ -56,6 +56,8 @@ class User:
     """Accounts that no other user may use in an order."""
     self_trade_groups: Sequence[int | range] = ()
     """Self-trade groups that no other user may use."""
+    retiring_key: bytes = field(default=b"", repr=False)
+    """The old key, which is also accepted during a rotation."""
 
     def __post_init__(self) -> None:
         if not self.name:
@@ -64,6 +66,7 @@ class User:
         if not isinstance(self.key, bytes) or not self.key:
             raise ConfigError(f"user {self.name!r} has no key; it must be bytes, such as `seriatim keygen` creates")
         object.__setattr__(self, "key", bare_key(self.key))
+        object.__setattr__(self, "retiring_key", bare_key(self.retiring_key))
         check_types(self)
         if not self.roles:
             raise ConfigError(f"user {self.name!r} has no role; choose from {', '.join(ROLES)}")
@@ -83,7 +86,7 @@ def check_user_name(name: str) -> None:
         raise ConfigError(f"{name!r} is not a valid user name: use up to {NAME_BYTES_MAX} ASCII characters, no spaces")
 
 
-def check_users(users: Sequence[User], key: bytes) -> None:
+def check_users(users: Sequence[User], key: bytes, retiring_key: bytes = b"") -> None:
     """Raise ConfigError for duplicate names, keys or assignments, or if the operator has no key."""
     names = [user.name for user in users]
     if duplicate := next((name for name in names if names.count(name) > 1), None):
@@ -94,14 +97,14 @@ def check_users(users: Sequence[User], key: bytes) -> None:
         raise ConfigError(
             "there are users but no operator's key, so anybody could log on as the operator; set one with --key-file"
         )
-    owners = {key: "the venue"}
-    for user in users:
-        if owner := owners.get(user.key):
+    owners: dict[bytes, str] = {}
+    for name, own_key, _ in accepted_keys(users, key, retiring_key):
+        if (other := owners.setdefault(own_key, name)) != name:
+            owner = f"user {other!r}" if other else "the venue"
             raise ConfigError(
-                f"user {user.name!r} has the key of {owner}, so each could log on as the other; create another with "
+                f"user {name!r} has the key of {owner}, so each could log on as the other; create another with "
                 "`seriatim keygen`"
             )
-        owners[user.key] = f"user {user.name!r}"
     for kind, label in ((AssignedKind.ACCOUNT, "account"), (AssignedKind.SELF_TRADE_GROUP, "self-trade group")):
         check_disjoint([(user.name, user.owned(kind)) for user in users], label)
     if (ranges := sum(len(user.owned(kind)) for user in users for kind in AssignedKind)) > RANGES_MAX:
@@ -127,6 +130,18 @@ def key_of(users: Sequence[User], key: bytes, name: str) -> tuple[bytes, Roles] 
     return next(((user.key, user.roles) for user in users if user.name == name), None)
 
 
+def accepted_keys(users: Sequence[User], key: bytes, retiring_key: bytes) -> list[tuple[str, bytes, Roles]]:
+    """Each key that may log on, with its user's name and roles. The operator's name is empty."""
+    current = [("", key, ALL_ROLES), *((user.name, user.key, user.roles) for user in users)]
+    retiring = [("", retiring_key, ALL_ROLES), *((user.name, user.retiring_key, user.roles) for user in users)]
+    return sorted([*current, *(entry for entry in retiring if entry[1])])
+
+
+def read_credentials(key_file: Path | None, users_file: Path | None) -> dict[str, Any]:
+    """Read the fields `key`, `retiring_key` and `users` of a node's or a recorder's settings. Raises ConfigError."""
+    return {"key": read_key(key_file), "retiring_key": read_retiring_key(key_file), "users": read_users(users_file)}
+
+
 def read_users(path: Path | None) -> tuple[User, ...]:
     """Read the users from a TOML file; none if `path` is None. Raises ConfigError, which names the file and the
     user.
@@ -134,7 +149,7 @@ def read_users(path: Path | None) -> tuple[User, ...]:
     if path is None:
         return ()
     users = read_toml(path, lambda tables: tuple(_read_user(path, name, table) for name, table in tables.items()))
-    if not users:
+    if not users and b"#" not in path.read_bytes():  # a blank file is more likely half written than meant
         raise ConfigError(f'{path} lists no user; a user is [name] with key-file = "FILE" and roles = ["trade"]')
     return users
 
@@ -153,4 +168,4 @@ def _read_user(path: Path, name: str, table: Any) -> User:
     for role in role_names:
         roles |= ROLES[role]
     accounts, groups = (read_numbers(table.get(field, []), f"user {name!r}: {field}") for field in OWNED)
-    return User(name, read_key(key_file), roles, accounts, groups)
+    return User(name, read_key(key_file), roles, accounts, groups, read_retiring_key(key_file))

@@ -148,6 +148,11 @@ class Link:
         """Return a descriptor, owned by the link, that becomes readable when `ready` may have something."""
         return self._link.core.fileno()
 
+    def set_key(self, key: bytes) -> None:
+        """Change to the user's new key, which the node must accept already. Open logons then outlast the old key."""
+        self._link.set_key(key)
+        self.config = self._link.config
+
     def come_back(self, patience_s: float | None = None) -> "list[LinkSession]":
         """Wait until the link has reconnected, which it does by itself. Return the sessions that could not log on
         again; their next poll says why. Raises Disconnected after `patience_s`, by default `reconnect_s`.
@@ -201,6 +206,12 @@ class LinkSession(Client):
                 self._deliver(self.config.timeout_s)
             finally:
                 self._leave()
+
+    def send_encoded(self, commands: list[bytes]) -> tuple[int, int]:
+        """Send as many of these SBE messages as fit, and never wait. Return the first one's number, and how many were
+        sent. Raises Disconnected while the session is not logged on.
+        """
+        return self._session.send_encoded(commands)
 
     def _deliver(self, timeout_s: float) -> None:
         if self._owner.waits or not self._session.is_flushed():

@@ -28,6 +28,7 @@ class LinkSettings(NamedTuple):
     members: tuple[str, ...]
     recorders: tuple[str, ...]
     egress: str | None
+    tls_ca: bytes | None
     is_cluster: bool
     is_recorder_guessed: bool
     has_fallback: bool
@@ -45,6 +46,7 @@ def link_settings(config: ClientConfig, *, is_shared: bool) -> LinkSettings:
         members=config.ingress_channels,
         recorders=config.recorders or tuple(filter(None, [recorder_channel(config)])),
         egress=config.egress or None,
+        tls_ca=config.tls_ca,
         is_cluster=bool(config.members),
         is_recorder_guessed=config.recorder is None and not config.recorders,
         has_fallback=config.fallback is not None,
@@ -92,6 +94,11 @@ class NativeLink:
         if (config := self.config.current()) is not self.config:
             self.config = config  # first, because the link may change to a new member at once
             self.core.add_members(link_settings(config, is_shared=False))
+
+    def set_key(self, key: bytes) -> None:
+        """Adopt a new key. It may block, like `add_members`."""
+        self.config = config = replace(self.config.current(), key=key)
+        self.core.add_members(link_settings(config, is_shared=False))
 
     def close(self, *, waits: bool = True) -> None:
         """Close the connection without waiting for responses. If `waits`, let the relay forward the last messages."""

@@ -5,7 +5,7 @@
 
 use super::SILENCE_NS;
 use super::connection::{Connection, Failure, Frame, Transport};
-use super::credentials::server_name;
+use super::credentials::{Credentials, server_name};
 use super::envelope::Envelope;
 use rustls::{ServerConfig, ServerConnection};
 use std::sync::Arc;
@@ -40,6 +40,13 @@ pub struct Acceptor {
 impl Acceptor {
     pub fn new(config: Arc<ServerConfig>) -> Self {
         Self { config, established: None, handshakes: Vec::new(), budget_ns: i64::MIN, rival_ns: None }
+    }
+
+    /// Uses new credentials. The established connection stays if they trust its peer.
+    pub fn set_credentials(&mut self, credentials: &Credentials) {
+        self.config = Arc::clone(&credentials.server);
+        self.handshakes.clear();
+        self.established.take_if(|connection| !credentials.trusts(connection.peer_chain()));
     }
 
     pub fn is_open(&self, now_ns: i64) -> bool {

@@ -1,9 +1,9 @@
 //! Runs the [`Mesh`] over a media driver.
 
-use super::PeersConfig;
 use super::mesh::{LANES, Mesh, Source};
 use super::notices::Topic;
 use super::publication::{Publication, channel, stream_id};
+use super::{Credentials, PeersConfig};
 use aeron_io::sys::{
     aeron_async_add_subscription, aeron_async_add_subscription_poll, aeron_errcode, aeron_header_context,
     aeron_header_t, aeron_image_constants, aeron_image_constants_t, aeron_subscription_close, aeron_subscription_poll,
@@ -70,6 +70,11 @@ impl AeronPeers {
             }
         }
         Ok(())
+    }
+
+    /// Replaces this member's certificate and the authority.
+    pub fn set_credentials(&mut self, credentials: Credentials) {
+        self.mesh.set_credentials(credentials);
     }
 
     /// Connects, sends keepalives and handles timeouts; call it about once per millisecond. Returns the work done.

@@ -29,6 +29,11 @@ impl Dialer {
         Self { config, envelope, connection: None, retry_ns: 0 }
     }
 
+    /// Dials again at once, so that the peer sees the certificate in `config`.
+    pub fn redial(&mut self, config: Arc<ClientConfig>) {
+        *self = Self::new(config, self.envelope);
+    }
+
     /// Returns true if the peer has accepted the connection, and still responds.
     pub fn is_open(&self) -> bool {
         self.connection.as_ref().is_some_and(|connection| connection.is_confirmed)

@@ -95,6 +95,15 @@ impl Mesh {
         }
     }
 
+    /// Replaces this member's certificate and the authority.
+    pub fn set_credentials(&mut self, credentials: Credentials) {
+        for peer in &mut self.peers {
+            peer.dialers.iter_mut().for_each(|dialer| dialer.redial(credentials.client.clone()));
+            peer.acceptors.iter_mut().for_each(|acceptor| acceptor.set_credentials(&credentials));
+        }
+        self.credentials = credentials;
+    }
+
     /// Returns true if both lanes to and from this member are authenticated and alive.
     pub fn is_connected(&self, member: MemberId) -> bool {
         self.peers.iter().any(|peer| peer.id == member && peer.is_connected(self.now_ns))

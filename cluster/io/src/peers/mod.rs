@@ -16,7 +16,7 @@ mod publication;
 
 pub use aeron::AeronPeers;
 pub use connection::Transport;
-pub use credentials::check_identity;
+pub use credentials::{Credentials, check_identity};
 pub use mesh::{Mesh, Source};
 
 use cluster::config::{ClusterId, MemberId};

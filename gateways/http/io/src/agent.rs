@@ -1,6 +1,7 @@
 //! The event loop for market data clients. It is not on the order path, so its thread has the lowest priority.
 
 use crate::market_source::MarketSource;
+use crate::public_clients::PublicClients;
 use crate::subscriber::{ClientPolicy, CloseReason, WebSocketClient};
 use crate::websocket::frame;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor, ClientId};
@@ -8,6 +9,7 @@ use gateways_io::connection::READ_BYTES;
 use gateways_io::park::wait_readable;
 use sequencer_io::clock::steady_ns;
 use sequencer_io::error::Error;
+use sequencer_io::mailbox::Mailbox;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -32,6 +34,8 @@ pub struct AgentShared {
     pub clients: AtomicU64,
     /// Number of clients disconnected as slow consumers.
     pub slow_consumers: AtomicU64,
+    /// SHA-256 of the API keys, after a reload.
+    pub keys: Mailbox<BTreeSet<[u8; 32]>>,
     /// Set to stop the loop.
     pub is_stopping: AtomicBool,
 }
@@ -43,6 +47,7 @@ pub struct WebSocketAgent {
     acceptor: Acceptor,
     accepted: Vec<AcceptedConnection>,
     clients: BTreeMap<ClientId, WebSocketClient>,
+    public_clients: PublicClients,
     registry: SubscriberRegistry,
     /// Number of times that the served books have been replaced. It is not the log's generation.
     generation: u64,
@@ -67,6 +72,7 @@ impl WebSocketAgent {
             acceptor,
             accepted: Vec::new(),
             clients: BTreeMap::new(),
+            public_clients: PublicClients::default(),
             registry: SubscriberRegistry::new(frame),
             generation: 0,
             ready: Vec::new(),
@@ -104,6 +110,11 @@ impl WebSocketAgent {
 
     fn poll_sockets(&mut self, now_ns: i64) -> Result<(), Error> {
         self.acceptor.poll(&mut self.ready, &mut self.accepted)?;
+        self.shared.keys.poll(|keys| {
+            self.policy.keys = keys;
+            self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy, now_ns));
+            self.pending_writes.extend(self.clients.keys());
+        });
         for peer in self.accepted.drain(..) {
             if self.clients.len() >= self.clients_max {
                 continue;
@@ -119,6 +130,7 @@ impl WebSocketAgent {
                 still_ready.push(id);
             }
             if client.has_request() {
+                client.admit(&mut self.public_clients, &self.policy, now_ns);
                 self.pending_requests.insert(id);
             }
             self.pending_writes.push(id);
@@ -177,6 +189,7 @@ impl WebSocketAgent {
     fn remove_client(&mut self, id: ClientId, reason: CloseReason) {
         let Some(mut client) = self.clients.remove(&id) else { return };
         client.unsubscribe(&mut self.registry);
+        self.public_clients.remove(id);
         self.acceptor.deregister(client.connection());
         if reason == CloseReason::SlowConsumer {
             client.connection().reset_on_close();

@@ -1,10 +1,13 @@
 //! The connection of a market data client.
 
+use crate::public_clients::{PublicClients, PublicLimits};
 use crate::websocket::{Received, WebSocketCodec, handshake};
 use gateways_io::acceptor::AcceptedConnection;
 use gateways_io::connection::Connection;
 use sha2::{Digest, Sha256};
+use std::cell::Cell;
 use std::collections::{BTreeSet, VecDeque};
+use web::limits::DEPTH;
 use web::market::cache::MarketView;
 use web::market::registry::SubscriberRegistry;
 use web::market::request::SubscribeRequest;
@@ -38,11 +41,16 @@ pub struct ClientPolicy {
     pub keys: BTreeSet<[u8; 32]>,
     /// Default number of messages per second and instrument.
     pub per_second: u32,
+    /// Set if clients may subscribe without a key.
+    pub public: Option<PublicLimits>,
 }
 
 impl ClientPolicy {
-    fn is_valid_key(&self, key: &str) -> bool {
-        self.keys.contains(<[u8; 32]>::from(Sha256::digest(key)).as_slice())
+    /// Checks a key, and stores its hash in `presented`.
+    fn is_valid_key(&self, key: &str, presented: &Cell<Option<[u8; 32]>>) -> bool {
+        let hash = <[u8; 32]>::from(Sha256::digest(key));
+        presented.set(Some(hash));
+        self.keys.contains(&hash)
     }
 }
 
@@ -61,6 +69,8 @@ pub struct WebSocketClient {
     /// Set while the WebSocket is open.
     codec: Option<WebSocketCodec>,
     is_authenticated: bool,
+    /// SHA-256 of the last key that it presented.
+    key_hash: Cell<Option<[u8; 32]>>,
     /// The pending subscription request.
     request: Option<SubscribeRequest>,
     subscription: Option<Subscription>,
@@ -84,6 +94,7 @@ impl WebSocketClient {
         Self {
             peer,
             codec: None,
+            key_hash: Cell::new(None),
             is_authenticated: false,
             request: None,
             subscription: None,
@@ -137,7 +148,7 @@ impl WebSocketClient {
                 self.peer.connection.consume(length); // unread input would make the close a reset
                 return false;
             }
-            let Some(result) = handshake(input, |key| policy.is_valid_key(key)) else { return false };
+            let Some(result) = handshake(input, |key| policy.is_valid_key(key, &self.key_hash)) else { return false };
             self.peer.connection.consume(result.length);
             self.enqueue(result.response.into(), now_ns);
             match result.is_authenticated {
@@ -176,11 +187,37 @@ impl WebSocketClient {
         let Some(request) = SubscribeRequest::parse(text, policy.per_second) else {
             return self.close(POLICY_VIOLATION, "invalid_request", now_ns);
         };
-        self.is_authenticated = request.key.as_ref().map_or(self.is_authenticated, |key| policy.is_valid_key(key));
+        self.is_authenticated =
+            request.key.as_ref().map_or(self.is_authenticated, |key| policy.is_valid_key(key, &self.key_hash));
+        if policy.public.is_some() && self.key_hash.get().is_none() {
+            if request.settings.depth > DEPTH || request.settings.per_second > policy.per_second {
+                let reason =
+                    format!("no_key: depth above {DEPTH} or per_second above {} needs a key", policy.per_second);
+                return self.close(POLICY_VIOLATION, &reason, now_ns);
+            }
+            self.is_authenticated = true;
+        }
         if !self.is_authenticated {
             return self.close(POLICY_VIOLATION, "no_key", now_ns);
         }
         self.request = Some(request);
+    }
+
+    /// Closes the WebSocket if `policy` no longer has its key.
+    pub fn close_if_revoked(&mut self, policy: &ClientPolicy, now_ns: i64) {
+        if self.closing_ns.is_none() && self.key_hash.get().is_some_and(|hash| !policy.keys.contains(&hash)) {
+            self.close(POLICY_VIOLATION, "wrong_key", now_ns);
+        }
+    }
+
+    /// Counts a client that subscribes without a key, or closes its WebSocket if there are too many.
+    pub fn admit(&mut self, public: &mut PublicClients, policy: &ClientPolicy, now_ns: i64) {
+        let Some(limits) = policy.public.filter(|_| self.key_hash.get().is_none()) else {
+            return public.remove(self.peer.id);
+        };
+        if !public.admit(self.peer.id, self.peer.address.ip(), limits) {
+            self.close(TRY_AGAIN_LATER, "too_many_connections", now_ns);
+        }
     }
 
     /// Begins the close handshake.

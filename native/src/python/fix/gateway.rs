@@ -5,21 +5,24 @@ use crate::engine::instruments::InstrumentRow;
 use crate::python::buffer::Buffer;
 use crate::python::call::{catching, detached, lock};
 use crate::python::callback::call_python;
+use crate::python::certificates::replace_tls;
 use crate::python::client::link::{ClaimFields, Settings};
 use crate::python::client::raise;
 use crate::python::error::native_error;
-use crate::python::http_market::Tls;
 use crate::python::marketdata::Books;
 use client::error::Error as LinkError;
 use engine::rows::EventRow;
-use fix::client::{RecordedEvents, SessionState};
+use fix::client::drop_copy::{Source, SourceList};
+use fix::client::{RecordedEvents, Renumbering, SessionOptions, SessionState};
 use fix::session::dictionary::Dictionary;
-use fix_io::conductor::{Admission, ClientId, ConductorRequest, OrderMessage};
+use fix::trading::execution::Version;
+use fix::wire::tags::Tag;
+use fix_io::conductor::{Admission, ClientId, ConductorRequest, OrderMessage, QueryResult};
 use fix_io::market_agent::{MarketAgent, MarketMessage};
 use fix_io::order_agent::{OrderAgent, OrderSettings};
 use fix_io::timing::PublishedLatencies;
 use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS, ORDER_ENTRY_IDS};
-use gateways_io::tls::server_config;
+use gateways_io::tls::{Pems, ServerTls};
 use mio::Waker;
 use pyo3::prelude::*;
 use sequencer_io::error::{Code, Error};
@@ -43,6 +46,7 @@ type Start<Agent> = Mutex<Option<Box<dyn FnOnce() -> Agent + Send>>>;
 
 #[pyclass(frozen, module = "seriatim._core.fix")]
 pub struct Gateway {
+    tls: Option<Arc<ServerTls>>,
     start_orders: Start<OrderAgent>,
     start_market: Start<MarketAgent>,
     orders: Sender<OrderMessage>,
@@ -60,24 +64,50 @@ struct AdmissionFields {
     messages_per_s: u32,
     dictionary: Option<u32>,
     takeover_wait_ns: i64,
+    is_drop_copy: bool,
+    keeps_good_till: bool,
+    keeps_on_logout: bool,
+    has_microseconds: bool,
+    gets_session_status: bool,
 }
 
 impl From<AdmissionFields> for Admission {
     fn from(fields: AdmissionFields) -> Self {
-        let AdmissionFields { day_began_ns, cancel_after_ns, messages_per_s, dictionary, takeover_wait_ns } = fields;
+        let AdmissionFields { day_began_ns, cancel_after_ns, messages_per_s, dictionary, takeover_wait_ns, .. } =
+            fields;
+        let AdmissionFields {
+            is_drop_copy,
+            keeps_good_till,
+            keeps_on_logout,
+            has_microseconds,
+            gets_session_status,
+            ..
+        } = fields;
+        let options =
+            SessionOptions { is_drop_copy, keeps_good_till, keeps_on_logout, has_microseconds, gets_session_status };
         let dictionary = dictionary.map(|own| SHIPPED.len() + own as usize);
-        Self { dictionary, messages_per_s, cancel_after_ns, day_began_ns, takeover_wait_ns }
+        Self { dictionary, options, messages_per_s, cancel_after_ns, day_began_ns, takeover_wait_ns }
     }
 }
 
-/// Parses the standard dictionaries, followed by `own`.
-fn read_dictionaries(own: &[String]) -> Result<Vec<Dictionary>, Error> {
-    let read = |text: &str| {
-        Dictionary::read(text).map_err(|bad| {
-            Error::new(Code::InvalidArgument, format!("line {} of a FIX dictionary: {}", bad.line, bad.reason_text))
-        })
-    };
-    SHIPPED.into_iter().chain(own.iter().map(String::as_str)).map(read).collect()
+/// The fields of `seriatim.gateways.fix.drop_copies.Source`.
+#[derive(FromPyObject)]
+struct SourceFields {
+    session: u32,
+    name: String,
+    version: String,
+    route: Vec<(Tag, Vec<u8>)>,
+    last_event: u64,
+}
+
+fn read_dictionary(text: &str) -> Result<Dictionary, Error> {
+    Dictionary::read(text).map_err(|bad| {
+        Error::new(Code::InvalidArgument, format!("line {} of a FIX dictionary: {}", bad.line, bad.reason_text))
+    })
+}
+
+fn standard_dictionaries() -> Result<Vec<Dictionary>, Error> {
+    SHIPPED.into_iter().map(read_dictionary).collect()
 }
 
 fn start<Agent>(start: &Start<Agent>) -> Result<Agent, Error> {
@@ -104,8 +134,7 @@ impl Gateway {
         venue: Settings,
         order_sockets: Vec<RawFd>,
         market_sockets: Vec<RawFd>,
-        tls: Option<Tls>,
-        dictionaries: Vec<String>,
+        tls: Option<Pems>,
         logs_messages: bool,
     ) -> PyResult<Self> {
         // SAFETY: the caller has detached these descriptors from its sockets.
@@ -113,20 +142,19 @@ impl Gateway {
         let (order_sockets, market_sockets) = (listeners(order_sockets), listeners(market_sockets));
         let (link, channels) = venue.split()?;
         detached(py, || {
-            let tls = tls.map(|(chain, key, authorities)| server_config(&chain, &key, authorities.as_deref()));
-            let tls = tls.transpose()?;
+            let tls = tls.as_ref().map(ServerTls::new).transpose()?;
             let ((sender, requests), (orders, inbox), (market, market_inbox)) = (channel(), channel(), channel());
             let latencies = Arc::new(PublishedLatencies::default());
             let shared = |dictionaries: Vec<Dictionary>| dictionaries.into_iter().map(Rc::new).collect();
 
             let acceptor = Acceptor::new(market_sockets, tls.clone(), MARKET_DATA_IDS)?;
             let (market_waker, market_port) = (acceptor.waker()?, acceptor.port());
-            let (parsed, market_sender) = (read_dictionaries(&dictionaries)?, sender.clone());
+            let (parsed, market_sender) = (standard_dictionaries()?, sender.clone());
             let start_market =
                 move || MarketAgent::new(acceptor, shared(parsed), logs_messages, market_sender, market_inbox);
 
-            let acceptor = Acceptor::new(order_sockets, tls, ORDER_ENTRY_IDS)?;
-            let (parsed, published) = (read_dictionaries(&dictionaries)?, Arc::clone(&latencies));
+            let acceptor = Acceptor::new(order_sockets, tls.clone(), ORDER_ENTRY_IDS)?;
+            let (parsed, published) = (standard_dictionaries()?, Arc::clone(&latencies));
             let settings = OrderSettings { link, channels, market_port, logs_messages };
             let start_orders = move || OrderAgent::new(acceptor, settings, shared(parsed), sender, inbox, published);
             Ok(Self {
@@ -135,6 +163,7 @@ impl Gateway {
                 orders,
                 market,
                 market_waker,
+                tls,
                 requests: Mutex::new(requests),
                 latencies,
             })
@@ -153,6 +182,10 @@ impl Gateway {
             }
             Ok(())
         })
+    }
+
+    fn replace_tls(&self, py: Python<'_>, pems: Pems) -> PyResult<()> {
+        replace_tls(py, self.tls.as_deref(), &pems)
     }
 
     fn stop(&self) {
@@ -187,6 +220,19 @@ impl Gateway {
         Ok(())
     }
 
+    fn renumber(&self, claim: ClaimFields, next_in: Option<u64>, next_out: Option<u64>) -> PyResult<()> {
+        self.send_to_orders(OrderMessage::Renumber(Box::new(claim.try_into()?), Renumbering { next_in, next_out }));
+        Ok(())
+    }
+
+    fn add_dictionary(&self, py: Python, text: &str) -> PyResult<()> {
+        detached(py, || {
+            self.send_to_orders(OrderMessage::Dictionary(Box::new(read_dictionary(text)?)));
+            self.send_to_market(MarketMessage::Dictionary(Box::new(read_dictionary(text)?)));
+            Ok(())
+        })
+    }
+
     fn admit_subscriber(&self, client: ClientId, admission: AdmissionFields) {
         self.send_to_market(MarketMessage::Admit { client, admission: admission.into() });
     }
@@ -205,26 +251,58 @@ impl Gateway {
         }
     }
 
-    fn deliver_events(&self, client: ClientId, first: u64, epoch: u32, rows: Buffer<EventRow>, commands: Buffer<u8>) {
+    fn deliver_events(
+        &self,
+        client: ClientId,
+        session: u32,
+        first: u64,
+        epoch: u32,
+        rows: Buffer<EventRow>,
+        commands: Buffer<u8>,
+    ) {
         let events = RecordedEvents::new(first, epoch, rows.to_vec(), commands.to_vec());
-        self.send_to_orders(OrderMessage::Events { client, events });
+        self.send_to_orders(OrderMessage::Recorded { client, session, result: QueryResult::Events(events) });
     }
 
-    fn report_events_gone(&self, client: ClientId, first: u64) {
-        self.send_to_orders(OrderMessage::EventsGone { client, first });
+    fn report_events_gone(&self, client: ClientId, session: u32, first: u64) {
+        self.send_to_orders(OrderMessage::Recorded { client, session, result: QueryResult::EventsGone(first) });
     }
 
-    fn deliver_checkpoint(&self, py: Python, client: ClientId, event: u64, checkpoint: &[u8]) -> PyResult<()> {
+    fn deliver_checkpoint(
+        &self,
+        py: Python,
+        client: ClientId,
+        session: u32,
+        event: u64,
+        checkpoint: &[u8],
+    ) -> PyResult<()> {
         detached(py, || {
             let unreadable = || Error::new(Code::InvalidArgument, "unknown checkpoint format; upgrade the gateway");
             let state = Box::new(SessionState::from_checkpoint(checkpoint, secret()).ok_or_else(unreadable)?);
-            self.send_to_orders(OrderMessage::Checkpoint { client, event, state });
+            self.send_to_orders(OrderMessage::Recorded {
+                client,
+                session,
+                result: QueryResult::Checkpoint(event, state),
+            });
             Ok(())
         })
     }
 
+    fn deliver_sources(&self, client: ClientId, sources: Vec<SourceFields>, newest_session: u32) {
+        let source = |SourceFields { session, name, version, route, last_event }| {
+            Some((session, Source { name, version: Version::of(version.as_bytes())?, route, last_event }))
+        };
+        let sources = sources.into_iter().filter_map(source).collect();
+        self.send_to_orders(OrderMessage::Sources(client, SourceList { sources, newest_session }));
+    }
+
+    fn retire_instruments(&self, terms: Buffer<InstrumentRow>) {
+        self.send_to_orders(OrderMessage::Retired(InstrumentRow::retired(&terms).map(|(id, _)| id).collect()));
+    }
+
     fn deliver_instruments(&self, terms: Buffer<InstrumentRow>) {
         let instruments = terms.iter().map(|row| (row.into(), row.phase.into())).collect();
+        self.retire_instruments(terms);
         self.send_to_orders(OrderMessage::Instruments(instruments));
     }
 

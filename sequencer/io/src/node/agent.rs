@@ -141,6 +141,11 @@ impl Agent {
 
     fn housekeeping(&mut self, now_ns: i64, handoff: &JournalHandoff) -> Result<usize, Error> {
         let completed = self.node.egress.connections.maintain(&mut self.ingress, now_ns)?;
+        handoff.users.poll(|list| {
+            let names = list.users.names();
+            let revoked = self.node.egress.connections.replace_users(list.users);
+            self.node.sequencer.replace_users(&names, &list.assigned, revoked.predicate());
+        });
         self.wall_ahead_ns = self.clock.follow_wall();
         self.publish(handoff);
         if now_ns >= self.details_ns {

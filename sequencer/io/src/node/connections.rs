@@ -4,13 +4,14 @@
 use super::ingress::Ingress;
 use super::response_channel::is_allowed_response_channel;
 use super::response_stream::{Publication, StreamRequest, start_async_add};
-use super::users::Users;
+use super::users::{Credentials, Revocations, Users};
 use crate::error::{Code, Error};
-use crate::outbox::Outbox;
+use crate::outbox::{Outbox, SharedTunnel};
 use aeron_io::sys::{
     aeron_async_add_exclusive_publication_cancel, aeron_async_add_exclusive_publication_poll,
     aeron_async_add_exclusive_publication_t, aeron_errcode, aeron_is_closed, aeron_t,
 };
+use aeron_tls::tunnel::BROKEN;
 use messages::logon_codec::LogonDecoder;
 use sequencer::client::FrameOutput;
 use sequencer::egress::Outboxes;
@@ -55,6 +56,8 @@ enum State {
         /// A newer request that arrived meanwhile.
         next: Option<StreamRequest>,
     },
+    /// The response publication carries a TLS handshake, until the client's `Connect` arrives through the tunnel.
+    Handshaking { outbox: Outbox, publication: Publication },
     /// The response publication is open.
     Open { outbox: Outbox, nonce: [u8; 32], publication: Publication },
 }
@@ -65,8 +68,12 @@ struct Connection {
     state: State,
     /// Time at which it was last reachable, or first checked.
     last_reachable_ns: Option<i64>,
-    /// True if the driver had no space for the response publication.
-    is_out_of_space: bool,
+    /// The reason for which its image is about to be rejected.
+    rejection: Option<&'static CStr>,
+    /// Set if it is encrypted. It then gets only one response publication, because TLS needs an unbroken stream.
+    tunnel: Option<SharedTunnel>,
+    /// The keys that its client has proven.
+    proven: Vec<Credentials>,
 }
 
 /// The response streams of all connections.
@@ -84,6 +91,10 @@ pub struct Connections {
     excess_bytes: usize,
     /// Number of response channels that Aeron refused.
     pub refused: u64,
+    /// Number of connections that were ended for invalid or missing encryption.
+    pub tls_failures: u64,
+    /// True if only IPC may carry plain responses.
+    requires_tls: bool,
 }
 
 impl Connections {
@@ -94,6 +105,7 @@ impl Connections {
         users: Users,
         nonce_seed: [u8; 32],
         responds_beyond_loopback: bool,
+        requires_tls: bool,
         backlog_bytes: usize,
     ) -> Self {
         Self {
@@ -106,6 +118,8 @@ impl Connections {
             backlog_bytes,
             excess_bytes: 0,
             refused: 0,
+            tls_failures: 0,
+            requires_tls,
         }
     }
 
@@ -116,8 +130,20 @@ impl Connections {
         if unsafe { aeron_is_closed(self.client) } {
             return Err(Error::new(Code::Aeron, CUT_OFF));
         }
+        for (image, reason) in std::mem::take(&mut ingress.tls.failed) {
+            self.tls_failures += 1;
+            ingress.reject(image, reason);
+        }
+        ingress.tls.accepted.drain(..).for_each(|(image, tunnel)| self.on_hello(image, tunnel));
         self.unreachable(now_ns).for_each(|(image, reason)| ingress.reject(image, reason));
         Ok(self.complete_publications())
+    }
+
+    /// Replaces the users that may log on, and returns the logons that must end.
+    pub fn replace_users(&mut self, users: Users) -> Revocations {
+        let old = std::mem::replace(&mut self.users, users);
+        let proven = (1..).zip(&self.slots).filter_map(|(id, slot)| Some((id, slot.as_ref()?.proven.as_slice())));
+        self.users.revocations(&old, proven)
     }
 
     /// Returns the number of connections.
@@ -129,6 +155,38 @@ impl Connections {
     pub fn all_clients_wake(&self) -> bool {
         let wakes = |connection: &Connection| matches!(&connection.state, State::Open { outbox, .. } if outbox.wakes_receiver());
         self.slots.iter().flatten().all(wakes)
+    }
+
+    /// Requests the response publication of a new tunnel.
+    fn on_hello(&mut self, image: i64, tunnel: SharedTunnel) {
+        let mut connections = (1..).zip(&mut self.slots).filter_map(|(id, slot)| Some((id, slot.as_mut()?)));
+        let Some((id, connection)) = connections.find(|(_, connection)| connection.image == image) else { return };
+        connection.tunnel = Some(Rc::clone(&tunnel));
+        let tunnel = tunnel.borrow();
+        let (channel, stream_id) = tunnel.response_stream();
+        let request = Connect { channel, stream_id, correlation_id: 0, is_supported_version: true, redirect: None };
+        self.refused += u64::from(!self.request_if_allowed(id, &request));
+    }
+
+    /// Challenges an encrypted client over the publication that it has. Returns false if that was cut.
+    fn connect_in_tunnel(&mut self, id: ConnectionId, request: &StreamRequest) -> bool {
+        let Some(connection) = self.get_mut(id) else { return false };
+        match std::mem::replace(&mut connection.state, State::Unconnected) {
+            State::Handshaking { mut outbox, publication } | State::Open { mut outbox, publication, .. } => {
+                outbox.end_message();
+                self.challenge(id, outbox, publication, request);
+                true
+            }
+            state => {
+                (connection.state, connection.rejection) = (state, Some(BROKEN));
+                false
+            }
+        }
+    }
+
+    fn request_if_allowed(&mut self, connection: ConnectionId, request: &Connect) -> bool {
+        is_allowed_response_channel(request.channel, self.responds_beyond_loopback)
+            && StreamRequest::new(request).is_some_and(|request| self.request_stream(connection, request))
     }
 
     /// Requests a response publication; false if Aeron refuses at once. Only the latest of several pending requests is
@@ -164,7 +222,8 @@ impl Connections {
             self.refused += u64::from(result < 0);
             // SAFETY: `aeron_errcode` only reads this thread's last error, that of the poll above.
             let is_out_of_space = result < 0 && unsafe { aeron_errcode() } == STORAGE_SPACE;
-            self.slots[index].as_mut().expect("the slot was matched above").is_out_of_space = is_out_of_space;
+            self.slots[index].as_mut().expect("the slot was matched above").rejection =
+                is_out_of_space.then_some(NO_SPACE);
             self.on_publication_added(index, (result > 0).then(|| Publication(publication)));
         }
         completed
@@ -185,7 +244,7 @@ impl Connections {
         }
     }
 
-    /// Returns the images to reject, with the reason: connections without space for a response stream, and those
+    /// Returns the images to reject, with the reason: connections that cannot get a response stream, and those
     /// unreachable for too long. An unreachable one is returned again after each further timeout.
     fn unreachable(&mut self, now_ns: i64) -> impl Iterator<Item = (i64, &'static CStr)> {
         self.slots.iter_mut().flatten().filter_map(move |connection| {
@@ -196,10 +255,8 @@ impl Connections {
             if is_connected || has_timed_out {
                 connection.last_reachable_ns = Some(now_ns);
             }
-            match std::mem::take(&mut connection.is_out_of_space) {
-                true => Some((connection.image, NO_SPACE)),
-                false => has_timed_out.then_some((connection.image, UNREACHABLE)),
-            }
+            let reason = connection.rejection.take().or(has_timed_out.then_some(UNREACHABLE))?;
+            Some((connection.image, reason))
         })
     }
 
@@ -220,13 +277,29 @@ impl Connections {
         self.slots.get_mut((connection as usize).wrapping_sub(1))?.as_mut()
     }
 
+    /// Begins to respond on a new publication.
+    fn open(&mut self, id: ConnectionId, publication: Publication, request: &StreamRequest) {
+        let client = self.client;
+        let Some(connection) = self.get_mut(id) else { return };
+        // SAFETY: the client outlives the node, and the publication is stored with the outbox.
+        let outbox = unsafe { Outbox::new(client, publication.0, connection.tunnel.clone()) };
+        match connection.tunnel {
+            Some(_) => connection.state = State::Handshaking { outbox, publication },
+            None => self.challenge(id, outbox, publication, request),
+        }
+    }
+
     /// Challenges the client, or reports that its protocol version is not supported.
-    fn open(&mut self, connection: ConnectionId, publication: Publication, request: &StreamRequest) {
+    fn challenge(
+        &mut self,
+        connection: ConnectionId,
+        mut outbox: Outbox,
+        publication: Publication,
+        request: &StreamRequest,
+    ) {
         self.nonce_count += 1;
         let seed = Sha256::new_with_prefix(self.nonce_seed);
         let nonce: [u8; 32] = seed.chain_update(self.nonce_count.to_le_bytes()).finalize().into();
-        // SAFETY: the client outlives the node, and the publication is stored with the outbox.
-        let mut outbox = unsafe { Outbox::new(self.client, publication.0) };
         if let Some(leader) = request.redirect {
             redirect(&mut outbox, request.correlation_id, leader);
         }
@@ -248,19 +321,29 @@ impl ResponseStreams for Connections {
             image: stream,
             state: State::Unconnected,
             last_reachable_ns: None,
-            is_out_of_space: false,
+            rejection: None,
+            tunnel: None,
+            proven: Vec::new(),
         });
     }
 
     fn connect(&mut self, connection: ConnectionId, request: &Connect) -> bool {
-        is_allowed_response_channel(request.channel, self.responds_beyond_loopback)
-            && StreamRequest::new(request).is_some_and(|request| self.request_stream(connection, request))
+        if self.get(connection).is_some_and(|connection| connection.tunnel.is_some()) {
+            return StreamRequest::new(request).is_some_and(|request| self.connect_in_tunnel(connection, &request));
+        }
+        (!self.requires_tls || request.channel.starts_with(b"aeron:ipc"))
+            && self.request_if_allowed(connection, request)
     }
 
     /// A challenge is valid for many sessions of one connection, and for no other connection.
     fn authenticate(&mut self, connection: ConnectionId, logon: &LogonDecoder, claim: &[u8]) -> Option<User> {
         let State::Open { nonce, .. } = &self.get(connection)?.state else { return None };
-        self.users.authenticate(nonce, logon, claim)
+        let credentials = self.users.authenticate(nonce, logon, claim)?.clone();
+        let (user, proven) = (credentials.user, &mut self.get_mut(connection)?.proven);
+        if !proven.contains(&credentials) {
+            proven.push(credentials);
+        }
+        Some(user)
     }
 
     fn user(&self, name: UserName) -> Option<User> {
@@ -274,7 +357,8 @@ impl ResponseStreams for Connections {
             (SHARED_BACKLOGS * self.backlog_bytes).saturating_sub(std::mem::take(&mut self.excess_bytes));
         let mut flush_state = FlushState::Sent;
         for (id, slot) in (1..).zip(&mut self.slots) {
-            if let Some(Connection { state: State::Open { outbox, .. }, .. }) = slot {
+            if let Some(Connection { state: State::Open { outbox, .. } | State::Handshaking { outbox, .. }, .. }) = slot
+            {
                 match outbox.flush(self.backlog_bytes + shared_bytes) {
                     FlushState::Lost => lost.push(id),
                     state => flush_state = flush_state.max(state),

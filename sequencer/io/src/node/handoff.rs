@@ -4,8 +4,10 @@
 
 use super::notices::{Notice, Notices};
 use super::packed::PackedBlock;
+use super::users::UserList;
 use crate::clock::steady_ns;
 use crate::histogram::LatencyHistogram;
+use crate::mailbox::Mailbox;
 use aeron_io::parking::Unparker;
 use journal_io::Appender;
 use sequencer::limits::BLOCK_HEADER_BYTES;
@@ -65,6 +67,8 @@ pub struct JournalHandoff {
     ended: AtomicBool,
     intake_stopped: AtomicBool,
     notices: Notices,
+    /// A reloaded user list, for the agent.
+    pub users: Mailbox<UserList>,
     journal: OnceLock<Thread>,
     agent: Unparker,
 }
@@ -87,6 +91,7 @@ impl JournalHandoff {
             ended: AtomicBool::default(),
             intake_stopped: AtomicBool::default(),
             notices: Notices::default(),
+            users: Mailbox::default(),
             journal: OnceLock::default(),
             agent,
         }

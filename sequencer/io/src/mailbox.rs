@@ -1,0 +1,35 @@
+//! Passes new settings to an agent, which never waits for them.
+
+use std::sync::{Condvar, Mutex, PoisonError};
+use std::time::Duration;
+
+/// Holds the newest value until the agent applies it.
+pub struct Mailbox<T> {
+    value: Mutex<Option<T>>,
+    applied: Condvar,
+}
+
+impl<T> Default for Mailbox<T> {
+    fn default() -> Self {
+        Self { value: Mutex::new(None), applied: Condvar::new() }
+    }
+}
+
+impl<T> Mailbox<T> {
+    /// Stores a value, and waits up to `timeout` until it is applied. After that it stays for the agent.
+    pub fn send(&self, value: T, timeout: Duration) {
+        let mut slot = self.value.lock().unwrap_or_else(PoisonError::into_inner);
+        *slot = Some(value);
+        drop(self.applied.wait_timeout_while(slot, timeout, |slot| slot.is_some()));
+    }
+
+    /// Passes the value to `apply`, if there is one.
+    pub fn poll(&self, apply: impl FnOnce(T)) {
+        if let Ok(mut slot) = self.value.try_lock()
+            && let Some(value) = slot.take()
+        {
+            apply(value);
+            self.applied.notify_all();
+        }
+    }
+}

@@ -1,0 +1,39 @@
+"""The settings that a running node, member or recorder can replace."""
+
+from seriatim._common.validation import check_reloadable
+from seriatim.config import NodeConfig, RecorderConfig
+from seriatim.errors import ConfigError
+from seriatim.journal import Meta
+from seriatim.schemas import AssignedKind
+
+RELOADABLE = {"key", "retiring_key", "users"}
+APPLY_TIMEOUT_MS = 10_000
+"""Time that a reload waits for the agent, which checks at least every 10 ms. A later agent still applies it."""
+REASSIGNMENT_LOGIC_VERSION = 7
+
+
+def check_reload(old: NodeConfig | RecorderConfig, new: NodeConfig | RecorderConfig) -> None:
+    """Raise ConfigError if the change needs a restart."""
+    check_reloadable(old, new, RELOADABLE)
+    if old.key == new.key:
+        return
+    if not (old.key and new.key):
+        raise ConfigError("adding or removing the operator's key needs a restart")
+    with Meta(old.journal) as meta:
+        if meta.skips():
+            raise ConfigError(
+                "the operator's key has signed a skipped command, so changing it needs a restart: stop the venue, and "
+                "run `seriatim journal skip` with --old-key-file"
+            )
+
+
+def check_reassignment(old: NodeConfig, new: NodeConfig, logic_version: int | None) -> None:
+    """Raise ConfigError if accounts or self-trade groups change, and the running logic version cannot record that."""
+
+    def assignments(config: NodeConfig) -> set[object]:
+        return {(user.name, kind, span) for user in config.users for kind in AssignedKind for span in user.owned(kind)}
+
+    if logic_version and logic_version < REASSIGNMENT_LOGIC_VERSION and assignments(old) != assignments(new):
+        raise ConfigError(
+            f"with logic version {logic_version}, a change of accounts or self-trade groups needs a restart"
+        )

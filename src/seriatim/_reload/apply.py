@@ -1,0 +1,159 @@
+"""Applies a change to the processes of one venue on this machine."""
+
+import fcntl
+import os
+import stat
+import tempfile
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from typing import Any, Literal, NamedTuple
+
+from seriatim._reload.change import Change, UnknownName, Writes
+from seriatim._transport.control import LocalProcess, local_processes
+from seriatim.config import driver_folder
+from seriatim.errors import ConfigError, NoAnswer
+
+SERVERS, GATEWAYS = ("up", "node", "recorder"), ("http", "fix", "grpc")
+"""Kinds of processes, in the order of a reload: a key must be accepted before a gateway uses it."""
+TIMEOUT_S = 20.0
+
+
+class Outcome(NamedTuple):
+    """The result for one process, file or member."""
+
+    subject: str
+    result: Literal["reloaded", "changed", "not found", "failed"]
+    reason: str = ""
+
+
+def venue_processes(aeron_dir: str, cluster_file: str | None = None) -> list[LocalProcess]:
+    """The processes that use this media driver, and those other than members that use this cluster file."""
+    driver, kinds = os.path.realpath(driver_folder(aeron_dir)), SERVERS + GATEWAYS
+
+    def belongs(process: LocalProcess) -> bool:
+        is_attached = cluster_file is not None and process.kind != "node" and process.reads(Path(cluster_file))
+        return process.kind in kinds and (is_attached or os.path.realpath(process.aeron_dir) == driver)
+
+    return sorted(filter(belongs, local_processes()), key=lambda process: kinds.index(process.kind))
+
+
+def apply_for_member(fields: dict[str, Any], pid: int) -> list[Outcome]:
+    """Apply a change that the peer service of the member with this process id has received."""
+    try:
+        member = next((each for each in local_processes() if (each.kind, each.pid) == ("node", pid)), None)
+        if member is None:
+            raise ConfigError("it accepts no requests; edit its files, and reload it on its machine")
+        return apply(Change(**fields), venue_processes(member.aeron_dir, member.files.get("cluster")))
+    except (ConfigError, TypeError) as error:
+        return [Outcome("node", "failed", str(error))]
+
+
+def apply(change: Change, processes: Sequence[LocalProcess]) -> list[Outcome]:
+    """Change each target file of these processes, and reload its readers."""
+    if change.action == "reload":
+        kinds = SERVERS if change.target == "servers" else GATEWAYS
+        return [_reload(process) for process in processes if process.kind in kinds]
+    outcomes: list[Outcome] = []
+    readers: dict[str, list[LocalProcess]] = {}
+    for process in processes:
+        if change.target in process.files and process.kind in ("node", "recorder", change.target):
+            readers.setdefault(os.path.realpath(process.files[change.target]), []).append(process)
+        elif process.kind == "node" and change.target in ("users", "key"):
+            option = "--users" if change.target == "users" else "--key-file"
+            outcomes.append(Outcome(str(process), "failed", f"it runs without {option}; restart it with that option"))
+    for group in readers.values():
+        file = Path(group[0].files[change.target])
+        try:
+            with _locked(file.resolve().parent):
+                outcomes += _change_file(change, file, group)
+        except (ConfigError, OSError) as error:
+            outcomes.append(Outcome(str(file), "failed", str(error)))
+    return outcomes
+
+
+def _change_file(change: Change, file: Path, readers: Sequence[LocalProcess]) -> list[Outcome]:
+    """If the first reader refuses the result, the files are restored, so that a restart still works."""
+    try:
+        planned = change.writes(file)
+    except UnknownName as error:  # a member on the same machine may have removed it
+        return [Outcome(str(file), "not found", str(error)), *map(_reload, readers)]
+    writes = {path: content for path, content in planned.items() if content != _content(path)}
+    if file in writes:
+        _check_not_generated(file, change.target)
+    undo: Writes = {}
+    try:
+        for path, content in writes.items():
+            previous = _content(path)
+            _write(path, content)
+            undo[path] = previous
+        readers[0].request("reload", TIMEOUT_S)
+        first = Outcome(str(readers[0]), "reloaded")
+    except NoAnswer as error:
+        first = Outcome(str(readers[0]), "failed", str(error))
+    except (ConfigError, OSError) as error:
+        for path, content in reversed(undo.items()):
+            _write(path, content)
+        _reload(readers[0])  # ends its alert
+        raise ConfigError(f"not changed: {error}") from None
+    return [*(Outcome(str(path), "changed") for path in writes), first, *map(_reload, readers[1:])]
+
+
+def _check_not_generated(file: Path, purpose: str) -> None:
+    for process in local_processes():
+        if (generated := process.files.get(f"generated {purpose}")) and Path(generated).resolve() == file.resolve():
+            source = process.files.get("venue", "its settings")
+            raise ConfigError(f"`seriatim up` generates it; edit {source}, and run `seriatim admin reload`")
+
+
+def _reload(process: LocalProcess) -> Outcome:
+    try:
+        process.request("reload", TIMEOUT_S)
+    except (ConfigError, NoAnswer) as error:
+        return Outcome(str(process), "failed", str(error))
+    return Outcome(str(process), "reloaded")
+
+
+@contextmanager
+def _locked(folder: Path) -> Iterator[None]:
+    """Exclude other changes. The lock is not on the directory itself, which the `seriatim cluster` commands lock."""
+    with (folder / ".seriatim-admin.lock").open("a") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+
+
+def _content(path: Path) -> bytes | None:
+    return path.read_bytes() if path.exists() else None
+
+
+def _write(path: Path, content: bytes | None) -> None:
+    """Replace or remove a file atomically and durably. It keeps its group, but no other account may read it."""
+    if content is None:
+        path.unlink()
+    else:
+        path = path.resolve()
+        if not path.parent.exists():
+            path.parent.mkdir(0o700)
+            _sync(path.parent.parent)
+        descriptor, draft = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
+        try:
+            with open(descriptor, "wb") as stream:
+                with suppress(FileNotFoundError, PermissionError):
+                    status = path.stat()
+                    os.fchown(descriptor, status.st_uid, status.st_gid)
+                    os.fchmod(descriptor, status.st_mode & (stat.S_IRWXU | stat.S_IRWXG))
+                stream.write(content)
+                stream.flush()
+                os.fsync(descriptor)
+            os.replace(draft, path)
+        finally:
+            Path(draft).unlink(missing_ok=True)
+    _sync(path.parent)
+
+
+def _sync(folder: Path) -> None:
+    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)

@@ -1,0 +1,98 @@
+"""An operator's change, and the files that it writes. Repeating a change has no further effect."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Literal
+from urllib.parse import quote
+
+from seriatim._common.text_files import open_text
+from seriatim._common.validation import path_in, read_toml
+from seriatim._reload.toml_edit import with_string, with_table, without_table
+from seriatim.auth.keys import read_key, retiring_file
+from seriatim.errors import ConfigError
+
+Action = Literal["reload", "add", "rotate", "revoke-old", "remove"]
+Writes = dict[Path, bytes | None]
+"""The new content of files, in the order in which they must be written. None removes a file."""
+
+GATEWAY_TABLES = {"http": ("key", "hash"), "fix": ("client", "password")}
+"""For a gateway's file: the table of its entries, and the setting that holds an entry's secret."""
+
+
+class UnknownName(ConfigError):
+    """The file has no entry with this name."""
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """A change to one entry of a settings file, or a reload without one."""
+
+    action: Action
+    target: str
+    """The file: `users`, `key` (the operator's), `http` or `fix`. For a reload: `servers` or `gateways`."""
+    name: str = ""
+    secret: str = field(default="", repr=False)
+    """The new key, password, or hash of an API key."""
+    table: dict[str, Any] = field(default_factory=dict[str, Any])
+    """The other settings of a new entry."""
+    keeps_old: bool = False
+
+    def writes(self, file: Path) -> Writes:
+        """Plan the change of the target's `file`. Raises ConfigError, OSError."""
+        if self.target == "key":
+            return self._key_writes(file)
+        parent = GATEWAY_TABLES[self.target][:1] if self.target in GATEWAY_TABLES else ()
+        entries = read_toml(file, lambda document: document.get(parent[0], {}) if parent else document)
+        if not isinstance(entries, dict) or not isinstance(entries.get(self.name, {}), dict):
+            raise ConfigError("its entries must be tables; repair it")
+        if self.name not in entries and self.action != "add":
+            raise UnknownName(f"it has no {self.name!r}")
+        with open_text(file) as stream:
+            text = stream.read()
+        if self.target == "users":
+            return self._user_writes(file, text, entries.get(self.name))
+        return {file: self._gateway_text(text, entries).encode()}
+
+    def _user_writes(self, file: Path, text: str, entry: dict[str, Any] | None) -> Writes:
+        own_name = f"keys/{quote(self.name, safe='')}.key"
+        own_file, table = file.parent / own_name, {"key-file": own_name, **self.table}
+        if self.action == "add":
+            if own_file.exists() and read_key(own_file) != self.secret.encode():
+                raise ConfigError(f"{own_file} holds another key; rotate the key, or remove that file if it is unused")
+            edited = self._added(text, [self.name], table, entry)
+            return {retiring_file(own_file): None, own_file: f"{self.secret}\n".encode(), file: edited.encode()}
+        key_file = path_in(file.parent, "key-file", (entry or {}).get("key-file"))
+        if self.action != "remove":
+            return self._key_writes(key_file)
+        edited = without_table(text, [self.name])
+        own_keys = dict.fromkeys((own_file, retiring_file(own_file)) if key_file == own_file else ())
+        return {file: edited.encode() if edited.strip() else b"# The venue's users.\n", **own_keys}
+
+    def _key_writes(self, file: Path) -> Writes:
+        retiring, content = retiring_file(file), f"{self.secret}\n".encode()
+        if self.action == "revoke-old":
+            return {retiring: None}
+        if not self.keeps_old:
+            return {file: content, retiring: None}
+        if read_key(file) == self.secret.encode():
+            return {}
+        if retiring.exists() and read_key(retiring) != read_key(file):
+            raise ConfigError(f"the old key in {retiring} is still accepted; end that rotation first, with revoke-old")
+        return {retiring: file.read_bytes(), file: content}
+
+    def _gateway_text(self, text: str, entries: dict[str, Any]) -> str:
+        parent, secret_key = GATEWAY_TABLES[self.target]
+        path = parent, self.name
+        if self.action == "add":
+            return self._added(text, path, {secret_key: self.secret, **self.table}, entries.get(self.name))
+        if self.action == "rotate":
+            return with_string(text, path, secret_key, self.secret)
+        if self.target == "fix" and len(entries) == 1:
+            raise ConfigError("without its last client, any local program could log on; rotate the password instead")
+        return without_table(text, path)
+
+    def _added(self, text: str, path: Sequence[str], table: dict[str, Any], entry: dict[str, Any] | None) -> str:
+        if entry not in (None, table):
+            raise ConfigError(f"{self.name!r} exists with other settings; rotate its secret, or edit the file")
+        return text if entry else with_table(text, path, table)

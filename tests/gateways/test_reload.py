@@ -1,0 +1,296 @@
+"""A node and its gateways reload keys and certificates, and all TLS ports agree on a client's certificate."""
+
+import json
+import signal
+import socket
+import ssl
+import subprocess
+import time
+from collections.abc import Iterator
+from contextlib import ExitStack, closing, suppress
+from dataclasses import dataclass
+from http.client import HTTPSConnection
+from pathlib import Path
+
+import pytest
+from websockets.exceptions import ConnectionClosed
+from websockets.sync.client import ClientConnection, connect
+
+from seriatim import Client, ClientConfig, administer
+from seriatim.auth.keys import read_key, write_key
+from seriatim.config import Fallback
+from seriatim.engine import EventKind, NewOrder, Side
+from seriatim.errors import LogonRefused
+from seriatim.gateways.http.keys import hash_of
+from seriatim.metrics.counters import counts
+from seriatim.tools.supervisor.helpers import free_port
+from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.tools.supervisor.process import start_together
+from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen, wait_for
+from tests.command_line import output_of, run_main
+
+pytest.importorskip("grpc")
+
+BOUND_S = 60
+NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes"
+LEAF = "-addext basicConstraints=critical,CA:FALSE"
+AUTHORITIES = "authority", "self_signed", "self_signed_leaf"
+ACCEPTED = "self_signed", "self_signed_leaf", "version_1", "marked_as_ca", "chained"
+REFUSED = "stranger", "same_issuer_name", "expired", "for_servers", "issued_by_leaf", ""
+
+
+def openssl(folder: Path, line: str) -> None:
+    subprocess.run(["openssl", *line.split()], cwd=folder, check=True, capture_output=True)
+
+
+def create(folder: Path, name: str, options: str = "", issuer: str = "") -> None:
+    signer = f"-CA {issuer}.pem -CAkey {issuer}.key" if issuer else ""
+    openssl(folder, f"req -x509 {NEW_KEY} -keyout {name}.key -out {name}.pem -subj /CN={name} {signer} {options}")
+
+
+def renew(folder: Path, days: int) -> None:
+    create(folder, "server", f"{LEAF} -days {days} -addext subjectAltName=IP:127.0.0.1", "authority")
+
+
+def join(folder: Path, target: str, *names: str) -> None:
+    (folder / f"{target}.pem").write_text("".join((folder / f"{name}.pem").read_text() for name in names))
+
+
+def create_certificates(folder: Path) -> None:
+    create(folder, "authority", "-addext keyUsage=keyCertSign")
+    for name in ("self_signed", "stranger"):
+        create(folder, name)
+    create(folder, "self_signed_leaf", LEAF)
+    create(folder, "namesake", "-subj /CN=authority")
+    create(folder, "marked_as_ca", issuer="authority")
+    create(folder, "for_servers", "-addext extendedKeyUsage=serverAuth", "authority")
+    create(folder, "leaf", LEAF, "authority")
+    for name, issuer in (("chained", "marked_as_ca"), ("issued_by_leaf", "leaf")):
+        create(folder, name, LEAF, issuer)
+        join(folder, name, name, issuer)
+    for name, ca, days in (
+        ("version_1", "authority", 9),
+        ("expired", "authority", 0),
+        ("same_issuer_name", "namesake", 9),
+    ):
+        openssl(folder, f"req {NEW_KEY} -keyout {name}.key -out {name}.csr -subj /CN={name}")
+        openssl(folder, f"x509 -req -in {name}.csr -CA {ca}.pem -CAkey {ca}.key -days {days} -out {name}.pem")
+    renew(folder, 30)
+    join(folder, "firms", *AUTHORITIES)
+
+
+@dataclass
+class Venue:
+    folder: Path
+    node: SupervisedNode
+    gateways: dict[str, GatewayProcess]
+    ports: dict[str, int]
+
+    def admin(self, *arguments: object) -> str:
+        return output_of("admin", *arguments, "--aeron-dir", self.node.aeron_dir)
+
+    def refusal(self, *arguments: object) -> str:
+        result = run_main("admin", *arguments, "--aeron-dir", self.node.aeron_dir)
+        assert result.returncode == 1
+        return result.stdout + result.stderr
+
+    def metric(self, kind: str, name: str) -> list[int]:
+        found = (each for each in counts(self.node.aeron_dir) if each.name == name)
+        return [each.value for each in found if each.labels.get("name", "").startswith(kind) or each.who == kind]
+
+    def context(self, firm: str) -> ssl.SSLContext:
+        context = ssl.create_default_context(cafile=self.folder / "authority.pem")
+        if firm:
+            context.load_cert_chain(self.folder / f"{firm}.pem", self.folder / f"{firm}.key")
+        return context
+
+    def shown_certificates(self, firm: str) -> dict[str, bytes | None]:
+        """The certificate of each port that accepts the firm. Only in TLS 1.2 does the handshake itself show that."""
+        context, shown = self.context(firm), {}
+        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        context.set_alpn_protocols(["h2", "http/1.1"])
+        for name, port in self.ports.items():
+            plain = socket.create_connection(("127.0.0.1", port), BOUND_S)
+            with (
+                suppress(ssl.SSLError, ConnectionError),
+                context.wrap_socket(plain, server_hostname="127.0.0.1") as tls,
+            ):
+                shown[name] = tls.getpeercert(binary_form=True)
+        return shown
+
+    def websockets(self, stack: ExitStack, firm: str, key: str = "srt_alice") -> list[ClientConnection]:
+        options = {"ssl": self.context(firm), "additional_headers": {"Authorization": f"Bearer {key}"}}
+        urls = f"wss://127.0.0.1:{self.ports['http']}/stream", f"wss://127.0.0.1:{self.ports['http market']}/"
+        orders, market = (stack.enter_context(connect(url, open_timeout=BOUND_S, **options)) for url in urls)
+        orders.recv(BOUND_S)
+        return [orders, market]
+
+    def client(self, user: str = "", firm: str = "") -> Client:
+        """A client over IPC, or over gRPC with the firm's certificate."""
+        settings = {"user": user, "key_file": self.folder / f"{user or 'operator'}.key", "timeout_s": BOUND_S}
+        if firm:
+            files = (self.folder / name for name in ("authority.pem", f"{firm}.pem", f"{firm}.key"))
+            settings["fallback"] = Fallback(f"127.0.0.1:{self.ports['grpc']}", *files)
+            settings["ingress"] = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
+        return Client(ClientConfig(aeron_dir=self.node.aeron_dir, **settings))
+
+
+@pytest.fixture(scope="module")
+def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    folder = tmp_path_factory.mktemp("venue")
+    create_certificates(folder)
+    expired_at = time.time() + 1
+    write_key(folder / "operator.key")
+    tls = '[tls]\ncertificate = "server.pem"\nkey = "server.key"\nauthorities = "firms.pem"\n'
+    keyed = f'{tls}[venue]\nkey-file = "operator.key"\n'
+    texts = {"grpc": tls, "fix": keyed, "http": f'{keyed}[key.alice]\nhash = "{hash_of("srt_alice")}"\n'}
+    for name, text in {**texts, "users": "# Nobody yet.\n"}.items():
+        (folder / f"{name}.toml").write_text(text)
+    options = "--key-file", str(folder / "operator.key"), "--users", str(folder / "users.toml")
+    with ExitStack() as stack:
+        node = stack.enter_context(SupervisedNode(folder / "journal", options=(*SMALL_SEGMENTS, *options)))
+        stack.enter_context(RecorderProcess(node.journal, folder / "log", aeron_dir=node.aeron_dir, options=options))
+        venue = Venue(folder, node, {}, {"http market": free_port(), "fix market": free_port()})
+        with venue.client() as operator:
+            administer(operator, instrument())
+        for kind in texts:
+            gateway = GatewayProcess(node.aeron_dir, "--config", str(folder / f"{kind}.toml"), protocol=kind)
+            if market_port := venue.ports.get(f"{kind} market"):
+                gateway.command += ["--market-data", f"127.0.0.1:{market_port}"]
+            venue.gateways[kind], venue.ports[kind] = stack.enter_context(closing(gateway)), gateway.port
+        start_together(venue.gateways.values())
+        wait_for(lambda: time.time() > expired_at)
+        yield venue
+
+
+def trades(client: Client) -> bool:
+    return client.call(NewOrder(client.next_number, 1, Side.BUY, 1, 1))[0]["kind"] == EventKind.ACCEPTED
+
+
+def assert_closed(websockets: list[ClientConnection], match: str | None = None) -> None:
+    for websocket in websockets:
+        with pytest.raises(ConnectionClosed, match=match):
+            websocket.recv(BOUND_S)
+
+
+def assert_open(websockets: list[ClientConnection]) -> None:
+    assert all(websocket.ping().wait(BOUND_S) for websocket in websockets)
+
+
+@pytest.mark.parametrize("firm", ACCEPTED + REFUSED)
+def test_a_certificate_is_accepted_on_all_ports_or_on_none(venue: Venue, firm: str):
+    assert set(venue.shown_certificates(firm)) == set(venue.ports if firm in ACCEPTED else ())
+
+
+def test_a_native_port_sends_close_notify(venue: Venue):
+    plain, context = (
+        socket.create_connection(("127.0.0.1", venue.ports["http market"]), BOUND_S),
+        venue.context("version_1"),
+    )
+    with context.wrap_socket(plain, server_hostname="127.0.0.1", suppress_ragged_eofs=False) as tls:
+        tls.sendall(b"GET / HTTP/1.1\r\nHost: venue\r\n\r\n")
+        assert b"".join(iter(tls.recv, b"")).startswith(b"HTTP/1.1 426")
+
+
+def test_a_renewal_applies_to_all_ports_once_it_is_complete_and_its_expiry_is_reported(venue: Venue):
+    with ExitStack() as stack:
+        websockets, old = venue.websockets(stack, "chained"), venue.shown_certificates("chained")
+        (venue.folder / "server.key").write_text((venue.folder / "stranger.key").read_text())
+        assert venue.refusal("reload").count("cannot be used for TLS") == len(venue.gateways)
+        assert venue.shown_certificates("chained") == old
+        renew(venue.folder, 3)
+        venue.admin("reload")
+        new = ssl.PEM_cert_to_DER_cert((venue.folder / "server.pem").read_text())
+        assert venue.shown_certificates("chained") == dict.fromkeys(venue.ports, new)
+        assert_open(websockets)
+        end_ns = (
+            ssl.cert_time_to_seconds(venue.websockets(stack, "chained")[0].socket.getpeercert()["notAfter"]) * 10**9
+        )
+    wait_for(lambda: all(end_ns in venue.metric(kind, "certificate expiry ns") for kind in venue.gateways), BOUND_S)
+    wait_for(lambda: all(has_logged(each, "expires soon", '"subject": "server"') for each in venue.gateways.values()))
+    assert not has_logged(venue.gateways["http"], "expires soon", "firms.pem")
+
+
+def test_a_removed_authority_closes_only_its_connections(venue: Venue):
+    with ExitStack() as stack:
+        stack.callback(venue.admin, "reload")
+        stack.callback(join, venue.folder, "firms", *AUTHORITIES)
+        revoked, kept = (venue.websockets(stack, firm) for firm in ("self_signed", "chained"))
+        _, relayed = (stack.enter_context(venue.client(firm=firm)) for firm in ("self_signed", "chained"))
+        wait_for(lambda: venue.metric("grpc", "connections") == [2], BOUND_S)
+        join(venue.folder, "firms", "authority")
+        venue.admin("reload")
+        assert_closed(revoked)
+        wait_for(lambda: venue.metric("grpc", "connections") == [1], BOUND_S)
+        assert venue.shown_certificates("self_signed") == {}
+        assert_open(kept)
+        assert trades(relayed)
+
+
+def test_a_revoked_api_key_loses_its_websockets_and_a_request_that_it_has_begun(venue: Venue):
+    venue.admin("user", "add", "firm", venue.folder / "firm.key")
+    for name in ("old", "new"):
+        venue.admin("api-key", "add", name, venue.folder / name, "--user", "firm")
+    old, new = (read_key(venue.folder / name).decode() for name in ("old", "new"))
+    body = json.dumps({"instrument": "OAK", "side": "buy", "quantity": 1, "price": "0.01"}).encode()
+    connection = HTTPSConnection("127.0.0.1", venue.ports["http"], context=venue.context("chained"), timeout=BOUND_S)
+    with ExitStack() as stack, closing(connection):
+        revoked, kept = (venue.websockets(stack, "chained", key) for key in (old, new))
+        headers = {"Authorization": f"Bearer {old}", "Content-Length": str(len(body)), "Expect": "100-continue"}
+        connection.request("POST", "/orders", headers=headers)
+        assert connection.sock.recv(100).startswith(b"HTTP/1.1 100")
+        venue.admin("api-key", "remove", "old")
+        connection.send(body)
+        assert connection.getresponse().status == 401
+        assert_closed(revoked, "1008")
+        assert_open(kept)
+
+
+def test_a_rotation_ends_a_logon_over_grpc(venue: Venue):
+    venue.admin("user", "add", "remote", venue.folder / "remote.key")
+    with venue.client("remote", "chained") as client:
+        venue.admin("user", "rotate", "remote", venue.folder / "remote-2.key")
+        with pytest.raises(LogonRefused, match="key"):
+            wait_for(lambda: client.poll() and None, BOUND_S)
+
+
+def test_sighup_refuses_a_bad_file_and_then_takes_a_role_from_an_open_logon(venue: Venue):
+    venue.admin("user", "add", "desk", venue.folder / "desk.key", "--role", "observe", "--role", "trade")
+    text = (file := venue.folder / "users.toml").read_text().replace('"observe", "trade"', '"observe"')
+    with venue.client("desk") as client:
+        for content, is_refused in ((text + "[unfinished", True), (text, False)):
+            file.write_text(content)
+            popen(venue.node).send_signal(signal.SIGHUP)
+            wait_for(lambda flag=is_refused: venue.metric("node", "last reload refused") == [flag], BOUND_S)
+            assert trades(client) == is_refused
+    assert has_logged(venue.node, "reload refused", "users.toml is not valid TOML")
+
+
+def test_a_setting_that_needs_a_restart_is_refused_by_name(venue: Venue):
+    text = (file := venue.folder / "http.toml").read_text()
+    file.write_text(f"silence-s = 5\n{text}")
+    refusal = venue.refusal("reload")
+    file.write_text(text)
+    assert "a change of silence-s needs a restart" in refusal
+
+
+@pytest.mark.parametrize(
+    ("line", "message"),
+    [
+        ("user add twin operator.key", "has the key of the venue"),
+        ("user add ranged spare --account 9-1", "a list of numbers and ranges"),
+        ("user add a-name-that-is-too-long spare", "not a valid user name"),
+        ("user add pem server.pem", "must hold one word"),
+        ("user remove nobody", "no file has 'nobody'"),
+        ("api-key add alice spare", "exists with other settings"),
+    ],
+)
+def test_a_refused_command_changes_no_file(venue: Venue, line: str, message: str, monkeypatch: pytest.MonkeyPatch):
+    def files() -> dict[Path, bytes]:
+        return {path: path.read_bytes() for pattern in ("*.toml", "keys/*") for path in venue.folder.glob(pattern)}
+
+    monkeypatch.chdir(venue.folder)
+    before = files()
+    assert message in venue.refusal(*line.split())
+    assert files() == before

@@ -1,0 +1,232 @@
+"""The page on reloading, followed on three members with their own files, while other clients keep trading."""
+
+import json
+import shutil
+import signal
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+
+import pytest
+from operations_manual import SECTIONS, instructions, unfollowed
+from order_flow import OrderFlow
+from websockets.exceptions import ConnectionClosed
+from websockets.sync.client import connect
+
+import seriatim
+from seriatim import Client, ClientConfig
+from seriatim.auth.keys import read_key
+from seriatim.cluster.certificates import generate
+from seriatim.cluster.clients import client_config
+from seriatim.engine import EventKind, NewOrder, Side
+from seriatim.errors import Disconnected, FollowRefused, LogonRefused
+from seriatim.gateways.fix.client import FixClient
+from seriatim.gateways.http.keys import hash_of
+from seriatim.journal import JournalReader
+from seriatim.schemas import OpenSession, decode
+from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.supervisor.process import start_together
+from seriatim.tools.supervisor.services import GatewayProcess
+from tests.bus.bus_help import COMMAND_HEADER, instrument, popen, wait_for
+from tests.cluster.cluster_help import BOUND_S, followers, new_cluster
+from tests.command_line import output_of, run_main
+from tests.gateways.deployment import order
+from tests.gateways.http_venue import KEYS, HttpClient
+
+
+class Venue:
+    """Three members, each with its files in `machine-N`. The first also has a recorder and both gateways."""
+
+    def __init__(self, folder: Path, stack: ExitStack) -> None:
+        self.followed: set[tuple[tuple[str, str], str]] = set()
+        self.cluster = cluster = new_cluster(folder, election_timeout_ms=2_000, stall_timeout_ms=30_000)
+        for member in cluster.members:
+            Path(f"machine-{member.id}").mkdir()
+            Path(f"machine-{member.id}/users.toml").write_text("# Our users.\n")
+            shutil.copy(cluster.key_file, f"machine-{member.id}")
+            member.command += self._files(member.id)
+        stack.enter_context(cluster)
+        cluster.administer(instrument())
+        self.driver = stack.enter_context(supervised_driver())
+        self.recorder, self.channel = cluster.recorders()[1], cluster.config.member(1).recorder
+        self.recorder.command += [*self._files(1), "--log-file", "recorder.log"]
+        stack.callback(self.recorder.close)
+        self.recorder.spawn()
+        wait_logged("found the media driver")
+        table = f'[venue]\ncluster = "{cluster.file}"\nkey-file = "machine-1/operator.key"\nrecorder = "{self.channel}"'
+        head = f"outage-timeout-s = 600\n{table}\n"
+        Path("http.toml").write_text(f'{head}[key.alice]\nhash = "{hash_of(KEYS["alice"])}"\n')
+        Path("fix.toml").write_text(f"{head}[client.STEADY]\n")
+        gateways = [GatewayProcess(self.driver, "--config", f"{kind}.toml", protocol=kind) for kind in ("http", "fix")]
+        for gateway in gateways:
+            stack.callback(gateway.close)
+        start_together(gateways)
+        self.http_gateway, self.fix_gateway = gateways
+        self.web = HttpClient(self.http_gateway.port, timeout_s=BOUND_S)
+
+    @staticmethod
+    def _files(machine: int) -> list[str]:
+        return ["--key-file", f"machine-{machine}/operator.key", "--users", f"machine-{machine}/users.toml"]
+
+    def admin(self, line: str) -> str:
+        return output_of("admin", *line.split(), "--cluster", self.cluster.file)
+
+    def follow(self, section: str, text: str) -> None:
+        """Run the section's instruction that contains `text`, or note that the caller follows it."""
+        place = "reloading", section
+        (line,) = (line for line in instructions(SECTIONS[place]) if text in line)
+        self.followed.add((place, line))
+        if line.startswith("seriatim admin"):
+            self.admin(line.removeprefix("seriatim admin"))
+
+    def config(self, user: str, key_file: Path | str) -> ClientConfig:
+        settings = {"aeron_dir": self.driver, "recorder": self.channel, "timeout_s": BOUND_S}
+        return client_config(self.cluster.config, user=user, key_file=key_file, **settings)
+
+    def trades(self, user: str, key_file: Path | str, account: int = 0) -> bool:
+        with Client(self.config(user, key_file)) as client:
+            return client.call(NewOrder(1, 1, Side.BUY, 1, 1, account=account))[0]["kind"] == EventKind.ACCEPTED
+
+    @contextmanager
+    def revoking(self, user: str, key_file: Path | str) -> Iterator[Client]:
+        """The block must end a logon and a follower with this key."""
+        target = {"aeron_dir": self.cluster.members[0].aeron_dir, "user": user, "key_file": key_file}
+        with Client(self.config(user, key_file)) as client, seriatim.follow(1, "commands", **target) as follower:
+            wait_for(follower.poll, BOUND_S)
+            yield client
+            for connection, error in ((client, LogonRefused), (follower, FollowRefused)):
+                with pytest.raises(error):
+                    wait_for(lambda connection=connection: connection.poll() and None, BOUND_S)
+
+    def fix(self, sender: str, password_file: str | None = None) -> FixClient:
+        password = read_key(password_file).decode() if password_file else ""
+        return FixClient(
+            "127.0.0.1",
+            self.fix_gateway.port,
+            sender=sender,
+            target="SERIATIM",
+            password=password,
+            timeout_s=BOUND_S,
+            heartbeat_s=600,
+        )
+
+
+def wait_logged(text: str) -> None:
+    wait_for(lambda: Path("recorder.log").exists() and text in Path("recorder.log").read_text(), BOUND_S)
+
+
+def logons(journal: Path, sessions: range) -> list[int]:
+    """The session of each logon to one of `sessions`."""
+    with JournalReader(journal) as reader:
+        commands = [decode(bytes(frame.body[COMMAND_HEADER.size :])) for block in reader for frame in block.frames()]
+    return [each.session for each in commands if isinstance(each, OpenSession) and each.session in sessions]
+
+
+def bearer(key_file: str) -> dict[str, str]:
+    return {"Authorization": f"Bearer {read_key(key_file).decode()}"}
+
+
+def change_users(venue: Venue) -> None:
+    venue.follow("Users", "add")
+    assert venue.trades("desk", "desk.key", 100)
+    assert not venue.trades("steady", "steady.key", 100)
+    with venue.revoking("desk", "desk.key"):
+        venue.follow("Users", "desk-2.key")
+    with venue.revoking("desk", "desk-2.key"):
+        venue.follow("Users", "--keep-old")
+        assert all(venue.trades("desk", file) for file in ("desk-2.key", "desk-3.key"))
+        venue.follow("Users", "revoke-old")
+    with venue.revoking("desk", "desk-3.key"):
+        venue.follow("Users", "remove")
+    assert venue.trades("steady", "steady.key", 100)
+
+
+def change_operator_key(venue: Venue) -> None:
+    with venue.revoking("", venue.cluster.key_file):
+        venue.follow("The operator's key", "rotate")
+        assert all(venue.trades("", file) for file in (venue.cluster.key_file, "venue-2.key"))
+        venue.follow("The operator's key", "revoke-old")
+
+
+def change_api_keys(venue: Venue) -> None:
+    venue.follow("API keys", "add")
+    path = f"/orders/{venue.web.order('buy', 1, '0.01', headers=bearer('bot.key')).body['id']}"
+    for key_file, change in (("bot.key", "rotate"), ("bot-2.key", "remove")):
+        assert venue.web.request("GET", path, headers=bearer(key_file)).status == 200
+        with connect(f"ws://127.0.0.1:{venue.web.port}/stream", additional_headers=bearer(key_file)) as stream:
+            stream.recv(BOUND_S)
+            venue.follow("API keys", change)
+            with pytest.raises(ConnectionClosed, match="1008"):
+                stream.recv(BOUND_S)
+        assert venue.web.request("GET", path, headers=bearer(key_file)).status == 401
+
+
+def change_fix_clients(venue: Venue) -> None:
+    venue.follow("FIX clients", "add")
+    for password_file, change in (("acme.password", "rotate"), ("acme-2.password", "remove")):
+        with venue.fix("ACME", password_file) as client:
+            venue.follow("FIX clients", change)
+            with pytest.raises(Disconnected):
+                client.receive(BOUND_S)
+        with pytest.raises(Disconnected):
+            venue.fix("ACME", password_file).log_on()
+
+
+def change_authority(venue: Venue) -> None:
+    config = venue.cluster.config
+    authority, identities = generate(config.cluster_id, [member.id for member in config.members])
+    config.ca.write_text(config.ca.read_text() + authority.certificate)
+    venue.follow("Reload", "admin reload")
+    for member, identity in zip(config.members, identities, strict=True):
+        member.certificate.write_text(identity.certificate)
+        member.key.write_text(identity.key)
+    venue.admin("reload")
+    config.ca.write_text(authority.certificate)
+    venue.admin("reload")
+    venue.follow("Certificates", "3 steps")
+
+
+def rotate_log(venue: Venue) -> None:
+    Path("recorder.log").rename("recorder.log.1")
+    popen(venue.recorder).send_signal(signal.SIGHUP)
+    wait_logged("settings reloaded")
+    for section, text in (("Logs", "mv"), ("Logs", "kill"), ("Reload", "kill")):
+        venue.follow(section, text)
+
+
+def miss_a_member(venue: Venue) -> None:
+    absent = followers(venue.cluster)[-1]
+    absent.stop()
+    result = run_main("admin", "user", "add", "late", "late.key", "--cluster", venue.cluster.file, "--json")
+    failed = [each["member"] for each in json.loads(result.stdout)["outcomes"] if each["result"] == "failed"]
+    assert (result.returncode, failed) == (1, [absent.id])
+    assert f"not applied by member {absent.id};" in result.stderr
+    absent.start()
+    venue.admin("user add late late.key")
+    venue.cluster.await_caught_up()
+    output_of("cluster", "transfer", venue.cluster.file, "--to", absent.id)
+    assert venue.trades("late", "late.key")
+
+
+@pytest.mark.timeout(600)
+def test_each_change_is_made_on_three_members_and_disturbs_nobody_else(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.chdir(tmp_path)
+    with ExitStack() as stack:
+        venue, flow = Venue(tmp_path, stack), OrderFlow()
+        venue.admin("user add steady steady.key")
+        stack.callback(flow.abandon)
+        flow.start(venue.config("steady", "steady.key"))
+        fix = stack.enter_context(venue.fix("STEADY"))
+        assert venue.web.order("buy", 1, "0.01").status == 201
+        changes = change_users, change_operator_key, change_api_keys, change_fix_clients, change_authority, rotate_log
+        for change in changes:
+            change(venue)
+            fix.send("D", order(change.__name__, 1, 1, "0.01"))
+            assert fix.receive(BOUND_S)[39] == "0"
+            assert venue.web.order("buy", 1, "0.01").status == 201
+        flow.finish()
+        flow.check(venue.cluster.members[0].journal)
+        bystanders = range(flow.acks[0].session, flow.acks[0].session + 3)  # the flow, FIX and HTTP
+        assert logons(venue.cluster.members[0].journal, bystanders) == list(bystanders)
+        miss_a_member(venue)
+    assert unfollowed(venue.followed, of_cluster=True, pages=("reloading",)) == []

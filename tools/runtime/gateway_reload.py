@@ -1,0 +1,44 @@
+"""Runs the HTTP or the gRPC gateway with a `Reloader`."""
+
+from collections.abc import Callable
+from pathlib import Path
+from typing import TypeVar
+
+from seriatim.gateways.grpc.settings import GrpcConfig
+from seriatim.gateways.http.settings import HttpConfig
+from seriatim.gateways.settings import certificate_files, cluster_file_of
+from seriatim.tools.runtime.reload import Reloader
+from seriatim.tools.runtime.signals import stop_signals
+from seriatim.tools.runtime.systemd import notify_ready
+
+C = TypeVar("C", HttpConfig, GrpcConfig)
+
+
+def serve_reloading(
+    kind: str,
+    serve: Callable[..., None],
+    config: C,
+    read_again: Callable[[], C],
+    *,
+    file: Path | None,
+    parent_exited: Callable[[], bool],
+) -> None:
+    """Call the gateway's `serve` until a stop signal. A reload that is requested during its start waits for it."""
+    appliers: list[Callable[[C], None]] = []
+
+    def reload() -> None:
+        nonlocal config
+        appliers[0](new := read_again())
+        config = new
+
+    def has_ended() -> bool:
+        if appliers:
+            reloader.poll()
+        return stopped.is_set() or parent_exited()
+
+    files = {kind: file, "cluster": cluster_file_of(config.venue)}
+    reloader = Reloader(
+        kind, config.venue.aeron_dir, reload, files=files, certificates=lambda: certificate_files(config.tls)
+    )
+    with stop_signals() as stopped, reloader:
+        serve(config, has_ended, lambda _: notify_ready(), on_reloadable=appliers.append)

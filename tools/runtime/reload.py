@@ -1,0 +1,135 @@
+"""Reloads a running command's settings on SIGHUP or `seriatim admin reload`, and reports expiring certificates."""
+
+import os
+import re
+import time
+from collections.abc import Callable, Iterable, Mapping
+from contextlib import ExitStack, closing, suppress
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from typing import Self
+
+from seriatim._common.log import Log
+from seriatim._transport.control import Commands, ControlServer
+from seriatim.auth.certificates import Expiry, first_expiry
+from seriatim.errors import ConfigError, SeriatimError
+from seriatim.metrics.counters import Counts
+from seriatim.tools.runtime.signals import on_hangup
+
+log = Log("seriatim.reload")
+
+POLL_INTERVAL_S = 0.04
+EXPIRY_WARNING = timedelta(days=14)
+"""Shorter than the 30 days at which ACME clients renew, so that a working renewal causes no warning."""
+WARNING_INTERVAL_S = 24 * 3_600
+
+
+class Reloader:
+    """Calls `reload` on request, in the thread that polls. Enter it inside `stop_signals`.
+
+    `reload` reads and checks all files before it changes anything, and raises SeriatimError or OSError to refuse them.
+    `files` are the settings files by purpose, `certificates` returns the certificate files in use, and `commands` are
+    further requests that the process accepts.
+    """
+
+    def __init__(
+        self,
+        kind: str,
+        aeron_dir: str,
+        reload: Callable[[], object],
+        *,
+        files: Mapping[str, Path | None],
+        certificates: Callable[[], Iterable[Path]] = tuple,
+        commands: Commands | None = None,
+    ) -> None:
+        self._kind, self._aeron_dir, self._apply, self._certificates = kind, aeron_dir, reload, certificates
+        self._files = {purpose: file for purpose, file in files.items() if file is not None}
+        self._commands = {**(commands or {}), "reload": self._reload}
+        self._counts = Counts("config", f"{kind} {os.getpid()}", aeron_dir)
+        self._counts.update({"reloads": 0, "reloads refused": 0, "last reload refused": 0})
+        self._expiries: dict[Path, Expiry] = {}
+        self._server: ControlServer | None = None
+        self._stack = ExitStack()
+        self._is_requested = False
+        self._poll_at = self._warn_at = 0.0
+
+    def __enter__(self) -> Self:
+        self._read_expiries()
+        self._stack.enter_context(self._counts)
+        self._stack.enter_context(on_hangup(self._request))
+        try:
+            server = ControlServer(self._kind, self._aeron_dir, self._files, self._commands)
+            self._server = self._stack.enter_context(closing(server))
+        except (ConfigError, OSError) as error:
+            log.warning("`seriatim admin` cannot reach this process; reload it with SIGHUP", error=str(error))
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stack.close()
+
+    def poll(self) -> None:
+        """Handle pending requests. Call it at least once a second; more frequent calls cost little."""
+        if (now := time.monotonic()) < self._poll_at:
+            return
+        self._poll_at = now + POLL_INTERVAL_S
+        if self._is_requested:
+            self._is_requested = False
+            with suppress(ConfigError):
+                self._reload()
+        if self._server is not None:
+            self._server.poll()
+        if now >= self._warn_at:
+            self._warn_at = now + WARNING_INTERVAL_S
+            self._warn_of_expiries()
+        self._counts.write()
+
+    def polling(self, should_stop: Callable[[], bool]) -> Callable[[], bool]:
+        """Wrap the stop condition of a service's loop, so that the loop also polls."""
+
+        def poll_and_check() -> bool:
+            self.poll()
+            return should_stop()
+
+        return poll_and_check
+
+    def _request(self) -> None:
+        self._is_requested = True
+
+    def _reload(self) -> None:
+        try:
+            self._apply()
+        except Exception as error:  # no content of a file may stop a running venue
+            reason = str(error) if isinstance(error, SeriatimError | OSError) else repr(error)
+            self._counts["reloads refused"] += 1
+            self._counts["last reload refused"] = 1
+            log.error("reload refused; the previous settings stay", error=reason)
+            raise ConfigError(reason) from error
+        self._counts["reloads"] += 1
+        self._counts["last reload refused"] = 0
+        self._read_expiries()
+        log.info("settings reloaded")
+
+    def _read_expiries(self) -> None:
+        """Called only when the files are loaded, because a renewed file is not in use until then."""
+        for file in self._expiries:
+            del self._counts[_expiry_counter(file)]
+        self._expiries, self._warn_at = {}, 0.0
+        for file in self._certificates():
+            with suppress(ConfigError):  # the service reports an unreadable file
+                if (expiry := first_expiry(file)) is not None:
+                    self._expiries[file] = expiry
+                    self._counts[_expiry_counter(file)] = int(expiry.not_after.timestamp()) * 1_000_000_000
+
+    def _warn_of_expiries(self) -> None:
+        now = datetime.now(UTC)
+        for file, (not_after, subject) in self._expiries.items():
+            details = {"file": str(file), "subject": subject, "not_after": not_after.isoformat()}
+            if not_after < now:
+                log.error("a certificate has expired; replace it and reload", **details)
+            elif not_after < now + EXPIRY_WARNING:
+                log.warning("a certificate expires soon; replace it and reload", **details)
+
+
+def _expiry_counter(file: Path) -> str:
+    label = re.sub(r"[,\n]", "_", os.path.abspath(file))  # a comma separates labels
+    return f"certificate expiry ns{{file={label}}}"
