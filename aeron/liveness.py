@@ -46,6 +46,15 @@ def is_taken(path: str, timeout_ms: int) -> bool:
     return is_driver_active(path, timeout_ms) or _is_locked(path) is True
 
 
+def has_ended(path: str, timeout_ms: int) -> bool:
+    """True if the driver that wrote this directory is gone. One that is merely stopped is not."""
+    is_locked = _is_locked(path)
+    if is_locked is None:
+        with suppress(DriverDeniedError):
+            return not is_driver_active(path, timeout_ms)
+    return is_locked is False
+
+
 def check_access(path: str) -> bool:
     """True if there is a CnC file. Raises :class:`DriverDeniedError` if this user may not write to it."""
     try:

@@ -37,11 +37,13 @@ STUCK_S = 10.0
 CORE_PROCESSES = ("node", "recorder", "publisher")
 """Processes whose `up` metric is exported even when they are not running."""
 MONOTONIC = {
+    "tls failures",
     *("commands", "repeats", "refused", "refusals", "rejects", "bad frames", "events", "unheard events"),
     *("connections cut", "blocks", "block bytes", "orders accepted", "orders cancelled", "orders changed", "trades"),
     *("hashes agreed", "packets sent", "packets left out", "snapshot cycles"),
     *("requests", "messages in", "messages out", "subscribers let go"),
     *("peer messages rejected", "peer messages unsent", "leadership transfers"),
+    *("reloads", "reloads refused"),
 }
 """Counters that only increase while their process runs."""
 NOT_EXPORTED = re.compile("hash$|checked")

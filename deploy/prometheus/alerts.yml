@@ -1,9 +1,10 @@
 # `severity: page` needs immediate attention; `severity: ticket` can wait for working hours.
+# Scrape each venue in a job of its own, at least once a minute.
 groups:
   - name: seriatim
     rules:
       - alert: MetricsDown
-        expr: up{job="seriatim"} == 0
+        expr: up{job="seriatim"} == 0 or up == 0 and on (job, instance) last_over_time(seriatim_node_up[1d])
         for: 1m
         labels: {severity: page}
         annotations:
@@ -30,7 +31,7 @@ groups:
 
       - alert: NodeStuck
         expr: >-
-          time() - seriatim_node_time_seconds - seriatim_node_wall_clock_ahead_seconds > 10
+          timestamp(seriatim_node_time_seconds) - seriatim_node_time_seconds - seriatim_node_wall_clock_ahead_seconds > 10
           unless seriatim_node_is_leader == 0
         for: 15s
         labels: {severity: page}
@@ -103,7 +104,7 @@ groups:
           action: Give the publisher a dedicated core; check with `top` what competes for it.
 
       - alert: GatewayDisconnected
-        expr: (seriatim_fix_connected == 0 or seriatim_http_connected == 0) and on() seriatim_node_up == 1
+        expr: (seriatim_fix_connected == 0 or seriatim_http_connected == 0) and on (job) seriatim_node_up == 1
         for: 1m
         labels: {severity: page}
         annotations:
@@ -115,15 +116,23 @@ groups:
           (max_over_time(seriatim_fix_connected[1d]) unless seriatim_fix_connected
           or max_over_time(seriatim_http_connected[1d]) unless seriatim_http_connected
           or max_over_time(seriatim_sink_connected[1d]) unless seriatim_sink_connected)
-          and on() up{job="seriatim"} == 1
+          and on (job, instance) up == 1
         for: 1m
         labels: {severity: page}
         annotations:
           summary: A gateway or sink that ran within the last day has stopped
           action: Check its log and restart it, or silence this alert for a day if it was retired.
 
+      - alert: SinkDisconnected
+        expr: seriatim_sink_connected == 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A sink cannot write to its store
+          action: Read the cause in the sink's log. It catches up automatically when the store is back.
+
       - alert: SinkBehind
-        expr: scalar(max(seriatim_recorder_seq)) - seriatim_sink_seq > 100000
+        expr: max by (job) (seriatim_recorder_seq) - on (job) group_right () seriatim_sink_seq > 100000
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -131,11 +140,37 @@ groups:
           action: Check that the database is up and has free space. The sink catches up automatically.
 
       - alert: RepeatedLogonFailures
-        expr: increase(seriatim_node_refusals_total{reason="LogonDenied"}[10m]) > 20
+        # A series that begins with a burst has no increase.
+        expr: >-
+          increase(seriatim_node_refusals_total{reason="LogonDenied"}[10m]) > 20
+          or (seriatim_node_refusals_total{reason="LogonDenied"} > 20 unless seriatim_node_refusals_total offset 10m)
+          and on (job, instance) seriatim_node_up offset 10m
         labels: {severity: ticket}
         annotations:
           summary: Repeated logon attempts with an invalid key
           action: The node's log has the name and the source address (`a logon was denied`).
+
+      - alert: ReloadRefused
+        expr: seriatim_config_last_reload_refused == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: A process has refused its settings files, so a revoked key may still work and a restart may fail
+          action: Run `seriatim admin reload` to see the cause, correct the file, and run it again.
+
+      - alert: CertificateExpiring
+        expr: seriatim_config_certificate_expiry_seconds - time() < 14 * 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: A certificate in use expires within 14 days
+          action: Replace the file in the label `file`, then run `seriatim admin reload`.
+
+      - alert: CertificateExpiryImminent
+        expr: seriatim_config_certificate_expiry_seconds - time() < 86400
+        labels: {severity: page}
+        annotations:
+          summary: A certificate in use has expired or expires within a day, after which new connections fail
+          action: Replace the file in the label `file`, then run `seriatim admin reload`.
 
       - alert: ClockSkew
         expr: abs(seriatim_node_wall_clock_ahead_seconds) > 1
@@ -174,13 +209,14 @@ groups:
           action: Run `seriatim cluster status`, then check the log of the member in the label `peer`.
 
       - alert: MemberBehind
+        # The offset must reach an earlier scrape: a healthy follower is always slightly behind.
         expr: >-
           (seriatim_node_peer_commit_index and seriatim_node_peer_connected == 1)
-          < on (job, instance) group_left () (seriatim_node_commit_index offset 15s and seriatim_node_is_leader == 1)
+          < on (job, instance) group_left () (seriatim_node_commit_index offset 75s and seriatim_node_is_leader == 1)
         for: 1m
         labels: {severity: ticket}
         annotations:
-          summary: A member lags the leader by more than 15 s
+          summary: A member lags the leader by more than a minute
           action: Check the disk, processor and network of the member in the label `peer`.
 
       - alert: MemberUnhealthy

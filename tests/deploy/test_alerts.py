@@ -26,7 +26,7 @@ from tests.sinks.postgres_server import PostgresServer
 
 DEPLOY = Path(__file__).parents[2] / "deploy"
 ALERTS, DASHBOARD = DEPLOY / "prometheus/alerts.yml", DEPLOY / "grafana/seriatim.json"
-PROMETHEUS, PROMTOOL = shutil.which("prometheus"), shutil.which("promtool")
+PROMETHEUS = shutil.which("prometheus")
 
 
 def metric_names(text: str) -> set[str]:
@@ -140,10 +140,3 @@ def is_ready(address: str) -> bool:
 
 def test_the_dashboard_matches_its_generator():
     assert json.loads(DASHBOARD.read_text()) == run_path(str(DEPLOY / "grafana/dashboard.py"))["dashboard"]()
-
-
-@pytest.mark.skipif(PROMTOOL is None, reason="promtool is not installed")
-def test_prometheus_accepts_the_rules_and_the_alerts_fire_as_expected():
-    assert PROMTOOL is not None
-    subprocess.run([PROMTOOL, "check", "config", *DEPLOY.glob("*/prometheus.yml")], check=True, timeout=60)
-    subprocess.run([PROMTOOL, "test", "rules", *Path(__file__).parent.glob("*alerts_test.yml")], check=True, timeout=60)

@@ -18,7 +18,7 @@ EXPOSURE_MAX = "20"
 
 @pytest.fixture
 def root(tmp_path: Path) -> Path:
-    """A root directory with the units and a stub `seriatim` command."""
+    """A root directory with the units and stubs of their commands."""
     system = Path("usr/lib/systemd/system")
     shutil.copytree(Path("/") / system, tmp_path / system, symlinks=True)
     shutil.copytree(UNITS, tmp_path / "etc/systemd/system")
@@ -26,6 +26,7 @@ def root(tmp_path: Path) -> Path:
     command.parent.mkdir(parents=True)
     command.write_text("#!/bin/sh\n")
     command.chmod(0o755)
+    shutil.copy(command, command.with_name("sh"))
     return tmp_path
 
 

@@ -5,7 +5,8 @@ from pathlib import Path
 
 from prometheus_client.parser import text_string_to_metric_families
 
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.tools.metrics import CounterCollector, readiness
+from seriatim.tools.supervisor.helpers import free_port, freeze
 from seriatim.tools.supervisor.process import SupervisedProcess
 from seriatim.tools.supervisor.services import RecorderProcess
 from seriatim.tools.testing import NodeProcess
@@ -41,3 +42,20 @@ def test_metrics_follow_the_venue_and_show_when_the_node_is_down(tmp_path: Path)
             assert "seriatim_node_outcome_hash" not in samples
             node.kill()
             wait_for(lambda: scrape()["seriatim_node_up"] == 0)
+
+
+def test_a_node_with_its_own_driver_is_up_while_paused_and_down_once_killed(tmp_path: Path):
+    aeron_dir = str(tmp_path / "aeron")
+
+    def node_metrics() -> dict[str, float]:
+        samples = (sample for family in CounterCollector(aeron_dir).collect() for sample in family.samples)
+        return {sample.name: sample.value for sample in samples if sample.name.startswith("seriatim_node_")}
+
+    arguments = "node", str(tmp_path / "journal"), "--segment-mib", "2", "--aeron-dir", aeron_dir
+    with SupervisedProcess(arguments, "node started") as node:
+        assert node.process is not None
+        freeze(node.process)
+        assert node_metrics()["seriatim_node_up"] == 1
+        node.kill()
+        wait_for(lambda: node_metrics() == {"seriatim_node_up": 0})
+        assert readiness(aeron_dir) == (False, "no node is running")

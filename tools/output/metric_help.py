@@ -15,6 +15,7 @@ HELP = {
         "refused": "Commands refused before they were logged.",
         "refusals": "Refusals before logging, by reason.",
         "rejects": "Logged commands that were rejected, by reason.",
+        "tls failures": "Connections ended for missing or invalid encryption.",
         "bad frames": "Malformed messages received.",
         "events": "Events delivered to clients.",
         "unheard events": "Events not delivered because their session was not logged on.",
@@ -72,6 +73,12 @@ HELP = {
         "behind seq": "Lag behind the last sequence number that a member has reported.",
         "behind ns": "Age of the last block copied; 0 if the standby has everything that a leader has committed.",
         "members reached": "Members that have reported to the standby in the last two seconds.",
+    },
+    "config": {
+        "reloads": "Reloads of the settings that were applied.",
+        "reloads refused": "Reloads of the settings that were refused.",
+        "last reload refused": "1 if the process refused its latest reload, otherwise 0.",
+        "certificate expiry ns": "Earliest expiry among the loaded certificates of a file, as Unix time.",
     },
     "retention": {
         "kept bytes": "Size of a journal, event log or public log that has a retention policy.",

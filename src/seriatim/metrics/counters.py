@@ -15,8 +15,10 @@ from hashlib import blake2s
 from math import inf
 from typing import NamedTuple, Self
 
+from seriatim._common.limits import DRIVER_TIMEOUT_MS
 from seriatim._core.node import counter_labels
 from seriatim.aeron import AeronError, CncFile
+from seriatim.aeron.liveness import has_ended
 from seriatim.config import driver_folder
 from seriatim.metrics._memory_file import MemoryFile, read_statuses
 
@@ -53,6 +55,8 @@ def node_counts(aeron_dir: str) -> dict[str, int]:
 
 def _read_aeron_counters(aeron_dir: str) -> Iterator[Count]:
     """Read Aeron counters. Those of a killed process linger for some seconds, so the newest registration wins."""
+    if has_ended(aeron_dir, DRIVER_TIMEOUT_MS):
+        return  # a killed driver leaves its counters behind
     try:
         with CncFile(aeron_dir, timeout_ms=0) as file:
             counters = [

@@ -1,0 +1,159 @@
+"""Rule tests for promtool: each fault raises exactly its alerts, and a healthy venue none, at any scrape interval."""
+
+import json
+import re
+import shutil
+import subprocess
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+DEPLOY = Path(__file__).parents[2] / "deploy"
+ALERTS = DEPLOY / "prometheus/alerts.yml"
+FAULT_S, END_S, DAY_S = 660, 1_740, 86_400
+needs_promtool = pytest.mark.skipif(shutil.which("promtool") is None, reason="promtool is not installed")
+
+Series = dict[str, float | Callable[[int], float | None] | None]
+"""By `instance metric [label]`: the value, or a function of the time in seconds. None means absent."""
+
+# The healthy values are close to the thresholds.
+SINGLE: Series = {
+    "a up": 1,
+    "a node_up": 1,
+    "a node_intake_stopped": 0,
+    "a node_time_seconds": lambda t: t - 2,
+    "a node_wall_clock_ahead_seconds": 0.9,
+    "a node_disk_free_bytes": lambda t: 1e11 - 5e6 * t,
+    'a node_stage_seconds_bucket stage="commit",le="0.01"': lambda t: 6 * t,
+    'a node_stage_seconds_bucket stage="commit",le="0.1"': lambda t: 10 * t,
+    'a node_stage_seconds_bucket stage="commit",le="+Inf"': lambda t: 10 * t,
+    "a node_blocks_waiting": 16,
+    "a node_live_orders": 3.6e6,
+    "a node_sessions": 0.8e6,
+    "a node_persisted_seq": 200_000,
+    'a node_refusals_total reason="LogonDenied"': lambda t: 100 + t // 60,
+    "a recorder_up": 1,
+    "a recorder_seq": 200_000,
+    "a recorder_behind_seconds": 9,
+    "a publisher_up": 1,
+    "a publisher_public_seq": 110_000,
+    'a fix_connected name="fix"': 1,
+    'a http_connected name="http"': 1,
+    'a sink_connected name="db"': lambda t: int(not 120 <= t < 240),
+    'a sink_seq name="db"': 110_000,
+    "a config_last_reload_refused": lambda t: int(120 <= t < 240),
+    "a config_certificate_expiry_seconds": 15 * DAY_S,
+}
+CLUSTER: Series = {
+    **{f"{member} node_{name}": 1 for member in "ab" for name in ("up", "member_id", "leader_id", "member_healthy")},
+    **{f"gateways {name}_up": 0 for name in ("node", "recorder", "publisher")},
+    "a node_cluster_members": 3,
+    "a node_is_leader": 1,
+    "b node_is_leader": 0,
+    "a node_term": lambda t: 1 + t // 300,
+    "a node_commit_index": lambda t: 100 * t,
+    'a node_peer_connected peer="2"': 1,
+    'a node_peer_commit_index peer="2"': lambda t: 100 * t - 10,
+    "a node_wall_clock_ahead_seconds": 0,
+    "b node_wall_clock_ahead_seconds": 0.2,
+}
+STANDBY: Series = {"s node_up": 0, 's standby_behind_seconds name="9"': 29, 's standby_members_reached name="9"': 1}
+DENIED = 'a node_refusals_total reason="LogonDenied"'
+
+
+def gone(venue: Series, prefix: str) -> Series:
+    return {name: None for name in venue if name.startswith(prefix)}
+
+
+FAULTS: list[tuple[str, Series, Series]] = [
+    ("", SINGLE, {}),
+    ("", CLUSTER, {}),
+    ("", STANDBY, {}),
+    ("MetricsDown", SINGLE, {**gone(SINGLE, "a"), "a up": 0}),
+    ("NodeDown", SINGLE, {**gone(SINGLE, "a node"), "a node_up": 0, 'a fix_connected name="fix"': 0}),
+    ("NodeRefusingCommands", SINGLE, {"a node_intake_stopped": 1}),
+    ("NodeStuck", SINGLE, {"a node_time_seconds": FAULT_S}),
+    ("DiskFullSoon", SINGLE, {"a node_disk_free_bytes": lambda t: 1e11 - 2e7 * t}),
+    ("DiskFullSoon", {"a node_disk_free_bytes": 2e9}, {"a node_disk_free_bytes": 1.99e9}),
+    ("DiskSlow", SINGLE, {'a node_stage_seconds_bucket stage="commit",le="0.01"': 6 * FAULT_S}),
+    ("NodeOverloaded", SINGLE, {"a node_blocks_waiting": 17}),
+    ("VenueNearCapacity", SINGLE, {"a node_live_orders": 3.8e6}),
+    ("VenueNearCapacity", SINGLE, {"a node_sessions": 1e6}),
+    ("RecorderDown", SINGLE, {**gone(SINGLE, "a recorder"), "a recorder_up": 0}),
+    ("RecorderBehind", SINGLE, {"a recorder_behind_seconds": 11}),
+    ("MarketDataDown", SINGLE, {**gone(SINGLE, "a publisher"), "a publisher_up": 0}),
+    ("MarketDataBehind", SINGLE, {"a node_persisted_seq": 220_000}),
+    *(("GatewayDisconnected", SINGLE, {f'a {kind}_connected name="{kind}"': 0}) for kind in ("fix", "http")),
+    *(("GatewayOrSinkDown", SINGLE, gone(SINGLE, f"a {kind}")) for kind in ("fix", "http", "sink")),
+    ("SinkDisconnected", SINGLE, {'a sink_connected name="db"': 0}),
+    ("SinkBehind", SINGLE, {"a recorder_seq": 220_000}),
+    ("RepeatedLogonFailures", SINGLE, {DENIED: lambda t: t}),
+    ("RepeatedLogonFailures", {**SINGLE, DENIED: None}, {DENIED: 500}),
+    ("ReloadRefused", SINGLE, {"a config_last_reload_refused": 1}),
+    ("CertificateExpiring", SINGLE, {"a config_certificate_expiry_seconds": 2 * DAY_S}),
+    ("CertificateExpiring CertificateExpiryImminent", SINGLE, {"a config_certificate_expiry_seconds": DAY_S}),
+    ("ClockSkew", SINGLE, {"a node_wall_clock_ahead_seconds": 30, "a node_time_seconds": lambda t: t - 31}),
+    ("NoLeader", CLUSTER, {"a node_is_leader": 0}),
+    ("NoLeader", CLUSTER, {**gone(CLUSTER, ""), "a node_up": 0, "b node_up": 0}),
+    ("FrequentElections", CLUSTER, {"a node_term": lambda t: t // 60}),
+    (
+        "MemberDown",
+        CLUSTER,
+        {**gone(CLUSTER, "a"), "a node_up": 0, "b node_is_leader": 1, 'b node_peer_connected peer="1"': 0},
+    ),
+    ("MemberDown", CLUSTER, {'a node_peer_connected peer="2"': 0, 'a node_peer_commit_index peer="2"': 0}),
+    ("MemberBehind", CLUSTER, {'a node_peer_commit_index peer="2"': 100 * FAULT_S, "b node_time_seconds": FAULT_S}),
+    ("MemberUnhealthy", CLUSTER, {"b node_member_healthy": 0, "b node_intake_stopped": 1}),
+    ("MemberClocksDiffer", CLUSTER, {"b node_wall_clock_ahead_seconds": 0.3}),
+    ("StandbyBehind", STANDBY, {'s standby_behind_seconds name="9"': 31}),
+    ("StandbyBehind", STANDBY, {'s standby_members_reached name="9"': 0}),
+    ("StandbyDown", STANDBY, gone(STANDBY, "s standby")),
+]
+"""The alerts, a healthy venue, and what changes at FAULT_S. Each is a job in the same Prometheus."""
+
+
+def input_series(job: str, name: str, healthy: Series, fault: Series, interval_s: int) -> dict[str, str]:
+    instance, metric, *labels = name.split()
+    values = []
+    for time_s in range(0, END_S + 1, interval_s):
+        value = (fault if time_s >= FAULT_S and name in fault else healthy).get(name)
+        value = value(time_s) if callable(value) else value
+        values.append("stale" if value is None else f"{value:f}")
+    selector = ",".join((f'job="{job}"', f'instance="{instance}"', *labels))
+    return {"series": f"{'' if metric == 'up' else 'seriatim_'}{metric}{{{selector}}}", "values": " ".join(values)}
+
+
+def fired_until(time_s: int, labels: list[str]) -> dict[str, Any]:
+    return {
+        "expr": 'group by (job, alertname) (count_over_time(ALERTS{alertstate="firing"}[1d]))',
+        "eval_time": f"{time_s}s",
+        "exp_samples": [{"labels": each, "value": 1} for each in labels],
+    }
+
+
+def test_every_alert_has_a_fault_that_raises_it():
+    tested = {alert for alerts, _, _ in FAULTS for alert in alerts.split()}
+    assert tested == set(re.findall(r"alert: (\w+)", ALERTS.read_text()))
+
+
+@needs_promtool
+@pytest.mark.parametrize(("scrape_s", "evaluation_s"), [(5, 30), (60, 15), (60, 59)])
+def test_no_alert_fires_before_a_fault_and_only_its_own_after_it(scrape_s: int, evaluation_s: int, tmp_path: Path):
+    """Evaluations every 59 s pass through the offsets from the scrapes that Prometheus's defaults may have."""
+    series, expected = [], []
+    for job, (alerts, healthy, fault) in enumerate(FAULTS):
+        series += [input_series(str(job), name, healthy, fault, scrape_s) for name in healthy | fault]
+        expected += [f'{{job="{job}",alertname="{alert}"}}' for alert in alerts.split()]
+    checks = [fired_until(FAULT_S - 1, []), fired_until(END_S, expected)]
+    test = {"interval": f"{scrape_s}s", "input_series": series, "promql_expr_test": checks}
+    file = tmp_path / "test.yml"
+    rules = {"rule_files": [str(ALERTS)], "evaluation_interval": f"{evaluation_s}s"}
+    file.write_text(json.dumps({**rules, "tests": [test]}))
+    subprocess.run(["promtool", "test", "rules", file], check=True, timeout=110)
+
+
+@needs_promtool
+def test_prometheus_accepts_the_configurations():
+    subprocess.run(["promtool", "check", "config", *DEPLOY.glob("*/prometheus.yml")], check=True, timeout=60)
