@@ -38,6 +38,7 @@ class ClusterRecorders:
     aeron_dir: str
     key: bytes = field(repr=False)
     user: str = ""
+    tls_ca: bytes | None = field(default=None, repr=False)
 
 
 class _Piece(NamedTuple):
@@ -81,6 +82,7 @@ class RemoteCursor:
             timeout_s=CLIENT_TIMEOUT_S,
             reconnect_s=CLIENT_TIMEOUT_S,
             attributed=True,
+            tls_ca=recorders.tls_ca,
         )
 
     def _receive(self, events_max: int) -> None:

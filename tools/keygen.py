@@ -1,36 +1,112 @@
-"""`seriatim keygen`: generate a logon key, or a key pair for seals."""
+"""`seriatim keygen`: generate a logon key, a key pair for seals, or the certificates for encrypted UDP."""
 
+import tempfile
 from pathlib import Path
+from typing import NamedTuple
 
 import click
 
+from seriatim._core import tls
+from seriatim._transport.tunnel import PACKET_BYTES_MAX
+from seriatim.auth.certificates import read_pem
 from seriatim.auth.keys import write_key
+from seriatim.errors import ConfigError
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit
 
 
+class TlsFiles(NamedTuple):
+    """The files for encrypted UDP: the authority, and the identity of nodes and recorders."""
+
+    ca: Path
+    ca_key: Path
+    certificate: Path
+    key: Path
+
+    @property
+    def server_options(self) -> tuple[str, ...]:
+        """The options that give a node or a recorder this identity."""
+        return "--tls-certificate", str(self.certificate), "--tls-key", str(self.key)
+
+
+def write_tls_files(folder: Path, *, renew: bool = False) -> TlsFiles:
+    """Create an authority and a server's identity, or with `renew` replace only the latter. Raises ConfigError."""
+    files = TlsFiles(*(folder / name for name in ("ca.pem", "ca.key", "server.pem", "server.key")))
+    try:
+        if not renew:
+            if existing := [file for file in files if file.exists()]:
+                raise ConfigError(f"{existing[0]} already exists; name a new directory, or add --renew")
+            folder.mkdir(parents=True, exist_ok=True)
+            _write_identity(files.ca, files.ca_key, tls.generate_authority())
+        _write_identity(files.certificate, files.key, _issue(files))
+    except OSError as error:
+        raise ConfigError(f"cannot write into the directory {folder}: {error.strerror}") from error
+    return files
+
+
+def _issue(files: TlsFiles) -> tuple[str, str]:
+    """A new certificate and key, which a trial handshake has checked against the authority."""
+    ca, ca_key = read_pem(files.ca), read_pem(files.ca_key)
+    try:
+        certificate, key = tls.issue(ca_key.decode())
+        client = tls.Tunnel.connect(ca, "", 0)
+        client.offer(b"", PACKET_BYTES_MAX)
+        identity = tls.ServerCertificate(certificate.encode(), key.encode())
+        server = tls.Tunnel.accept(identity, client.packet(PACKET_BYTES_MAX) or b"")
+        client.receive(server.packet(PACKET_BYTES_MAX) or b"")
+    except ValueError:
+        raise ConfigError(f"{files.ca_key} is not the key of {files.ca}; use the pair that keygen wrote") from None
+    return certificate, key
+
+
+def _write_identity(certificate_file: Path, key_file: Path, pems: tuple[str, str]) -> None:
+    """Replace the files only once both are written."""
+    with tempfile.TemporaryDirectory(dir=key_file.parent) as staging:
+        for file, pem, mode in zip((certificate_file, key_file), pems, (0o644, 0o600), strict=True):
+            Path(staging, file.name).touch(mode)
+            Path(staging, file.name).write_text(pem)
+        for file in (certificate_file, key_file):
+            Path(staging, file.name).replace(file)
+
+
 @click.command("keygen")
-@click.argument("file", type=NonEmptyPath(dir_okay=False))
+@click.argument("file", type=NonEmptyPath())
 @option("--seal", is_flag=True, help="Write an Ed25519 key for `journal seal` instead, and its public key to FILE.pub.")
+@option(
+    "--tls", "for_tls", is_flag=True, help="Write the certificates for encrypted UDP into the directory FILE instead."
+)
+@option("--renew", is_flag=True, help="With --tls: replace server.pem and server.key, and keep the authority.")
 @json_option
-def command(file: Path, *, seal: bool, as_json: bool) -> None:
+def command(file: Path, *, seal: bool, for_tls: bool, renew: bool, as_json: bool) -> None:
     """Write a new random logon key to FILE, readable only by you.
 
     Pass it to nodes, recorders and other commands with --key-file, or in Python with `ClientConfig(key_file=…)`. Copy
     it to other machines over a secure channel. A logon does not reveal the key, and no journal contains it.
 
+    --tls writes server.pem and server.key for nodes and recorders, ca.pem for clients, and ca.key for --renew.
+
     \b
     Examples:
       seriatim keygen venue.key
       seriatim keygen --seal seal.key
+      seriatim keygen --tls tls
       seriatim node my-journal --key-file venue.key \\
           --ingress 'aeron:udp?endpoint=127.0.0.1:9301'
     """
+    if for_tls and seal:
+        raise click.UsageError("--tls and --seal write different files; use one at a time")
+    if for_tls:
+        files = write_tls_files(file, renew=renew)
+        return emit({f"{name}_file": str(path) for name, path in files._asdict().items()}, as_json)
+    if renew:
+        raise click.UsageError("--renew needs --tls")
+    if file.is_dir():
+        raise click.UsageError(f"{file} is a directory; name a file")
     if not seal:
         write_key(file)
         return emit({"key_file": str(file)}, as_json)
-    from seriatim.dataset.seal.keys import write_key_pair  # noqa: PLC0415 - a logon key needs no native code
+    from seriatim.dataset.seal.keys import write_key_pair  # noqa: PLC0415 - only seals need the dataset
 
     public_file, key = write_key_pair(file)
     return emit(

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from seriatim.auth._tls import one_ca
 from seriatim.auth.keys import read_key
 from seriatim.auth.users import check_user_name
 from seriatim.cluster.clients import recorders_of
@@ -16,7 +17,7 @@ from seriatim.config import driver_folder
 from seriatim.errors import ConfigError
 from seriatim.sinks.passwords import redact
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
-from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked
+from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked, tls_ca_option
 from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.runtime.systemd import notify_ready
@@ -61,6 +62,7 @@ _sink_options = stacked(
         default="",
         help="With --cluster: a user with the role observe. [default: the operator]",
     ),
+    tls_ca_option,
     option("--once", is_flag=True, help="Exit after catching up with the event log."),
     option("--take-back", is_flag=True, help="After a restore, undo the events that were lost instead of stopping."),
     driver_option(
@@ -173,11 +175,14 @@ def _source(
 ) -> "Path | ClusterRecorders":
     from seriatim.sinks.cluster_source import ClusterRecorders  # noqa: PLC0415
 
+    tls_ca = one_ca(None, options.pop("tls_ca_file"))
     if cluster is None:
         if log is None:
             raise click.UsageError("Missing argument 'LOG', or option --cluster.")
         if key_file is not None or user:
             raise click.UsageError("--key-file and --user need --cluster.")
+        if tls_ca is not None:
+            raise click.UsageError("--tls-ca-file needs --cluster.")
         return log
     if log is not None:
         raise click.UsageError("The cluster file names the recorders; omit LOG.")
@@ -191,6 +196,7 @@ def _source(
         aeron_dir=aeron_dir,
         key=read_key(key_file),
         user=user,
+        tls_ca=tls_ca,
     )
 
 

@@ -78,7 +78,7 @@ class VenueConnection:
         )
         if not self.channel:
             raise BadMessage("this gateway has no recorder configured")
-        self._streams = Streams(aeron, self.channel, stream, routes.venue.egress)
+        self._streams = Streams(aeron, self.channel, stream, routes.venue.egress, routes.venue.tls_ca)
         self._batch = MessageBatch(RESPONSE_BUFFER_BYTES, 1_024)
         self.is_logged_on = False
         """True once the venue has authenticated the client."""
@@ -118,7 +118,7 @@ class VenueConnection:
             connect = read_connect(message)
             self._streams.correlation_id = connect.correlation_id
             message = self._streams.connect(connect.protocol_version)
-        is_sent = self._streams.publication.offer(message) >= 0
+        is_sent = self._streams.offer(message)
         self._counts["messages in"] += is_sent
         return is_sent
 
@@ -130,20 +130,23 @@ class VenueConnection:
 
     def responses(self) -> Iterable[memoryview]:
         """Poll for responses, which are valid until the next poll. Raises QuotaExceeded, AeronError."""
-        if not self._streams.subscription.poll_batch(self._batch):
+        received = self._batch if self._streams.subscription.poll_batch(self._batch) else ()
+        responses = [response for each in received for response in self._streams.messages_in(each)]
+        self._streams.flush()
+        if not responses:
             return ()
-        self._counts["messages out"] += len(self._batch)
+        self._counts["messages out"] += len(responses)
         self._awaits_challenge = False
-        for response in self._batch:
+        for response in responses:
             if not self.is_to_recorder:
                 self.logons.on_response(response)
             elif template_of(response) == FollowEnded.TEMPLATE_ID:
                 self._awaits_recorder = False
         if not self.is_logged_on:
-            self.is_logged_on = any(map(implies_logon, self._batch))
+            self.is_logged_on = any(map(implies_logon, responses))
             if self.is_logged_on:
                 self._quota.acquire(self, self._user or "")
-        return self._batch
+        return responses
 
     def close(self) -> None:
         """Close the connection, which ends its logons."""

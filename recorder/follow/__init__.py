@@ -8,6 +8,7 @@ from typing import Literal, ParamSpec
 
 from seriatim._aliases import add_aliases
 from seriatim._common.limits import CLIENT_TIMEOUT_S
+from seriatim.auth._tls import one_ca
 from seriatim.auth.keys import one_key
 from seriatim.config import default_aeron_dir, driver_folder
 from seriatim.errors import ConfigError
@@ -59,6 +60,7 @@ def follow(
     user: str = "",
     timeout_s: float = CLIENT_TIMEOUT_S,
     reconnect_s: float = 30.0,
+    tls_ca_file: Path | str | None = None,
 ) -> Follower:
     """Stream the log's commands (`Commands`, `content="order"`) or their events (`Events`) from `from_seq` on, and then
     live.
@@ -70,7 +72,8 @@ def follow(
     The stream arrives on `response_channel`, by default at the local address that routes to the recorder.
 
     `key_file` (or `key`, as bytes) holds the operator's key, or the key of a `user` with the role `observe`. The replay
-    service requires it, and a journal's overrides are authenticated with the operator's key.
+    service requires it, and a journal's overrides are authenticated with the operator's key. `tls_ca_file` holds the
+    venue's certificate authority, and encrypts a UDP `channel`.
 
     `after`, in place of `from_seq`, is the `position` of an earlier follower. If a restore or the crash of a `relaxed`
     node has removed it from the history, LogRewound is raised, at once or as soon as the log shows it. For another
@@ -89,15 +92,13 @@ def follow(
     if behind_max is not None:
         behind_max = check_integer("behind_max", behind_max, 0, SEQ_MAX)
     check_sources(journal, log, channel)
-    key = one_key(key, key_file)
-    check_connection({
-        "response_channel": response_channel, "aeron_dir": aeron_dir,
-        "user": user, "timeout_s": timeout_s, "reconnect_s": reconnect_s,
-    })  # fmt: skip
+    key, tls_ca = one_key(key, key_file), one_ca(None, tls_ca_file)
+    timeouts = {"timeout_s": timeout_s, "reconnect_s": reconnect_s}
+    check_connection({"response_channel": response_channel, "aeron_dir": aeron_dir, "user": user, **timeouts})
     source: FollowedSource
     if channel is not None:
         address = driver_folder(aeron_dir or default_aeron_dir()), check_channels(channel), response_channel
-        source = RemoteSource(address, content, position, key, user, timeout_s=timeout_s, reconnect_s=reconnect_s)
+        source = RemoteSource(address, content, position, key, user, attributed=False, tls_ca=tls_ca, **timeouts)
     elif content == "order":
         if journal is None:
             raise ConfigError("specify the journal to follow it on this host, or a recorder's channel")

@@ -78,6 +78,7 @@ class RemoteSource:
         timeout_s: float,
         reconnect_s: float,
         attributed: bool = False,
+        tls_ca: bytes | None = None,
     ) -> None:
         self._trailer = MARK if attributed else b""
         self._attribution_messages: list[bytes] = []  # of the next record
@@ -93,7 +94,7 @@ class RemoteSource:
         after = after or ANY_POSITION
         self._epoch, self._time_ns = after.epoch, after.time_ns  # of the last command received
         self.next_seq = self._seq
-        self._key, self._user = key, user
+        self._key, self._user, self._tls_ca = key, user, tls_ca
         self._timeout_s, self._reconnect_s = timeout_s / len(self._channels), reconnect_s
         self._end_seq = 0  # as last reported by the service
         self._returned_seq = 0  # last seq returned to the caller
@@ -280,7 +281,9 @@ class RemoteSource:
         channels = list(self._channels)
         index = channels.index(self._channel) + 1 if self._channel in channels else 0
         self._channel = channels[index % len(channels)]
-        self._connection = RecorderConnection(self._aeron_dir, self._channel, self._response_channel, self._on_message)
+        self._connection = RecorderConnection(
+            self._aeron_dir, self._channel, self._response_channel, self._on_message, self._tls_ca
+        )
         for timeout_message in self._connection.connecting(self._key, self._request, self._trailer):
             if self._lost_reason is not None:
                 raise Disconnected(self._lost_reason)

@@ -19,6 +19,7 @@ from seriatim import Client
 from seriatim.auth.keys import write_key
 from seriatim.engine import COMMAND, CommandKind, EventKind, OrdType, Side, TimeInForce
 from seriatim.schemas import OutcomeKind, RefusalReason
+from seriatim.tools.keygen import write_tls_files
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, small_node, suspended
@@ -50,7 +51,7 @@ def node(library: Library, tmp_path_factory: pytest.TempPathFactory) -> Iterator
     write_key(folder / "alice.key")
     (folder / "users.toml").write_text('[alice]\nkey-file = "alice.key"\nroles = ["trade"]\n')
     udp = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
-    options = "--ingress", "aeron:ipc", "--users", str(folder / "users.toml")
+    options = "--ingress", "aeron:ipc", "--users", str(folder / "users.toml"), *write_tls_files(folder).server_options
     with small_node(folder / "journal", None, *options, ingress=udp) as node:
         node.administer(*map(instrument, range(1, 5)))
         yield node
@@ -103,6 +104,17 @@ def test_the_header_is_valid_cpp_and_has_the_kinds_of_python(library: Library):
     )
     assert library.constants("SERIATIM_EVENT_KIND_") == {"UNKNOWN": 0, **EventKind.__members__}
     assert library.constants("SERIATIM_COMMAND_KIND_").items() <= CommandKind.__members__.items()
+
+
+def test_an_encrypted_client_accepts_only_its_venue(connect: Connect, node: SupervisedNode, tmp_path: Path):
+    ca = tmp_path / "saved-on-windows.pem"
+    ca.write_text(node.journal.with_name("ca.pem").read_text(), "utf-16", newline="\r\n")
+    with connect(ingress=node.ingress, tls_ca_file=ca) as client:
+        assert client.events("call", client.rows(orders(1)))["kind"].tolist() == [EventKind.ACCEPTED]
+    with pytest.raises(Failure, match="invalid peer certificate"):
+        connect(ingress=node.ingress, tls_ca_file=write_tls_files(tmp_path).ca)
+    with pytest.raises(Failure, match="no PEM certificate"):
+        connect(tls_ca_file=node.key_file)
 
 
 def test_an_invalid_setting_is_named(connect: Connect, library: Library, tmp_path: Path):

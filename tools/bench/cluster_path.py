@@ -54,13 +54,13 @@ def measure_cluster(settings: ClusterPathSettings, folder: Path) -> dict[str, An
         file = init_cluster(folder / "cluster", settings.nodes)
         with SupervisedCluster(file, ("--low-latency",) if is_hot else ()) as cluster:
             with stable_leader(cluster) as (_, config):
-                replicated = _measure_client(settings, config)
+                replicated = measure_client(settings, config)
             # A follower that was left far behind would flatter the result.
             replicated["followers_caught_up_s"] = round(cluster.await_caught_up(), 2)
         advance_to(1)
         with SupervisedNode(folder / "journal", low_latency=is_hot) as node:
             wait_prepared(node.journal)
-            single = _measure_client(settings, node.client_config(timeout_s=TIMEOUT_S))
+            single = measure_client(settings, node.client_config(timeout_s=TIMEOUT_S))
     return {
         **settings.summary("ipc"),
         **replicated,
@@ -88,7 +88,8 @@ def stable_leader(cluster: SupervisedCluster) -> Iterator[tuple[SupervisedMember
         ) from error
 
 
-def _measure_client(settings: ClusterPathSettings, config: ClientConfig) -> dict[str, Any]:
+def measure_client(settings: ClusterPathSettings, config: ClientConfig) -> dict[str, Any]:
+    """Measure round trips and then throughput, through one client."""
     with Client(config) as client:
         administer(client, terms())
         flow = turnover(fill_book(client, settings.resting)) if settings.resting else trading()

@@ -31,6 +31,7 @@ from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.options import RESTING_MAX, WINDOW_MAX, benchmark, core_option
 from seriatim.tools.bench.peers import cluster
 from seriatim.tools.bench.percentiles import percentiles_us
+from seriatim.tools.bench.udp_path import measure_udp
 from seriatim.tools.options.param_types import Duration, Integer, Number
 from seriatim.tools.options.shared import durability_option, nodes_option, option
 from seriatim.tools.output import progress
@@ -150,12 +151,18 @@ def measure_ipc() -> dict[str, Any]:
 @click.command("path", short_help="Measure order throughput and round trips through a node.")
 @nodes_option("Measure a cluster of this size, and then a single node for comparison.")
 @durability_option(show_default="fsync; with --pause both")
+@option(
+    "--transport",
+    type=click.Choice(["ipc", "udp", "udp-tls"]),
+    default="ipc",
+    help="The client's channel. udp and the encrypted udp-tls use loopback, a driver on each side, and no baselines.",
+)
 @option("--seconds", type=Number(0.5), default=10, help="Duration of the load, in seconds.")
 @option("--window", type=Integer(1, WINDOW_MAX), default=WINDOW_MAX, help="Maximum orders in flight under load.")
 @option(
     "--idle-mode",
     type=click.Choice(["hot", "parked"]),
-    show_default="hot, but parked with --pause or --nodes",
+    show_default="hot, but parked with --pause, --nodes or UDP",
     help="hot: the node busy-spins when idle. parked: it sleeps (the node's default).",
 )
 @option(
@@ -181,6 +188,7 @@ def measure_ipc() -> dict[str, Any]:
 def command(
     *,
     nodes: int,
+    transport: str,
     durability: str | None,
     idle_mode: str | None,
     seconds: float,
@@ -210,9 +218,17 @@ def command(
       seriatim bench path --window 8192 --core 0 --peer
       seriatim bench path --resting 1000000
       seriatim bench path --pause 10ms
+      seriatim bench path --transport udp-tls
       seriatim bench path --nodes 3 --json
       seriatim bench path --nodes 3 --peer --json
     """
+    if transport != "ipc":
+        if nodes > 1 or pause_s is not None or core is not None or with_peer:
+            raise click.UsageError(
+                f"--transport {transport} cannot be combined with --nodes, --pause, --core or --peer"
+            )
+        single = ClusterPathSettings(nodes, idle_mode or "parked", seconds, window, resting)
+        return measure_udp(single, transport, durability or "fsync", folder)
     if nodes > 1:
         if durability or pause_s is not None or core is not None:
             raise click.UsageError("--nodes cannot be combined with --durability, --pause or --core")

@@ -33,7 +33,7 @@ new_journal_option = option(
 beyond_loopback_option = option(
     "--listen-beyond-loopback",
     is_flag=True,
-    help="Allow channels that other machines can reach. Aeron's UDP traffic is not encrypted.",
+    help="Allow channels that other machines can reach. Without TLS, Aeron's UDP traffic is not encrypted.",
 )
 
 
@@ -95,11 +95,21 @@ def user_options(peers: str) -> Callable[[F], F]:
     return stacked(key_file, users)
 
 
+server_tls_options = stacked(
+    option("--tls-certificate", type=FILE, help="Certificate for encrypted UDP (see `seriatim keygen --tls`)."),
+    option("--tls-key", type=FILE, help="Private key of --tls-certificate."),
+    option("--require-tls", is_flag=True, help="Refuse UDP clients that do not encrypt."),
+)
+"""The options with which a node or a recorder accepts encrypted clients."""
+
+tls_ca_option = option("--tls-ca-file", type=FILE, help="Encrypt UDP to the venue, and verify it with this ca.pem.")
+
 client_options = stacked(
     option(
         "--cluster", "cluster_file", type=FILE, help="Cluster file: connect to its leader instead of a single node."
     ),
     key_file_option("Key of --user, or the operator's key. [default: the empty key]"),
     option("--user", metavar="NAME", default="", help="User to log on as. [default: the operator]"),
+    tls_ca_option,
 )
-"""`--cluster`, `--key-file` and `--user` for a command that logs on."""
+"""`--cluster`, `--key-file`, `--user` and `--tls-ca-file` for a command that logs on."""

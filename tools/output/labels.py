@@ -166,6 +166,9 @@ LABELS = {
     "catching_up.elapsed_s": Label("catching up: time taken", "s"),
     "catching_up.commands_per_second": Label("catching up: speed", "commands/s"),
     # keys
+    "ca_file": Label("authority, for clients"),
+    "ca_key_file": Label("key of the authority"),
+    "certificate_file": Label("new certificate"),
     "key_file": Label("new key file"),
     # flows and the demo
     "durability": Label("durability"),

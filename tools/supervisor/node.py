@@ -64,7 +64,7 @@ class SupervisedNode(SupervisedProcess):
 
     def client_config(self, **settings: Any) -> ClientConfig:
         """The configuration for a client of this node, with `settings` applied. Raises ConfigError for unknown ones."""
-        known = [*(field.name for field in fields(ClientConfig)), "key_file"]
+        known = [*(field.name for field in fields(ClientConfig)), "key_file", "tls_ca_file"]
         if unknown := [name for name in settings if name not in known]:
             raise ConfigError(f"unknown client setting {unknown[0]!r}; the settings are {', '.join(known)}")
         defaults = {

@@ -179,9 +179,11 @@ enum SeriatimTimeInForce
  {
     SERIATIM_TIME_IN_FORCE_DAY = 0,
     SERIATIM_TIME_IN_FORCE_GOOD_TILL_CANCEL = 1,
+    SERIATIM_TIME_IN_FORCE_AT_THE_OPENING = 2,
     SERIATIM_TIME_IN_FORCE_IMMEDIATE_OR_CANCEL = 3,
     SERIATIM_TIME_IN_FORCE_FILL_OR_KILL = 4,
     SERIATIM_TIME_IN_FORCE_GOOD_TILL_DATE = 6,
+    SERIATIM_TIME_IN_FORCE_AT_THE_CLOSE = 7,
     SERIATIM_TIME_IN_FORCE_NULL_VAL = 255,
 };
 #ifndef __cplusplus
@@ -286,6 +288,11 @@ enum SeriatimRejectReason
     SERIATIM_REJECT_REASON_DUPLICATE_SYMBOL = 49,
     SERIATIM_REJECT_REASON_USER_DISABLED = 50,
     SERIATIM_REJECT_REASON_INVALID_USER = 51,
+    SERIATIM_REJECT_REASON_INVALID_CALENDAR = 52,
+    SERIATIM_REJECT_REASON_UNKNOWN_CALENDAR = 53,
+    SERIATIM_REJECT_REASON_INSTRUMENT_DELISTED = 60,
+    SERIATIM_REJECT_REASON_INSTRUMENT_AMENDED = 61,
+    SERIATIM_REJECT_REASON_INVALID_AMENDMENT = 62,
     SERIATIM_REJECT_REASON_NULL_VAL = 255,
 };
 #ifndef __cplusplus
@@ -312,6 +319,9 @@ enum SeriatimCancelReason
     SERIATIM_CANCEL_REASON_KILL_SWITCH = 9,
     SERIATIM_CANCEL_REASON_COLLAR = 10,
     SERIATIM_CANCEL_REASON_VALUE_ABOVE_MAXIMUM = 11,
+    SERIATIM_CANCEL_REASON_AUCTION_ENDED = 12,
+    SERIATIM_CANCEL_REASON_INSTRUMENT_DELISTED = 20,
+    SERIATIM_CANCEL_REASON_INSTRUMENT_AMENDED = 21,
     SERIATIM_CANCEL_REASON_NULL_VAL = 255,
 };
 #ifndef __cplusplus
@@ -420,6 +430,8 @@ typedef struct SeriatimConfig {
     const char *name;
     // The last event of the session's previous client. Without it only new events arrive.
     const struct SeriatimLastEvent *last_event;
+    // PEM file of the venue's certificate authority, as `seriatim keygen --tls` writes it. It encrypts all UDP.
+    const char *tls_ca_file;
 } SeriatimConfig;
 
 // A plain order, cancel, reduce, replace, or mass cancel for all accounts. Fields that do not apply to the kind are

@@ -35,6 +35,8 @@ pub struct SeriatimConfig {
     pub name: *const c_char,
     /// The last event of the session's previous client. Without it only new events arrive.
     pub last_event: *const SeriatimLastEvent,
+    /// PEM file of the venue's certificate authority, as `seriatim keygen --tls` writes it. It encrypts all UDP.
+    pub tls_ca_file: *const c_char,
 }
 
 /// Returns the settings for a new session on a node of this machine.
@@ -54,6 +56,7 @@ pub extern "C" fn seriatim_default_config() -> SeriatimConfig {
         session,
         name: null(),
         last_event: null(),
+        tls_ca_file: null(),
     }
 }
 
@@ -71,6 +74,7 @@ impl SeriatimConfig {
                 recorders: texts(self.recorders, "recorders")?,
                 user: text(self.user, "user")?.unwrap_or_default(),
                 key_file: text(self.key_file, "key_file")?.map(Into::into),
+                tls_ca_file: text(self.tls_ca_file, "tls_ca_file")?.map(Into::into),
                 timeout: Duration::from_nanos(self.timeout_ns),
                 reconnect: Duration::from_nanos(self.reconnect_ns),
                 session: self.session,

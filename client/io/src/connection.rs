@@ -3,10 +3,12 @@
 use crate::aeron_client::{AeronClient, last_error};
 use crate::transport::{Driver, Route};
 use aeron_io::sys::*;
+use aeron_tls::settings::Authorities;
+use aeron_tls::tunnel::Tunnel;
 use client::transport::{Connection, Status, Traffic};
 use sequencer::client::FrameOutput;
 use sequencer::node::responses::FlushState;
-use sequencer_io::outbox::Outbox;
+use sequencer_io::outbox::{Outbox, SharedTunnel};
 use std::any::Any;
 use std::cell::RefCell;
 use std::ffi::{CStr, CString, c_int, c_void};
@@ -46,6 +48,9 @@ struct Streams {
     poll: Box<*mut c_void>,
     /// Set once both streams exist.
     outbox: Option<Outbox>,
+    /// Set if the connection is encrypted. The tunnel is created with the outbox.
+    authorities: Option<Authorities>,
+    tunnel: Option<SharedTunnel>,
     response_channel: String,
     /// The publication's registration id, session id and stream id.
     ids: (i64, i32, i32),
@@ -107,6 +112,8 @@ impl Streams {
             assembler: null_mut(),
             poll: Box::new(null_mut()),
             outbox: None,
+            authorities: route.authorities.clone(),
+            tunnel: None,
             response_channel: String::new(),
             ids: (0, 0, 0),
             received_bytes: 0,
@@ -133,7 +140,7 @@ impl Streams {
 
     /// Collects the driver's responses, and creates the outbox after the last.
     #[cold]
-    fn complete(&mut self) -> Result<(), String> {
+    fn complete(&mut self, response_stream: i32) -> Result<(), String> {
         /// Interprets the result of a poll, which frees the registration unless it is 0.
         fn is_added<T>(adding: &mut *mut T, poll: impl FnOnce(*mut T) -> c_int) -> Result<bool, String> {
             let result = if adding.is_null() { 1 } else { poll(*adding) };
@@ -166,16 +173,26 @@ impl Streams {
             let mut constants: aeron_publication_constants_t = std::mem::zeroed();
             aeron_exclusive_publication_constants(*publication, &raw mut constants);
             self.ids = (constants.registration_id, constants.session_id, constants.stream_id);
-            self.outbox = Some(Outbox::new(self.client.raw, self.publication));
         }
         self.response_channel = CStr::from_bytes_until_nul(&uri).unwrap_or_default().to_string_lossy().into();
+        if let Some(authorities) = &self.authorities {
+            let tunnel = Tunnel::connect(authorities, &self.response_channel, response_stream);
+            self.tunnel = Some(SharedTunnel::new(tunnel.map_err(|error| error.to_string())?.into()));
+        }
+        // SAFETY: `self` keeps the client and the publication open.
+        self.outbox = Some(unsafe { Outbox::new(self.client.raw, self.publication, self.tunnel.clone()) });
         Ok(())
     }
 
     #[inline]
-    fn status(&mut self) -> Result<Status, String> {
+    fn status(&mut self, response_stream: i32) -> Result<Status, String> {
         if self.outbox.is_none() {
-            return self.complete().map(|()| Status::Unconnected);
+            return self.complete(response_stream).map(|()| Status::Unconnected);
+        }
+        if let Some(tunnel) = &self.tunnel
+            && let Some(error) = tunnel.borrow().error()
+        {
+            return Err(error.to_string());
         }
         if let Some(reason) = self.client.take_rejection(self.ids.0) {
             return Err(reason);
@@ -234,7 +251,7 @@ impl Connection for AeronConnection {
                 self.streams.take_if(|streams| streams.received_bytes == 0); // it starts over with the next driver
                 Ok(Status::Unavailable("the media driver is gone".into()))
             }
-            (_, Some(streams)) => streams.status(),
+            (_, Some(streams)) => streams.status(self.response_stream),
             (_, None) => self.begin(),
         };
         if !matches!(status, Ok(Status::Connected)) {
@@ -264,7 +281,14 @@ impl Connection for AeronConnection {
     #[inline]
     fn poll(&mut self, mut take: impl FnMut(&[u8]) -> bool) -> usize {
         let Some(streams) = self.streams.as_mut().filter(|streams| streams.outbox.is_some()) else { return 0 };
-        let mut poll = Poll { take: &mut take, bytes: 0, panic: None };
+        // Aeron does not count a packet of which only some messages were taken.
+        let mut decrypted = 0;
+        let mut on_bytes = |bytes: &[u8]| {
+            let Some(tunnel) = &streams.tunnel else { return take(bytes) };
+            let mut counting = |message: &[u8]| take(message).then(|| decrypted += 1).is_some();
+            tunnel.borrow_mut().receive(bytes, &mut counting).unwrap_or(true) // the status reports the error
+        };
+        let mut poll = Poll { take: &mut on_bytes, bytes: 0, panic: None };
         *streams.poll = (&raw mut poll).cast();
         // SAFETY: the subscription exists, and `poll`, which the handler reaches through the box, outlives the call.
         let count = unsafe {
@@ -275,7 +299,7 @@ impl Connection for AeronConnection {
             resume_unwind(panic);
         }
         streams.received_bytes += poll.bytes as u64;
-        count.max(0) as usize
+        count.max(decrypted) as usize
     }
 
     fn traffic(&self) -> Traffic {

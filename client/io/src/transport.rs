@@ -3,6 +3,7 @@
 use crate::aeron_client::AeronClient;
 use crate::connection::AeronConnection;
 use aeron_io::route::response_channel;
+use aeron_tls::settings::Authorities;
 use client::config::MS_NS;
 use client::transport::{Endpoint, Transport};
 use std::cell::{Cell, RefCell};
@@ -29,6 +30,8 @@ pub struct Channels {
     pub recorders: Vec<String>,
     /// The channel for responses; by default a free port on the address that leads to the server.
     pub egress: Option<String>,
+    /// If set, every connection that uses UDP is encrypted, and its server must have a certificate from them.
+    pub authorities: Option<Authorities>,
 }
 
 /// A server's request channel and response channel.
@@ -36,6 +39,8 @@ pub struct Channels {
 pub(crate) struct Route {
     pub requests: String,
     pub responses: String,
+    /// Set if the route is encrypted.
+    pub authorities: Option<Authorities>,
 }
 
 /// The routes to all endpoints. Computing them may block, because it looks host names up.
@@ -47,9 +52,10 @@ pub struct Routes {
 impl Channels {
     /// Resolves the channels to routes.
     pub fn routes(&self) -> Routes {
-        let route = |requests: &String, egress: Option<&String>| Route {
-            requests: requests.clone(),
-            responses: egress.cloned().unwrap_or_else(|| response_channel(requests)),
+        let route = |requests: &String, egress: Option<&String>| {
+            let responses = egress.cloned().unwrap_or_else(|| response_channel(requests));
+            let is_local = requests.starts_with(IPC) && responses.starts_with(IPC);
+            Route { requests: requests.clone(), responses, authorities: self.authorities.clone().filter(|_| !is_local) }
         };
         let to_recorder = |channel: &String| route(channel, self.egress.as_ref().filter(|_| !channel.starts_with(IPC)));
         Routes {
@@ -71,7 +77,7 @@ pub(crate) struct Driver {
 
 impl Driver {
     pub fn relay_route(&self) -> Option<Route> {
-        self.relay.borrow().clone().map(|requests| Route { requests, responses: IPC.into() })
+        self.relay.borrow().clone().map(|requests| Route { requests, responses: IPC.into(), authorities: None })
     }
 }
 

@@ -1,6 +1,6 @@
 //! The settings of a client, their checks, and their conversion to those of the state machine.
 
-use crate::key_file::read_key;
+use crate::key_file::{read_authorities, read_key};
 use client::config::{self as link, Claim};
 use client_io::transport::Channels;
 use sequencer::client::missed::LastEvent;
@@ -28,6 +28,8 @@ pub struct Config {
     pub user: String,
     /// File of the key that authenticates logons, as `seriatim keygen` writes it.
     pub key_file: Option<PathBuf>,
+    /// PEM file of the venue's certificate authority, as `seriatim keygen --tls` writes it. It encrypts all UDP.
+    pub tls_ca_file: Option<PathBuf>,
     /// Timeout for a connection, a logon or a response.
     pub timeout: Duration,
     /// Time for which a lost node is tried again.
@@ -50,6 +52,7 @@ impl Default for Config {
             recorders: None,
             user: String::new(),
             key_file: None,
+            tls_ca_file: None,
             timeout: Duration::from_secs(10),
             reconnect: Duration::from_secs(30),
             session: 0,
@@ -89,7 +92,9 @@ impl Config {
             timeout_ns: nanoseconds(self.timeout),
             reconnect_ns: nanoseconds(self.reconnect),
         };
-        Ok((config, Channels { aeron_dir: self.driver_folder()?, members, recorders, egress: self.egress.clone() }))
+        let (aeron_dir, egress) = (self.driver_folder()?, self.egress.clone());
+        let authorities = self.tls_ca_file.as_deref().map(read_authorities).transpose()?;
+        Ok((config, Channels { aeron_dir, members, recorders, egress, authorities }))
     }
 
     /// Returns the session to ask for, or describes an invalid setting.

@@ -1,5 +1,6 @@
-//! Reads a key file as the node does (`seriatim.auth.keys`), so that both find the same key in it.
+//! Reads key and certificate files as the node does (`seriatim.auth`), so that both find the same content in them.
 
+use aeron_tls::settings::Authorities;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
@@ -21,6 +22,18 @@ pub fn read_key(path: &Path) -> Result<Vec<u8>, String> {
     } else {
         Ok(key)
     }
+}
+
+/// Returns the certificate authorities in a PEM file, or the reason why there are none.
+pub fn read_authorities(path: &Path) -> Result<Authorities, String> {
+    let name = path.display();
+    let content = std::fs::read(path).map_err(|error| format!("tls_ca_file {name} cannot be read: {error}"))?;
+    // PEM is ASCII, so this decodes UTF-16 too.
+    let text: String = content.into_iter().filter(|byte| (1..128).contains(byte)).map(char::from).collect();
+    let text = text.replace("----------BEGIN", "-----\n-----BEGIN");
+    let lines: Vec<_> = text.split(['\r', '\n']).map(str::trim).collect();
+    Authorities::new(lines.join("\n").as_bytes())
+        .map_err(|reason| format!("tls_ca_file {name} cannot be used: {reason}; name the venue's ca.pem"))
 }
 
 /// A text key loses surrounding whitespace, and a binary key only one final newline.

@@ -31,6 +31,7 @@ mod seal;
 mod simulator;
 mod tables;
 mod timer;
+mod tls;
 
 use pyo3::prelude::*;
 
@@ -87,4 +88,6 @@ mod seriatim_core {
     use super::tables::tables;
     #[pymodule_export]
     use super::timer::timer;
+    #[pymodule_export]
+    use super::tls::tls;
 }

@@ -6,14 +6,19 @@ use aeron_io::sys::{
     aeron_exclusive_publication_constants, aeron_exclusive_publication_offer, aeron_exclusive_publication_t,
     aeron_publication_constants_t, aeron_t,
 };
+use aeron_tls::tunnel::{Tunnel, batch_bytes};
 use prefetch::{LINE_BYTES, prefetch_address_to_write};
 use sequencer::client::FrameOutput;
 use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::egress::outbox;
 use sequencer::node::responses::FlushState;
+use std::cell::RefCell;
 use std::ffi::c_void;
 use std::ptr;
 use std::rc::Rc;
+
+/// Aeron's result of an offer to a closed publication.
+const AERON_PUBLICATION_CLOSED: i64 = -4;
 
 /// Bytes of long frames written per receiver and duty cycle. This bounds the delay for others to about 0.1 ms.
 const LONG_FRAME_BYTES_PER_CYCLE: usize = 128 * 1024;
@@ -21,6 +26,10 @@ const LONG_FRAME_BYTES_PER_CYCLE: usize = 128 * 1024;
 /// The length up to which a message may span several frames. Over UDP its datagrams are equally long, so the driver can
 /// pass them to the kernel as one buffer.
 const FRAGMENTED_BYTES_MAX: usize = 32 * 1024;
+
+/// A tunnel that an outbox shares with the reader of the opposite direction. Only [`Outbox::flush`] borrows it, so
+/// frames can be pushed while a message is being received.
+pub type SharedTunnel = Rc<RefCell<Tunnel>>;
 
 /// The unsent frames for one receiver, and the publication that carries them.
 pub struct Outbox {
@@ -30,6 +39,10 @@ pub struct Outbox {
     /// Wakes the subscriber. Looked up after the first successful offer, when the subscriber is known to exist.
     unparker: Option<Option<Unparker>>,
     frames: outbox::Outbox,
+    tunnel: Option<SharedTunnel>,
+    packet_bytes_max: usize,
+    /// Encrypted bytes that the last flush has left in the tunnel.
+    encrypted_bytes: usize,
     /// Address at which the last message ended in the term buffer. The next one follows there unless the term ends. It
     /// is only a prefetch hint, and never dereferenced.
     stream_end: *const u8,
@@ -37,19 +50,36 @@ pub struct Outbox {
 }
 
 impl Outbox {
-    /// Sends on a publication of `client`.
+    /// Sends on a publication of `client`, through the `tunnel` if there is one.
     ///
     /// # Safety
     /// Both stay open while the outbox is flushed.
-    pub unsafe fn new(client: *mut aeron_t, publication: *mut aeron_exclusive_publication_t) -> Self {
+    pub unsafe fn new(
+        client: *mut aeron_t,
+        publication: *mut aeron_exclusive_publication_t,
+        tunnel: Option<SharedTunnel>,
+    ) -> Self {
         // SAFETY: all-zero bytes are valid for this struct of integers and a pointer.
         let mut constants: aeron_publication_constants_t = unsafe { std::mem::zeroed() };
         // SAFETY: the publication is open.
         unsafe { aeron_exclusive_publication_constants(publication, &raw mut constants) };
         let fragments = FRAGMENTED_BYTES_MAX.min(constants.max_message_length) / constants.max_payload_length;
-        let frames = outbox::Outbox::new(fragments.max(1) * constants.max_payload_length);
+        let packet_bytes_max = fragments.max(1) * constants.max_payload_length;
+        let frames =
+            outbox::Outbox::new(if tunnel.is_some() { batch_bytes(packet_bytes_max) } else { packet_bytes_max });
         let registration = constants.original_registration_id;
-        Self { client, publication, registration, unparker: None, frames, stream_end: ptr::null(), is_abandoned: false }
+        Self {
+            client,
+            publication,
+            registration,
+            unparker: None,
+            frames,
+            tunnel,
+            packet_bytes_max,
+            encrypted_bytes: 0,
+            stream_end: ptr::null(),
+            is_abandoned: false,
+        }
     }
 
     /// Returns true if the receiver is woken after a send. Waking is mutual: it then also wakes this process.
@@ -70,7 +100,7 @@ impl Outbox {
     /// Returns the number of unsent bytes.
     #[inline]
     pub fn queued_bytes(&self) -> usize {
-        self.frames.queued_bytes()
+        self.frames.queued_bytes() + self.encrypted_bytes
     }
 
     /// Abandons the receiver if events of this long frame are still unsent.
@@ -104,33 +134,14 @@ impl Outbox {
     fn send(&mut self, bytes_max: usize, has_sent: &mut bool) -> FlushState {
         let mut written_bytes = 0;
         loop {
-            while let Some(message) = self.frames.first() {
-                // SAFETY: the publication is open, and the message and `stream_end`, which `record_frame_end` writes,
-                // outlive the call.
-                let position = unsafe {
-                    let (data, length, end) = (message.as_ptr(), message.len(), &raw mut self.stream_end);
-                    aeron_exclusive_publication_offer(
-                        self.publication,
-                        data,
-                        length,
-                        Some(record_frame_end),
-                        end.cast(),
-                    )
-                };
-                match position {
-                    0.. => {
-                        self.frames.sent();
-                        *has_sent = true;
-                    }
-                    AERON_PUBLICATION_BACK_PRESSURED
-                    | AERON_PUBLICATION_ADMIN_ACTION
-                    | AERON_PUBLICATION_NOT_CONNECTED
-                        if self.queued_bytes() <= bytes_max && !self.is_abandoned =>
-                    {
-                        return FlushState::Waiting;
-                    }
-                    _ => return FlushState::Lost,
+            match self.offer_messages(has_sent) {
+                Ok(()) => {}
+                Err(
+                    AERON_PUBLICATION_BACK_PRESSURED | AERON_PUBLICATION_ADMIN_ACTION | AERON_PUBLICATION_NOT_CONNECTED,
+                ) if self.queued_bytes() <= bytes_max && !self.is_abandoned => {
+                    return FlushState::Waiting;
                 }
+                Err(_) => return FlushState::Lost,
             }
             if written_bytes >= LONG_FRAME_BYTES_PER_CYCLE {
                 return FlushState::Partial;
@@ -139,6 +150,46 @@ impl Outbox {
                 0 => return FlushState::Sent,
                 bytes => written_bytes += bytes,
             }
+        }
+    }
+
+    /// Offers all encoded messages, or returns the result of the offer that failed.
+    #[inline]
+    fn offer_messages(&mut self, has_sent: &mut bool) -> Result<(), i64> {
+        let (publication, end) = (self.publication, &raw mut self.stream_end);
+        let mut offer = |bytes: &[u8]| {
+            // SAFETY: the publication is open, and the bytes and `stream_end`, which `record_frame_end` writes, outlive
+            // the call.
+            let position = unsafe {
+                let (data, length) = (bytes.as_ptr(), bytes.len());
+                aeron_exclusive_publication_offer(publication, data, length, Some(record_frame_end), end.cast())
+            };
+            *has_sent |= position >= 0;
+            if position >= 0 { Ok(()) } else { Err(position) }
+        };
+        let Some(tunnel) = &self.tunnel else {
+            while let Some(message) = self.frames.first() {
+                offer(message)?;
+                self.frames.sent();
+            }
+            return Ok(());
+        };
+        let mut tunnel = tunnel.borrow_mut();
+        if tunnel.error().is_some() {
+            return Err(AERON_PUBLICATION_CLOSED);
+        }
+        loop {
+            // Under back pressure the frames stay in their batch: a record for each would be slower.
+            while self.encrypted_bytes == 0
+                && self.frames.first().is_some_and(|message| tunnel.offer(message, self.packet_bytes_max))
+            {
+                self.frames.sent();
+            }
+            let Some(packet) = tunnel.packet(self.packet_bytes_max) else { return Ok(()) };
+            self.encrypted_bytes = packet.len();
+            offer(packet)?;
+            tunnel.sent();
+            self.encrypted_bytes = 0;
         }
     }
 }
@@ -157,7 +208,7 @@ impl FrameOutput for Outbox {
 
 /// Aeron's reserved value supplier, used here to learn where each written frame ends.
 unsafe extern "C" fn record_frame_end(end: *mut c_void, frame: *mut u8, length: usize) -> i64 {
-    // SAFETY: `send` passes the address of its `stream_end`.
+    // SAFETY: `offer_messages` passes the address of its `stream_end`.
     unsafe { *end.cast::<*const u8>() = frame.wrapping_add(length) };
     0
 }

@@ -38,19 +38,23 @@ def recorder_channel(config: ClientConfig) -> str:
 class RecorderConnection:
     """A connection to one recorder. `connecting` sends a request, and `poll` passes each message of the response to
     `on_message`, which may raise. After a complete response, `connecting` can send another request over the same
-    streams. `response_channel` defaults to the medium of `channel`, on a free port.
+    streams. `response_channel` defaults to the medium of `channel`, on a free port. `tls_ca` encrypts UDP.
     """
 
     def __init__(
-        self, aeron_dir: str, channel: str, response_channel: str | None, on_message: Callable[[memoryview], None]
+        self,
+        aeron_dir: str,
+        channel: str,
+        response_channel: str | None,
+        on_message: Callable[[memoryview], None],
+        tls_ca: bytes | None,
     ) -> None:
         self._aeron_dir, self.channel = aeron_dir, channel
-        self._response_channel = response_channel
+        self._response_channel, self._tls_ca = response_channel, tls_ca
         self.on_message = on_message
         """The message handler. A query that reuses the connection replaces it."""
         self._assembler = FragmentAssembler(self._on_fragment)
         self._aeron: Aeron | None = None
-        self._streams: Streams | None = None
         self.is_reached = False
         """True once a recorder has subscribed to the requests."""
         self.schema_version = 0
@@ -63,7 +67,9 @@ class RecorderConnection:
         cls, config: ClientConfig, channel: str, on_message: Callable[[memoryview], None]
     ) -> "RecorderConnection":
         """Create a connection to one of a client's recorders."""
-        return cls(config.aeron_dir, channel, None if channel.startswith(IPC) else config.egress, on_message)
+        return cls(
+            config.aeron_dir, channel, None if channel.startswith(IPC) else config.egress, on_message, config.tls_ca
+        )
 
     def connecting(self, key: bytes, request: MakeRequest, trailer: bytes = b"") -> Iterator[str]:
         """Connect if necessary, and send the signed request. Whenever it must wait, it yields the message to report if
@@ -71,13 +77,12 @@ class RecorderConnection:
         """
         no_recorder = f"no recorder serves followers on {self.channel}"
         try:
-            if self._streams is None:
+            if not self._nonce:
                 yield from self._open(no_recorder)
             streams = self._streams
-            assert streams is not None
             unsigned = request(streams.correlation_id, bytes(32))
             signed = request(streams.correlation_id, proof_of(key, self._nonce, unsigned)).encode() + trailer
-            while streams.publication.offer(signed) < 0:
+            while not streams.offer(signed):
                 yield no_recorder
         except AeronError as error:
             raise Disconnected(f"cannot reach a recorder on {self.channel}: {error}") from error
@@ -88,32 +93,38 @@ class RecorderConnection:
             yield f"no media driver in {self._aeron_dir}"
         self._aeron = aeron = Aeron(self._aeron_dir, name="seriatim-follower", driver_timeout_ms=DRIVER_TIMEOUT_MS)
         yield no_recorder
-        streams = Streams(aeron, self.channel, FOLLOW_STREAM, self._response_channel)
-        self._subscription, publication = streams.subscription, streams.publication
-        while not publication.is_connected:
+        self._streams = streams = Streams(aeron, self.channel, FOLLOW_STREAM, self._response_channel, self._tls_ca)
+        while not streams.publication.is_connected:
             yield no_recorder
         self.is_reached = True
         connect = streams.connect(PROTOCOL_VERSION)
         resend_at = 0.0
         while not self._nonce:
             # Resend the Connect, because the recorder that read it may have died.
-            if time.monotonic() > resend_at and publication.offer(connect) > 0:
+            if time.monotonic() > resend_at and streams.offer(connect):
                 resend_at = time.monotonic() + CONNECT_INTERVAL_S
             yield f"the recorder on {self.channel} sent no challenge"
             check_accepted(aeron)
             self.poll()
-        self._streams = streams
 
     @property
     def is_connected(self) -> bool:
         """True if the response stream is connected. Raises AeronError."""
-        return self._subscription.is_connected
+        return self._streams.subscription.is_connected
 
     def poll(self) -> int:
         """Read the response stream, and return the fragment count. Raises AeronError, and any error of `on_message`."""
-        return self._subscription.poll(self._assembler, FRAGMENTS_PER_POLL)
+        fragments = self._streams.subscription.poll(self._assembler, FRAGMENTS_PER_POLL)
+        if not self._nonce and self._aeron is not None:
+            self._streams.flush()
+        return fragments
 
     def _on_fragment(self, data: memoryview, header: Header) -> None:
+        if self._sender in (None, header.session_id):  # or else another recorder sends on the same stream
+            for message in self._streams.messages_in(data):
+                self._on_response(message, header)
+
+    def _on_response(self, data: memoryview, header: Header) -> None:
         if self._sender is None:
             with suppress(CodecError):
                 message = decode(data)
@@ -121,8 +132,6 @@ class RecorderConnection:
                     self._sender, self._nonce = header.session_id, bytes(message.nonce)
                     self.schema_version = message.acting_version
                     return
-        elif header.session_id != self._sender:
-            return  # another recorder on the same stream
         self.on_message(data)
 
     def close(self) -> None:

@@ -3,24 +3,56 @@ and the server responds with a challenge.
 """
 
 import os
+from functools import cached_property
 
 from seriatim._core.route import response_channel
+from seriatim._core.tls import Tunnel
 from seriatim._transport.drivers import with_small_terms
+from seriatim._transport.tunnel import TunnelEnd
 from seriatim.aeron import Aeron, Channel, Subscription
+from seriatim.config import IPC
 from seriatim.schemas import Connect
 
 STREAM_IDS = range(1_000, 2**31 - 1)
 
 
 class Streams:
-    """A client's request and response streams. A stream id in the channel `requests` overrides `stream_id`."""
+    """A client's request and response streams. A stream id in the channel `requests` overrides `stream_id`. With
+    `tls_ca` they are encrypted, unless both use IPC.
+    """
 
-    def __init__(self, aeron: Aeron, requests: str, stream_id: int, responses: str | None) -> None:
+    def __init__(
+        self, aeron: Aeron, requests: str, stream_id: int, responses: str | None, tls_ca: bytes | None
+    ) -> None:
         self.subscription, self._stream = subscribe_to_responses(aeron, requests, responses)
         stream_id = Channel.parse(requests).parameters.get("stream_id", stream_id)
         self.publication = aeron.add_exclusive_publication(with_small_terms(requests), stream_id)
         self.correlation_id = new_correlation_id()
         """The correlation id of the `Connect` and of its response."""
+        self._tls_ca = None if requests.startswith(IPC) and self.subscription.channel.startswith(IPC) else tls_ca
+
+    @property
+    def _responses(self) -> str:
+        return self.subscription.resolved_channel or self.subscription.channel
+
+    @cached_property
+    def _tunnel(self) -> TunnelEnd | None:
+        if self._tls_ca is None:
+            return None
+        return TunnelEnd(Tunnel.connect(self._tls_ca, self._responses, self._stream), self.publication)
+
+    def offer(self, message: bytes) -> bool:
+        """Send a message, or return False under back pressure. Raises AeronError."""
+        return (self._tunnel or self.publication).offer(message) >= 0
+
+    def messages_in(self, received: memoryview) -> list[memoryview]:
+        """Return the responses in an Aeron message. Raises AeronError."""
+        return [received] if self._tunnel is None else [memoryview(each) for each in self._tunnel.decrypt(received)]
+
+    def flush(self) -> None:
+        """Continue a TLS handshake; call it after each poll. Raises AeronError."""
+        if self._tunnel is not None:
+            self._tunnel.flush()
 
     def connect(self, protocol_version: int) -> bytes:
         """Encode the `Connect`, which names the response stream."""
@@ -28,7 +60,7 @@ class Streams:
             correlation_id=self.correlation_id,
             response_stream=self._stream,
             protocol_version=protocol_version,
-            response_channel=self.subscription.resolved_channel or self.subscription.channel,
+            response_channel=self._responses,
         ).encode()
 
 

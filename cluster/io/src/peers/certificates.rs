@@ -1,5 +1,6 @@
-//! Creates a cluster's certificate authority and its members' certificates.
+//! Creates certificates and their authorities: those of a cluster's members, and those that clients verify.
 
+use aeron_tls::settings::SERVER_NAME;
 use cluster::config::{ClusterId, MemberId};
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
@@ -26,7 +27,7 @@ pub(super) fn hex(cluster: &ClusterId) -> String {
 /// because an expiry or a wrong clock would stop all members at once.
 pub fn generate(cluster: &ClusterId, members: &[MemberId]) -> Result<(Identity, Vec<Identity>), rcgen::Error> {
     let key = KeyPair::generate()?;
-    let certificate_pem = authority_params(cluster).self_signed(&key)?.pem();
+    let certificate_pem = cluster_authority(cluster).self_signed(&key)?.pem();
     let authority = Identity { certificate_pem, key_pem: key.serialize_pem() };
     let identities = members.iter().map(|member| issue(cluster, *member, &authority.key_pem));
     identities.collect::<Result<_, _>>().map(|identities| (authority, identities))
@@ -34,20 +35,45 @@ pub fn generate(cluster: &ClusterId, members: &[MemberId]) -> Result<(Identity, 
 
 /// Creates a member's identity with the key of an authority that [`generate`] has created.
 pub fn issue(cluster: &ClusterId, member: MemberId, authority_key_pem: &str) -> Result<Identity, rcgen::Error> {
-    let issuer = Issuer::new(authority_params(cluster), KeyPair::from_pem(authority_key_pem)?);
-    let mut params = CertificateParams::new([certificate_name(cluster, member)])?;
-    params.distinguished_name.push(DnType::CommonName, format!("Seriatim member {member}"));
+    let issuer = Issuer::new(cluster_authority(cluster), KeyPair::from_pem(authority_key_pem)?);
+    sign(&issuer, certificate_name(cluster, member), format!("Seriatim member {member}"))
+}
+
+/// Creates the authority that a venue's clients trust.
+pub fn generate_venue_authority() -> Result<Identity, rcgen::Error> {
+    let key = KeyPair::generate()?;
+    Ok(Identity { certificate_pem: venue_authority(&key).self_signed(&key)?.pem(), key_pem: key.serialize_pem() })
+}
+
+/// Creates an identity for nodes and recorders, with a key from [`generate_venue_authority`].
+pub fn issue_server(authority_key_pem: &str) -> Result<Identity, rcgen::Error> {
+    let key = KeyPair::from_pem(authority_key_pem)?;
+    sign(&Issuer::new(venue_authority(&key), key), SERVER_NAME.into(), "Seriatim server".into())
+}
+
+fn sign(issuer: &Issuer<KeyPair>, dns_name: String, common_name: String) -> Result<Identity, rcgen::Error> {
+    let mut params = CertificateParams::new([dns_name])?;
+    params.distinguished_name.push(DnType::CommonName, common_name);
     params.is_ca = IsCa::ExplicitNoCa;
     params.use_authority_key_identifier_extension = true;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     let key = KeyPair::generate()?;
-    Ok(Identity { certificate_pem: params.signed_by(&key, &issuer)?.pem(), key_pem: key.serialize_pem() })
+    Ok(Identity { certificate_pem: params.signed_by(&key, issuer)?.pem(), key_pem: key.serialize_pem() })
 }
 
-fn authority_params(cluster: &ClusterId) -> CertificateParams {
+fn cluster_authority(cluster: &ClusterId) -> CertificateParams {
+    authority_params(format!("Seriatim cluster {}", hex(cluster)))
+}
+
+/// The name holds a part of the public key, so that two authorities differ in it.
+fn venue_authority(key: &KeyPair) -> CertificateParams {
+    authority_params(format!("Seriatim venue {}", key.public_key_raw().last_chunk().map(hex).unwrap_or_default()))
+}
+
+fn authority_params(common_name: String) -> CertificateParams {
     let mut params = CertificateParams::default();
-    params.distinguished_name.push(DnType::CommonName, format!("Seriatim cluster {}", hex(cluster)));
+    params.distinguished_name.push(DnType::CommonName, common_name);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
     params

@@ -3,6 +3,7 @@
 use super::request::Request;
 use super::session::Session;
 use super::{Handle, disconnected_error, nanoseconds, raise};
+use aeron_tls::settings::Authorities;
 use client::config::{Claim, Config};
 use client::error::Error;
 use client::link::Slot;
@@ -30,6 +31,7 @@ pub struct Settings {
     members: Vec<String>,
     recorders: Vec<String>,
     egress: Option<String>,
+    tls_ca: Option<Vec<u8>>,
     is_cluster: bool,
     is_recorder_guessed: bool,
     has_fallback: bool,
@@ -68,7 +70,9 @@ impl Settings {
             timeout_ns: nanoseconds(self.timeout_s),
             reconnect_ns: nanoseconds(self.reconnect_s),
         };
-        Ok((config, Channels { aeron_dir, members, recorders, egress }))
+        let authorities = self.tls_ca.as_deref().map(Authorities::new).transpose();
+        let authorities = authorities.map_err(|reason| raise(Error::InvalidArgument(reason)))?;
+        Ok((config, Channels { aeron_dir, members, recorders, egress, authorities }))
     }
 }
 

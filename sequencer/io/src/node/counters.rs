@@ -11,7 +11,7 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 /// Labels of the node-wide counters.
-const LABELS: [&str; 31] = [
+const LABELS: [&str; 32] = [
     "stamped seq",
     "released seq",
     "persisted seq",
@@ -22,6 +22,7 @@ const LABELS: [&str; 31] = [
     "repeats",
     "refused",
     "bad frames",
+    "tls failures",
     "events",
     "unheard events",
     "connections",
@@ -115,6 +116,7 @@ impl Counters {
             counts.repeats,
             counts.refused + egress.connections.refused,
             counts.bad_frames,
+            egress.connections.tls_failures,
             egress.delivered.0,
             egress.undelivered.0,
             egress.connections.count() as u64,

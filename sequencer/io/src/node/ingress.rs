@@ -1,5 +1,6 @@
 //! Polls the images of clients' publications, and passes reassembled messages to the core.
 
+use super::encryption::{Encryption, TlsAcceptor};
 use crate::error::panic_text;
 use aeron_io::sys::{
     AERON_ACTION_ABORT, AERON_ACTION_BREAK, AERON_ACTION_CONTINUE, aeron_header_t, aeron_image_constants,
@@ -23,11 +24,13 @@ pub struct Ingress {
     assemblers: Vec<Assembler>,
     /// Points to the current `Poll`. The assemblers pass this box's address to [`on_message`].
     poll: Box<*mut c_void>,
+    pub(super) tls: TlsAcceptor,
 }
 
 struct Assembler {
     image: i64,
     raw: *mut aeron_image_controlled_fragment_assembler_t,
+    encryption: Encryption,
     seen: bool,
 }
 
@@ -39,8 +42,8 @@ struct Poll<'a> {
 
 impl Ingress {
     /// Polls these subscriptions, which the caller owns and keeps open.
-    pub fn new(subscriptions: Vec<*mut aeron_subscription_t>) -> Self {
-        Self { subscriptions, images: Vec::new(), assemblers: Vec::new(), poll: Box::new(ptr::null_mut()) }
+    pub fn new(subscriptions: Vec<*mut aeron_subscription_t>, tls: TlsAcceptor) -> Self {
+        Self { subscriptions, images: Vec::new(), assemblers: Vec::new(), poll: Box::new(ptr::null_mut()), tls }
     }
 
     /// Asks the driver to reject an image, send its publisher the reason, and end the stream if the publisher is gone.
@@ -72,23 +75,24 @@ impl Ingress {
         }
     }
 
-    fn assembler(&mut self, image: i64, index_hint: usize) -> &mut Assembler {
-        let index = match self.assemblers.get(index_hint) {
-            Some(assembler) if assembler.image == image => index_hint,
-            _ => {
-                self.assemblers.iter().position(|assembler| assembler.image == image).unwrap_or_else(|| self.add(image))
-            }
-        };
-        &mut self.assemblers[index]
+    /// Returns the index of the assembler for the listed image at `index`.
+    fn assembler(&mut self, index: usize) -> usize {
+        let image = registration_id(self.images[index]);
+        let matches = |assembler: &Assembler| assembler.image == image;
+        match self.assemblers.get(index) {
+            Some(assembler) if matches(assembler) => index,
+            _ => self.assemblers.iter().position(matches).unwrap_or_else(|| self.add(self.images[index])),
+        }
     }
 
     #[cold]
-    fn add(&mut self, image: i64) -> usize {
+    fn add(&mut self, image: *mut aeron_image_t) -> usize {
+        let encryption = Encryption::Undecided { is_ipc: source_of(image).starts_with(b"aeron:ipc") };
         let mut raw = ptr::null_mut();
         let clientd = (&raw mut *self.poll).cast();
         // SAFETY: the box that `clientd` points into outlives the assembler.
         unsafe { aeron_image_controlled_fragment_assembler_create(&raw mut raw, on_message, clientd) };
-        self.assemblers.push(Assembler { image, raw, seen: true });
+        self.assemblers.push(Assembler { image: registration_id(image), raw, encryption, seen: true });
         self.assemblers.len() - 1
     }
 }
@@ -99,8 +103,8 @@ impl ingress::Ingress for Ingress {
     fn refresh(&mut self) -> usize {
         self.list_images();
         for index in 0..self.images.len() {
-            let registration = registration_id(self.images[index]);
-            self.assembler(registration, index).seen = true;
+            let assembler = self.assembler(index);
+            self.assemblers[assembler].seen = true;
         }
         self.assemblers.retain_mut(|assembler| std::mem::take(&mut assembler.seen));
         self.images.len()
@@ -113,8 +117,9 @@ impl ingress::Ingress for Ingress {
 
     #[inline]
     fn receive(&mut self, index: usize, deliver: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String> {
-        let image = self.images[index];
-        let assembler = self.assembler(registration_id(image), index).raw;
+        let (image, assembler) = (self.images[index], self.assembler(index));
+        let Assembler { image: registration, raw: assembler, ref mut encryption, .. } = self.assemblers[assembler];
+        let deliver = &mut |bytes: &[u8]| self.tls.receive(registration, encryption, bytes, deliver);
         let mut poll = Poll { deliver, panic: None };
         *self.poll = (&raw mut poll).cast();
         // SAFETY: the image lives until the next listing, and `poll`, which the handler reaches through the box,

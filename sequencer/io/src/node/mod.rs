@@ -4,6 +4,7 @@
 pub mod agent;
 pub mod connections;
 pub mod counters;
+pub mod encryption;
 pub mod handoff;
 pub mod ingress;
 pub mod notices;

@@ -1,0 +1,288 @@
+"""Encrypted UDP to a node, a recorder and a cluster."""
+
+import asyncio
+import json
+import shutil
+import signal
+import struct
+from collections.abc import Iterator
+from contextlib import ExitStack
+from dataclasses import replace
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pytest
+
+from seriatim import AsyncClient, Client, ClientConfig, Link
+from seriatim.auth._tls import read_server_certificate
+from seriatim.cluster.admin.init import init_cluster
+from seriatim.cluster.clients import venue_config
+from seriatim.config import Fallback, NodeConfig
+from seriatim.engine import EventKind
+from seriatim.errors import ConfigError, Disconnected
+from seriatim.recorder.follow import Follower, follow
+from seriatim.tools.keygen import write_tls_files
+from seriatim.tools.supervisor.cluster import SupervisedCluster
+from seriatim.tools.supervisor.helpers import free_port
+from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from tests.bus.bus_help import (
+    counters,
+    flow,
+    has_logged,
+    instrument,
+    numbers_by_session,
+    order,
+    popen,
+    run_command,
+    send_all,
+    small_node,
+    stamped,
+    wait_for,
+)
+from tests.bus.datagram_relay import Alteration, DatagramRelay, udp
+
+TIMEOUT_S = 60.0
+QUIET = 2
+"""An instrument with only bids."""
+ORDER_IDS = count(0x1122334455660000)
+
+
+class Venue:
+    """A node and its recorder on UDP. Clients share their driver."""
+
+    def __init__(self, stack: ExitStack, folder: Path, *options: str) -> None:
+        self.tls, self.port, self.recorder_port = write_tls_files(folder / "tls"), free_port(), free_port()
+        options = (*self.tls.server_options, *options)
+        self.node = node = stack.enter_context(
+            small_node(folder / "journal", None, "--ingress", udp(self.port), *options)
+        )
+        node.administer(instrument(1), instrument(QUIET))
+        options = (*options, "--key-file", str(node.key_file), "--serve", udp(self.recorder_port))
+        self.recorder = RecorderProcess(node.journal, folder / "log", aeron_dir=node.aeron_dir, options=options)
+        stack.enter_context(self.recorder)
+
+    def config(self, **settings: Any) -> ClientConfig:
+        defaults = {"ingress": udp(self.port), "recorder": udp(self.recorder_port), "tls_ca_file": self.tls.ca}
+        return self.node.client_config(timeout_s=TIMEOUT_S, **defaults | settings)
+
+    def follow(self, *arguments: Any, **settings: Any) -> Follower:
+        settings = {"channel": udp(self.recorder_port), "tls_ca_file": self.tls.ca} | settings
+        return follow(*arguments, aeron_dir=self.node.aeron_dir, key=self.node.key, timeout_s=TIMEOUT_S, **settings)
+
+
+@pytest.fixture(scope="module")
+def lenient(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    with ExitStack() as stack:
+        yield Venue(stack, tmp_path_factory.mktemp("lenient"))
+
+
+@pytest.fixture(scope="module")
+def strict(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    with ExitStack() as stack:
+        yield Venue(stack, tmp_path_factory.mktemp("strict"), "--require-tls")
+
+
+def bid(client: Client, **fields: Any) -> Any:
+    """Send an order that rests, and return its ack."""
+    events = client.call(order(next(ORDER_IDS), instrument=QUIET, **fields))
+    (ack,) = events[events["kind"] != EventKind.OUTCOME]  # the response to a resend
+    assert ack["kind"] == EventKind.ACCEPTED
+    return ack
+
+
+def rows_until(follower: Follower, seq: int) -> np.ndarray:
+    batches: list[np.ndarray] = []
+
+    def has_arrived() -> bool:
+        batches.extend(batch.rows for batch in iter(follower.poll, None) if len(batch))
+        return bool(batches) and batches[-1]["seq"][-1] >= seq
+
+    wait_for(has_arrived, TIMEOUT_S)
+    rows = np.concatenate(batches)
+    return rows[rows["seq"] <= seq]
+
+
+def flip_a_bit(payload: bytes) -> bytes:
+    middle = len(payload) // 2
+    return payload[:middle] + bytes([payload[middle] ^ 1]) + payload[middle + 1 :]
+
+
+def repeat_an_earlier_one() -> Alteration:
+    """Aeron discards a plain copy of a datagram, so the copy takes the position of a later one."""
+    by_length: dict[int, bytes] = {}
+    return lambda payload: None if (earlier := by_length.setdefault(len(payload), payload)) is payload else earlier
+
+
+@pytest.mark.parametrize("is_encrypted", [False, True])
+def test_a_capture_shows_the_fields_of_an_order_only_without_encryption(lenient: Venue, is_encrypted: bool):
+    ca = lenient.tls.ca if is_encrypted else None
+    with DatagramRelay(lenient.port) as node, DatagramRelay(lenient.recorder_port) as recorder:
+        with Client(lenient.config(ingress=node.requests.channel, egress=node.egress, tls_ca_file=ca)) as client:
+            ack = bid(client, price=7_654_321, quantity=1_234_567)
+        route = {"channel": recorder.requests.channel, "response_channel": recorder.egress}
+        with lenient.follow(ack["seq"], "events", tls_ca_file=ca, **route) as follower:
+            assert rows_until(follower, ack["seq"])["price"].tolist() == [7_654_321]
+    fields = [struct.pack("<q", value) for value in (ack["cl_ord_id"], 7_654_321, 1_234_567)]
+    for direction in (node.requests, node.responses, recorder.responses):
+        assert (b"SR-TLS" in direction.captured) == is_encrypted
+        assert [field in direction.captured for field in fields] == [not is_encrypted] * 3
+
+
+@pytest.mark.parametrize("direction_name", ["requests", "responses"])
+@pytest.mark.parametrize("fault", ["changed", "repeated"])
+def test_an_altered_datagram_ends_the_connection_and_each_order_is_executed_once(
+    strict: Venue, direction_name: str, fault: str
+):
+    failures = counters(strict.node.aeron_dir)["tls failures"]
+    with (
+        DatagramRelay(strict.port) as relay,
+        Link(strict.config(ingress=relay.requests.channel, egress=relay.egress)) as link,
+    ):
+        direction, client = getattr(relay, direction_name), link.session()
+        direction.alter = flip_a_bit if fault == "changed" else repeat_an_earlier_one()
+        ids = [int(bid(client)["cl_ord_id"]) for _ in range(10)]
+        assert (direction.alter, link.connections > 1) == (None, True)
+        bodies = [command.body for command in stamped(strict.node.journal) if command.session == client.session]
+    assert bodies == [order(each, instrument=QUIET).encode() for each in ids]
+    if direction_name == "requests":
+        wait_for(lambda: counters(strict.node.aeron_dir)["tls failures"] > failures)
+
+
+def test_a_burst_is_executed_caught_up_and_followed_despite_a_changed_datagram(strict: Venue):
+    with Client(strict.config()) as client:
+        start = client.last_event
+        events = send_all(client, flow(1, 20_000), TIMEOUT_S)
+    first, last = events["seq"][[0, -1]]
+    with Client(strict.config(), session=client.session, last_event=start) as resumed:
+        missed: list[np.ndarray] = []
+        wait_for(lambda: missed.append(resumed.poll()) or sum(map(len, missed)) >= len(events), TIMEOUT_S)
+    fields = ["seq", "kind", "cl_ord_id", "price", "quantity"]
+    assert np.array_equal(np.concatenate(missed)[fields], events[fields])
+    with strict.follow(first) as follower:
+        assert rows_until(follower, last)["seq"].tolist() == list(range(first, last + 1))
+    with DatagramRelay(strict.recorder_port) as relay:
+        relay.responses.alter = lambda payload: flip_a_bit(payload) if len(relay.responses.captured) > 1 << 20 else None
+        with strict.follow(first, "events", channel=relay.requests.channel, response_channel=relay.egress) as follower:
+            rows = rows_until(follower, last)
+    assert relay.responses.alter is None
+    with follow(first, "events", journal=strict.node.journal) as local:
+        assert np.array_equal(rows[fields], rows_until(local, last)[fields])
+
+
+def test_every_kind_of_client_can_encrypt(strict: Venue):
+    async def call() -> list[int]:
+        async with AsyncClient(strict.config()) as client:
+            return (await client.call(order(1, instrument=QUIET)))["kind"].tolist()
+
+    assert asyncio.run(call()) == [EventKind.ACCEPTED]
+    with Link(strict.config()) as link:
+        for session in link.sessions(2):
+            assert [bid(session)["cl_ord_id"]] == session.orders().orders["cl_ord_id"].tolist()
+    connection = "--ingress", udp(strict.port), "--aeron-dir", strict.node.aeron_dir, "--key-file", strict.node.key_file
+    definition = "3", "ELM", "--tick-size", "1", "--lot-size", "1", "--timeout", TIMEOUT_S
+    run_command("admin", "instrument", "define", *definition, *connection, "--tls-ca-file", strict.tls.ca)
+
+
+def test_a_gateway_encrypts_its_connections_to_the_venue(strict: Venue):
+    pytest.importorskip("grpc")
+    file = strict.tls.ca.with_name("grpc.toml")
+    channels = f'ingress = "{udp(strict.port)}"\nrecorder = "{udp(strict.recorder_port)}"'
+    file.write_text(f'[venue]\n{channels}\ntls-ca-file = "ca.pem"\n')
+    with GatewayProcess(strict.node.aeron_dir, "--config", str(file), protocol="grpc") as gateway:
+        config = strict.config(ingress=udp(free_port()), tls_ca_file=None, fallback=f"127.0.0.1:{gateway.port}")
+        with Client(config) as client:
+            assert [bid(client)["cl_ord_id"]] == client.orders().orders["cl_ord_id"].tolist()
+
+
+def test_a_plain_client_is_told_that_encryption_is_required(strict: Venue):
+    with pytest.raises(Disconnected, match="requires encryption"):
+        Client(strict.config(tls_ca_file=None)).connect()
+    with pytest.raises(Disconnected, match="requires encryption"):
+        strict.follow(tls_ca_file=None)
+
+
+def test_an_encrypting_client_never_falls_back_to_plain(lenient: Venue, tmp_path: Path):
+    other_ca = write_tls_files(tmp_path).ca
+    with pytest.raises(Disconnected, match="invalid peer certificate"):
+        Client(lenient.config(tls_ca_file=other_ca)).connect()
+    with pytest.raises(Disconnected, match="invalid peer certificate"):
+        lenient.follow(tls_ca_file=other_ca)
+    with pytest.raises(ConfigError, match="encrypted fallback"):
+        lenient.config(fallback=Fallback("127.0.0.1:9321"))
+    with (
+        small_node(tmp_path / "journal", ingress=udp(free_port())) as node,
+        pytest.raises(Disconnected, match="offers no encryption"),
+    ):
+        Client(node.client_config(tls_ca_file=other_ca, timeout_s=TIMEOUT_S)).connect()
+
+
+def test_sighup_replaces_the_certificate_for_new_connections_and_refuses_a_bad_one(lenient: Venue, tmp_path: Path):
+    def reload(outcome: str) -> None:
+        for process in (lenient.node, lenient.recorder):
+            popen(process).send_signal(signal.SIGHUP)
+            wait_for(lambda process=process: has_logged(process, outcome), TIMEOUT_S)
+        with Client(lenient.config()) as client:
+            client.orders()
+
+    old, new = lenient.config(), write_tls_files(tmp_path)
+    first_key = new.key.read_text()
+    run_command("keygen", "--tls", "--renew", tmp_path)
+    assert new.key.read_text() != first_key
+    with Client(old) as connected:
+        shutil.copy(new.certificate, lenient.tls.certificate)
+        reload("the key is that of another certificate")
+        shutil.copytree(tmp_path, lenient.tls.ca.parent, dirs_exist_ok=True)
+        reload("settings reloaded")
+        bid(connected)  # it could not have reconnected
+    with pytest.raises(Disconnected, match="invalid peer certificate"):
+        Client(old).connect()
+    with Client(replace(old, tls_ca=(old.tls_ca or b"") + new.ca.read_bytes())) as client:
+        bid(client)
+
+
+def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: Venue, tmp_path: Path):
+    file, tls = init_cluster(tmp_path / "cluster", segment_bytes=2 << 20), write_tls_files(tmp_path / "tls")
+    with SupervisedCluster(file, (*tls.server_options, "--require-tls")) as cluster:
+        shutil.copytree(strict.tls.ca.parent, tls.ca.parent, dirs_exist_ok=True)  # members reload it too
+        for member in cluster.members:
+            popen(member).send_signal(signal.SIGHUP)
+            wait_for(lambda member=member: has_logged(member, "settings reloaded"), TIMEOUT_S)
+        connection = cluster.connection(strict.node.aeron_dir)
+        with Client(
+            venue_config(**connection, tls_ca_file=tls.ca, timeout_s=TIMEOUT_S, reconnect_s=TIMEOUT_S)
+        ) as client:
+            client.call(instrument())
+            for fault in (lambda: run_command("cluster", "transfer", file), lambda: cluster.leader().kill()):
+                assert client.send(flow(2, 500, client.next_number)) == 500
+                fault()
+                send_all(client, flow(3, 500, client.next_number), TIMEOUT_S)
+        journal = cluster.leader().journal
+        cluster.stop()
+    assert numbers_by_session(stamped(journal))[client.session] == list(range(1, 2_002))
+
+
+@pytest.mark.parametrize("transport", ["udp", "udp-tls"])
+def test_the_path_benchmark_runs_over_udp(transport: str, tmp_path: Path):
+    options = "--transport", transport, "--seconds", 0.5, "--folder", tmp_path, "--json"
+    result = json.loads(run_command("bench", "path", *options))
+    assert result["client_transport"] == transport
+    assert min(result["orders_per_second"], result["rtt_us"]["p50"]) > 0
+
+
+def test_unusable_files_and_settings_are_refused_with_the_cause(tmp_path: Path):
+    tls, other = write_tls_files(tmp_path / "tls"), write_tls_files(tmp_path / "other")
+    assert [file.stat().st_mode & 0o77 for file in (tls.ca_key, tls.key)] == [0, 0]
+    shutil.copy(tls.ca_key, other.ca_key)
+    for cause, attempt in {
+        "already exists": lambda: write_tls_files(tls.ca.parent),
+        "is not the key of": lambda: write_tls_files(other.ca.parent, renew=True),
+        "tls_ca cannot be used": lambda: ClientConfig(tls_ca=b""),
+        "must be a path": lambda: ClientConfig(tls_ca_file=""),
+        "no PEM certificate": lambda: ClientConfig(tls_ca_file=tls.key),
+        "needs both": lambda: NodeConfig(journal=tmp_path, require_tls=True),
+        "not issued for": lambda: read_server_certificate(tls.ca, tls.ca_key),
+    }.items():
+        with pytest.raises(ConfigError, match=cause):
+            attempt()
