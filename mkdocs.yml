@@ -50,6 +50,7 @@ nav:
       - guides/rust-and-c.md
       - guides/fix.md
       - guides/http.md
+      - guides/http-bot.md
       - guides/encryption.md
       - guides/grpc-fallback.md
       - guides/market-data.md
@@ -84,6 +85,7 @@ nav:
       - reference/fix-messages.md
       - reference/reject-reasons.md
       - reference/engine-limits.md
+      - reference/http.md
       - reference/protocol.md
       - reference/rows.md
       - reference/tables.md

@@ -11,7 +11,6 @@ from seriatim._core.book_history import DepthSampler
 from seriatim.dataset.times import SECOND_NS
 from seriatim.engine import Instrument, Side
 from seriatim.engine.instrument_table import InstrumentTable
-from seriatim.engine.terms import instrument_of
 from seriatim.errors import ConfigError
 
 if TYPE_CHECKING:
@@ -69,8 +68,9 @@ def market_series(journal: "Journal", symbol: str | None = None) -> MarketSeries
             f"no book changed in {journal.source.folder} from seq {journal.first_seq} to {journal.last_seq}"
         )
     with journal.source.replica_at(journal.last_seq) as replica:
-        instruments = InstrumentTable(map(instrument_of, replica.instruments()))
-    instrument = instruments[max(activity, key=activity.__getitem__) if symbol is None else symbol]
+        instruments = InstrumentTable.from_terms(replica.instruments())
+    active = list(activity) if symbol is None else [it.id for it in instruments.history(symbol) if it.id in activity]
+    instrument = instruments[max(active, key=activity.__getitem__) if active else str(symbol)]
     if instrument.id not in activity:
         raise ConfigError(f"the book of {symbol} did not change from seq {journal.first_seq} to {journal.last_seq}")
     _, first_ns, last_ns = activity[instrument.id]

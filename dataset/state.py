@@ -2,14 +2,14 @@
 
 from collections.abc import Iterator
 from dataclasses import dataclass
-from decimal import Decimal
+from decimal import Context, Decimal
 from functools import cached_property
 from itertools import zip_longest
 from typing import NamedTuple
 
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.times import format_time
-from seriatim.engine import NO_PRICE, Engine, Instrument, instrument_of
+from seriatim.engine import NO_PRICE, Engine, Instrument, InstrumentTable
 from seriatim.engine.engine import LEVELS_MAX
 from seriatim.engine.sections import Sections
 from seriatim.engine.values import checked_int
@@ -19,6 +19,7 @@ from seriatim.schemas import OrdType, Side, TimeInForce, TradingPhase
 from seriatim.sequencer.recovery.snapshot_file import MAGIC
 from seriatim.sequencer.settings import session_settings
 
+_EXACT = Context(prec=100)
 SYMBOLS_SHOWN = 20
 """Symbols that an error lists."""
 
@@ -98,9 +99,9 @@ class JournalState:
         """The hash that every replica had after that command."""
         rows = self._replica.instruments()
         self._phases = dict(zip(rows["id"].tolist(), rows["phase"].tolist(), strict=True))
-        self._terms = {terms.id: terms for terms in map(instrument_of, rows)}
-        self.instruments = list(self._terms.values())
-        """The instruments that were defined, by ascending id."""
+        self._terms = InstrumentTable.from_terms(rows)
+        self.instruments = sorted(self._terms, key=lambda terms: terms.id)
+        """The instruments that were listed, by ascending id."""
 
     def __repr__(self) -> str:
         return f"<JournalState after seq {self.seq}, {format_time(self.time_ns)}>"
@@ -137,11 +138,15 @@ class JournalState:
             if replica.ledger.is_partial():
                 raise PositionGone(f"the positions of {self._source.folder} lack truncated trades: read its archive", 0)
             held = sorted(replica.ledger.positions())
-        positions = []
+        net: dict[tuple[int, int, Instrument], Decimal] = {}
         for (session, account, instrument), lots in held:
-            if lots:
-                terms, (user, name) = self._terms[instrument], self._owners.get(session, (None, None))
-                positions.append(NetPosition(user, session, name, account, terms.symbol, terms.to_quantity(lots)))
+            key = session, account, self._terms.current(instrument)
+            net[key] = _EXACT.add(net.get(key, 0), self._terms[instrument].to_quantity(lots))
+        positions = []
+        for (session, account, terms), quantity in net.items():
+            if quantity:
+                user, name = self._owners.get(session, (None, None))
+                positions.append(NetPosition(user, session, name, account, terms.symbol, quantity))
         return positions
 
     @cached_property

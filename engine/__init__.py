@@ -4,17 +4,21 @@
 """
 
 from seriatim.engine.bodies import command_body, template_of
+from seriatim.engine.calendar_commands import AssignCalendar, DraftCalendarOffset, DraftCalendarPhase, SetCalendar
+from seriatim.engine.calendars import Calendar
 from seriatim.engine.client_events import ClientEvent, EventsMissed, Outcome, SessionClosed
 from seriatim.engine.commands import (
     ALL_INSTRUMENTS,
     COMMAND,
     NO_PRICE,
+    AmendInstrument,
     BustTrade,
     CancelOrder,
     ClearSchedule,
     Command,
     CommandKind,
     ConfigureSession,
+    DelistInstrument,
     DropCopy,
     Instrument,
     MassCancel,
@@ -70,7 +74,7 @@ from seriatim.engine.events import (
 from seriatim.engine.instrument_table import InstrumentTable
 from seriatim.engine.live_orders import LIVE_ORDER
 from seriatim.engine.queue import QUEUED, QueuePosition
-from seriatim.engine.terms import TERMS, instrument_of
+from seriatim.engine.terms import TERMS, ListingStatus, instrument_of
 from seriatim.schemas import (
     CancelOn,
     CancelReason,
@@ -105,9 +109,12 @@ __all__ = [
     "Accepted",
     "AcceptedExtended",
     "Administered",
+    "AmendInstrument",
     "ArrayError",
+    "AssignCalendar",
     "BustTrade",
     "BustedParty",
+    "Calendar",
     "CancelOn",
     "CancelOrder",
     "CancelReason",
@@ -118,6 +125,9 @@ __all__ = [
     "Command",
     "CommandKind",
     "ConfigureSession",
+    "DelistInstrument",
+    "DraftCalendarOffset",
+    "DraftCalendarPhase",
     "DropCopy",
     "Engine",
     "EngineError",
@@ -136,6 +146,7 @@ __all__ = [
     "InstrumentLookupError",
     "InstrumentTable",
     "Liquidity",
+    "ListingStatus",
     "MassCancel",
     "MassCancelResponse",
     "MassCancelled",
@@ -160,6 +171,7 @@ __all__ = [
     "SelfTradePrevention",
     "SessionClosed",
     "SessionEnd",
+    "SetCalendar",
     "SetHalt",
     "SetInstrumentRules",
     "SetKillSwitch",

@@ -7,7 +7,9 @@ from typing import Any
 import numpy as np
 
 from seriatim import schemas as sbe
+from seriatim.engine.calendar_commands import AssignCalendar, SetCalendar
 from seriatim.engine.commands import (
+    AmendInstrument,
     CancelOrder,
     Command,
     Instrument,
@@ -17,7 +19,7 @@ from seriatim.engine.commands import (
     SetUserStatus,
 )
 from seriatim.engine.sizes import size_parts
-from seriatim.engine.values import U32, checked_int, flag, symbol_bytes, user_name
+from seriatim.engine.values import U32, checked_int, flag, name_bytes, symbol_bytes, user_name
 from seriatim.schemas.arrays import frames
 
 _WIRE_NAMES = {
@@ -66,12 +68,16 @@ def command_body(command: Command) -> bytes:
     """Return the SBE encoding of a command, with header. Raises `FieldOutOfRangeError` if a value is out of range."""
     message = message_of(command)
     frame = frames(message, 1)
-    if isinstance(command, Instrument):
+    if isinstance(command, Instrument | AmendInstrument):
         for name, value in _instrument_fields(command).items():
             frame[name] = value
         return frame.tobytes()
     if isinstance(command, SetUserStatus):
         frame["user"] = user_name(command.user)
+    if isinstance(command, SetCalendar | AssignCalendar):
+        frame["calendar"] = name_bytes("calendar", command.calendar, frame["calendar"].itemsize)
+    if isinstance(command, SetCalendar):
+        frame["zone"] = name_bytes("zone", command.zone, frame["zone"].itemsize)
     integer_fields = _integer_fields(message)
     for field in fields(command):
         name, value = field.name, getattr(command, field.name)
@@ -100,6 +106,9 @@ def _integer_fields(message: type[sbe.Message]) -> dict[str, tuple[tuple[int, in
     return integer_fields
 
 
-def _instrument_fields(terms: Instrument) -> dict[str, Any]:
+def _instrument_fields(terms: Instrument | AmendInstrument) -> dict[str, Any]:
+    if isinstance(terms, AmendInstrument):
+        new = _instrument_fields(terms.successor)
+        return {**new, "successor": new["instrument"], "instrument": checked_int("instrument", terms.instrument, U32)}
     sizes = {name: size_parts(name, getattr(terms, name)) for name in ("tick_size", "lot_size")}
     return {"instrument": checked_int("id", terms.id, U32), "symbol": symbol_bytes(terms.symbol), **sizes}

@@ -15,6 +15,7 @@ from typing import SupportsIndex
 import numpy as np
 from numpy.typing import NDArray
 
+from seriatim.engine.calendar_commands import CalendarCommand
 from seriatim.engine.decimals import amount_of, count_of
 from seriatim.engine.values import I64, U8, U32, U64, checked_int
 from seriatim.schemas import (
@@ -202,6 +203,7 @@ class MassCancel:
 class ConfigureSession:
     """Configures cancel-on-disconnect and cancel-on-logoff for the sending session. With `grace_ns`, orders survive a
     lost connection for that long, and are not cancelled if a client logs on to the session in time.
+    `CancelOn.KEEP_GOOD_TILL` exempts GoodTillCancel and GoodTillDate orders.
     """
 
     cancel_on: CancelOn = _NEVER
@@ -259,6 +261,24 @@ class Instrument:
     def to_quantity(self, lots: SupportsIndex) -> Decimal:
         """Convert lots to the exact quantity. Raises `FieldOutOfRangeError` for a non-integer."""
         return amount_of("lots", lots, "lot_size", self.lot_size)
+
+
+@dataclass(frozen=True, slots=True)
+class AmendInstrument:
+    """Changes an instrument's symbol, tick size or lot size. It continues as `successor`, whose id must be unused and
+    higher, with its phase, schedule, rules and positions. The old id is retired: its orders are cancelled, and new ones
+    rejected.
+    """
+
+    instrument: int
+    successor: Instrument
+
+
+@dataclass(frozen=True, slots=True)
+class DelistInstrument:
+    """Closes an instrument permanently, cancels its orders and frees its symbol. Trades and positions stay."""
+
+    instrument: int
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -379,11 +399,14 @@ Command = (
     | DropCopy
     | SetNumbers
     | Instrument
+    | AmendInstrument
+    | DelistInstrument
     | SetInstrumentRules
     | SetPhase
     | SetHalt
     | SchedulePhase
     | ClearSchedule
+    | CalendarCommand
     | BustTrade
     | SetLimits
     | SetPosition

@@ -1,26 +1,63 @@
 """Looks up instruments by symbol or id."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from difflib import get_close_matches
 from operator import index
-from typing import SupportsIndex
+from typing import Self, SupportsIndex
+
+import numpy as np
 
 from seriatim.engine.commands import Instrument
 from seriatim.engine.errors import InstrumentLookupError
+from seriatim.engine.terms import instrument_of, retirements
 
 
 class InstrumentTable:
     """Instruments by symbol and by id: `table["OAK"].id`, `table[event.instrument].symbol`. Iteration yields the
     instruments. `seriatim.client.fetch_instruments` returns those of a venue.
+
+    A retired id, which was delisted or amended, is found by id only, and is not part of the iteration.
     """
 
-    def __init__(self, instruments: Iterable[Instrument]) -> None:
-        self._instruments = list(dict.fromkeys(instruments))
+    def __init__(self, instruments: Iterable[Instrument], retired: Mapping[int, int | None] | None = None) -> None:
+        self.retired: dict[int, int | None] = dict(retired or {})
+        """The retired ids, each with its successor, or None if it was delisted."""
+        self._instruments: list[Instrument] = []
         # Several per key, because a venue that ran early logic versions can have instruments that share a symbol.
         self._by_key: dict[str | int, list[Instrument]] = {}
-        for instrument in self._instruments:
-            for key in (instrument.symbol, instrument.id):
-                self._by_key.setdefault(key, []).append(instrument)
+        for instrument in dict.fromkeys(instruments):
+            self._by_key.setdefault(instrument.id, []).append(instrument)
+            if instrument.id not in self.retired:
+                self._instruments.append(instrument)
+                self._by_key.setdefault(instrument.symbol, []).append(instrument)
+
+    @classmethod
+    def from_terms(cls, terms: np.ndarray) -> Self:
+        """Build a table from a `TERMS` array."""
+        return cls(map(instrument_of, terms), retirements(terms))
+
+    def with_terms(self, terms: np.ndarray) -> Self:
+        """Return the table after the definitions and retirements of a `TERMS` array."""
+        if not len(terms):
+            return self
+        known = (*self, *(self[each] for each in self.retired), *map(instrument_of, terms))
+        return type(self)({each.id: each for each in known}.values(), self.retired | retirements(terms))
+
+    def current(self, instrument: int) -> Instrument:
+        """Return the latest terms of the instrument that has or had this id."""
+        while (successor := self.retired.get(instrument)) is not None:
+            instrument = successor
+        return self[instrument]
+
+    def history(self, symbol: str) -> list[Instrument]:
+        """Return the retired definitions with this symbol by ascending id, and then the listed ones."""
+        retired = [self[each] for each in sorted(self.retired) if self[each].symbol == symbol]
+        return retired + self._by_key.get(symbol, [])
+
+    @property
+    def next_id(self) -> int:
+        """The id above all that were ever used."""
+        return max((key for key in self._by_key if isinstance(key, int)), default=0) + 1
 
     def __getitem__(self, key: str | SupportsIndex) -> Instrument:
         """Return the instrument with this symbol or id. Raises `InstrumentLookupError` unless there is exactly one."""
@@ -32,6 +69,10 @@ class InstrumentTable:
         if found:
             listed = ", ".join(f"{instrument.id} ({instrument.symbol})" for instrument in found)
             raise InstrumentLookupError(f"several instruments have {name}: {listed}; use a symbol or id that is unique")
+        if isinstance(key, str) and (former := self.history(key)):
+            current = self.current(former[-1].id)
+            fate = "delisted" if current.id in self.retired else f"renamed to {current.symbol!r}"
+            raise InstrumentLookupError(f"no instrument has {name}; it was {fate}")
         similar = get_close_matches(str(key).upper(), [instrument.symbol for instrument in self], n=1)
         advice = f"did you mean {similar[0]!r}?" if similar else "if it is new, fetch the instruments again"
         raise InstrumentLookupError(f"no instrument has {name}; {advice}")

@@ -8,14 +8,20 @@ Settings are read from the relevant sections of a snapshot. Orders are read only
 must be counted.
 """
 
-from collections.abc import Iterator
-from dataclasses import asdict, dataclass
+import math
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from dataclasses import asdict, dataclass, field, replace
+from fractions import Fraction
 
+from seriatim.engine.calendars import Calendar
 from seriatim.engine.commands import Instrument, SetInstrumentRules, SetLimits
+from seriatim.engine.instrument_table import InstrumentTable
 from seriatim.engine.open_orders import OpenOrders, Owner, open_orders
 from seriatim.engine.sections import Sections
+from seriatim.engine.state.conversion import ratios
 from seriatim.engine.state.engine_state import Book, EngineState, RiskEntry, UserStatus
-from seriatim.engine.state.snapshot import MAGIC, instruments, read_venue, risks, statuses, users
+from seriatim.engine.state.snapshot import MAGIC, calendars, instruments, read_venue, risks, statuses, users
 from seriatim.engine.values import byte_view
 from seriatim.schemas import AssignedKind, CancelOn, RiskScope, Side, TradingPhase
 
@@ -47,6 +53,10 @@ class InstrumentSettings:
     """Pending phase changes, in the order in which they were scheduled."""
     under_halt: TradingPhase | None
     """During a halt (`SetHalt`), the phase that resumes when it is lifted; otherwise None."""
+    calendar: str = field(default="", kw_only=True)
+    """The name of its trading calendar; empty for none."""
+    zone: str = field(default="UTC", kw_only=True)
+    """The time zone of that calendar. The instrument's day runs from midnight to midnight in it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +101,8 @@ class OwnerSettings:
     """Grace period after a lost connection, as set by the session itself."""
     grace_until_ns: int | None = None
     """End of the running grace period; None if none is running."""
+    lot_scales: Mapping[int, tuple[int, Fraction]] = field(default_factory=dict, compare=False, repr=False)
+    """For holdings in amended instruments: the first id, and the size of a lot in that id's lots."""
 
     @property
     def cancel_on(self) -> CancelOn:
@@ -107,8 +119,12 @@ class OwnerSettings:
         """The largest long or short position in any instrument, in lots, if all open orders of one side were filled;
         limited by `limits.position_max`.
         """
-        long = max((holding.position + holding.open_buys for holding in self.holdings), default=0)
-        return max(long, *(holding.open_sells - holding.position for holding in self.holdings), 0)
+        worst: dict[tuple[int, Side], Fraction] = defaultdict(Fraction)
+        for holding in self.holdings:
+            first_id, scale = self.lot_scales.get(holding.instrument, (holding.instrument, 1))
+            worst[first_id, Side.BUY] += (holding.position + holding.open_buys) * scale
+            worst[first_id, Side.SELL] += (holding.open_sells - holding.position) * scale
+        return math.ceil(max([0, *worst.values()]))
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,6 +173,14 @@ class Settings:
     """Assignments of accounts and self-trade groups, by user."""
     users: tuple[UserSettings, ...] = ()
     """All tenants, and the users that have a status, by name."""
+    calendars: tuple[Calendar, ...] = ()
+    """Trading calendars, by name."""
+    retired: Mapping[int, int | None] = field(default_factory=dict, hash=False)
+    """The retired instrument ids, each with its successor, or None if it was delisted."""
+
+    def instrument_table(self) -> InstrumentTable:
+        """Return the instruments by symbol and id."""
+        return InstrumentTable((entry.terms for entry in self.instruments), self.retired)
 
     def instrument(self, number: int) -> InstrumentSettings | None:
         """Return the settings of an instrument, or None if it is not defined."""
@@ -185,6 +209,8 @@ def settings_of(snapshot: bytes | memoryview) -> Settings:
         section = sections.open(name)
         read(section, state)
         section.finish()
+    if b"CALE" in sections:
+        calendars.read(sections.open(b"CALE"), state)
     totals: dict[Owner, OpenOrders] = {}
     if state.risks:
         totals = open_orders(sections.payload(b"QUEU"), sections.payload(b"STOP"), state.risks, state.users)
@@ -192,13 +218,15 @@ def settings_of(snapshot: bytes | memoryview) -> Settings:
         state.now_ns,
         state.logic_version,
         state.orders_max,
-        tuple(_instrument(book) for _, book in sorted(state.books.items())),
+        tuple(_with_calendar(_instrument(book), book.calendar, state) for _, book in sorted(state.books.items())),
         tuple(_owner(state, owner, totals.get(owner, OpenOrders())) for owner in _owners(state, totals)),
         tuple(
             AssignedSettings(assignment.user, assignment.kind, assignment.first, assignment.last)
             for assignment in state.assigned
         ),
         tuple(_users(state)),
+        tuple(Calendar.of_timetable(name, timetable) for name, timetable in state.calendars.items()),
+        state.retired,
     )
 
 
@@ -226,12 +254,17 @@ def _instrument(book: Book) -> InstrumentSettings:
     return InstrumentSettings(book.terms, book.phase, book.last, book.rules, schedule, book.under_halt)
 
 
+def _with_calendar(settings: InstrumentSettings, name: str, state: EngineState) -> InstrumentSettings:
+    return replace(settings, calendar=name, zone=state.calendars[name].zone) if name else settings
+
+
 def _owner(state: EngineState, owner: Owner, totals: OpenOrders) -> OwnerSettings:
     (scope, number, user), risk = owner, state.risks[owner[:2]]
     positions, counters = risk.all_positions(user), risk.counters[user]
     with_position = {instrument for instrument, position in positions.items() if position}
     with_orders = {instrument for instrument, _ in totals.lots}
     holdings = [_holding(positions, totals, instrument_id) for instrument_id in sorted(with_position | with_orders)]
+    books = (state.books[holding.instrument] for holding in holdings)
     return OwnerSettings(
         scope,
         number,
@@ -245,6 +278,7 @@ def _owner(state: EngineState, owner: Owner, totals: OpenOrders) -> OwnerSetting
         user,
         risk.own_grace_ns,
         risk.grace_until_ns,
+        {it.terms.id: (it.earlier[0].id, ratios(it.terms, it.earlier[0])[1]) for it in books if it.earlier},
     )
 
 

@@ -1,10 +1,13 @@
 """The row format of instrument definitions."""
 
 from decimal import Decimal
+from enum import IntEnum
 
 import numpy as np
 
 from seriatim.engine.commands import Instrument
+from seriatim.engine.events import EventKind
+from seriatim.schemas import AmendInstrument, DelistInstrument
 
 TERMS = np.dtype(
     [
@@ -15,18 +18,57 @@ TERMS = np.dtype(
         ("lot_exponent", "i1"),
         ("symbol", "S16"),
         ("phase", "u1"),
+        ("status", "u1"),
     ],
     align=True,
 )
-"""Instrument definition row, 40 bytes."""
+"""Instrument definition row, 40 bytes. `status` is a `ListingStatus`. The row of an amended id is followed by that of
+its successor.
+"""
 
 
-def without_gaps(terms: np.ndarray) -> np.ndarray:
-    """Return a copy whose padding bytes are zero. numpy's own copies leave them uninitialised."""
-    padded = np.zeros(len(terms), TERMS)
-    for name in TERMS.names or ():
-        padded[name] = terms[name]
-    return padded
+class ListingStatus(IntEnum):
+    """The status of an instrument id. An id that is not listed is retired, which is final."""
+
+    LISTED = 0
+    DELISTED = 1
+    AMENDED = 2
+    """The instrument continues with other terms under another id."""
+
+
+def retirements(terms: np.ndarray) -> dict[int, int | None]:
+    """Return the retired ids of a `TERMS` array, each with its successor, or None if it was delisted."""
+    ids, statuses = terms["id"], terms["status"]
+    return {
+        int(ids[row]): int(ids[row + 1]) if statuses[row] == ListingStatus.AMENDED else None
+        for row in np.flatnonzero(statuses)
+    }
+
+
+def own_terms(events: np.ndarray, terms: np.ndarray) -> np.ndarray:
+    """Reduce the `terms` of whole commands to those that `events`, any part of their `EVENT` rows, define or retire.
+
+    A retirement belongs to the event that acknowledges it, and comes with its successor's row.
+    """
+    if not len(terms):
+        return terms
+    defined = terms[np.isin(terms["id"], events["instrument"][events["kind"] == EventKind.INSTRUMENT_DEFINED])]
+    defined["status"] = ListingStatus.LISTED
+    last_rows, retired = {instrument: row for row, instrument in enumerate(terms["id"].tolist())}, list[int]()
+    for template, instrument in events[events["kind"] == EventKind.ADMINISTERED][["template_id", "account"]].tolist():
+        if template in (AmendInstrument.TEMPLATE_ID, DelistInstrument.TEMPLATE_ID):
+            row = last_rows[instrument]
+            retired += (row, row + 1) if template == AmendInstrument.TEMPLATE_ID else (row,)
+    return np.concatenate((defined, terms[retired]), dtype=TERMS)
+
+
+def latest_rows(terms: np.ndarray) -> np.ndarray:
+    """Reduce consecutive definitions to the last row of each id. Instruments are sorted by their first id."""
+    rows = {instrument: row for row, instrument in enumerate(terms["id"].tolist())}
+    first_ids: dict[int | None, int] = {}
+    for retired, successor in sorted(retirements(terms).items()):
+        first_ids[successor] = first_ids.get(retired, retired)
+    return terms[[rows[each] for each in sorted(rows, key=lambda each: (first_ids.get(each, each), each))]]
 
 
 def instrument_of(terms: np.void) -> Instrument:

@@ -156,6 +156,10 @@ class BaseReceiver:
         """The ids of the listed instruments."""
         return self.books.instruments
 
+    def find(self, symbol: str) -> int | None:
+        """Return the id that has this symbol now, or None. An amendment changes it."""
+        return self.books.find(symbol)
+
     def terms(self, instrument: int) -> Instrument | None:
         """Return an instrument's symbol, tick size and lot size, or None if it is not listed."""
         return self.books.terms(instrument)

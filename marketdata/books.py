@@ -141,7 +141,7 @@ class Books:
 
     @property
     def instruments(self) -> list[int]:
-        """The ids of the listed instruments, in listing order."""
+        """The ids of the instruments in listing order, including retired ones."""
         return self._native.instruments()
 
     def levels(self, instrument: int, side: Side, depth: int = 10) -> np.ndarray:
@@ -163,6 +163,10 @@ class Books:
             return None
         indication = None if day["indication"] is None else Indication(*day["indication"])
         return Statistics(**{**day, "phase": TradingPhase(day["phase"]), "indication": indication})
+
+    def find(self, symbol: str) -> int | None:
+        """Return the id that has this symbol now, or None. An amendment changes it."""
+        return self._native.find(symbol)
 
     def terms(self, instrument: int) -> Instrument | None:
         """Return an instrument's symbol, tick size and lot size, or None if it is not listed."""

@@ -5,8 +5,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from seriatim._core.ledger import Ledger
-from seriatim.engine import TERMS, EventKind
+from seriatim.engine import TERMS
 from seriatim.engine.order_state import ORDER_STATE
+from seriatim.engine.terms import latest_rows, own_terms
 from seriatim.errors import PositionGone
 from seriatim.journal.errors import EventLogMismatch
 from seriatim.recorder.event_log import EventLog
@@ -37,7 +38,7 @@ class VenueState:
     time_ns: int
     """The timestamp of that command. If it caused no event, it may be that of an earlier one."""
     terms: np.ndarray
-    """The instruments as a TERMS array, by ascending id and without phases."""
+    """The instruments as a TERMS array, by ascending first id and without phases."""
     orders: np.ndarray
     """The live orders as a VENUE_ORDER array, by ascending id."""
     positions: dict[tuple[int, int, int], int]
@@ -66,10 +67,10 @@ def venue_state(log: EventLog, at_seq: int | None = None) -> VenueState:
         seq, epoch = min(record.next_seq - 1, last_seq), record.epoch
         time_ns = record.time_ns if seq == record.next_seq - 1 else int(rows["time_ns"].max(initial=time_ns))
         if len(defined):
-            terms.append(defined[: np.count_nonzero(rows["kind"] == EventKind.INSTRUMENT_DEFINED)])
+            terms.append(own_terms(rows, defined))
     instruments, orders = np.concatenate(terms, dtype=TERMS), np.frombuffer(ledger.orders(), VENUE_ORDER)
     instruments["phase"] = 0
-    instruments = instruments[np.unique(instruments["id"], return_index=True)[1]]  # a definition may be repeated
+    instruments = latest_rows(instruments)
     orders = orders[np.argsort(orders["state"]["order_id"])]
     return VenueState(seq, epoch, time_ns, instruments, orders, dict(ledger.positions()), ledger.is_partial())
 

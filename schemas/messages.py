@@ -30,6 +30,8 @@ __all__ = [
     "Accepted",
     "AcceptedExtended",
     "Administered",
+    "AmendInstrument",
+    "AssignCalendar",
     "AssignToUser",
     "AssignedKind",
     "AuctionResult",
@@ -52,7 +54,10 @@ __all__ = [
     "CopyTo",
     "Decimal",
     "DefineInstrument",
+    "DelistInstrument",
     "Disconnect",
+    "DraftCalendarOffset",
+    "DraftCalendarPhase",
     "DropCopy",
     "Durability",
     "EntryType",
@@ -63,6 +68,7 @@ __all__ = [
     "EventsRequest",
     "ExecInst",
     "Filled",
+    "FixSessionsRequest",
     "FollowContent",
     "FollowEnd",
     "FollowEnded",
@@ -139,6 +145,7 @@ __all__ = [
     "SessionEvents",
     "SessionOpened",
     "SessionOrders",
+    "SetCalendar",
     "SetHalt",
     "SetInstrumentRules",
     "SetKillSwitch",
@@ -224,9 +231,11 @@ class TimeInForce(IntEnum):
 
     DAY = 0  # until its instrument closes
     GOOD_TILL_CANCEL = 1
+    AT_THE_OPENING = 2  # only in the opening auction
     IMMEDIATE_OR_CANCEL = 3
     FILL_OR_KILL = 4
     GOOD_TILL_DATE = 6  # until its expireTime
+    AT_THE_CLOSE = 7  # only in the closing auction
 
 
 class OptionalSide(IntEnum):
@@ -259,6 +268,7 @@ class CancelOn(IntFlag):
     DISCONNECT = 1 << 0  # the client disconnects, or is replaced by a new logon
     LOGOFF = 1 << 1
     UNCONFIRMED_LOGON = 1 << 2  # the grace period ends at the next ConfigureSession, not at a logon
+    KEEP_GOOD_TILL = 1 << 3  # GoodTillCancel and GoodTillDate orders are exempt
 
 
 class Boolean(IntEnum):
@@ -393,6 +403,13 @@ class RejectReason(IntEnum):
     DUPLICATE_SYMBOL = 49  # another instrument already has this symbol
     USER_DISABLED = 50  # the user is disabled or was removed from the user list; an operator can enable it
     INVALID_USER = 51  # the command needs a valid action, and either a user or a tenant's session
+    INVALID_CALENDAR = 52  # the calendar is invalid or exceeds a limit, or another session has started a draft
+    UNKNOWN_CALENDAR = 53  # no calendar has this name
+    INSTRUMENT_DELISTED = 60  # the instrument has been delisted
+    INSTRUMENT_AMENDED = 61  # the instrument's symbol, tick size or lot size has changed; fetch its new terms and retry
+    # the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too
+    # often
+    INVALID_AMENDMENT = 62
 
 
 class Liquidity(IntEnum):
@@ -417,6 +434,9 @@ class CancelReason(IntEnum):
     KILL_SWITCH = 9  # the kill switch of the session or account is engaged
     COLLAR = 10  # the remainder would have traded outside the price collar
     VALUE_ABOVE_MAXIMUM = 11  # the market order would have exceeded the maximum order value
+    AUCTION_ENDED = 12  # the auction has ended
+    INSTRUMENT_DELISTED = 20  # the instrument has been delisted
+    INSTRUMENT_AMENDED = 21  # the instrument's symbol, tick size or lot size has changed
 
 
 class MassCancelResponse(IntEnum):
@@ -512,6 +532,7 @@ class MarketFlags(IntFlag):
 
     END_OF_EVENT = 1 << 0  # the command's last market data message; books are consistent after it
     AUCTION = 1 << 1  # traded in an auction
+    RETIRED = 1 << 2  # in MarketPhase: the instrument was delisted, or continues under another id
 
 
 class UserAction(IntEnum):
@@ -2550,6 +2571,40 @@ class SessionCheckpoint(Message, schema=SCHEMA, template_id=116, block_length=24
         self._build(last_event, bytes_left, session, crc)
 
 
+class AmendInstrument(Message, schema=SCHEMA, template_id=117, block_length=42):
+    """Continues an instrument with other terms under a new id, and retires its old id."""
+
+    __slots__ = ()
+
+    instrument = Field(UINT32, at=0, id=48)
+    successor = Field(UINT32, at=4, id=10170)  # an unused id above the old one
+    symbol = Field(Text(16, "ascii"), at=8, id=55)
+    tick_size = Field(Nested(Decimal), at=24, id=969)  # the price of one tick
+    lot_size = Field(Nested(Decimal), at=33, id=561)  # the quantity of one lot
+
+    def __init__(
+        self,
+        *,
+        instrument: int,
+        successor: int,
+        symbol: str,
+        tick_size: Decimal | decimal.Decimal,
+        lot_size: Decimal | decimal.Decimal,
+    ) -> None:
+        self._build(instrument, successor, symbol, tick_size, lot_size)
+
+
+class DelistInstrument(Message, schema=SCHEMA, template_id=118, block_length=4):
+    """Closes an instrument permanently, cancels its orders and frees its symbol."""
+
+    __slots__ = ()
+
+    instrument = Field(UINT32, at=0, id=48)
+
+    def __init__(self, *, instrument: int) -> None:
+        self._build(instrument)
+
+
 class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=90):
     """A message of Raft. An Append may be followed by one block, as a segment stores it."""
 
@@ -2678,6 +2733,71 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=164):
         )
 
 
+class DraftCalendarOffset(Message, schema=SCHEMA, template_id=130, block_length=8):
+    """Appends an offset from UTC to the draft of a calendar, in ascending order."""
+
+    __slots__ = ()
+
+    since_seconds = Field(UINT32, at=0, id=10400)  # Unix time from which it applies; 0 starts a new draft
+    offset_seconds = Field(INT32, at=4, id=10401)  # local time minus UTC
+
+    def __init__(self, *, since_seconds: int, offset_seconds: int) -> None:
+        self._build(since_seconds, offset_seconds)
+
+
+class DraftCalendarPhase(Message, schema=SCHEMA, template_id=131, block_length=10):
+    """Appends a phase change to the draft, ascending by date, weekday and second."""
+
+    __slots__ = ()
+
+    date = Field(UINT32, at=0, id=10402)  # days since 1970-01-01; 0 for a weekly change
+    weekday = Field(UINT8, at=4, id=10403)  # 1 (Monday) to 7; 0 for a change on a date
+    second = Field(UINT32, at=5, id=10404)  # local time of day
+    phase = Field(Enumeration(TradingPhase, UINT8), at=9, id=625)
+
+    def __init__(self, *, date: int, weekday: int, second: int, phase: TradingPhase) -> None:
+        self._build(date, weekday, second, phase)
+
+
+class SetCalendar(Message, schema=SCHEMA, template_id=132, block_length=68):
+    """Makes the session's draft a calendar, or removes a calendar."""
+
+    __slots__ = ()
+
+    calendar = Field(Text(16, "ascii"), at=0, id=10405)
+    zone = Field(Text(48, "ascii"), at=16, id=10406)  # empty to remove the calendar
+    entries = Field(UINT32, at=64, id=10407)  # number of entries that the draft must have; 0 to remove the calendar
+
+    def __init__(self, *, calendar: str, zone: str, entries: int) -> None:
+        self._build(calendar, zone, entries)
+
+
+class AssignCalendar(Message, schema=SCHEMA, template_id=133, block_length=20):
+    """Makes an instrument follow a calendar."""
+
+    __slots__ = ()
+
+    instrument = Field(UINT32, at=0, id=48)
+    calendar = Field(Text(16, "ascii"), at=4, id=10405)  # empty for none
+
+    def __init__(self, *, instrument: int, calendar: str) -> None:
+        self._build(instrument, calendar)
+
+
+class FixSessionsRequest(Message, schema=SCHEMA, template_id=150, block_length=56):
+    """Requests the FIX sessions that the user may log on to. Sent in response to the replay service's Challenge."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # Chosen by the client and echoed in the response.
+    proof = Field(Bytes(32), at=8, id=10023)  # as in FollowRequest
+    # Name in the venue's user list; empty for the holder of the venue key.
+    user = Field(Text(16, "ascii"), at=40, id=553)
+
+    def __init__(self, *, correlation_id: int, proof: bytes, user: str) -> None:
+        self._build(correlation_id, proof, user)
+
+
 TEMPLATES: Mapping[int, type[Message]] = {
     Command.TEMPLATE_ID: Command,
     Sequenced.TEMPLATE_ID: Sequenced,
@@ -2776,8 +2896,15 @@ TEMPLATES: Mapping[int, type[Message]] = {
     NamedSessions.TEMPLATE_ID: NamedSessions,
     CheckpointRequest.TEMPLATE_ID: CheckpointRequest,
     SessionCheckpoint.TEMPLATE_ID: SessionCheckpoint,
+    AmendInstrument.TEMPLATE_ID: AmendInstrument,
+    DelistInstrument.TEMPLATE_ID: DelistInstrument,
     RaftMessage.TEMPLATE_ID: RaftMessage,
     MemberStatus.TEMPLATE_ID: MemberStatus,
+    DraftCalendarOffset.TEMPLATE_ID: DraftCalendarOffset,
+    DraftCalendarPhase.TEMPLATE_ID: DraftCalendarPhase,
+    SetCalendar.TEMPLATE_ID: SetCalendar,
+    AssignCalendar.TEMPLATE_ID: AssignCalendar,
+    FixSessionsRequest.TEMPLATE_ID: FixSessionsRequest,
 }
 
 

@@ -56,4 +56,9 @@ REJECT_TEXTS = {
     RejectReason.DUPLICATE_SYMBOL: "another instrument already has this symbol",
     RejectReason.USER_DISABLED: "the user is disabled or was removed from the user list; an operator can enable it",
     RejectReason.INVALID_USER: "the command needs a valid action, and either a user or a tenant's session",
+    RejectReason.INVALID_CALENDAR: "the calendar is invalid or exceeds a limit, or another session has started a draft",
+    RejectReason.UNKNOWN_CALENDAR: "no calendar has this name",
+    RejectReason.INSTRUMENT_DELISTED: "the instrument has been delisted",
+    RejectReason.INSTRUMENT_AMENDED: "the instrument's symbol, tick size or lot size has changed; fetch its new terms and retry",
+    RejectReason.INVALID_AMENDMENT: "the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too often",
 }

@@ -2,7 +2,7 @@
 <!-- All messages of the bus. Field ids are FIX tags where one exists; custom ids start at 10001. Template ids are grouped:
      1 bus headers, 10 order entry, 20 between a client and a node (never sequenced), 30 sequenced by the node itself,
      40 events, 60 administration, 70 event log and followers, 80 market data, 110 further commands,
-     120 between the members of a cluster.
+     120 between the members of a cluster, 130 trading calendars.
      docs/reference/protocol.md describes their use. -->
 <sbe:messageSchema xmlns:sbe="http://fixprotocol.io/2016/sbe"
                    xmlns:xi="http://www.w3.org/2001/XInclude"
@@ -456,10 +456,42 @@
         <field name="instrument" id="48" type="OptionalInstrumentId" description="null for all"/>
         <field name="on" id="10041" type="Boolean"/>
     </sbe:message>
+    <sbe:message name="AmendInstrument" id="117" sinceVersion="6" description="Continues an instrument with other terms under a new id, and retires its old id.">
+        <field name="instrument" id="48" type="InstrumentId"/>
+        <field name="successor" id="10170" type="InstrumentId" description="an unused id above the old one"/>
+        <field name="symbol" id="55" type="Symbol"/>
+        <field name="tickSize" id="969" type="Decimal" description="the price of one tick"/>
+        <field name="lotSize" id="561" type="Decimal" description="the quantity of one lot"/>
+    </sbe:message>
+    <sbe:message name="DelistInstrument" id="118" sinceVersion="6" description="Closes an instrument permanently, cancels its orders and frees its symbol.">
+        <field name="instrument" id="48" type="InstrumentId"/>
+    </sbe:message>
     <sbe:message name="SetUserStatus" id="112" sinceVersion="6" description="Disables, enables, kills or releases a user in all of its sessions.">
         <field name="user" id="553" type="UserName" description="empty if session is given"/>
         <field name="session" id="10002" type="SessionId" description="instead of user: the session's tenant or, if it has none, its user; otherwise 0"/>
         <field name="action" id="10123" type="UserAction"/>
+    </sbe:message>
+
+    <!-- Trading calendars: bodies of administration commands. -->
+
+    <sbe:message name="DraftCalendarOffset" id="130" sinceVersion="6" description="Appends an offset from UTC to the draft of a calendar, in ascending order.">
+        <field name="sinceSeconds" id="10400" type="uint32" description="Unix time from which it applies; 0 starts a new draft"/>
+        <field name="offsetSeconds" id="10401" type="int32" description="local time minus UTC"/>
+    </sbe:message>
+    <sbe:message name="DraftCalendarPhase" id="131" sinceVersion="6" description="Appends a phase change to the draft, ascending by date, weekday and second.">
+        <field name="date" id="10402" type="uint32" description="days since 1970-01-01; 0 for a weekly change"/>
+        <field name="weekday" id="10403" type="uint8" description="1 (Monday) to 7; 0 for a change on a date"/>
+        <field name="second" id="10404" type="uint32" description="local time of day"/>
+        <field name="phase" id="625" type="TradingPhase"/>
+    </sbe:message>
+    <sbe:message name="SetCalendar" id="132" sinceVersion="6" description="Makes the session's draft a calendar, or removes a calendar.">
+        <field name="calendar" id="10405" type="CalendarName"/>
+        <field name="zone" id="10406" type="ZoneName" description="empty to remove the calendar"/>
+        <field name="entries" id="10407" type="uint32" description="number of entries that the draft must have; 0 to remove the calendar"/>
+    </sbe:message>
+    <sbe:message name="AssignCalendar" id="133" sinceVersion="6" description="Makes an instrument follow a calendar.">
+        <field name="instrument" id="48" type="InstrumentId"/>
+        <field name="calendar" id="10405" type="CalendarName" description="empty for none"/>
     </sbe:message>
 
     <!-- The event log, and the protocol between the recorder and its followers (docs/reference/protocol.md). -->
@@ -559,6 +591,12 @@
         <field name="rowsLeft" id="10073" type="uint32" description="sessions in later chunks"/>
         <field name="rowBytes" id="10074" type="uint32" description="of one session"/>
         <field name="crc" id="10004" type="Crc32c" description="of the rows"/>
+    </sbe:message>
+    <sbe:message name="FixSessionsRequest" id="150" sinceVersion="6"
+                 description="Requests the FIX sessions that the user may log on to. Sent in response to the replay service's Challenge.">
+        <field name="correlationId" id="10018" type="CorrelationId"/>
+        <field name="proof" id="10023" type="Sha256" description="as in FollowRequest"/>
+        <field name="user" id="553" type="UserName"/>
     </sbe:message>
     <sbe:message name="CheckpointRequest" id="115" sinceVersion="6"
                  description="Requests a session's checkpoint. Sent in response to the replay service's Challenge.">

@@ -62,6 +62,8 @@
     <type name="SessionName" primitiveType="char" length="64" characterEncoding="UTF-8" description="Text of at most 64 bytes; empty for none."/>
     <type name="ClientTag" primitiveType="uint8" length="16" description="Opaque value stored with a session, by which a gateway recognises its client; zeros for none."/>
     <type name="Symbol" primitiveType="char" length="16" characterEncoding="ASCII"/>
+    <type name="CalendarName" primitiveType="char" length="16" characterEncoding="ASCII"/>
+    <type name="ZoneName" primitiveType="char" length="48" characterEncoding="ASCII" description="IANA name of a time zone."/>
     <type name="UserName" primitiveType="char" length="16" characterEncoding="ASCII" description="Name in the venue's user list; empty for the holder of the venue key."/>
 
     <enum name="Boolean" encodingType="uint8">
@@ -86,9 +88,11 @@
     <enum name="TimeInForce" encodingType="uint8" description="FIX TimeInForce (59)">
         <validValue name="Day" description="until its instrument closes">0</validValue>
         <validValue name="GoodTillCancel">1</validValue>
+        <validValue name="AtTheOpening" description="only in the opening auction">2</validValue>
         <validValue name="ImmediateOrCancel">3</validValue>
         <validValue name="FillOrKill">4</validValue>
         <validValue name="GoodTillDate" description="until its expireTime">6</validValue>
+        <validValue name="AtTheClose" description="only in the closing auction">7</validValue>
     </enum>
     <enum name="Liquidity" encodingType="uint8" description="FIX LastLiquidityInd (851)">
         <validValue name="Added">1</validValue>
@@ -131,6 +135,7 @@
         <choice name="Disconnect" description="the client disconnects, or is replaced by a new logon">0</choice>
         <choice name="Logoff">1</choice>
         <choice name="UnconfirmedLogon" description="the grace period ends at the next ConfigureSession, not at a logon">2</choice>
+        <choice name="KeepGoodTill" description="GoodTillCancel and GoodTillDate orders are exempt">3</choice>
     </set>
     <enum name="MassCancelResponse" encodingType="uint8" description="FIX MassActionResponse (1375)">
         <validValue name="Accepted" description="more cancels follow">1</validValue>
@@ -191,6 +196,11 @@
         <validValue name="DuplicateSymbol" description="another instrument already has this symbol">49</validValue>
         <validValue name="UserDisabled" description="the user is disabled or was removed from the user list; an operator can enable it">50</validValue>
         <validValue name="InvalidUser" description="the command needs a valid action, and either a user or a tenant's session">51</validValue>
+        <validValue name="InvalidCalendar" description="the calendar is invalid or exceeds a limit, or another session has started a draft">52</validValue>
+        <validValue name="UnknownCalendar" description="no calendar has this name">53</validValue>
+        <validValue name="InstrumentDelisted" description="the instrument has been delisted">60</validValue>
+        <validValue name="InstrumentAmended" description="the instrument's symbol, tick size or lot size has changed; fetch its new terms and retry">61</validValue>
+        <validValue name="InvalidAmendment" description="the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too often">62</validValue>
     </enum>
     <type name="OptionalRejectReason" primitiveType="uint8" presence="optional" description="A RejectReason; null unless rejected."/>
     <enum name="CancelReason" encodingType="uint8" description="Reason for which all or part of an order was cancelled.">
@@ -205,6 +215,9 @@
         <validValue name="KillSwitch" description="the kill switch of the session or account is engaged">9</validValue>
         <validValue name="Collar" description="the remainder would have traded outside the price collar">10</validValue>
         <validValue name="ValueAboveMaximum" description="the market order would have exceeded the maximum order value">11</validValue>
+        <validValue name="AuctionEnded" description="the auction has ended">12</validValue>
+        <validValue name="InstrumentDelisted" description="the instrument has been delisted">20</validValue>
+        <validValue name="InstrumentAmended" description="the instrument's symbol, tick size or lot size has changed">21</validValue>
     </enum>
     <enum name="RefusalReason" encodingType="uint8" description="Reason for which the sequencer did not append a command to the log.">
         <validValue name="Gap" description="the command number is above the expected one; no number was consumed">1</validValue>
@@ -313,6 +326,7 @@
     <set name="MarketFlags" encodingType="uint8">
         <choice name="EndOfEvent" description="the command's last market data message; books are consistent after it">0</choice>
         <choice name="Auction" description="traded in an auction">1</choice>
+        <choice name="Retired" description="in MarketPhase: the instrument was delisted, or continues under another id">2</choice>
     </set>
     <enum name="MarketRequestKind" encodingType="uint8" description="Subject of a receiver's request.">
         <validValue name="Messages" description="a retransmission of market data messages">1</validValue>

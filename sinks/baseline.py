@@ -4,6 +4,7 @@ from bisect import bisect_left
 
 from seriatim.engine import instrument_of
 from seriatim.engine.order_state import order_states
+from seriatim.engine.terms import retirements
 from seriatim.errors import PositionGone
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.venue_state import VenueState, venue_state
@@ -69,4 +70,5 @@ def _baseline_of(state: VenueState, proof: Proof) -> Baseline:
         list(map(instrument_of, state.terms)),
         [LiveOrder(order, *fields) for order, fields in zip(states, accepted, strict=True)],
         None if state.is_partial else state.positions,
+        retirements(state.terms),
     )

@@ -64,6 +64,17 @@ MIGRATIONS = (
         side smallint NOT NULL, price bigint NOT NULL, quantity bigint NOT NULL, PRIMARY KEY (trade_id, order_id)
     );
     """,
+    """
+    CREATE TABLE seriatim.retirements (instrument bigint PRIMARY KEY, successor bigint);
+    CREATE VIEW seriatim.current_instruments AS
+        WITH RECURSIVE ids (instrument, current_id) AS (
+            SELECT id, id FROM seriatim.instruments
+            LEFT JOIN seriatim.retirements ON instrument = id WHERE successor IS NULL
+            UNION ALL
+            SELECT retirements.instrument, current_id FROM seriatim.retirements JOIN ids ON successor = ids.instrument
+        )
+        SELECT instrument, current_id, symbol AS current_symbol FROM ids JOIN seriatim.instruments ON id = current_id;
+    """,
 )
 """The tables hold ticks and lots; the views convert them to decimal prices and quantities. The table `place` holds the
 position in the event log from which the sink continues, and `busts` each side of each bust, so that it can be undone

@@ -1,6 +1,6 @@
 """Changes the PostgreSQL sink's tables of instruments, orders, trades and positions, in the caller's transaction."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -8,6 +8,7 @@ import numpy as np
 
 from seriatim.engine import EventKind, Instrument, instrument_of
 from seriatim.engine.order_state import OrderState, accepts, earlier_orders, states_after
+from seriatim.engine.terms import retirements
 from seriatim.recorder.event_log import Events
 from seriatim.schemas import Side
 from seriatim.sinks import history
@@ -84,7 +85,7 @@ REOPEN_ORDERS = f"""
 
 def write_events(connection: Connection, events: Events) -> None:
     """Apply a batch."""
-    _add_instruments(connection, map(instrument_of, events.terms))
+    _add_instruments(connection, map(instrument_of, events.terms), retirements(events.terms))
     _write_orders(connection, events.rows)
     trades = events.rows[np.isin(events.rows["kind"], (EventKind.FILLED, EventKind.TRADE_BUSTED))]
     if len(trades):
@@ -94,9 +95,9 @@ def write_events(connection: Connection, events: Events) -> None:
 
 def load_baseline(connection: Connection, baseline: Baseline) -> None:
     """Replace all rows with those of a baseline."""
-    for table in ("instruments", "orders", "trades", "busts", "positions"):
+    for table in ("instruments", "retirements", "orders", "trades", "busts", "positions"):
         connection.execute(f"DELETE FROM seriatim.{table}".encode())
-    _add_instruments(connection, baseline.instruments)
+    _add_instruments(connection, baseline.instruments, baseline.retired)
     _add_orders(connection, baseline.orders)
     _copy(connection, "positions", ((*key, lots) for key, lots in (baseline.positions or {}).items()))
 
@@ -112,9 +113,15 @@ def take_back(connection: Connection, baseline: Baseline) -> None:
         connection.execute(REOPEN_ORDERS.encode(), _arrays(order.state for order in baseline.orders))
     ids = _array(instrument.id for instrument in baseline.instruments)
     connection.execute("DELETE FROM seriatim.instruments WHERE id <> ALL(%s::bigint[])", [ids])
+    retired = _array(baseline.retired)
+    connection.execute("DELETE FROM seriatim.retirements WHERE instrument <> ALL(%s::bigint[])", [retired])
 
 
-def _add_instruments(connection: Connection, instruments: Iterable[Instrument]) -> None:
+def _add_instruments(
+    connection: Connection, instruments: Iterable[Instrument], retired: Mapping[int, int | None]
+) -> None:
+    for retirement in retired.items():
+        connection.execute("INSERT INTO seriatim.retirements VALUES (%s, %s) ON CONFLICT DO NOTHING", retirement)
     for instrument in instruments:
         connection.execute(
             "INSERT INTO seriatim.instruments VALUES (%s, %s, %s, %s) ON CONFLICT DO NOTHING",

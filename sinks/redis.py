@@ -18,7 +18,7 @@ from redis.exceptions import OutOfMemoryError, RedisError, ResponseError, WatchE
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
-from seriatim.engine import instrument_of
+from seriatim.engine import InstrumentTable, instrument_of
 from seriatim.engine.order_state import earlier_orders
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
@@ -47,7 +47,7 @@ CHECKPOINT, INSTRUMENTS, POSITIONS, ORDER_KEY_PREFIX = (
     PREFIX + name for name in ("place", "instruments", "positions", "order:")
 )
 STREAMS = {PREFIX + name: columns_of for name, columns_of in history.TABLES.items()}
-ORDERS, EXECUTIONS = PREFIX + "orders", PREFIX + "executions"
+ORDERS = PREFIX + "orders"
 FORMAT = 2
 """Format 1 has no `format`, `epochs`, `restores` or `taking_back` field in `CHECKPOINT`."""
 IDS_PER_RESTORE = 10**15
@@ -148,19 +148,17 @@ class RedisStore(Closeable):
 
     def write(self, events: Events, checkpoint: Checkpoint) -> None:
         """Write a batch and advance the checkpoint, atomically. Raises StoreUnavailable."""
-        defined = {instrument.id: instrument for instrument in map(instrument_of, events.terms)}
-        self._instruments |= defined
+        defined, instruments = list(map(instrument_of, events.terms)), self._instruments.with_terms(events.terms)
         streams = {
-            name: list(values.entries_of(columns_of(events.rows), self._instruments))
-            for name, columns_of in STREAMS.items()
+            name: list(values.entries_of(columns_of(events.rows), instruments)) for name, columns_of in STREAMS.items()
         }
         with self._translated_errors():
             self._refresh_nodes()
             # The first attempt also proves that the user may run each command; a script would stop halfway.
             for is_script in (False, True, True):
                 with self._redis.pipeline(transaction=True) as pipe:
-                    last_ids = self._queue_batch(pipe, events, streams, watches_streams=not is_script)
-                    _set_fields(pipe, INSTRUMENTS, values.instrument_fields(defined))
+                    last_ids = self._queue_batch(pipe, events, streams, instruments, watches_streams=not is_script)
+                    _set_fields(pipe, INSTRUMENTS, values.instrument_fields(defined, instruments.retired))
                     self._set_checkpoint(pipe, checkpoint)
                     try:
                         if not (execute_as_script(pipe, last_ids) if is_script else pipe.execute()):
@@ -170,12 +168,18 @@ class RedisStore(Closeable):
                             continue
                         # Redis closes the connection of a client that exceeds its share of the memory.
                         raise BatchRefused(f"Redis: {error.__context__}") from error
-                self.checkpoint = checkpoint
+                self.checkpoint, self._instruments = checkpoint, instruments
                 return
         raise BatchRefused(f"other clients keep changing the keys {PREFIX}*")
 
     def _queue_batch(
-        self, pipe: Any, events: Events, streams: Mapping[str, list[Entry]], *, watches_streams: bool
+        self,
+        pipe: Any,
+        events: Events,
+        streams: Mapping[str, list[Entry]],
+        instruments: InstrumentTable,
+        *,
+        watches_streams: bool,
     ) -> dict[str, tuple[int, int]]:
         """Read what the batch depends on, begin the transaction, and queue the entries, orders and positions. Return
         the last ids of the streams that get entries.
@@ -186,13 +190,12 @@ class RedisStore(Closeable):
         last_ids = {name: _last_id(pipe, name) for name in streams_to_write}
         if len(events.terms):
             pipe.hget(INSTRUMENTS, 0)  # fails if the key has another type
-        changes = values.position_changes(streams[EXECUTIONS])
-        positions = values.positions_after(changes, pipe.hmget(POSITIONS, list(changes)) if changes else ())
+        positions, moved = self._read_positions(pipe, events, instruments)
         stored = self._read_orders(earlier_orders(events.rows))
         self._check_checkpoint(pipe)  # again, so that no later batch of another sink is mistaken for damage
         for name, entries in streams_to_write.items():
             _check_appendable(name, last_ids[name], self._entry_id(*entries[0][0]))
-        orders = values.changed_orders(events.rows, streams[ORDERS], stored, self._instruments)
+        orders = values.changed_orders(events.rows, streams[ORDERS], stored, instruments)
         pipe.multi()
         for name, entries in streams_to_write.items():
             for position, entry in entries:
@@ -202,8 +205,21 @@ class RedisStore(Closeable):
             pipe.unlink(*map(_order_key, chunk))
         for order_id, order in orders.items():
             _set_fields(pipe, _order_key(order_id), order or {})
+        for fields in _chunks(moved):
+            pipe.hdel(POSITIONS, *fields)
         _set_fields(pipe, POSITIONS, positions)
         return last_ids
+
+    def _read_positions(
+        self, pipe: Any, events: Events, instruments: InstrumentTable
+    ) -> tuple[dict[str, str], set[str]]:
+        """Return the positions that a batch changes, and the fields to delete because their instrument was renamed."""
+        changes = values.position_changes(events.rows, instruments)
+        listed = self._instruments if len(events.terms) else ()
+        renames = {old.symbol: new for old in listed if (new := instruments.current(old.id).symbol) != old.symbol}
+        moved = values.move_positions(pipe.hgetall(POSITIONS) if renames else {}, renames, changes)
+        stored = zip(changes, pipe.hmget(POSITIONS, list(changes)) if changes else (), strict=True)
+        return values.positions_after(changes, (None if key in moved else value for key, value in stored)), moved
 
     def _read_orders(self, ids: list[int]) -> dict[int, Order]:
         with self._redis.pipeline(transaction=False) as pipe:
@@ -222,7 +238,7 @@ class RedisStore(Closeable):
 
         Raises StoreUnavailable, and ConfigError if entries must be removed but the baseline has no positions.
         """
-        instruments = {instrument.id: instrument for instrument in baseline.instruments}
+        instruments = InstrumentTable(baseline.instruments, baseline.retired)
         first_void_seq = baseline.checkpoint.seq
         with self._translated_errors(), self._reset_lease():
             self._check_checkpoint(self._redis, taking_back=first_void_seq)
@@ -245,7 +261,7 @@ class RedisStore(Closeable):
             with self._reset_step(first_void_seq) as pipe:
                 pipe.unlink(POSITIONS, INSTRUMENTS)
                 _set_fields(pipe, POSITIONS, values.position_fields(baseline.positions or {}, instruments))
-                _set_fields(pipe, INSTRUMENTS, values.instrument_fields(instruments))
+                _set_fields(pipe, INSTRUMENTS, values.instrument_fields(baseline.instruments, baseline.retired))
                 self._set_checkpoint(pipe, baseline.checkpoint)
                 pipe.hset(CHECKPOINT, "taking_back", 0)
         self.checkpoint, self._instruments = baseline.checkpoint, instruments

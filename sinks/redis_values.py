@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 
-from seriatim.engine import EventKind, Instrument
+from seriatim.engine import EventKind, Instrument, InstrumentTable
 from seriatim.engine.order_state import OrderState, states_after
 from seriatim.sinks import history
 from seriatim.sinks.store import LiveOrder
@@ -22,7 +22,7 @@ Entry = tuple[tuple[int, int], dict[str, Any]]
 """The seq and event of a row, and its fields."""
 Order = dict[str, Any]
 """Fields of an open order's hash."""
-Instruments = Mapping[int, Instrument]
+Instruments = Mapping[int, Instrument] | InstrumentTable
 
 
 def entries_of(columns: history.Columns, instruments: Instruments) -> Iterator[Entry]:
@@ -71,13 +71,34 @@ def live_order_fields(order: LiveOrder, instrument: Instrument) -> Order:
     return _fields_of(order.state, instrument) | dict(zip(IMMUTABLE_FIELDS, immutable, strict=True))
 
 
-def position_changes(executions: Iterable[Entry]) -> dict[str, Decimal]:
+def position_changes(events: np.ndarray, instruments: InstrumentTable) -> dict[str, Decimal]:
     """Return the net quantity of the executions by `SESSION/SYMBOL`."""
-    changes: dict[str, Decimal] = defaultdict(Decimal)
-    for _, entry in executions:
-        key, apply = f"{entry['session']}/{entry['symbol']}", EXACT.add if entry["side"] == "buy" else EXACT.subtract
-        changes[key] = apply(changes[key], Decimal(entry["quantity"]))
-    return changes
+    executions = history.executions(events)
+    lots = np.where(executions["side"] == "buy", executions["quantity"], -executions["quantity"])
+    columns = executions["session"], executions["instrument"], lots
+    return _by_symbol(zip(*(column.tolist() for column in columns), strict=True), instruments)
+
+
+def _by_symbol(lots_held: Iterable[tuple[int, ...]], instruments: InstrumentTable) -> dict[str, Decimal]:
+    """Add up rows of session, instrument id and lots, under each instrument's latest symbol."""
+    net: dict[tuple[int, int], int] = defaultdict(int)
+    for session, instrument, lots in lots_held:
+        net[session, instrument] += lots
+    totals: dict[str, Decimal] = defaultdict(Decimal)
+    for (session, instrument), lots in net.items():
+        key = f"{session}/{instruments.current(instrument).symbol}"
+        totals[key] = EXACT.fma(instruments[instrument].lot_size, lots, totals[key])
+    return totals
+
+
+def move_positions(stored: Mapping[str, str], renames: Mapping[str, str], changes: dict[str, Decimal]) -> set[str]:
+    """Add the positions in renamed instruments to `changes`, under the new symbols. Return their former fields."""
+    moved = {key for key in stored if key.partition("/")[2] in renames}
+    for key in moved:
+        session, _, symbol = key.partition("/")
+        new_key = f"{session}/{renames[symbol]}"
+        changes[new_key] = EXACT.add(changes.get(new_key, 0), Decimal(stored[key]))
+    return moved
 
 
 def positions_after(changes: Mapping[str, Decimal], previous: Iterable[str | None]) -> dict[str, str]:
@@ -86,30 +107,33 @@ def positions_after(changes: Mapping[str, Decimal], previous: Iterable[str | Non
     return {key: f"{EXACT.add(Decimal(value or 0), change):f}" for (key, change), value in pairs}
 
 
-def position_fields(positions: Mapping[tuple[int, int, int], int], instruments: Instruments) -> dict[str, str]:
+def position_fields(positions: Mapping[tuple[int, int, int], int], instruments: InstrumentTable) -> dict[str, str]:
     """Convert lots by session, account and instrument to quantities by `SESSION/SYMBOL`."""
-    totals: dict[str, Decimal] = defaultdict(Decimal)
-    for (session, _, instrument), lots in positions.items():
-        key = f"{session}/{instruments[instrument].symbol}"  # instruments from before logic version 7 may share one
-        totals[key] = EXACT.fma(instruments[instrument].lot_size, lots, totals[key])
-    return {key: f"{total:f}" for key, total in totals.items()}
+    held = ((session, instrument, lots) for (session, _, instrument), lots in positions.items())
+    return {key: f"{total:f}" for key, total in _by_symbol(held, instruments).items()}
 
 
-def instrument_fields(instruments: Instruments) -> dict[int, str]:
-    """Convert instruments to the fields of their hash."""
+def instrument_fields(instruments: Iterable[Instrument], retired: Mapping[int, int | None]) -> dict[int, str]:
+    """Convert instruments to the fields of their hash. Only a retired id has the key `successor`."""
     return {
-        one.id: json.dumps({"symbol": one.symbol, "tick_size": f"{one.tick_size:f}", "lot_size": f"{one.lot_size:f}"})
-        for one in instruments.values()
+        one.id: json.dumps(
+            {"symbol": one.symbol, "tick_size": f"{one.tick_size:f}", "lot_size": f"{one.lot_size:f}"}
+            | ({"successor": retired[one.id]} if one.id in retired else {})
+        )
+        for one in instruments
     }
 
 
-def parse_instruments(fields: Mapping[str, str]) -> dict[int, Instrument]:
+def parse_instruments(fields: Mapping[str, str]) -> InstrumentTable:
     """The inverse of `instrument_fields`."""
     terms = {int(number): json.loads(text) for number, text in fields.items()}
-    return {
-        number: Instrument(number, one["symbol"], Decimal(one["tick_size"]), Decimal(one["lot_size"]))
+    instruments = (
+        Instrument(number, one["symbol"], Decimal(one["tick_size"]), Decimal(one["lot_size"]))
         for number, one in terms.items()
-    }
+    )
+    return InstrumentTable(
+        instruments, {number: one["successor"] for number, one in terms.items() if "successor" in one}
+    )
 
 
 def _state_of(order_id: int, order: Order, instrument: Instrument) -> OrderState:

@@ -1,7 +1,8 @@
 """The interface between a sink's main loop and its store."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from types import MappingProxyType
 from typing import NamedTuple, Protocol, Self
 
 from seriatim.engine import Instrument
@@ -81,6 +82,8 @@ class Baseline(NamedTuple):
     orders: list[LiveOrder]
     positions: dict[tuple[int, int, int], int] | None
     """Lots by session, account and instrument. None if the log begins at a snapshot that has no positions."""
+    retired: Mapping[int, int | None] = MappingProxyType({})
+    """The retired instrument ids, each with its successor, or None if it was delisted."""
 
 
 class Store(Protocol):

@@ -29,6 +29,7 @@ from seriatim.tools.options.market_source import (
     IDLE_S,
     MarketView,
     check_one_source,
+    is_named,
     market_source_options,
     market_view,
     past_books,
@@ -96,14 +97,14 @@ def command(
     with stop_signals() as stopped, market_view(stopped=stopped, **source) as market:
         if stopped.is_set():
             return
-        instruments = resolve_instruments(market.books, instruments)
+        names, instruments = instruments, resolve_instruments(market.books, instruments)
         if as_json:
             print_books(market.books, instruments or market.books.instruments, depth)
             while not once and not stopped.is_set():
                 changed = np.unique(market.poll()["instrument"]).tolist()
                 print_books(
                     market.books,
-                    [instrument for instrument in changed if not instruments or instrument in instruments],
+                    [instrument for instrument in changed if not names or is_named(market.books, instrument, names)],
                     depth,
                 )
                 if not changed:
@@ -111,7 +112,7 @@ def command(
         elif once:
             console.print(render_books(market.books, instruments, depth))
         else:
-            follow(market, instruments, depth, stopped)
+            follow(market, names, depth, stopped)
 
 
 def journal_books(journal: Path, key_file: Path | None, at: Moment | None) -> tuple[Books, PastMoment | None]:
@@ -139,11 +140,11 @@ def day_volume(books: Books, instrument: int, moment: PastMoment | None) -> tupl
     return stats.volume, stats.trades
 
 
-def follow(market: MarketView, instruments: tuple[int, ...], depth: int, stopped: Event) -> None:
+def follow(market: MarketView, names: tuple[int, ...], depth: int, stopped: Event) -> None:
     """Redraw the books until stopped."""
     with Live(console=console, auto_refresh=False) as live:
         while not stopped.is_set():
-            live.update(render_books(market.books, instruments, depth), refresh=True)
+            live.update(render_books(market.books, resolve_instruments(market.books, names), depth), refresh=True)
             next_refresh = time.monotonic() + REFRESH_S
             while time.monotonic() < next_refresh and not stopped.is_set():
                 if not len(market.poll()):

@@ -27,10 +27,11 @@ class _NodeWithoutTimers(Node):
 
 
 def replayed_instruments(journal: Path, key: bytes) -> tuple[State, tuple[InstrumentSettings, ...]]:
-    """The state and the instruments at a journal's end. Raises as a node's recovery."""
+    """The state and the listed instruments at a journal's end. Raises as a node's recovery."""
     replica, _ = recover_replica(NodeConfig(journal=journal, key=key), None)
     with replica:
-        return replica.state, tuple(venue_settings(replica).engine.instruments)
+        engine = venue_settings(replica).engine
+        return replica.state, tuple(each for each in engine.instruments if each.terms.id not in engine.retired)
 
 
 def open_generation(journal: Path, key: bytes, aeron_dir: Path, *, halt: bool) -> State:

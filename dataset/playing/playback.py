@@ -15,7 +15,7 @@ from seriatim.client import Client, administer
 from seriatim.dataset.playing.targets import find_targets
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.times import SECOND_NS
-from seriatim.engine import COMMAND, CancelOrder, EventKind, InstrumentTable, MassCancel, instrument_of
+from seriatim.engine import COMMAND, CancelOrder, EventKind, InstrumentTable, MassCancel
 from seriatim.engine.reasons import reject_text
 from seriatim.errors import CommandRejected, ConfigError, NoAnswer, SeriatimError
 from seriatim.schemas import MassCancelResponse, RejectReason, SetPhase
@@ -47,7 +47,7 @@ class Playback:
     ) -> None:
         self._source, self._client, self._speed, self._on_progress = source, client, speed, on_progress
         with source.replica_at(source.last_seq) as replica:
-            table = InstrumentTable(map(instrument_of, replica.instruments()))
+            table = _playable(source, InstrumentTable.from_terms(replica.instruments()), symbols)
         self._instruments = [table[symbol] for symbol in dict.fromkeys(symbols)] or list(table)
         if not self._instruments:
             raise ConfigError(f"{source.folder} has no instrument, so there is nothing to play")
@@ -223,3 +223,16 @@ class Playback:
             "lag_max_s": round(self._lag_max_s, 4),
             "seconds": round(time.monotonic() - self._start[1], 3) if self._start else 0,
         }
+
+
+def _playable(source: JournalRange, table: InstrumentTable, symbols: Sequence[str]) -> InstrumentTable:
+    """The instruments that are listed at any time in the range. Raises ConfigError if a wanted one is amended in it."""
+    if not table.retired:
+        return table
+    with source.replica_at(source.first_seq - 1) as replica:
+        earlier = InstrumentTable.from_terms(replica.instruments()).retired
+    retired = [table[each] for each in table.retired if each not in earlier]
+    for terms in retired:
+        if table.retired[terms.id] is not None and (not symbols or terms.symbol in symbols):
+            raise ConfigError(f"{terms.symbol} is amended in this range: play each part, with --until and --since")
+    return InstrumentTable([*table, *retired])

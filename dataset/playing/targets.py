@@ -9,13 +9,19 @@ import numpy as np
 
 from seriatim.client import Client, administer
 from seriatim.client._instruments import instruments
-from seriatim.engine import TERMS, Instrument, instrument_of
+from seriatim.engine import TERMS, Instrument, ListingStatus, instrument_of
 from seriatim.errors import CommandRejected, ConfigError, NoRecorder
 from seriatim.schemas import RejectReason
 
 PROBED_IDS = 64
 """Ids to try for a new instrument. Without a recorder, only a rejected definition shows that an id is in use."""
 INSTRUMENTS_MAX = 1 << 20
+IN_USE = (
+    RejectReason.INSTRUMENT_EXISTS,
+    RejectReason.DUPLICATE_SYMBOL,
+    RejectReason.INSTRUMENT_AMENDED,
+    RejectReason.INSTRUMENT_DELISTED,
+)
 
 
 class Target(NamedTuple):
@@ -36,7 +42,7 @@ def find_targets(client: Client, recorded: list[Instrument]) -> dict[int, Target
         rows = instruments(client.config)
     except NoRecorder:
         rows = np.zeros(0, TERMS)
-    existing = {row["symbol"].decode(): row for row in rows[::-1]}
+    existing = {row["symbol"].decode(): row for row in rows[::-1] if row["status"] == ListingStatus.LISTED}
     taken, targets = set(rows["id"].tolist()), {}
     for terms in recorded:
         if (row := existing.pop(terms.symbol, None)) is None:
@@ -59,7 +65,7 @@ def _define(client: Client, terms: Instrument, taken: set[int]) -> int:
         try:
             administer(client, replace(terms, id=instrument))
         except CommandRejected as error:
-            if error.reason not in (RejectReason.INSTRUMENT_EXISTS, RejectReason.DUPLICATE_SYMBOL):
+            if error.reason not in IN_USE:
                 advice = "play as a user with the role administer, or define it first and run a recorder"
                 raise ConfigError(f"{terms.symbol}: {error}; {advice}") from None
         else:

@@ -109,6 +109,8 @@ pub fn command_name(template: u16) -> &'static str {
         open_epoch_codec, tick_codec, logoff_codec, query_outcome_codec, assign_to_user_codec, grant_sessions_codec,
         list_user_codec, define_instrument_codec, set_instrument_rules_codec, set_phase_codec, schedule_phase_codec,
         clear_schedule_codec, bust_trade_codec, set_limits_codec, set_position_codec, set_kill_switch_codec,
+        draft_calendar_offset_codec, draft_calendar_phase_codec, set_calendar_codec, assign_calendar_codec,
+        amend_instrument_codec, delist_instrument_codec,
         set_halt_codec, set_user_status_codec
     }
 }

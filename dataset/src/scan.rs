@@ -108,16 +108,23 @@ impl Scan {
     pub fn apply(&mut self, frame: &SequencedFrame, replica: &Replica) {
         self.output.identities.apply(&frame.command, replica);
         match replica.events().first() {
-            Some(Event::InstrumentDefined(defined)) => {
-                self.table.flush(&mut self.output); // earlier rows must not get the new symbol
-                self.output.listings.add(&defined.instrument);
-            }
+            Some(Event::InstrumentDefined(_) | Event::Administered(_)) => self.add_listings(replica.events()),
             Some(Event::TradeBusted(bust)) if frame.seq >= self.first_seq && bust.trade_id <= self.unseen_trade_id => {
                 self.has_unseen_bust |= [bust.first, bust.second].iter().any(|it| may_be_named(it.session, replica));
             }
             _ => {}
         }
         self.table.apply(frame, replica, (frame.seq >= self.first_seq).then_some(&mut self.output));
+    }
+
+    #[cold]
+    fn add_listings(&mut self, events: &[Event]) {
+        for event in events {
+            if let Event::InstrumentDefined(defined) = event {
+                self.table.flush(&mut self.output); // earlier rows must not get the new symbol
+                self.output.listings.add(&defined.instrument);
+            }
+        }
     }
 
     /// Adds the rows that depend on the replica's final state.

@@ -17,8 +17,9 @@ def define(state: EngineState, session: int, terms: Instrument) -> None:
     """Define an instrument, or confirm an existing definition with the same terms."""
     check(is_valid_instrument(terms), RejectReason.INVALID_INSTRUMENT)
     if terms.id not in state.books and state.logic_version >= 7:
-        check(all(book.terms.symbol != terms.symbol for book in state.books.values()), RejectReason.DUPLICATE_SYMBOL)
-    book = state.books.setdefault(terms.id, Book(terms, SetInstrumentRules(instrument=terms.id)))
+        check(terms.symbol not in state.listed().values(), RejectReason.DUPLICATE_SYMBOL)
+    state.books.setdefault(terms.id, Book(terms, SetInstrumentRules(instrument=terms.id)))
+    book = state.listed_book(terms.id)
     sizes_equal = (book.terms.tick_size, book.terms.lot_size) == (terms.tick_size, terms.lot_size)
     sizes_match = sizes_of(book.terms) == sizes_of(terms) or (sizes_equal and state.logic_version >= 5)
     check(sizes_match and book.terms.symbol == terms.symbol, RejectReason.INSTRUMENT_EXISTS)
@@ -27,7 +28,7 @@ def define(state: EngineState, session: int, terms: Instrument) -> None:
 
 def set_rules(state: EngineState, session: int, rules: SetInstrumentRules) -> None:
     """Replace all rules of an instrument."""
-    book = state.book(rules.instrument)
+    book = state.listed_book(rules.instrument)
     check(is_valid_rules(rules), RejectReason.INVALID_RULES)
     book.rules = rules
     state.emit(Administered(61, rules.instrument, session))  # template id of SetInstrumentRules

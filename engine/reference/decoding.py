@@ -4,12 +4,15 @@ import struct
 from collections.abc import Callable
 from typing import Any
 
+from seriatim.engine.calendar_commands import AssignCalendar, DraftCalendarOffset, DraftCalendarPhase, SetCalendar
 from seriatim.engine.commands import (
+    AmendInstrument,
     BustTrade,
     CancelOrder,
     ClearSchedule,
     Command,
     ConfigureSession,
+    DelistInstrument,
     MassCancel,
     NewOrder,
     ReduceOrder,
@@ -25,6 +28,7 @@ from seriatim.engine.commands import (
 )
 from seriatim.engine.reference.nulls import without_nulls
 from seriatim.engine.state.rejection import check
+from seriatim.engine.state.timetable import name_of
 from seriatim.engine.state.validation import instrument
 from seriatim.schemas import RejectReason
 
@@ -56,7 +60,14 @@ LAYOUTS_FROM_V3 = LAYOUTS_FROM_V1 | {
     68: "<BIB",
 }
 LAYOUTS_FROM_V4 = LAYOUTS_FROM_V3 | {69: "<IB"}
-LAYOUTS_FROM_V7 = LAYOUTS_FROM_V4 | {110: "<QQIB", REPLACE_EXTENDED: "<QQQqqqqqqqIBBBBB", 112: "<16sIB"}
+LAYOUTS_FROM_V7 = LAYOUTS_FROM_V4 | {
+    110: "<QQIB",
+    REPLACE_EXTENDED: "<QQQqqqqqqqIBBBBB",
+    112: "<16sIB",
+    117: "<II16sqbqb",
+    118: "<I",
+}
+LAYOUTS_FROM_V7 |= {130: "<Ii", 131: "<IBIB", 132: "<16s48sI", 133: "<I16s"}
 
 
 def rules(instrument_id: int, *values: int) -> SetInstrumentRules:
@@ -127,6 +138,12 @@ BUILDERS: dict[int, Callable[..., Command]] = {
     110: cancel_extended,
     REPLACE_EXTENDED: replace_extended,
     112: lambda user, session, action: SetUserStatus(action, user.rstrip(b"\0").decode("latin-1"), session),
+    130: DraftCalendarOffset,
+    131: DraftCalendarPhase,
+    132: lambda calendar, zone, entries: SetCalendar(name_of(calendar), name_of(zone), entries),
+    133: lambda instrument_id, calendar: AssignCalendar(instrument_id, name_of(calendar)),
+    117: lambda instrument_id, *terms: AmendInstrument(instrument_id, instrument(*terms)),
+    118: DelistInstrument,
 }
 """By template id: builds the command from the message's fields, in wire order."""
 

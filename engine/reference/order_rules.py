@@ -2,7 +2,7 @@
 
 from seriatim.engine.reference.matching import collar, dry_run, within
 from seriatim.engine.state.engine_state import EngineState
-from seriatim.engine.state.enum_sets import CALL_PHASES, RESTING_TIMES_IN_FORCE
+from seriatim.engine.state.enum_sets import AUCTION_ONLY, CALL_PHASES, RESTING_TIMES_IN_FORCE
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.rejection import check
 from seriatim.schemas import OrdType, RejectReason, TradingPhase
@@ -10,7 +10,7 @@ from seriatim.schemas import OrdType, RejectReason, TradingPhase
 
 def check_phase(state: EngineState, order: Order, *, new: bool) -> None:
     """Reject all orders while closed or halted, and new immediate orders outside continuous trading."""
-    book = state.books[order.instrument]
+    book = state.listed_book(order.instrument)
     check(book.phase != TradingPhase.HALT or state.logic_version < 5, RejectReason.HALTED)
     immediate = (
         order.ord_type == OrdType.MARKET
@@ -19,6 +19,7 @@ def check_phase(state: EngineState, order: Order, *, new: bool) -> None:
     )
     is_allowed = book.phase == TradingPhase.CONTINUOUS or (book.phase in CALL_PHASES and not (new and immediate))
     check(is_allowed, RejectReason.WRONG_PHASE)
+    check(book.phase in AUCTION_ONLY.get(order.time_in_force, {book.phase}), RejectReason.WRONG_PHASE)
 
 
 def check_rules(state: EngineState, order: Order) -> None:

@@ -5,10 +5,11 @@ from dataclasses import dataclass, field
 from seriatim.engine.commands import ClearSchedule, SchedulePhase, SetHalt, SetPhase
 from seriatim.engine.events import Administered, PhaseChanged
 from seriatim.engine.reference.auction import uncross
+from seriatim.engine.reference.calendars import take_elapsed
 from seriatim.engine.reference.cancelling import EndOfDayTask
 from seriatim.engine.reference.stops import StopCascadeTask
 from seriatim.engine.state.engine_state import EngineState, ScheduleEntry
-from seriatim.engine.state.enum_sets import AUCTIONS, is_member
+from seriatim.engine.state.enum_sets import AUCTION_ONLY, AUCTIONS, is_member
 from seriatim.engine.state.limits import SCHEDULE_INTERVAL_MIN_NS, SCHEDULE_MAX, TIME_MAX
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.task import Task, start_task
@@ -29,7 +30,7 @@ class InstrumentTask(Task):
     """Instruments to skip, because a newer command has changed them."""
 
     def find(self, state: EngineState) -> int | None:
-        selected = list(state.books) if self.only is None else [self.only]
+        selected = list(state.listed()) if self.only is None else [self.only]
         return min((instrument for instrument in selected if instrument > self.cursor), default=None)
 
     def step(self, state: EngineState, subject: int) -> None:
@@ -79,9 +80,9 @@ def set_halt(state: EngineState, session: int, command: SetHalt) -> None:
 def start_change(state: EngineState, change: InstrumentTask) -> None:
     """Start a change. From logic version 4 on, a change of one instrument supersedes a pending change of all."""
     if change.only is None:
-        check(len(state.books) > 0, RejectReason.UNKNOWN_INSTRUMENT)
+        check(len(state.listed()) > 0, RejectReason.UNKNOWN_INSTRUMENT)
     else:
-        state.book(change.only)  # rejects an unknown instrument
+        state.listed_book(change.only)  # rejects an unknown instrument
         if state.logic_version >= 4:
             supersede(state, change.only, type(change))
     start_task(state, change)
@@ -121,6 +122,9 @@ def enter_phase(state: EngineState, instrument: int, phase: TradingPhase, sessio
         uncross(state, instrument, session)
     book.phase = phase
     state.emit(PhaseChanged(instrument, phase, session))
+    for time_in_force, phases in AUCTION_ONLY.items():
+        if phase not in (old_phase, TradingPhase.HALT) and (ends_auction or phase not in phases):
+            start_task(state, EndOfDayTask(instrument, state.last_order_id, time_in_force))
     if phase != old_phase and phase == TradingPhase.CLOSED:
         start_task(state, EndOfDayTask(instrument, state.last_order_id))
     if phase != old_phase and phase == TradingPhase.CONTINUOUS:
@@ -129,7 +133,7 @@ def enter_phase(state: EngineState, instrument: int, phase: TradingPhase, sessio
 
 def schedule_phase(state: EngineState, session: int, command: SchedulePhase) -> None:
     """Schedule a one-off or repeating phase change."""
-    book = state.book(command.instrument)
+    book = state.listed_book(command.instrument)
     valid = (
         is_member(command.phase, TradingPhase)
         and command.time_ns > state.now_ns
@@ -146,7 +150,7 @@ def schedule_phase(state: EngineState, session: int, command: SchedulePhase) -> 
 
 def clear_schedule(state: EngineState, session: int, command: ClearSchedule) -> None:
     """Clear the schedule of an instrument."""
-    state.book(command.instrument).schedule.clear()
+    state.listed_book(command.instrument).schedule.clear()
     state.emit(Administered(64, command.instrument, session))  # template id of ClearSchedule
 
 
@@ -154,6 +158,13 @@ def next_entry(state: EngineState) -> tuple[int, ScheduleEntry] | None:
     """Return the earliest schedule entry of all instruments, with its instrument."""
     entries = [(instrument, entry) for instrument, book in state.books.items() for entry in book.schedule]
     return min(entries, key=lambda pair: (pair[1].time_ns, pair[0], pair[1].index), default=None)
+
+
+def next_change(state: EngineState) -> tuple[int, int] | None:
+    """Return the time and instrument of the earliest phase change, by schedule or by calendar."""
+    times = [(entry.time_ns, instrument) for instrument, book in state.books.items() for entry in book.schedule]
+    times += [(book.calendar_due_ns, instrument) for instrument, book in state.books.items() if book.calendar]
+    return min(times, default=None)
 
 
 def follow_schedule(state: EngineState, instrument: int, entry: ScheduleEntry) -> None:
@@ -173,6 +184,8 @@ def enter_scheduled(state: EngineState, instrument: int) -> None:
         for entry in due_entries
         for time_ns in (entry.time_ns, latest_occurrence(state, entry))
     }
+    changes = take_elapsed(state, book)  # negative indexes, so that the instrument's own schedule wins a tie
+    times |= {(time_ns, index, phase) for index, (time_ns, phase) in enumerate(changes, -len(changes))}
     *missed, (_, _, phase) = sorted(times)
     for entry in due_entries:
         advance_entry(state, instrument, entry)

@@ -37,13 +37,15 @@ def set_limits(state: EngineState, session: int, limits: SetLimits) -> None:
 
 def set_position(state: EngineState, session: int, command: SetPosition) -> None:
     """Overwrite a position with one that is known from elsewhere."""
-    state.book(command.instrument)  # rejects an unknown instrument
+    book = state.listed_book(command.instrument)
     check_scope(command.scope, command.id)
     check(abs(command.position) <= POSITION_MAX, RejectReason.INVALID_LIMITS)
     risk = entry(state, command.scope, command.id)
+    for terms in (*book.earlier, book.terms):
+        risk.positions.pop(terms.id, None)
+        for counters in risk.counters.values():
+            counters.traded.pop(terms.id, None)
     risk.positions[command.instrument] = command.position
-    for counters in risk.counters.values():
-        counters.traded.pop(command.instrument, None)
     state.emit(Administered(67, command.id, session))  # template id of SetPosition
 
 

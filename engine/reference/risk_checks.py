@@ -1,7 +1,9 @@
 """Checks a new or amended order against the risk limits of its session and account."""
 
 from seriatim.engine.reference.order_rules import check_maxima, cost
-from seriatim.engine.state.engine_state import EngineState, RiskCounters, RiskEntry
+from seriatim.engine.state.conversion import convert_maximum, ratios
+from seriatim.engine.state.engine_state import Book, EngineState, RiskCounters, RiskEntry
+from seriatim.engine.state.limits import VALUE_MAX
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.rejection import check
 from seriatim.schemas import RejectReason, RiskScope, Side
@@ -21,7 +23,7 @@ def exceeds_value_limit(state: EngineState, taker: Order) -> bool:
     """Return True if, from logic version 5 on, a triggered stop market order would exceed a maximum order value."""
     keys = (RiskScope.SESSION, taker.session), (RiskScope.ACCOUNT, taker.account)
     maxima = [state.books[taker.instrument].rules.order_value_max]
-    maxima += [state.risks[key].order_value_max for key in keys if key in state.risks]
+    maxima += [_maxima(state.books[taker.instrument], state.risks[key])[1] for key in keys if key in state.risks]
     return state.logic_version >= 5 and any(maximum is not None and cost(state, taker) > maximum for maximum in maxima)
 
 
@@ -30,15 +32,29 @@ def _check(state: EngineState, risk: RiskEntry | None, user: str, owned: list[Or
         return
     check(not risk.killed, RejectReason.KILLED)
     _check_rate(state, risk, risk.counters[user])
-    check_maxima(state, proposed, risk.order_quantity_max, risk.order_value_max)
+    book = state.books[proposed.instrument]
+    check_maxima(state, proposed, *_maxima(book, risk))
     adds_open_order = proposed.order_id == 0 and proposed.needs_slot
     fits = risk.open_orders_max is None or not adds_open_order or len(owned) + 1 <= risk.open_orders_max
     check(fits, RejectReason.TOO_MANY_OPEN_ORDERS)
     same_side = [order for order in owned if (order.instrument, order.side) == (proposed.instrument, proposed.side)]
-    position = risk.all_positions(user).get(proposed.instrument, 0)
+    positions = risk.all_positions(user)
+    position = positions.get(proposed.instrument, 0)
+    position += sum(positions.get(old.id, 0) * ratios(old, book.terms)[1] for old in book.earlier)
     exposure = position if proposed.side == Side.BUY else -position
     exposure += sum(order.leaves for order in same_side) + proposed.leaves
+    if book.earlier:
+        exposure *= ratios(book.terms, book.earlier[0])[1]
     check(risk.position_max is None or exposure <= risk.position_max, RejectReason.POSITION_ABOVE_MAXIMUM)
+
+
+def _maxima(book: Book, risk: RiskEntry) -> tuple[int | None, int | None]:
+    """Return the maximum order quantity and value. Limits count in the sizes of an instrument's first listing."""
+    quantity, value = risk.order_quantity_max, risk.order_value_max
+    if not book.earlier:
+        return quantity, value
+    ticks, lots = ratios(book.earlier[0], book.terms)
+    return convert_maximum(quantity, lots, VALUE_MAX), convert_maximum(value, ticks * lots, VALUE_MAX)
 
 
 def _check_rate(state: EngineState, risk: RiskEntry, counters: RiskCounters) -> None:

@@ -10,8 +10,10 @@ use crate::protocol::event::Event;
 use crate::protocol::event_sink::EventSink;
 use crate::protocol::hash;
 use crate::venue::busts::Busts;
+use crate::venue::calendars::Calendars;
 use crate::venue::grace_periods::GracePeriods;
 use crate::venue::instrument_rules::InstrumentRules;
+use crate::venue::life_cycles::LifeCycles;
 use crate::venue::phases::Phases;
 use crate::venue::risk::Risk;
 use crate::venue::schedule::Schedule;
@@ -38,7 +40,9 @@ pub struct Engine {
     pub(crate) busts: Busts,
     pub(crate) phases: Phases,
     pub(crate) schedule: Schedule,
+    pub(crate) calendars: Calendars,
     pub(crate) instrument_rules: InstrumentRules,
+    pub(crate) life_cycles: LifeCycles,
     pub(crate) risk: Risk,
     pub(crate) grace_periods: GracePeriods,
     pub(crate) users: Users,
@@ -73,7 +77,9 @@ impl Engine {
             busts: Busts::default(),
             phases: Phases::default(),
             schedule: Schedule::default(),
+            calendars: Calendars::default(),
             instrument_rules: InstrumentRules::default(),
+            life_cycles: LifeCycles::default(),
             risk: Risk::default(),
             grace_periods: GracePeriods::default(),
             users: Users::default(),

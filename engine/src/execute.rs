@@ -4,8 +4,8 @@
 use crate::book::prefetcher::LOOKAHEAD;
 use crate::engine::Engine;
 use crate::logic::{
-    GENERATIONS, GRACE_PERIODS, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING, OWNERSHIP, USER_STATUS,
-    VENUE_CONTROLS,
+    GENERATIONS, GRACE_PERIODS, LIFE_CYCLES, LOGIC_VERSION, LOGIC_VERSION_MIN, ORDER_ADDRESSING, OWNERSHIP,
+    USER_STATUS, VENUE_CONTROLS,
 };
 use crate::protocol::command::{CancelOrder, Command, PrefetchHint};
 use crate::protocol::decode::{Rejection, decode, decode_cancel};
@@ -22,6 +22,8 @@ impl Engine {
         let is_known = (LOGIC_VERSION_MIN..=LOGIC_VERSION).contains(&version);
         let supports_statuses = version >= USER_STATUS || self.statuses.is_empty() && !self.users.has_tenants();
         let supports_state = supports_statuses && (version >= GENERATIONS || self.trades.skipped.is_empty());
+        let supports_state = supports_state && (version >= crate::logic::CALENDARS || self.calendars.is_empty());
+        let supports_state = supports_state && (version >= LIFE_CYCLES || self.life_cycles.is_empty());
         let is_allowed = is_known && supports_state && (version >= OWNERSHIP || self.users.sessions().is_empty());
         if is_allowed {
             self.reset_ownership(version);
@@ -130,6 +132,9 @@ impl Engine {
             Command::SetUserStatus(_) if self.logic_version < USER_STATUS => {
                 return self.reject(session, &Rejection::unknown(command.template()), events);
             }
+            Command::AmendInstrument(_) | Command::DelistInstrument(_) if self.logic_version < LIFE_CYCLES => {
+                return self.reject(session, &Rejection::unknown(command.template()), events);
+            }
             other if self.logic_version < VENUE_CONTROLS => {
                 return self.reject(session, &Rejection::unknown(other.template()), events);
             }
@@ -202,10 +207,13 @@ impl Engine {
             Command::ReplaceExtended(replace) => self.replace_extended(session, replace, events),
             Command::ConfigureSession(options) => self.configure_session(session, options, events),
             Command::SetInstrumentRules(rules) => self.set_instrument_rules(session, rules, events),
+            Command::AmendInstrument(amend) => self.amend_instrument(session, amend, events),
+            Command::DelistInstrument(delist) => self.delist_instrument(session, delist, events),
             Command::SetPhase(set) => self.set_phase(session, set, events),
             Command::SetHalt(set) => self.set_halt(session, set, events),
             Command::SchedulePhase(entry) => self.schedule_phase(session, entry, events),
             Command::ClearSchedule(clear) => self.clear_schedule(session, clear, events),
+            Command::Calendar(command) => self.apply_calendar_command(session, command, events),
             Command::BustTrade(bust) => self.bust_trade(session, bust, events),
             Command::SetLimits(limits) => self.set_limits(session, limits, events),
             Command::SetPosition(position) => self.set_position(session, position, events),

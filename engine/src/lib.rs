@@ -35,5 +35,6 @@ pub use protocol::trailer::trailer;
 pub use protocol::{command, event, hash, message, rows};
 pub use queue::{QueuePosition, QueuedOrder};
 pub use recent_trades::RecentTrade;
+pub use venue::life_cycles::ListingStatus;
 pub use venue::statuses::UserStatus;
 pub use venue::users::{OPERATOR, UserName};

@@ -19,6 +19,13 @@ pub const INSTRUMENTS_MAX: u32 = 1 << 20;
 /// Largest absolute exponent of tick and lot sizes, so that a size is exact in an i128 of 10^-18 units.
 pub const EXPONENT_MAX: i8 = 18;
 
+/// Maximum amendments of one instrument. A position limit is checked against the positions under all of its ids.
+pub const AMENDMENTS_MAX: usize = 255;
+
+/// Largest multiple that any tick size of one instrument may be of their greatest common divisor; likewise for its lot
+/// sizes. A maximum order value is then converted exactly in an i128.
+pub const SIZE_MULTIPLE_MAX: i128 = 1_000_000_000;
+
 /// Width of a price key in bits. Ladders mirror bids within this width.
 pub const PRICE_BITS: u32 = 42;
 
@@ -37,6 +44,15 @@ pub const ICEBERG_SLICES_MAX: i64 = 1_000;
 
 /// Maximum schedule entries per instrument: six phases for each of seven days, plus exceptions.
 pub const SCHEDULE_MAX: usize = 64;
+
+/// Maximum number of trading calendars: one for each market segment of a large exchange group.
+pub const CALENDARS_MAX: usize = 256;
+
+/// Maximum entries per calendar: a century of clock changes, holidays and half days.
+pub const CALENDAR_ENTRIES_MAX: usize = 4_096;
+
+/// Latest date in a calendar, in days since 1970: the last that a timestamp can reach.
+pub const CALENDAR_DATE_MAX: u32 = 106_751;
 
 /// Shortest repeat interval of a schedule entry. Ticks come only a few times per second.
 pub const SCHEDULE_INTERVAL_MIN_NS: i64 = 1_000_000_000;

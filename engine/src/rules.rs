@@ -6,6 +6,7 @@
 
 mod addressing;
 mod busts;
+mod calendars;
 mod changes;
 pub(crate) mod check;
 mod controls;
@@ -14,6 +15,7 @@ mod expiry;
 mod instrument_rules;
 mod instruments;
 mod kill_switch;
+mod life_cycle;
 mod limits;
 mod mass_cancel;
 mod orders;

@@ -2,12 +2,15 @@
 //! unfinished tasks. The logic that uses it is in `rules`.
 
 pub mod busts;
+pub mod calendars;
 pub mod grace_periods;
 pub mod instrument_rules;
+pub mod life_cycles;
 pub mod phases;
 pub mod risk;
 pub mod schedule;
 pub mod statuses;
 pub mod tasks;
+pub mod timetable;
 pub mod trades;
 pub mod users;

@@ -9,6 +9,7 @@ from seriatim.engine.state.limits import TIME_MAX
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.task import Task
+from seriatim.engine.state.timetable import Timetable
 from seriatim.schemas import AssignedKind, RejectReason, RiskScope, Side, TradingPhase
 
 
@@ -36,6 +37,11 @@ class Book:
     last: int | None = None
     """Price of the latest trade."""
     schedule: list[ScheduleEntry] = field(default_factory=list)
+    earlier: tuple[Instrument, ...] = ()
+    """The instrument's terms before its amendments, oldest first."""
+    calendar: str = ""
+    calendar_due_ns: int = 0
+    """With a calendar, the time at which the instrument next takes its phase."""
 
     @property
     def reference(self) -> int | None:
@@ -162,6 +168,8 @@ class EngineState:
     """The last trade id, assigned or skipped; `trades` needs to hold only the trades that can be busted."""
     skipped_trade_ids: list[range] = field(default_factory=list)
     books: dict[int, Book] = field(default_factory=dict)
+    retired: dict[int, int | None] = field(default_factory=dict)
+    """The retired instrument ids, each with its successor, or None if it was delisted."""
     live: dict[tuple[int, int], Order] = field(default_factory=dict)
     """Live orders by session and client order id."""
     trades: list[Trade] = field(default_factory=list)
@@ -173,6 +181,9 @@ class EngineState:
     statuses: dict[str, UserStatus] = field(default_factory=dict)
     """Statuses other than the default, by user or tenant."""
     assigned: list[Assignment] = field(default_factory=list)
+    calendars: dict[str, Timetable] = field(default_factory=dict)
+    calendar_draft: dict[int, Timetable] = field(default_factory=dict)
+    """At most one draft, by the session that started it."""
     tasks: list[Task] = field(default_factory=list)
     """Unfinished tasks, oldest first."""
     started: list[Task] = field(default_factory=list)
@@ -184,6 +195,16 @@ class EngineState:
         check(instrument in self.books, RejectReason.UNKNOWN_INSTRUMENT)
         assert instrument is not None, "None is never a key"
         return self.books[instrument]
+
+    def listed_book(self, instrument: int) -> Book:
+        """Return an instrument's book, or reject the command if its id is not defined or is retired."""
+        check(self.retired.get(instrument) is None, RejectReason.INSTRUMENT_AMENDED)
+        check(instrument not in self.retired, RejectReason.INSTRUMENT_DELISTED)
+        return self.book(instrument)
+
+    def listed(self) -> dict[int, str]:
+        """Return the symbols of the instruments that are not retired, by id."""
+        return {number: book.terms.symbol for number, book in self.books.items() if number not in self.retired}
 
     def user(self, session: int) -> str:
         """Return the session's user or tenant; "" for the operator."""

@@ -13,11 +13,20 @@ ORDERS_RESERVED = 64
 """A divisor: 1/64 of the capacity for live orders is reserved for the operator."""
 INSTRUMENTS_MAX = 2**20
 EXPONENT_MAX = 18
+AMENDMENTS_MAX = 255
+SIZE_MULTIPLE_MAX = 10**9
+"""Largest multiple that one instrument's tick sizes, or its lot sizes, may be of their greatest common divisor."""
 TIME_MAX = 2**63 - 1
 
 FRAME_STEPS_MAX = 256
 """Maximum number of task steps per frame."""
 ICEBERG_SLICES_MAX = 1_000
+CALENDARS_MAX = 256
+"""Maximum number of trading calendars."""
+CALENDAR_ENTRIES_MAX = 4_096
+"""Maximum number of offsets and phase changes per calendar."""
+CALENDAR_DATE_MAX = 106_751
+"""Latest date in a calendar, in days since 1970."""
 SCHEDULE_MAX = 64
 """Maximum number of schedule entries per instrument."""
 SCHEDULE_INTERVAL_MIN_NS = 1_000_000_000

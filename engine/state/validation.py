@@ -1,10 +1,13 @@
 """Stateless validation of instrument terms and rules, and of the limits of sessions and accounts."""
 
+import math
 from decimal import Decimal
+from fractions import Fraction
 
 from seriatim.engine.commands import ConfigureSession, Instrument, SetInstrumentRules, SetLimits
 from seriatim.engine.sizes import size_parts
 from seriatim.engine.state.limits import (
+    AMENDMENTS_MAX,
     EXPONENT_MAX,
     GRACE_MAX_NS,
     INSTRUMENTS_MAX,
@@ -12,6 +15,7 @@ from seriatim.engine.state.limits import (
     QUANTITY_MAX,
     RATE_INTERVAL_MAX_NS,
     RATE_INTERVAL_MIN_NS,
+    SIZE_MULTIPLE_MAX,
     VALUE_MAX,
 )
 from seriatim.schemas import CancelOn, RiskScope, TradingPhase
@@ -35,6 +39,14 @@ def is_valid_instrument(terms: Instrument) -> bool:
         and all("!" <= letter <= "~" for letter in terms.symbol)
         and all(mantissa > 0 and abs(exponent) <= EXPONENT_MAX for mantissa, exponent in sizes_of(terms))
     )
+
+
+def is_valid_amendment(*revisions: Instrument) -> bool:
+    """Return True if an instrument that has had all but the last of these terms may continue with the last."""
+    ticks = [int(Fraction(terms.tick_size) * 10**EXPONENT_MAX) for terms in revisions]
+    lots = [int(Fraction(terms.lot_size) * 10**EXPONENT_MAX) for terms in revisions]
+    are_close = all(max(sizes) <= SIZE_MULTIPLE_MAX * math.gcd(*sizes) for sizes in (ticks, lots))
+    return are_close and revisions[-2].id < revisions[-1].id and len(revisions) <= AMENDMENTS_MAX + 1
 
 
 def sizes_of(terms: Instrument) -> list[tuple[int, int]]:
@@ -77,6 +89,8 @@ def is_valid_session_config(config: ConfigureSession, logic_version: int) -> boo
     """Return True if the session's configuration is valid. A grace period requires cancel-on-disconnect."""
     has_grace = config.grace_ns is not None
     known = CANCEL_ON_KNOWN | (int(CancelOn.UNCONFIRMED_LOGON) if has_grace and logic_version >= 7 else 0)
+    if logic_version >= 7 and config.cancel_on & CANCEL_ON_KNOWN:
+        known |= int(CancelOn.KEEP_GOOD_TILL)
     return config.cancel_on & ~known == 0 and (
         not has_grace or (in_range(config.grace_ns, GRACE_MAX_NS) and config.cancel_on & CancelOn.DISCONNECT != 0)
     )

@@ -10,12 +10,11 @@ take over.
 
 import math
 import os
-import secrets
 import threading
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Self
 
@@ -26,18 +25,23 @@ from seriatim._transport.recorder_connection import RecorderConnectionPool, reco
 from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import instruments
 from seriatim.client._native_link import link_settings
-from seriatim.config import IPC, check_settings
+from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
-from seriatim.gateways.fix.admission import Admit, Logon, NotAdmitted, admission
+from seriatim.gateways.fix.admission import Admit, AdmittedClient, Logon, NotAdmitted, admission, claim_of
+from seriatim.gateways.fix.drop_copies import DropCopies
 from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLookup
 from seriatim.gateways.fix.message_file import MessageFile
 from seriatim.gateways.fix.metrics import GatewayMetrics
-from seriatim.gateways.fix.native_gateway import Admission, create_gateway
+from seriatim.gateways.fix.native_gateway import Admission, create_gateway, read_dictionaries
+from seriatim.gateways.fix.operations import Operations
+from seriatim.gateways.fix.session_list import SessionListQuery
 from seriatim.gateways.fix.session_queries import SessionQueries
-from seriatim.gateways.fix.settings import FixConfig
+from seriatim.gateways.fix.settings import RELOADABLE, FixConfig
 from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REFUSED, Entry, Status, now
 from seriatim.gateways.market_feed import MarketFeed
-from seriatim.gateways.settings import address_of, check_user, market_source, outage_timeout
+from seriatim.gateways.retirement_watch import RetirementWatch
+from seriatim.gateways.settings import address_of, check_gateway_reload, check_user, market_source, outage_timeout
+from seriatim.gateways.sockets import tls_pems
 from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.fix")
@@ -61,16 +65,6 @@ MARKET_RESTART_DELAY_S = 1.0
 NICENESS = 5
 
 
-@dataclass
-class _Client:
-    """An admitted connection."""
-
-    name: str
-    address: str
-    day: datetime | None
-    """Start of the trading day in which it was admitted; None without [hours]."""
-
-
 class FixGateway:
     """A FIX acceptor. Entering the context opens its ports, and `run` serves them.
 
@@ -80,19 +74,14 @@ class FixGateway:
     def __init__(self, config: FixConfig, *, admit: Admit | None = None) -> None:
         check_settings(config, FixConfig)
         self.config = config
-        is_local = config.venue.recorder is None and not config.venue.recorders and recorder_channel(config.venue)
-        self._recorder_config = replace(config.venue, recorder=IPC) if is_local else config.venue
-        """Settings for recorder queries. A recorder is required, so the gateway waits for it as long as for the
-        node.
-        """
         self._venue = config.venue
         """The settings of the native link, with the members that have joined."""
-        self._admit = admission(config) if admit is None else admit
+        self._custom_admit = admit
+        self._admit = admit or admission(config)
         self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
-        self._custom_dictionary_comp_ids = [
-            party.comp_id for party in config.counterparties if party.dictionary is not None
-        ]
-        self._clients: dict[int, _Client] = {}
+        self._dictionary_texts: list[str] = []
+        """The dictionaries that the native loops have."""
+        self._clients: dict[int, AdmittedClient] = {}
         self._subscribers: set[int] = set()
         self._recorder_pool = RecorderConnectionPool()
         self._pending_logons: dict[int, tuple[float, Logon]] = {}
@@ -111,7 +100,9 @@ class FixGateway:
             self._messages = None if file is None else MessageFile(file)
             if self._messages is not None:
                 stack.callback(self._messages.close)
+            dictionaries = read_dictionaries(self.config)
             self._gateway, self.ports, self.market_ports = create_gateway(self.config)
+            self._dictionaries = self._add_dictionaries(dictionaries)
             self._status = Status(self.ports, self.market_ports)
             stack.callback(self._status.remove)
             name = f"{address_of(self.config.listen[0])[0]}:{self.ports[0]}"
@@ -121,6 +112,10 @@ class FixGateway:
                 self._recorder_config, self._recorder_pool, self._gateway.deliver_instruments
             )
             self._queries = SessionQueries(self._recorder_config, self._recorder_pool, self._gateway)
+            self._drop_copies = DropCopies(self._gateway, self._query_sessions)
+            self.operations = Operations(
+                self._gateway, self._clients, lambda: self.config, self._query_sessions, self.run
+            )
             self._failure = ""
             self._market = MarketFeed(
                 market_source(self.config.market_channel, self.config.publishers, self.config.venue),
@@ -133,8 +128,71 @@ class FixGateway:
             for loop in self._loops:
                 loop.start()
             stack.callback(self._shut_down)
+            stack.callback(RetirementWatch(lambda: self._recorder_config, self._gateway.retire_instruments).close)
             self._stack = stack.pop_all()
         return self
+
+    @property
+    def _recorder_config(self) -> ClientConfig:
+        """Settings for recorder queries. A recorder is required, so the gateway waits for it as for the node."""
+        venue = self._venue
+        is_local = venue.recorder is None and not venue.recorders and recorder_channel(venue)
+        return replace(venue, recorder=IPC) if is_local else venue
+
+    def _query_sessions(self) -> SessionListQuery:
+        return SessionListQuery(self._recorder_config, self._recorder_pool, self._venue.reconnect_s)
+
+    def _add_dictionaries(self, texts: dict[str, str]) -> dict[str, int]:
+        """Pass the new ones to the native loops, and return the index of each by CompID."""
+        for text in texts.values():
+            if text not in self._dictionary_texts:
+                self._gateway.add_dictionary(text)
+                self._dictionary_texts.append(text)
+        return {comp_id: self._dictionary_texts.index(text) for comp_id, text in texts.items()}
+
+    def reopen_messages(self) -> None:
+        """Reopen the message log after a rotation. If that fails, the old file stays in use."""
+        try:
+            if self._messages is not None and (file := self.config.open_messages()) is not None:
+                self._messages.continue_in(file)
+        except ConfigError as error:
+            log.error("the message log was not reopened", error=str(error))
+
+    def reload(self, config: FixConfig) -> None:
+        """Adopt new clients, certificates and a new venue key, and close the connections that they no longer admit.
+
+        Call it in the thread that calls `run`, such as from `ended`. Raises ConfigError, and then changes nothing.
+        """
+        check_settings(config, FixConfig)
+        check_gateway_reload(self.config, config, RELOADABLE)
+        if self.config.counterparties and not config.counterparties and self._custom_admit is None:
+            raise ConfigError("without any [client.NAME], anyone could log on; keep one, with disabled = true")
+        dictionaries = self._add_dictionaries(read_dictionaries(config))
+        if config.tls is not None:
+            self._gateway.replace_tls(tls_pems(config.tls))
+        self.config, self._dictionaries = config, dictionaries
+        self._admit = self._custom_admit or admission(config)
+        self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
+        if config.venue.key != self._venue.key:
+            self._venue = replace(self._venue, key=config.venue.key)
+            self._update_routes()
+            self._lookup.set_config(self._recorder_config)
+            self._queries.set_config(self._recorder_config)
+        for client, admitted in self._clients.items():
+            if reason := self._revocation(admitted):
+                self._gateway.refuse(client, f"revoked by a reload: {reason}")
+
+    def _revocation(self, admitted: AdmittedClient) -> str:
+        """Return the reason for which the current settings would not admit a client as it is, if any."""
+        try:
+            rights = self._admit(admitted.logon), self._is_drop_copy(admitted.logon)
+        except NotAdmitted as error:
+            return str(error) or "not admitted"
+        return "" if rights == (admitted.user, admitted.is_drop_copy) else "its user or its kind of session has changed"
+
+    def _is_drop_copy(self, logon: Logon) -> bool:
+        counterparty = self._counterparties.get(logon.comp_id)
+        return counterparty is not None and bool(counterparty.drop_copy_of) and not logon.wants_market_data
 
     def _run_orders(self) -> None:
         try:
@@ -157,6 +215,7 @@ class FixGateway:
                 if not isinstance(request, Request.VenueConnected):
                     self._handle(request)
         self._queries.close()
+        self._drop_copies.close()
         self._lookup.close()
         self._recorder_pool.close()
 
@@ -167,12 +226,13 @@ class FixGateway:
         """Serve the native loops' requests until `ended()` is true. Raises SeriatimError if a loop fails."""
         while not ended():
             is_waiting = self._queries.waiting_clients or self._pending_logons or self._lookup.is_pending
-            timeout_s = BUSY_TIMEOUT_S if is_waiting else IDLE_TIMEOUT_S
+            timeout_s = BUSY_TIMEOUT_S if is_waiting or self._drop_copies.is_pending else IDLE_TIMEOUT_S
             if request := self._gateway.next_request(round(timeout_s * 1e9)):
                 self._handle(request)
             elif not all(loop.is_alive() for loop in self._loops):
                 raise SeriatimError(f"the gateway's loop has ended: {self._failure}")
             self._lookup.poll()
+            self._drop_copies.poll(self.config)
             self._queries.poll()
             self._admit_pending()
             self._check_outage()
@@ -180,9 +240,8 @@ class FixGateway:
             if time.monotonic() >= self._next_status_at:
                 self._next_status_at = time.monotonic() + STATUS_INTERVAL_S
                 self._end_day()
-                self._status.mark_waiting(
-                    {self._clients[client].name for client in self._queries.waiting_clients if client in self._clients}
-                )
+                waiting = [self._clients[client] for client in self._queries.waiting_clients if client in self._clients]
+                self._status.mark_waiting({client.name for client in waiting if not client.is_drop_copy})
                 self._status.write()
                 self._metrics.write(self._status)
 
@@ -209,6 +268,8 @@ class FixGateway:
         match request:
             case Request.VenueConnected(connection, member):
                 self._on_connected(connection, self._venue.ingress_channels[member])
+            case Request.Renumbered(error):
+                self.operations.on_renumbered(error)
             case Request.VenueLost():
                 self._lost_at = time.monotonic()
                 if self.config.venue.members:
@@ -261,6 +322,8 @@ class FixGateway:
             return
         connected = {admitted.name: client for client, admitted in self._clients.items()}
         for client, (deadline, logon) in list(self._pending_logons.items()):
+            if logon.name == self.operations.renumbering:
+                continue
             is_duplicate = logon.name in connected
             if not is_duplicate or self._is_refusing or (self._lost_at is None and time.monotonic() >= deadline):
                 del self._pending_logons[client]
@@ -290,37 +353,39 @@ class FixGateway:
                 raise NotAdmitted(OUTAGE)
             user = self._admit(logon)
             check_user(self.config.venue, user, f"client {logon.comp_id!r}")
-            instance = secrets.randbits(63) | 1
-            # With `yields`, the logon is refused while another client holds the session.
-            claim = Claim(
-                instance, name=logon.name, on_behalf_of=user, yields=True, tenant="" if user else logon.tenant
-            )
+            claim = claim_of(logon, user)
         except (NotAdmitted, ConfigError) as error:
             log.warning("a logon was refused", client=name, address=logon.address, why=str(error))
             self._status.record(name, Entry(REFUSED, now(), logon.address, why=str(error)))
             self._gateway.refuse(client, str(error))
             return None
-        self._clients[client] = _Client(name, logon.address, day)
+        self._clients[client] = AdmittedClient(name, logon, user, self._is_drop_copy(logon), day)
         return claim
 
     def _admission(self, client: int, comp_id: str, takeover_wait_ns: int = 0) -> Admission:
         """Return an admitted client's settings for the native loop."""
         counterparty, day = self._counterparties.get(comp_id), self._clients[client].day
         resets = day is not None and self.config.hours is not None and self.config.hours.reset
-        custom_comp_ids = self._custom_dictionary_comp_ids
         return Admission(
             day_began_ns=round(day.timestamp()) * 1_000_000_000 if resets and day is not None else 0,
             cancel_after_ns=0 if counterparty is None else counterparty.cancel_after_ns,
             messages_per_s=0 if counterparty is None else counterparty.messages_per_second,
-            dictionary=custom_comp_ids.index(comp_id) if comp_id in custom_comp_ids else None,
+            dictionary=self._dictionaries.get(comp_id),
             takeover_wait_ns=takeover_wait_ns,
+            is_drop_copy=self._clients[client].is_drop_copy,
+            keeps_good_till=counterparty is not None and counterparty.keep_good_till,
+            keeps_on_logout=counterparty is not None and counterparty.keep_on_logout,
+            has_microseconds=counterparty is not None and counterparty.microseconds,
+            gets_session_status=counterparty is not None and counterparty.trading_session_status,
         )
 
     def _record_logon(self, client: int, session: int, *, is_accepted: bool) -> None:
         admitted = self._clients[client]
         if is_accepted:
-            log.info("client logged on", client=admitted.name, address=admitted.address, session=session)
-        self._status.record(admitted.name, Entry(LOGGED_ON, now(), admitted.address, session))
+            log.info("client logged on", client=admitted.name, address=admitted.logon.address, session=session)
+        elif admitted.is_drop_copy:
+            self._drop_copies.add(client, admitted.logon.comp_id)
+        self._status.record(admitted.name, Entry(LOGGED_ON, now(), admitted.logon.address, session))
         self._next_status_at = min(self._next_status_at, time.monotonic() + LOGON_STATUS_DELAY_S)
 
     def _end_day(self) -> None:
@@ -336,6 +401,7 @@ class FixGateway:
     def _on_disconnect(self, client: int, reason: str, peer_address: str | None) -> None:
         self._pending_logons.pop(client, None)
         self._queries.cancel(client)
+        self._drop_copies.remove(client)
         self._subscribers.discard(client)
         self._market.has_subscribers = bool(self._subscribers)
         if admitted := self._clients.pop(client, None):
@@ -344,13 +410,15 @@ class FixGateway:
                 reason.removeprefix(LOGON_REFUSED),
             )
             if state == REFUSED:
-                log.warning("a logon was refused", client=admitted.name, address=admitted.address, why=reason)
+                log.warning("a logon was refused", client=admitted.name, address=admitted.logon.address, why=reason)
             else:
-                log.info("client is gone", client=admitted.name, address=admitted.address, why=reason)
+                log.info("client is gone", client=admitted.name, address=admitted.logon.address, why=reason)
             if all(other.name != admitted.name for other in self._clients.values()):
-                self._status.record(admitted.name, Entry(state, now(), admitted.address, why=reason), is_last=True)
+                self._status.record(
+                    admitted.name, Entry(state, now(), admitted.logon.address, why=reason), is_last=True
+                )
             elif reason.startswith(VENUE_REFUSES):
-                self._status.record(admitted.name, Entry(REFUSED, now(), admitted.address, why=reason))
+                self._status.record(admitted.name, Entry(REFUSED, now(), admitted.logon.address, why=reason))
         elif peer_address:
             log.info("a connection has ended without a logon", address=peer_address, why=reason)
 

@@ -1,10 +1,11 @@
 //! The public order books, built from public messages alone. Publisher and receivers use the same implementation.
 
 use crate::listing::{Listing, Terms};
-use crate::message::{EventPosition, Message, Side, TradingPhase};
+use crate::message::{EventPosition, Message, RETIRED, Side, TradingPhase};
 use crate::slab::{NONE, Slab};
 use engine::index::{Index, hash_of};
 use engine::limits::{INSTRUMENTS_MAX, ORDERS_MAX, PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 const PRICES: RangeInclusive<i64> = 1..=PRICE_MAX_TICKS;
@@ -80,6 +81,8 @@ pub struct Book {
     /// Index in `listings` by instrument id, or `NONE`.
     by_instrument: Vec<u32>,
     listings: Vec<Listing>,
+    /// Symbol and id of each instrument that is not retired.
+    symbols: BTreeSet<([u8; 16], u32)>,
     /// Levels touched since [`Book::flush_levels`], in order of first change.
     changed: Vec<u32>,
 }
@@ -94,6 +97,22 @@ impl Book {
     #[inline]
     pub fn listing(&self, instrument: u32) -> Option<&Listing> {
         self.index_of(instrument).map(|index| &self.listings[index as usize])
+    }
+
+    /// Returns the listing that has this symbol now. In old journals several may share one; the lowest id wins.
+    pub fn find(&self, symbol: &[u8]) -> Option<&Listing> {
+        let mut padded = [0; 16];
+        padded.get_mut(..symbol.len())?.copy_from_slice(symbol);
+        self.listing(self.symbols.range((padded, 0)..=(padded, u32::MAX)).next()?.1)
+    }
+
+    /// Marks an instrument as retired, which frees its symbol.
+    pub(crate) fn retire(&mut self, instrument: u32) -> Result<(), BookError> {
+        let listing = self.listing_mut(instrument).ok_or(BookError::Instrument)?;
+        listing.is_retired = true;
+        let symbol = listing.terms.symbol;
+        self.symbols.remove(&(symbol, instrument));
+        Ok(())
     }
 
     /// Returns the listing of an instrument for modification.
@@ -151,6 +170,10 @@ impl Book {
                 let actual =
                     self.level(position.instrument, side, price).unwrap_or(Level { price, quantity: 0, orders: 0 });
                 if actual == (Level { price, quantity, orders }) { Ok(()) } else { Err(BookError::Level) }
+            }
+            Message::MarketPhase { .. } if position.flags & RETIRED != 0 => {
+                self.retire(position.instrument)?;
+                self.apply_instrument(position.instrument, message)
             }
             _ => self.apply_instrument(position.instrument, message),
         }
@@ -218,6 +241,7 @@ impl Book {
             self.by_instrument.resize(required_len, NONE);
         }
         self.by_instrument[instrument as usize] = self.listings.len() as u32;
+        self.symbols.insert((terms.symbol, instrument));
         self.listings.push(Listing::new(instrument, terms));
         Ok(())
     }

@@ -10,14 +10,18 @@ use crate::hidden::{Hidden, Stop};
 use crate::history::PriceHistory;
 use crate::incoming::IncomingOrder;
 use crate::limits::{INDICATION_INTERVAL_MAX_NS, INDICATION_NS_PER_ORDER};
+use crate::listing::Listing;
 use crate::message::{
     AUCTION, END_OF_EVENT, EventPosition, Indication, Message, OptionalSide, Side, Statistics, TradingPhase,
 };
 use engine::RecentTrade;
 use engine::command::OrdType;
 use engine::event::{Accepted, AcceptedExtended, Event, Fill, InstrumentDefined, Replaced, TradeBusted, Uncrossed};
-use messages::set_instrument_rules_codec;
+use messages::{amend_instrument_codec, delist_instrument_codec, set_instrument_rules_codec};
 use std::collections::BTreeMap;
+
+/// The commands that retire an instrument id.
+const RETIREMENTS: [u16; 2] = [amend_instrument_codec::SBE_TEMPLATE_ID, delist_instrument_codec::SBE_TEMPLATE_ID];
 
 /// The first logic version under which a bust also corrects the day's prices. Earlier logs keep their messages.
 pub(crate) const BUSTS_CORRECT_PRICES: u32 = 7;
@@ -147,6 +151,7 @@ impl Builder {
             Event::PhaseChanged(change) => self.on_phase_changed(change.instrument, change.phase),
             Event::Uncrossed(result) => self.on_uncrossed(result),
             Event::TradeBusted(trade) => self.on_trade_busted(trade),
+            Event::Administered(ack) if RETIREMENTS.contains(&ack.template) => self.book.retire(ack.id),
             Event::Administered(ack) => {
                 // An auction's price may depend on the reference price, which is one of the rules.
                 if ack.template == set_instrument_rules_codec::SBE_TEMPLATE_ID {
@@ -278,7 +283,10 @@ impl Builder {
         } else {
             self.auctions.entry(instrument).or_insert(Auction { changed: true, due_ns: self.now_ns });
         }
-        self.publish(instrument, Message::MarketPhase { phase })
+        self.position.flags = self.book.listing(instrument).map_or(0, Listing::flags);
+        self.publish(instrument, Message::MarketPhase { phase })?;
+        self.position.flags = 0;
+        Ok(())
     }
 
     /// Starts a new trading day if the instrument was closed.

@@ -5,8 +5,8 @@ use crate::builder::{Auction, BUSTS_CORRECT_PRICES, Builder};
 use crate::hidden::Stop;
 use crate::history::PriceHistory;
 use crate::message::{EventPosition, Message, Side, Statistics, TradingPhase};
-use engine::Engine;
 use engine::command::Instrument;
+use engine::{Engine, ListingStatus};
 use std::collections::BTreeMap;
 
 impl Builder {
@@ -55,6 +55,9 @@ impl Builder {
         let position = EventPosition { instrument, ..self.position };
         self.book.apply(&position, &Message::InstrumentListed { symbol, tick_size, lot_size })?;
         self.book.apply(&position, &Message::MarketPhase { phase })?;
+        if engine.listing_status(instrument) != Some(ListingStatus::Listed) {
+            self.book.retire(instrument)?;
+        }
         self.book.apply(&position, &Message::Statistics(statistics))?;
         for side in [Side::Buy, Side::Sell] {
             for (price, ..) in engine.levels(instrument, side, usize::MAX) {

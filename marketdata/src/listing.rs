@@ -1,6 +1,6 @@
 //! Reference data and trading state of an instrument.
 
-use crate::message::{Decimal, Indication, Statistics, TradingPhase};
+use crate::message::{Decimal, Indication, RETIRED, Statistics, TradingPhase};
 use std::collections::BTreeMap;
 
 /// The reference data with which an instrument was listed.
@@ -25,6 +25,8 @@ pub struct Listing {
     pub statistics: Statistics,
     /// Current trading phase.
     pub phase: TradingPhase,
+    /// True if the instrument was delisted, or continues under another id.
+    pub is_retired: bool,
     /// Indicative auction result.
     pub indication: Option<Indication>,
     /// Level slots by price, for bids and for asks.
@@ -32,12 +34,18 @@ pub struct Listing {
 }
 
 impl Listing {
+    /// Returns the flags of a message that states the phase.
+    pub(crate) fn flags(&self) -> u8 {
+        if self.is_retired { RETIRED } else { 0 }
+    }
+
     pub(crate) fn new(instrument: u32, terms: Terms) -> Self {
         Self {
             instrument,
             terms,
             statistics: Statistics::default(),
             phase: TradingPhase::Continuous,
+            is_retired: false,
             indication: None,
             sides: Default::default(),
         }

@@ -7,6 +7,8 @@ pub use messages::{optional_side::OptionalSide, side::Side, trading_phase::Tradi
 pub const END_OF_EVENT: u8 = 1;
 /// [`EventPosition::flags`]: traded in an auction.
 pub const AUCTION: u8 = 2;
+/// [`EventPosition::flags`] of a `MarketPhase`: the instrument was delisted, or continues under another id.
+pub const RETIRED: u8 = 4;
 
 /// The fields that every public message starts with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -97,7 +97,7 @@ fn load_position(reader: &mut Reader) -> Result<EventPosition, SnapshotError> {
 fn save_books(builder: &Builder, out: &mut Writer) {
     let mut buffer = [0; MESSAGE_BYTES_MAX];
     for listing in builder.book.listings() {
-        let position = EventPosition { instrument: listing.instrument, flags: 0, ..builder.position };
+        let position = EventPosition { instrument: listing.instrument, flags: listing.flags(), ..builder.position };
         for message in messages(&builder.book, listing) {
             let length = encode(&position, &message, &mut buffer);
             out.bytes(&buffer[..length]);

@@ -22,7 +22,7 @@ pub fn snapshot(
 ) {
     pieces.clear();
     let Some(listing) = book.listing(instrument) else { return };
-    let position = EventPosition { instrument, flags: 0, ..*position };
+    let position = EventPosition { instrument, flags: listing.flags(), ..*position };
     messages(book, listing).for_each(|message| {
         pieces.push(&position, &message);
     });

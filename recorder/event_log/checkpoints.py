@@ -8,7 +8,6 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from seriatim.engine import TERMS
-from seriatim.engine.terms import without_gaps
 from seriatim.recorder.event_log.layout import (
     CHECKPOINTS,
     SEQ,
@@ -51,7 +50,7 @@ class VenueCheckpoint(NamedTuple):
     def entry(self) -> Entry:
         """The entry that stores it."""
         header = _VENUE_HEADER.pack(self.time_ns, self.epoch, len(self.terms))
-        payload = header + without_gaps(self.terms).tobytes() + self.ledger
+        payload = header + self.terms.tobytes() + self.ledger
         return venue_checkpoint_key(self.seq), _value(self.seq, payload)
 
 

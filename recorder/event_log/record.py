@@ -11,7 +11,6 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from seriatim.engine import EVENT, TERMS, Event, EventArray, Instrument, events_of, instrument_of
-from seriatim.engine.terms import without_gaps
 from seriatim.journal.errors import EventLogDamaged
 from seriatim.journal.format.block import crc32c
 from seriatim.schemas import SCHEMA, EventRecord
@@ -144,7 +143,7 @@ def encode_record(place: Any, rows: np.ndarray, terms: np.ndarray, *, rows_left:
         terms=len(terms),
         crc=0,
     ).encode()
-    data = bytearray().join((header, _bytes(rows), _bytes(without_gaps(terms) if len(terms) else terms)))
+    data = bytearray().join((header, _bytes(rows), _bytes(terms)))
     _CRC.pack_into(data, _CRC_OFFSET, _checksum(memoryview(data)))
     return bytes(data)
 

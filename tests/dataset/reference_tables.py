@@ -60,6 +60,7 @@ class ReferenceTables:
         """Only the columns that all commands have."""
         self._replica = ReferenceReplica(set(journal_info(journal).skipped))
         self.books = self._replica.engine._state.books
+        self.retired = self._replica.engine._state.retired
         self.owners: dict[int, Row] = {}
         self._live: dict[int, Row] = {}
         self._http_orders = set[int]()

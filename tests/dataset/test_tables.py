@@ -60,6 +60,8 @@ def assert_matches_the_reference(folder: Path) -> ReferenceTables:
             terms.lot_size,
             name(book.phase),
             book.last and book.last * terms.tick_size,
+            "amended" if reference.retired.get(id_) else "delisted" if id_ in reference.retired else "listed",
+            reference.retired.get(id_),
         )
         for id_, book in sorted(reference.books.items())
         for terms in [book.terms]

@@ -5,6 +5,7 @@ from typing import Any
 
 from seriatim.engine import Engine
 from seriatim.engine.reference import ReferenceEngine
+from seriatim.engine.state.engine_state import EngineState
 from tests.engine.orders import book
 from tests.engine.random_steps import Step, perform
 
@@ -26,6 +27,10 @@ class DifferentialChecker:
         for engine in (self.subject, self.reference):
             for instrument, symbol in ((1, "OAK"), (2, "ELM")):
                 engine.define_instrument(instrument, symbol, tick_size=Decimal("0.01"), lot_size=Decimal(1))
+
+    def state(self) -> EngineState:
+        """Return the reference engine's state."""
+        return self.reference._state
 
     def step(self, step: Step) -> str | None:
         """Execute a step and return a description of the first difference, if any."""

@@ -9,12 +9,14 @@ import random
 import sys
 import time
 from collections.abc import Sequence
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
 from seriatim import engine as engine_api
 from seriatim.schemas import SessionEnd
 from tests.engine.differential import DifferentialChecker, first_difference, shrink
+from tests.engine.life_cycle_steps import life_cycle_steps
 from tests.engine.random_steps import (
     ADMIN_RATIOS,
     Assign,
@@ -25,7 +27,6 @@ from tests.engine.random_steps import (
     Step,
     Tenant,
     source,
-    step_with_users,
 )
 
 REPORT_EVERY_S = 10.0
@@ -83,8 +84,8 @@ def soak(steps_max: int, seed: int, session: int, target: Path) -> int:
         orders_max = rng.choice([1 << 22, 1 << 22, 1 << 22, 6])
         checker = DifferentialChecker(compare_every=COMPARE_EVERY, save_every=SAVE_EVERY, orders_max=orders_max)
         chooser, admin_ratio, steps = SeededChooser(rng), rng.choice(ADMIN_RATIOS), []
-        for _ in range(min(session, steps_max - done)):
-            steps.append(step_with_users(chooser, admin_ratio))
+        for drawn in islice(life_cycle_steps(chooser, admin_ratio, checker.state), min(session, steps_max - done)):
+            steps.append(drawn)
             done += 1
             if checker.step(steps[-1]) is not None:
                 print(f"Seed {seed}, step {len(steps)}: the engines differ; shrinking ...", flush=True)

@@ -67,7 +67,7 @@ BLOCK_LENGTHS = {
     64: 4,
     65: 8,
 }
-BLOCK_LENGTHS |= {66: 46, 67: 17, 68: 6, 69: 5, 110: 21, 111: 89}
+BLOCK_LENGTHS |= {66: 46, 67: 17, 68: 6, 69: 5, 110: 21, 111: 89, 117: 42, 118: 4}
 
 
 def message(template: int, block: int, fields: bytes) -> bytes:

@@ -8,11 +8,13 @@ from itertools import combinations
 import pytest
 
 from seriatim.engine import (
+    AmendInstrument,
     BustTrade,
     CancelOrder,
     ClearSchedule,
     Command,
     ConfigureSession,
+    DelistInstrument,
     DropCopy,
     Instrument,
     MassCancel,
@@ -107,7 +109,7 @@ CASES = [
     *cases_of(R.INVALID_SIDE, VALID, {"side": 0}, {"side": 3}),
     Case(R.INVALID_SIDE, MassCancel(side=3)),
     *cases_of(R.INVALID_ORD_TYPE, VALID, {"ord_type": 0}, {"ord_type": 5}, {"ord_type": 255}),
-    *cases_of(R.INVALID_TIME_IN_FORCE, VALID, *({"time_in_force": value} for value in (2, 5, 7, 255))),
+    *cases_of(R.INVALID_TIME_IN_FORCE, VALID, *({"time_in_force": value} for value in (5, 8, 255))),
     *cases_of(R.INVALID_PRICE, VALID, *({"price": value} for value in (None, 0, -1, 10**12 + 1))),
     *cases_of(R.INVALID_PRICE, STOP_LIMIT, {"price": None}, {"price": 0}),
     *cases_of(R.INVALID_PRICE, STOP, {"price": 100}),
@@ -170,6 +172,12 @@ CASES = [
     *(Case(R.SIDE_MISMATCH, CancelOrder(5, side=side), [VALID]) for side in (Side.SELL, 3, 255)),
     Case(R.TERMS_MISMATCH, ReplaceOrder(5, 5, 1, 1, account=3), [VALID]),
     Case(R.DUPLICATE_SYMBOL, Instrument(3, "OAK", Decimal("0.01"), Decimal(1))),
+    Case(R.INSTRUMENT_DELISTED, VALID, [DelistInstrument(1)]),
+    Case(R.INSTRUMENT_AMENDED, VALID, [AmendInstrument(1, Instrument(3, "OAK", Decimal(1), Decimal(1)))]),
+    Case(R.INVALID_AMENDMENT, AmendInstrument(1, Instrument(0, "OAK", Decimal(1), Decimal(1)))),
+    Case(R.INVALID_AMENDMENT, AmendInstrument(1, Instrument(3, "OAK", Decimal("1E-12"), Decimal(1)))),
+    Case(R.INSTRUMENT_EXISTS, AmendInstrument(1, Instrument(2, "OAK", Decimal(1), Decimal(1)))),
+    Case(R.DUPLICATE_SYMBOL, AmendInstrument(2, Instrument(3, "OAK", Decimal(1), Decimal(1)))),
     Case(R.UNKNOWN_TRADE, BustTrade(1)),
     *(Case(R.INVALID_PHASE, SetPhase(phase, 77)) for phase in (0, 7, 255)),
     Case(R.INVALID_PHASE, SchedulePhase(1, HALT, 0)),
@@ -223,6 +231,7 @@ def test_session_created_risk_entries_leave_capacity_for_operators(new_harness):
 def test_every_reason_has_its_case():
     user_reasons = {R.ANOTHER_USERS, R.SHARE_USED, R.USER_DISABLED, R.INVALID_USER}  # test_ownership.py, test_users.py
     tested = {case.reason for case in CASES} | {R.BOOK_FULL, R.TOO_MANY_LIMITS} | user_reasons
+    tested |= {R.INVALID_CALENDAR, R.UNKNOWN_CALENDAR}  # test_calendars.py
     assert tested | set(NON_ENGINE_REASONS) == set(R)
     assert not tested & set(NON_ENGINE_REASONS)
 

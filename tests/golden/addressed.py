@@ -2,19 +2,22 @@
 
 Under logic version 6: two instruments with one symbol, and gateway sessions that share accounts. Under version 7:
 orders addressed by order id, unique symbols, tenants, killed, disabled and removed users, and sessions that outlast
-their expiry. Then random steps.
+their expiry, and amended and delisted instruments. Then random steps.
 """
 
 from decimal import Decimal
 
 from seriatim.client import Client
 from seriatim.engine import (
+    AmendInstrument,
     CancelOrder,
+    DelistInstrument,
     Instrument,
     NewOrder,
     OrdType,
     ReplaceOrder,
     RiskScope,
+    SetInstrumentRules,
     SetKillSwitch,
     SetLimits,
     SetUserStatus,
@@ -52,6 +55,19 @@ def symbols(operator: Client) -> None:
     """A symbol in use is rejected; an instrument that already shares one can be defined again."""
     for number in (5, 4):
         operator.call(Instrument(number, "OAK", CENT, ONE))
+
+
+def life_cycle(operator: Client, client: Client) -> None:
+    """Amend an instrument that has rules, a position and an order, and delist its successor."""
+    operator.call(Instrument(900, "FIR", CENT, ONE))
+    operator.call(SetInstrumentRules(instrument=900, band_low=91, band_high=119, order_quantity_max=25))
+    operator.call(NewOrder(30, 900, Side.SELL, 20, 103))
+    client.call(NewOrder(30, 900, Side.BUY, 15, 103, account=7))
+    operator.call(AmendInstrument(900, Instrument(901, "FIRS", Decimal("0.05"), Decimal(2))))
+    for number, lots, price in ((900, 1, 100), (901, 1, 18), (901, 3, 20), (901, 2, 20)):
+        client.call(NewOrder(31, number, Side.BUY, lots, price, account=7))
+    operator.call(DelistInstrument(901))
+    client.call(NewOrder(32, 901, Side.BUY, 1, 20))
 
 
 def addressing(client: Client, other: Client) -> None:

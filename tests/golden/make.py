@@ -329,6 +329,7 @@ def write_addressed(venue: SupervisedNode) -> int:
     with operator, ann, bob:
         addressed.tenants(ann, bob)
         addressed.symbols(operator)
+        addressed.life_cycle(operator, bob)
         with ExitStack() as stack:
             addressed.detach_sessions(operator, [stack.enter_context(Client(config(venue))) for _ in range(4)])
         users.write_text(users.read_text().partition("[other]")[0])

@@ -176,6 +176,7 @@ def test_the_journal_of_version_7_holds_each_of_its_rules(tmp_path: Path):
     }
     mismatches = {reason for reason in RejectReason if reason.name.endswith("MISMATCH")}
     assert {*mismatches, RejectReason.DUPLICATE_SYMBOL, RejectReason.KILLED, RejectReason.INVALID_USER} <= reasons
+    assert {RejectReason.INSTRUMENT_AMENDED, RejectReason.INSTRUMENT_DELISTED} <= reasons
     with replayed_journal(journal, key=KEY) as (replica, _):
         settings = venue_settings(replica)
     assert [session.over for session in settings.sessions if not session.name] == [False, False, False, True]

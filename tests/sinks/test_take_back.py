@@ -10,7 +10,7 @@ import pyarrow.parquet as pq
 import pytest
 from redis import Redis
 
-from seriatim.engine import instrument_of
+from seriatim.engine import InstrumentTable, instrument_of
 from seriatim.engine.order_state import accepts, states_after
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
@@ -179,5 +179,5 @@ def test_parquet_takes_back_instruments_that_share_a_symbol(one_symbol: Events, 
 
 
 def test_redis_adds_the_positions_of_instruments_that_share_a_symbol(one_symbol: Events):
-    instruments = {instrument.id: instrument for instrument in map(instrument_of, one_symbol.terms)}
+    instruments = InstrumentTable.from_terms(one_symbol.terms)
     assert redis_values.position_fields({(9, 0, 1): 5, (9, 0, 2): -7}, instruments) == {"9/OAK": "-2"}

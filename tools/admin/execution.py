@@ -17,7 +17,7 @@ from seriatim.auth.keys import read_key
 from seriatim.client._admin import administer, command_name
 from seriatim.cluster.clients import venue_config
 from seriatim.config import IPC, ClientConfig
-from seriatim.engine import Command, EventKind, Instrument, events_of
+from seriatim.engine import AmendInstrument, Command, DelistInstrument, EventKind, Instrument, events_of
 from seriatim.engine.reasons import REJECT_TEXTS
 from seriatim.errors import CommandRejected, NoAnswer, OutcomeUnknown
 from seriatim.schemas import RejectReason
@@ -35,6 +35,9 @@ OUTCOME_UNKNOWN = (
     "command with `seriatim journal dump`"
 )
 
+Action = Callable[[ClientConfig, bool], None]
+"""Work that needs more than one request. It receives the connection's settings and the value of `--json`."""
+
 connection_options = stacked(
     driver_option("Directory of the node's media driver"),
     option("--ingress", metavar="CHANNEL", default=IPC, help="The node's Aeron ingress channel."),
@@ -51,7 +54,7 @@ connection_options = stacked(
 )
 
 
-def sends_command(build_command: Callable[..., Command]) -> Callable[..., None]:
+def sends_command(build_command: Callable[..., Command | Action]) -> Callable[..., None]:
     """Turn a function that builds an engine command into a click callback that sends it and prints the result.
 
     Adds the connection options. The callback raises CommandRejected or a client error.
@@ -66,6 +69,7 @@ def sends_command(build_command: Callable[..., Command]) -> Callable[..., None]:
         cluster_file: Path | None,
         key_file: Path | None,
         user: str,
+        tls_ca_file: Path | None,
         timeout_s: float,
         as_json: bool,
         **options: Any,
@@ -80,10 +84,14 @@ def sends_command(build_command: Callable[..., Command]) -> Callable[..., None]:
             ingress=ingress,
             key=key,
             user=user,
+            tls_ca_file=tls_ca_file,
             timeout_s=timeout_s,
             reconnect_s=timeout_s,
         )
-        execute(config, command, as_json)
+        if callable(command):
+            command(config, as_json)
+        else:
+            execute(config, command, as_json)
 
     return run
 
@@ -123,6 +131,8 @@ def print_result(command: Command, rows: np.ndarray, session: SessionStatus | No
         assert isinstance(command, Instrument)
         return command
 
+    if isinstance(command, AmendInstrument | DelistInstrument):
+        rows = rows[rows["kind"] != EventKind.INSTRUMENT_DEFINED]  # rows lack the terms
     events = events_of(rows[~np.isin(rows["kind"], (EventKind.OUTCOME, EventKind.SESSION_CLOSED))], terms)
     sentences = [*describe_result(command, events), *session_warning(command, session)]
     if not as_json:

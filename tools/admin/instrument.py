@@ -1,13 +1,19 @@
 """`seriatim admin instrument`: define instruments and set their rules, phases and schedules."""
 
+from dataclasses import replace
 from datetime import UTC, datetime, tzinfo
 from decimal import Decimal
+from functools import partial
 
 import click
 
+from seriatim.client import fetch_instruments
+from seriatim.config import ClientConfig
 from seriatim.engine import ClearSchedule, Instrument, SchedulePhase, SetInstrumentRules, SetPhase, TradingPhase
-from seriatim.tools.admin.execution import sends_command
-from seriatim.tools.admin.instrument_names import InstrumentName
+from seriatim.errors import ConfigError
+from seriatim.tools.admin import life_cycle
+from seriatim.tools.admin.execution import Action, execute, sends_command
+from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, resolve_terms
 from seriatim.tools.admin.param_types import (
     ID,
     LOTS,
@@ -26,11 +32,12 @@ from seriatim.tools.options.shared import option
 DAY_NS, WEEK_NS = 24 * HOUR_NS, 168 * HOUR_NS
 
 
-@click.group("instrument", short_help="Define instruments; set rules, phases and schedules.")
+@click.group("instrument", short_help="List, amend and delist; set rules and phases.")
 def command() -> None:
-    """Define instruments and set their rules, phases and schedules.
+    """List, amend and delist instruments, and set their rules, phases and schedules.
 
-    Name an instrument by its ID or, if a recorder is running, by its symbol.
+    Name an instrument by its ID or, if a recorder is running, by its symbol. Write a symbol that consists of digits as
+    symbol:7203.
 
     \b
     Examples:
@@ -38,6 +45,10 @@ def command() -> None:
       seriatim admin instrument rules 1 --band 9000 11000 --collar 250
       seriatim admin instrument phase OAK opening-auction
     """
+
+
+for subcommand in life_cycle.COMMANDS:
+    command.add_command(subcommand)
 
 
 @command.command("define", short_help="Define a new instrument.")
@@ -83,7 +94,7 @@ def rules_command(
     tick_size: Decimal | None,
     lot_size: Decimal | None,
     none: bool,
-) -> SetInstrumentRules:
+) -> SetInstrumentRules | Action:
     """Replace all rules of INSTRUMENT. Rules that you omit are removed.
 
     Prices are whole ticks. With --tick-size they are in the instrument's currency; --max-value then also needs
@@ -107,7 +118,7 @@ def rules_command(
         return None if price is None else ticks(price, tick_size, option)
 
     low, high = band or (None, None)
-    return SetInstrumentRules(
+    rules = SetInstrumentRules(
         instrument=instrument,
         band_low=as_ticks("--band", low),
         band_high=as_ticks("--band", high),
@@ -116,6 +127,23 @@ def rules_command(
         order_quantity_max=max_quantity,
         order_value_max=None if max_value is None else ticks_times_lots(max_value, tick_size, lot_size),
     )
+    return (
+        partial(set_checked_rules, rules, tick_size, lot_size)
+        if tick_size and isinstance(instrument, BySymbol)
+        else rules
+    )
+
+
+def set_checked_rules(
+    rules: SetInstrumentRules, tick_size: Decimal, lot_size: Decimal | None, config: ClientConfig, as_json: bool
+) -> None:
+    """Send rules for a symbol, unless they were converted with other sizes than it has now."""
+    terms = resolve_terms(rules.instrument, fetch_instruments(config))
+    if tick_size != terms.tick_size or lot_size not in (None, terms.lot_size):
+        raise ConfigError(
+            f"{terms.symbol} has the tick size {terms.tick_size:f} and the lot size {terms.lot_size:f}; give these"
+        )
+    execute(config, replace(rules, instrument=terms.id), as_json)
 
 
 @command.command("phase", short_help="Set the trading phase now.")
@@ -168,8 +196,8 @@ def schedule_command(
 ) -> SchedulePhase | ClearSchedule:
     """Schedule a phase change of INSTRUMENT: once, daily or weekly.
 
-    An instrument can have up to 64 entries. A day is exactly 24 hours, so reschedule when daylight saving time changes.
-    For weekdays only, add a --weekly entry for each weekday.
+    An instrument can have up to 64 entries. A day is exactly 24 hours; for local time, weekends and holidays use
+    `seriatim admin calendar`.
 
     \b
     Examples:

@@ -6,9 +6,9 @@ from typing import Any, Self
 
 import click
 
-from seriatim.client._instruments import instruments
+from seriatim.client import fetch_instruments
 from seriatim.config import ClientConfig
-from seriatim.engine import Command
+from seriatim.engine import Command, Instrument, InstrumentTable
 from seriatim.errors import ConfigError, NoRecorder
 from seriatim.tools.admin.param_types import ID, Symbol
 
@@ -28,13 +28,13 @@ class BySymbol(int):
 
 
 class InstrumentName(click.ParamType):
-    """An instrument ID, or a BySymbol."""
+    """An instrument ID, or a BySymbol. A symbol that consists of digits is written as `symbol:7203`."""
 
     name = "instrument"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
         if isinstance(value, str) and not value.isdecimal():
-            return BySymbol(Symbol().convert(value, param, ctx))
+            return BySymbol(Symbol().convert(value.removeprefix("symbol:"), param, ctx))
         return ID(value, param, ctx)
 
 
@@ -52,6 +52,26 @@ def resolve_instrument(instrument: int, listed: Iterable[tuple[int, str]]) -> in
     raise ConfigError(f"no instrument has the symbol {instrument.symbol}; symbols: {symbols}")
 
 
+def resolve_terms(instrument: int, table: InstrumentTable) -> Instrument:
+    """The definition with this ID, or the listed one with this symbol. Raises ConfigError or InstrumentLookupError."""
+    if isinstance(instrument, BySymbol) and instrument.symbol not in table and table.history(instrument.symbol):
+        return table[instrument.symbol]  # its error says what became of the instrument
+    return table[resolve_instrument(instrument, ((terms.id, terms.symbol) for terms in table))]
+
+
+def resolve_history(names: Iterable[int], table: InstrumentTable) -> frozenset[int]:
+    """The named IDs. A symbol stands for all IDs of the instrument that has it, or else had it last."""
+    ids: set[int] = set()
+    for name in names:
+        if not isinstance(name, BySymbol):
+            ids.add(name)
+            continue
+        former = [] if name.symbol in table else table.history(name.symbol)
+        current = table.current(former[-1].id) if former else resolve_terms(name, table)
+        ids |= {current.id, *(each for each in table.retired if table.current(each) == current)}
+    return frozenset(ids)
+
+
 def abbreviate(names: list[Any]) -> str:
     """The first few names as text."""
     more = f" and {len(names) - LISTED_MAX:,} more" if len(names) > LISTED_MAX else ""
@@ -64,8 +84,7 @@ def resolve_symbol(command: Command, config: ClientConfig) -> Command:
     if not isinstance(instrument, BySymbol):
         return command
     try:
-        terms = instruments(config)
+        table = fetch_instruments(config)
     except NoRecorder as error:
         raise NoRecorder(f"{error}, or name the instrument by its ID instead of {instrument.symbol}") from error
-    listed = zip(terms["id"].tolist(), (symbol.decode() for symbol in terms["symbol"].tolist()), strict=True)
-    return replace(command, instrument=resolve_instrument(instrument, listed))
+    return replace(command, instrument=resolve_terms(instrument, table).id)

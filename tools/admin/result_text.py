@@ -5,10 +5,12 @@ from collections.abc import Iterable, Sequence
 
 from seriatim.engine import (
     Administered,
+    AmendInstrument,
     BustTrade,
     CancelOn,
     ClearSchedule,
     Command,
+    DelistInstrument,
     Event,
     Instrument,
     PhaseChanged,
@@ -49,6 +51,11 @@ def describe_result(command: Command, events: Sequence[Event]) -> Iterable[str]:
     match command:
         case Instrument(number, symbol, tick_size, lot_size):
             yield f"instrument {number} is {symbol}: tick size {tick_size}, lot size {lot_size}"
+        case AmendInstrument(instrument, successor):
+            yield f"instrument {instrument} continues as instrument {successor.id}; its orders are being cancelled"
+            yield from describe_result(successor, events)
+        case DelistInstrument(instrument):
+            yield f"instrument {instrument} is delisted; its orders are being cancelled"
         case SetInstrumentRules():
             yield f"rules of instrument {command.instrument}: {join_or_none(rules(command))}"
         case SetPhase() | SetHalt():

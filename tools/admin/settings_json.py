@@ -1,5 +1,6 @@
 """A venue's settings as JSON, with prices in ticks and quantities in lots."""
 
+from collections.abc import Mapping
 from dataclasses import asdict
 from typing import Any
 
@@ -7,6 +8,7 @@ from seriatim.engine import RiskScope
 from seriatim.engine.settings import InstrumentSettings, OwnerSettings, UserSettings
 from seriatim.schemas.plain import plain
 from seriatim.sequencer.settings import VenueSettings
+from seriatim.tools.admin.calendar_text import calendar_json
 from seriatim.tools.admin.owner_names import OwnerNames
 
 
@@ -19,17 +21,18 @@ def as_json_object(settings: VenueSettings, names: OwnerNames) -> dict[str, Any]
             "time_ns": settings.time_ns,
             "logic_version": engine.logic_version,
             "orders_max": engine.orders_max,
-            "instruments": [_instrument(entry) for entry in engine.instruments],
+            "instruments": [_instrument(entry, engine.retired) for entry in engine.instruments],
             "limits": [_owner(entry, names) for entry in engine.owners],
             "sessions": [asdict(entry) for entry in settings.sessions],
             "live_orders": [asdict(entry) for entry in settings.live_orders],
             "assigned": [asdict(entry) for entry in engine.assigned],
             "users": [_user(entry, names) for entry in engine.users],
+            "calendars": [calendar_json(entry, engine) for entry in engine.calendars],
         }
     )
 
 
-def _instrument(settings: InstrumentSettings) -> dict[str, Any]:
+def _instrument(settings: InstrumentSettings, retired: Mapping[int, int | None]) -> dict[str, Any]:
     rules = asdict(settings.rules)
     del rules["instrument"]
     return {
@@ -41,6 +44,7 @@ def _instrument(settings: InstrumentSettings) -> dict[str, Any]:
         "last_price": settings.last_price,
         "rules": rules,
         "schedule": [asdict(entry) for entry in settings.schedule],
+        **({"retired": True, "successor": retired[settings.terms.id]} if settings.terms.id in retired else {}),
     }
 
 

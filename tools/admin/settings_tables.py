@@ -15,6 +15,7 @@ from seriatim.engine.open_orders import LiveOrders
 from seriatim.engine.settings import AssignedSettings, InstrumentSettings, OwnerSettings, UserSettings
 from seriatim.schemas import AssignedKind, CancelOn
 from seriatim.sequencer.settings import SessionSettings, VenueSettings
+from seriatim.tools.admin.calendar_text import CALENDAR, HOURS, calendar_rows, hours_rows
 from seriatim.tools.admin.owner_names import OwnerNames
 from seriatim.tools.admin.result_text import HOUR_NS, owner_text, phase_name
 from seriatim.tools.admin.settings_limits import limit_rows
@@ -62,12 +63,18 @@ def settings_tables(
     for table, rows, empty_text in (
         (
             _table(*INSTRUMENT, left=2, unwrapped=(1, 2)),
-            instrument_rows(engine.instruments),
+            instrument_rows(engine.instruments, engine.retired),
             "no instrument is defined",
         ),
         (_table(*HALT, left=2, unwrapped=(0, 1)), halt_rows(engine.instruments), ""),
         (_table(*RULES, unwrapped=(0,)), rule_rows(engine.instruments), "no instrument has rules"),
-        (_table(*SCHEDULE, left=1, unwrapped=(0, 1)), schedule_rows(engine.instruments), "no phase is scheduled"),
+        (
+            _table(*SCHEDULE, left=1, unwrapped=(0, 1)),
+            schedule_rows(engine.instruments),
+            "" if engine.calendars else "no phase is scheduled",
+        ),
+        (_table(*CALENDAR, left=2), calendar_rows(engine), ""),
+        (_table(*HOURS, left=2), hours_rows(engine), ""),
         (_table(*STOPPED, left=1), stopped_rows(engine.users if everything else (), names), ""),
         (_table(*LIMITS, left=1), limits_rows(engine.owners, names), "no limit is set, and no kill switch is engaged"),
         (_table(*POSITION, left=1, unwrapped=(1,)), position_rows(engine.owners, terms, names), ""),
@@ -91,13 +98,14 @@ def settings_tables(
         yield Text(f"inactive sessions without settings: {inactive_sessions:,}; --session shows one of them")
 
 
-def instrument_rows(instruments: Iterable[InstrumentSettings]) -> Rows:
+def instrument_rows(instruments: Iterable[InstrumentSettings], retired: Mapping[int, int | None]) -> Rows:
     for instrument in instruments:
         terms, last = instrument.terms, price(instrument.last_price, instrument.terms)
+        fate = f"amended to {successor}" if (successor := retired.get(terms.id)) else "delisted"
         yield (
             str(terms.id),
             terms.symbol,
-            phase_name(instrument.phase),
+            fate if terms.id in retired else phase_name(instrument.phase),
             f"{terms.tick_size:f}",
             f"{terms.lot_size:f}",
             last,

@@ -11,7 +11,7 @@ from seriatim.dataset.times import Moment
 from seriatim.errors import ConfigError
 from seriatim.journal.storage.lock import is_locked
 from seriatim.sequencer.settings import VenueSettings, venue_settings
-from seriatim.tools.admin.instrument_names import InstrumentName, resolve_instrument
+from seriatim.tools.admin.instrument_names import InstrumentName, resolve_history
 from seriatim.tools.admin.owner_names import OwnerNames
 from seriatim.tools.admin.param_types import ID
 from seriatim.tools.admin.selection import Selection, selected, unknown_id_errors
@@ -71,8 +71,7 @@ def command(
     else:
         with replica_at(folder, key_file, at, snapshot) as replica:
             settings = venue_settings(replica)
-    listed = [(instrument.terms.id, instrument.terms.symbol) for instrument in settings.engine.instruments]
-    instrument_ids = frozenset(resolve_instrument(name, listed) for name in instruments)
+    instrument_ids = resolve_history(instruments, settings.engine.instrument_table())
     selection = Selection(instrument_ids, frozenset(sessions), frozenset(accounts))
     filtered, names = selected(settings, selection), OwnerNames(settings)
     if as_json:

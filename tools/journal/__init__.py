@@ -16,6 +16,7 @@ from seriatim.tools.journal.options import FROM, JOURNAL, KEY_FILE
 from seriatim.tools.journal.order import order_command
 from seriatim.tools.journal.play import play_command
 from seriatim.tools.journal.plot import plot_command
+from seriatim.tools.journal.report import report_command
 from seriatim.tools.journal.restore import restore_command
 from seriatim.tools.journal.retention import backup_command, truncate_command
 from seriatim.tools.journal.seal import seal_command
@@ -160,6 +161,7 @@ def skip_command(seq: int, folder: Path, key_file: Path | None, old_key_file: Pa
 command.add_command(diff_command)
 command.add_command(dump_command)
 command.add_command(sql_command)
+command.add_command(report_command)
 command.add_command(order_command)
 command.add_command(plot_command)
 command.add_command(import_command)

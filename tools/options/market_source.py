@@ -121,6 +121,9 @@ def _receiver(channel: str, aeron_dir: str, cluster: Path | None) -> Iterator[Re
 def resolve_instruments(books: Books, names: tuple[int, ...]) -> tuple[int, ...]:
     """Resolve instrument names to IDs. Raises ConfigError for an instrument that is not listed."""
     listed = [(instrument, symbol_of(books, instrument)) for instrument in books.instruments]
+    latest = {symbol: instrument for instrument, symbol in listed}
+    latest |= {symbol: found for symbol in latest if (found := books.find(symbol)) is not None}
+    listed = [(instrument, symbol) for instrument, symbol in listed if instrument >= latest[symbol]]  # not amended
     ids = tuple(resolve_instrument(name, listed) for name in names)
     if missing := sorted(set(ids) - set(books.instruments)):
         raise ConfigError(

@@ -8,7 +8,7 @@ use crate::orders::{Order, Orders};
 use crate::requests::{Request, reject_reason};
 use crate::tables::Table;
 use crate::writer::{Priced, SESSION, Writer};
-use engine::command::{Command, Side};
+use engine::command::{CalendarCommand, Command, Side};
 use engine::event::{Event, RejectReason};
 use messages::mass_cancel_codec;
 use sequencer::log::frame::{CommandFrame, SequencedFrame};
@@ -128,11 +128,14 @@ fn scope_of(command: &CommandFrame, replica: &Replica) -> Order {
             filter.instrument
         }
         Some(Ok(Command::DefineInstrument(instrument))) => Some(instrument.id),
+        Some(Ok(Command::AmendInstrument(amend))) => Some(amend.instrument),
+        Some(Ok(Command::DelistInstrument(delist))) => Some(delist.instrument),
         Some(Ok(Command::SetInstrumentRules(rules))) => Some(rules.instrument),
         Some(Ok(Command::SetPhase(set))) => set.instrument,
         Some(Ok(Command::SetHalt(set))) => set.instrument,
         Some(Ok(Command::SchedulePhase(entry))) => Some(entry.instrument),
         Some(Ok(Command::ClearSchedule(clear))) => Some(clear.instrument),
+        Some(Ok(Command::Calendar(CalendarCommand::Assign { instrument, .. }))) => Some(instrument),
         Some(Ok(Command::SetPosition(position))) => Some(position.instrument),
         _ => None,
     };

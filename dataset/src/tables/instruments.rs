@@ -2,6 +2,7 @@
 
 use crate::tables::Table;
 use crate::writer::{Priced, Writer};
+use engine::ListingStatus;
 use engine::command::TradingPhase;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
@@ -10,6 +11,7 @@ pub struct Row {
     id: u32,
     phase: TradingPhase,
     last_price: Option<i64>,
+    status: Option<ListingStatus>,
 }
 
 impl Priced for Row {
@@ -27,7 +29,12 @@ impl Table for Instruments {
 
     fn finish(&mut self, replica: &Replica, rows: &mut Vec<Row>) {
         let engine = replica.engine();
-        let row = |id| Row { id, phase: engine.phase(id).unwrap_or_default(), last_price: engine.last_price(id) };
+        let row = |id| Row {
+            id,
+            phase: engine.phase(id).unwrap_or_default(),
+            last_price: engine.last_price(id),
+            status: engine.listing_status(id),
+        };
         rows.extend(engine.instruments().map(|instrument| row(instrument.id)));
     }
 
@@ -37,5 +44,16 @@ impl Table for Instruments {
         out.quantity("lot_size", |_| Some(1));
         out.name("phase", |row| row.phase);
         out.price("last_price", |row| row.last_price);
+        out.text("status", |row| {
+            Some(match row.status? {
+                ListingStatus::Listed => "listed",
+                ListingStatus::Delisted => "delisted",
+                ListingStatus::Amended { .. } => "amended",
+            })
+        });
+        out.u32("successor", |row| match row.status {
+            Some(ListingStatus::Amended { successor }) => Some(successor),
+            _ => None,
+        });
     }
 }

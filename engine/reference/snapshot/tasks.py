@@ -1,22 +1,27 @@
 """The `TASK` section: unfinished tasks, oldest first."""
 
 from collections.abc import Callable
+from functools import partial
 
 from seriatim.engine.reference.cancelling import (
     AccountCancelTask,
     EndOfDayTask,
+    IntradayCancelTask,
     MassCancelTask,
     OrderScan,
     SessionCancelTask,
 )
+from seriatim.engine.reference.life_cycle import ClearBookTask
 from seriatim.engine.reference.phases import InstrumentTask, SetHaltTask, SetPhaseTask
 from seriatim.engine.reference.stops import StopCascadeTask
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.snapshot.packing import SectionReader, flagged, pack
 from seriatim.engine.state.task import Task
-from seriatim.schemas import CancelReason, OptionalSide, TradingPhase
+from seriatim.schemas import CancelReason, OptionalSide, TimeInForce, TradingPhase
 
-MASS_CANCEL, SESSION, ACCOUNT, END_OF_DAY, STOPS, PHASE, HALT = range(1, 8)
+MASS_CANCEL, SESSION, ACCOUNT, END_OF_DAY, STOPS, PHASE, HALT, CLEAR_BOOK = range(1, 9)
+INTRADAY = 16
+PERIOD_ENDS = {TimeInForce.DAY: END_OF_DAY, TimeInForce.AT_THE_OPENING: 12, TimeInForce.AT_THE_CLOSE: 13}
 AT_ORDER, AT_END = 1, 2
 NO_SESSION = 2**32 - 1
 """Session of a task that has no order left to visit."""
@@ -33,15 +38,16 @@ def _task(state: EngineState, task: Task) -> bytes:
             filters = pack("?IB?I", *flagged(instrument), side, *flagged(account))
             return pack("BI", MASS_CANCEL, session) + filters + pack("QI", last, affected) + _cursor(state, task)
         case SessionCancelTask(session, last, reason):
-            return pack("BIQB", SESSION, session, last, reason)
+            kind, cursor = (INTRADAY, _cursor(state, task)) if isinstance(task, IntradayCancelTask) else (SESSION, b"")
+            return pack("BIQB", kind, session, last, reason) + cursor
         case AccountCancelTask(account, last):
             next_order = task.find(state)
             session = NO_SESSION if next_order is None else next_order.session
             return pack("BIQI", ACCOUNT, account, last, session) + _cursor(state, task)
-        case EndOfDayTask(instrument, last):
-            return pack("BIQ", END_OF_DAY, instrument, last)
-        case StopCascadeTask(instrument):
-            return pack("BI", STOPS, instrument)
+        case EndOfDayTask(instrument, last, time_in_force):
+            return pack("BIQ", PERIOD_ENDS[time_in_force], instrument, last)
+        case StopCascadeTask(instrument) | ClearBookTask(instrument):
+            return pack("BI", STOPS if isinstance(task, StopCascadeTask) else CLEAR_BOOK, instrument)
         case SetPhaseTask() | SetHaltTask():
             kind, value = (PHASE, task.phase) if isinstance(task, SetPhaseTask) else (HALT, task.on)
             return pack("BIBI", kind, task.session, value, task.cursor + 1) + _superseded(state, task)
@@ -86,6 +92,14 @@ def _session(reader: SectionReader, state: EngineState) -> Task:
     return SessionCancelTask(session, last, reader.to_enum(CancelReason, *reader.take("B")))
 
 
+def _intraday(reader: SectionReader, state: EngineState) -> Task:
+    reader.check(state.logic_version >= 7, "unknown task kind")
+    (session,), last = reader.take("I"), _read_last_order_id(reader, state)
+    task = IntradayCancelTask(session, last, reader.to_enum(CancelReason, *reader.take("B")))
+    task.cursor = 0, _read_cursor(reader)
+    return task
+
+
 def _account(reader: SectionReader, state: EngineState) -> Task:
     (account,), last = reader.take("I"), _read_last_order_id(reader, state)
     task = AccountCancelTask(account, last)
@@ -94,8 +108,8 @@ def _account(reader: SectionReader, state: EngineState) -> Task:
     return task
 
 
-def _end_of_day(reader: SectionReader, state: EngineState) -> Task:
-    return EndOfDayTask(_instrument(reader, state), _read_last_order_id(reader, state))
+def _period_end(time_in_force: TimeInForce, reader: SectionReader, state: EngineState) -> Task:
+    return EndOfDayTask(_instrument(reader, state), _read_last_order_id(reader, state), time_in_force)
 
 
 def _stops(reader: SectionReader, state: EngineState) -> Task:
@@ -120,7 +134,7 @@ def _read_progress(reader: SectionReader, state: EngineState) -> tuple[int, set[
     (next_instrument,) = reader.take("I")
     count = reader.take("I")[0] if state.logic_version >= 4 else 0
     superseded = [*reader.take(f"{count}I")]
-    all_pending = all(instrument >= next_instrument and instrument in state.books for instrument in superseded)
+    all_pending = all(instrument >= next_instrument and instrument in state.listed() for instrument in superseded)
     reader.check(all_pending and superseded == sorted(set(superseded)), "an invalid list of instruments to skip")
     return next_instrument - 1, set(superseded)
 
@@ -129,10 +143,12 @@ READERS: dict[int, Callable[[SectionReader, EngineState], Task]] = {
     MASS_CANCEL: _mass_cancel,
     SESSION: _session,
     ACCOUNT: _account,
-    END_OF_DAY: _end_of_day,
+    **{kind: partial(_period_end, time_in_force) for time_in_force, kind in PERIOD_ENDS.items()},
     STOPS: _stops,
     PHASE: _phase,
     HALT: _halt,
+    CLEAR_BOOK: lambda reader, state: ClearBookTask(_instrument(reader, state)),
+    INTRADAY: _intraday,
 }
 
 

@@ -23,7 +23,8 @@ pub struct Books {
     by_instrument: Vec<u32>,
     /// Instrument definitions by book number.
     terms: Vec<Instrument>,
-    symbols: BTreeSet<[u8; 16]>,
+    /// Symbol and id of each listed instrument.
+    symbols: BTreeSet<([u8; 16], u32)>,
     pub(crate) ladders: Ladders,
     pub(crate) orders: Orders,
     pub(crate) by_cl_ord_id: Index,
@@ -76,9 +77,15 @@ impl Books {
         &self.terms[book as usize]
     }
 
-    /// Returns true if an instrument has this symbol.
-    pub fn has_symbol(&self, symbol: &[u8; 16]) -> bool {
-        self.symbols.contains(symbol)
+    /// Returns the listed instruments with this symbol. Only early logic versions allow several.
+    pub fn with_symbol(&self, symbol: [u8; 16]) -> impl Iterator<Item = u32> {
+        self.symbols.range((symbol, 0)..=(symbol, u32::MAX)).map(|(_, instrument)| *instrument)
+    }
+
+    /// Frees the symbol of a retired book.
+    pub fn release_symbol(&mut self, book: u32) {
+        let terms = &self.terms[book as usize];
+        self.symbols.remove(&(terms.symbol, terms.id));
     }
 
     /// Opens a book for a new instrument, whose id must be below [`INSTRUMENTS_MAX`].
@@ -90,7 +97,7 @@ impl Books {
         }
         self.by_instrument[terms.id as usize] = self.ladders.open(terms.id);
         self.terms.push(terms);
-        self.symbols.insert(terms.symbol);
+        self.symbols.insert((terms.symbol, terms.id));
         self.specials.open();
     }
 

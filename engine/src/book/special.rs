@@ -40,10 +40,10 @@ pub struct SpecialOrderState {
     expiry_position: u32,
     /// Position in the heap of untriggered stops.
     stop_position: u32,
-    /// The next newer Day order of its book. In a free record, the next free record.
-    day_next: u32,
-    /// The next older Day order of its book.
-    day_prev: u32,
+    /// The next newer order of its book and period. In a free record, the next free record.
+    period_next: u32,
+    /// The next older order of its book and period.
+    period_prev: u32,
 }
 
 impl SpecialOrderState {
@@ -119,12 +119,26 @@ impl SpecialOrderState {
     }
 }
 
-/// The list of a book's Day orders.
+/// The times in force that end with a period of trading: the day or an auction.
+const PERIODS: [TimeInForce; 3] = [TimeInForce::Day, TimeInForce::AtTheOpening, TimeInForce::AtTheClose];
+
+/// Returns the index of a book's list of orders with this time in force, if it is one of [`PERIODS`].
+#[inline]
+fn period_of(book: u32, time_in_force: TimeInForce) -> Option<usize> {
+    PERIODS.iter().position(|period| *period == time_in_force).map(|index| book as usize * PERIODS.len() + index)
+}
+
+/// Returns the reason for which an order is cancelled at the end of its period.
+pub fn period_end_reason(time_in_force: TimeInForce) -> CancelReason {
+    if time_in_force == TimeInForce::Day { CancelReason::DayEnded } else { CancelReason::AuctionEnded }
+}
+
+/// The list of a book's orders that end with one period.
 #[derive(Clone, Copy, Debug)]
-struct DayOrders {
+struct PeriodOrders {
     oldest: u32,
     newest: u32,
-    /// Day orders up to this order id have expired.
+    /// Orders up to this order id have expired.
     expired_up_to: u64,
 }
 
@@ -145,8 +159,8 @@ pub struct Specials {
     free: u32,
     /// `GoodTillDate` orders, earliest expiry first.
     expiries: Heap,
-    /// By book.
-    days: Vec<DayOrders>,
+    /// By [`period_of`].
+    periods: Vec<PeriodOrders>,
     /// By ladder.
     sides: Vec<SideSpecials>,
     /// Number of untriggered stops in all books.
@@ -168,8 +182,8 @@ const EMPTY: SpecialOrderState = SpecialOrderState {
     price: 0,
     expiry_position: NOT_IN_HEAP,
     stop_position: NOT_IN_HEAP,
-    day_next: NONE,
-    day_prev: NONE,
+    period_next: NONE,
+    period_prev: NONE,
 };
 
 impl Specials {
@@ -178,7 +192,7 @@ impl Specials {
             records: vec![EMPTY],
             free: NONE,
             expiries: Heap::default(),
-            days: Vec::new(),
+            periods: Vec::new(),
             sides: Vec::new(),
             stop_count: 0,
         }
@@ -186,7 +200,7 @@ impl Specials {
 
     /// Adds the state for a new book.
     pub fn open(&mut self) {
-        self.days.push(DayOrders { oldest: NONE, newest: NONE, expired_up_to: 0 });
+        self.periods.extend([PeriodOrders { oldest: NONE, newest: NONE, expired_up_to: 0 }; PERIODS.len()]);
         self.sides.extend([SideSpecials::default(), SideSpecials::default()]);
     }
 
@@ -197,7 +211,7 @@ impl Specials {
             index = self.records.len() as u32;
             self.records.push(special);
         } else {
-            self.free = self[index].day_next;
+            self.free = self[index].period_next;
             self[index] = special;
         }
         self[index].slot = slot;
@@ -209,14 +223,14 @@ impl Specials {
                 records[item as usize].expiry_position = position
             });
         }
-        if special.time_in_force == TimeInForce::Day {
-            let newest = std::mem::replace(&mut self.days[book_of(special.ladder) as usize].newest, index);
-            self[index].day_prev = newest;
-            self[index].day_next = NONE;
+        if let Some(period) = period_of(book_of(special.ladder), special.time_in_force) {
+            let newest = std::mem::replace(&mut self.periods[period].newest, index);
+            self[index].period_prev = newest;
+            self[index].period_next = NONE;
             if newest == NONE {
-                self.days[book_of(special.ladder) as usize].oldest = index;
+                self.periods[period].oldest = index;
             } else {
-                self[newest].day_next = index;
+                self[newest].period_next = index;
             }
         }
     }
@@ -230,20 +244,20 @@ impl Specials {
             expiries
                 .remove(special.expiry_position, |item, position| records[item as usize].expiry_position = position);
         }
-        if special.time_in_force == TimeInForce::Day {
-            let (next, prev, book) = (special.day_next, special.day_prev, book_of(special.ladder) as usize);
+        if let Some(period) = period_of(book_of(special.ladder), special.time_in_force) {
+            let (next, prev) = (special.period_next, special.period_prev);
             if next == NONE {
-                self.days[book].newest = prev;
+                self.periods[period].newest = prev;
             } else {
-                self[next].day_prev = prev;
+                self[next].period_prev = prev;
             }
             if prev == NONE {
-                self.days[book].oldest = next;
+                self.periods[period].oldest = next;
             } else {
-                self[prev].day_next = next;
+                self[prev].period_next = next;
             }
         }
-        self[index].day_next = self.free;
+        self[index].period_next = self.free;
         self.free = index;
     }
 
@@ -275,6 +289,11 @@ impl Specials {
         self.sides[ladder as usize].stops.in_order().map(|index| self[index].slot).collect()
     }
 
+    /// Returns the slot of the stop that a ladder would trigger first.
+    pub fn first_stop(&self, ladder: u32) -> Option<u32> {
+        self.sides[ladder as usize].stops.first().map(|(_, index)| self[index].slot)
+    }
+
     /// Returns true if any book has an untriggered stop.
     #[inline]
     pub fn has_stops(&self) -> bool {
@@ -297,16 +316,18 @@ impl Specials {
         self.expiries.up_to(now_ns as u64).map(|index| self[index].slot).collect()
     }
 
-    /// Returns the slot of a book's oldest Day order, or `NONE`.
-    pub fn oldest_day_order(&self, book: u32) -> u32 {
-        let oldest = self.days[book as usize].oldest;
+    /// Returns the slot of a book's oldest order of a period, or `NONE`.
+    pub fn oldest_of_period(&self, book: u32, time_in_force: TimeInForce) -> u32 {
+        let oldest = period_of(book, time_in_force).map_or(NONE, |period| self.periods[period].oldest);
         if oldest == NONE { NONE } else { self[oldest].slot }
     }
 
-    /// Marks a book's Day orders up to `last_order_id` as expired.
-    pub fn expire_day_orders(&mut self, book: u32, last_order_id: u64) {
-        let expired_up_to = &mut self.days[book as usize].expired_up_to;
-        *expired_up_to = last_order_id.max(*expired_up_to);
+    /// Marks a book's orders of a period, up to `last_order_id`, as expired.
+    pub fn expire_period(&mut self, book: u32, time_in_force: TimeInForce, last_order_id: u64) {
+        if let Some(period) = period_of(book, time_in_force) {
+            let expired_up_to = &mut self.periods[period].expired_up_to;
+            *expired_up_to = last_order_id.max(*expired_up_to);
+        }
     }
 
     /// Returns the cancel reason if the order has expired.
@@ -315,11 +336,10 @@ impl Specials {
         let special = &self[order.special()];
         match special.time_in_force {
             TimeInForce::GoodTillDate => (special.expire_time_ns <= now_ns).then_some(CancelReason::Expired),
-            TimeInForce::Day => {
-                let expired_up_to = self.days[book_of(special.ladder) as usize].expired_up_to;
-                (order.order_id <= expired_up_to).then_some(CancelReason::DayEnded)
+            time_in_force => {
+                let expired_up_to = self.periods[period_of(book_of(special.ladder), time_in_force)?].expired_up_to;
+                (order.order_id <= expired_up_to).then(|| period_end_reason(time_in_force))
             }
-            _ => None,
         }
     }
 

@@ -2,13 +2,14 @@
 
 pub use crate::protocol::addressing::*;
 pub use crate::protocol::administration::*;
+pub use crate::protocol::calendars::*;
 pub use crate::protocol::optional::Optional;
 use messages::{
-    bust_trade_codec, cancel_order_codec, cancel_order_extended_codec, clear_schedule_codec, configure_session_codec,
-    define_instrument_codec, drop_copy_codec, mass_cancel_codec, new_order_codec, new_order_extended_codec,
-    reduce_order_codec, replace_order_codec, replace_order_extended_codec, schedule_phase_codec, set_halt_codec,
-    set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec,
-    set_user_status_codec,
+    amend_instrument_codec, bust_trade_codec, cancel_order_codec, cancel_order_extended_codec, clear_schedule_codec,
+    configure_session_codec, define_instrument_codec, delist_instrument_codec, drop_copy_codec, mass_cancel_codec,
+    new_order_codec, new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
+    schedule_phase_codec, set_halt_codec, set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec,
+    set_phase_codec, set_position_codec, set_user_status_codec,
 };
 pub use messages::{
     exec_inst::ExecInst, optional_side::OptionalSide, ord_type::OrdType, self_trade_prevention::SelfTradePrevention,
@@ -30,6 +31,10 @@ pub enum Command {
     MassCancel(MassCancel),
     /// Opens a book.
     DefineInstrument(Instrument),
+    /// Continues an instrument with other terms under a new id.
+    AmendInstrument(AmendInstrument),
+    /// Closes an instrument permanently.
+    DelistInstrument(DelistInstrument),
     /// A new order with attributes.
     NewExtended(ExtendedOrder),
     /// A cancel that addresses its order by either id, and may check its instrument and side.
@@ -50,6 +55,8 @@ pub enum Command {
     SchedulePhase(SchedulePhase),
     /// Removes an instrument's scheduled phase changes.
     ClearSchedule(ClearSchedule),
+    /// Drafts, sets or assigns a trading calendar.
+    Calendar(CalendarCommand),
     /// Voids a trade.
     BustTrade(BustTrade),
     /// Sets the risk limits of a session or an account.
@@ -94,6 +101,8 @@ impl Command {
             Self::Replace(_) => replace_order_codec::SBE_TEMPLATE_ID,
             Self::MassCancel(_) => mass_cancel_codec::SBE_TEMPLATE_ID,
             Self::DefineInstrument(_) => define_instrument_codec::SBE_TEMPLATE_ID,
+            Self::AmendInstrument(_) => amend_instrument_codec::SBE_TEMPLATE_ID,
+            Self::DelistInstrument(_) => delist_instrument_codec::SBE_TEMPLATE_ID,
             Self::NewExtended(_) => new_order_extended_codec::SBE_TEMPLATE_ID,
             Self::CancelExtended(_) => cancel_order_extended_codec::SBE_TEMPLATE_ID,
             Self::ReplaceExtended(_) => replace_order_extended_codec::SBE_TEMPLATE_ID,
@@ -104,6 +113,7 @@ impl Command {
             Self::SetHalt(_) => set_halt_codec::SBE_TEMPLATE_ID,
             Self::SchedulePhase(_) => schedule_phase_codec::SBE_TEMPLATE_ID,
             Self::ClearSchedule(_) => clear_schedule_codec::SBE_TEMPLATE_ID,
+            Self::Calendar(command) => command.template(),
             Self::BustTrade(_) => bust_trade_codec::SBE_TEMPLATE_ID,
             Self::SetLimits(_) => set_limits_codec::SBE_TEMPLATE_ID,
             Self::SetPosition(_) => set_position_codec::SBE_TEMPLATE_ID,
@@ -115,7 +125,11 @@ impl Command {
     /// Returns true for an administrative command.
     pub fn is_administration(&self) -> bool {
         let admin_templates = define_instrument_codec::SBE_TEMPLATE_ID..=set_halt_codec::SBE_TEMPLATE_ID;
-        admin_templates.contains(&self.template()) || matches!(self, Self::SetUserStatus(_))
+        admin_templates.contains(&self.template())
+            || matches!(
+                self,
+                Self::SetUserStatus(_) | Self::AmendInstrument(_) | Self::DelistInstrument(_) | Self::Calendar(_)
+            )
     }
 }
 
@@ -240,6 +254,22 @@ pub struct Instrument {
     pub tick_size: Decimal,
     /// The quantity of one lot.
     pub lot_size: Decimal,
+}
+
+/// Changes an instrument's symbol, tick size or lot size.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AmendInstrument {
+    /// The id to retire.
+    pub instrument: u32,
+    /// The new terms, with an unused id above the old one.
+    pub successor: Instrument,
+}
+
+/// Closes an instrument permanently, cancels its orders and frees its symbol.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DelistInstrument {
+    /// Instrument id.
+    pub instrument: u32,
 }
 
 /// The number mantissa × 10^exponent.

@@ -3,11 +3,12 @@
 use crate::protocol::command::*;
 use messages::boolean::Boolean;
 use messages::{
-    ReadBuf, SBE_SCHEMA_VERSION, SbeResult, bust_trade_codec, cancel_order_codec, cancel_order_extended_codec,
-    clear_schedule_codec, configure_session_codec, define_instrument_codec, drop_copy_codec, mass_cancel_codec,
-    message_header_codec, new_order_codec, new_order_extended_codec, reduce_order_codec, replace_order_codec,
-    replace_order_extended_codec, schedule_phase_codec, set_halt_codec, set_instrument_rules_codec,
-    set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec, set_user_status_codec,
+    ReadBuf, SBE_SCHEMA_VERSION, SbeResult, amend_instrument_codec, bust_trade_codec, cancel_order_codec,
+    cancel_order_extended_codec, clear_schedule_codec, configure_session_codec, define_instrument_codec,
+    delist_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec, new_order_codec,
+    new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
+    schedule_phase_codec, set_halt_codec, set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec,
+    set_phase_codec, set_position_codec, set_user_status_codec,
 };
 
 /// A message whose length has been checked.
@@ -32,6 +33,7 @@ macro_rules! wrap {
         <$decoder>::default().wrap($fields.bytes, message_header_codec::ENCODED_LENGTH, $fields.block, $fields.version)
     };
 }
+pub(super) use wrap;
 
 impl<'a> Fields<'a> {
     /// Wraps a complete message of the current schema version.
@@ -234,6 +236,20 @@ impl<'a> Fields<'a> {
     pub fn set_user_status(&self) -> SetUserStatus {
         let message = wrap!(set_user_status_codec::SetUserStatusDecoder, self);
         SetUserStatus { user: message.user(), session: message.session(), action: message.action() }
+    }
+
+    pub fn delist_instrument(&self) -> DelistInstrument {
+        DelistInstrument { instrument: wrap!(delist_instrument_codec::DelistInstrumentDecoder, self).instrument() }
+    }
+
+    pub fn amend_instrument(&self) -> SbeResult<AmendInstrument> {
+        let message = wrap!(amend_instrument_codec::AmendInstrumentDecoder, self);
+        let (instrument, id, symbol) = (message.instrument(), message.successor(), message.symbol());
+        let mut tick = message.tick_size_decoder();
+        let tick_size = Decimal { mantissa: tick.mantissa(), exponent: tick.exponent() };
+        let lot = tick.parent()?.lot_size_decoder();
+        let lot_size = Decimal { mantissa: lot.mantissa(), exponent: lot.exponent() };
+        Ok(AmendInstrument { instrument, successor: Instrument { id, symbol, tick_size, lot_size } })
     }
 
     pub fn define_instrument(&self) -> SbeResult<Instrument> {

@@ -1,16 +1,17 @@
 //! Decodes commands. The generated decoders trust lengths, so those are checked first. The engine validates the values.
 
 use crate::logic::{HALTS, ORDER_ADDRESSING, VENUE_CONTROLS};
-use crate::protocol::command::{CancelOrder, Command};
+use crate::protocol::command::{CalendarCommand, CancelOrder, Command};
 use crate::protocol::command_fields::Fields;
 use crate::protocol::event::{RejectReason, Rejected};
 use crate::protocol::message::current;
 use messages::{
-    ReadBuf, SBE_SCHEMA_ID, bust_trade_codec, cancel_order_codec, cancel_order_extended_codec, clear_schedule_codec,
-    configure_session_codec, define_instrument_codec, drop_copy_codec, mass_cancel_codec, message_header_codec,
-    new_order_codec, new_order_extended_codec, reduce_order_codec, replace_order_codec, replace_order_extended_codec,
-    schedule_phase_codec, set_halt_codec, set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec,
-    set_phase_codec, set_position_codec, set_user_status_codec,
+    ReadBuf, SBE_SCHEMA_ID, amend_instrument_codec, bust_trade_codec, cancel_order_codec, cancel_order_extended_codec,
+    clear_schedule_codec, configure_session_codec, define_instrument_codec, delist_instrument_codec, drop_copy_codec,
+    mass_cancel_codec, message_header_codec, new_order_codec, new_order_extended_codec, reduce_order_codec,
+    replace_order_codec, replace_order_extended_codec, schedule_phase_codec, set_halt_codec,
+    set_instrument_rules_codec, set_kill_switch_codec, set_limits_codec, set_phase_codec, set_position_codec,
+    set_user_status_codec,
 };
 
 /// Block length of `MassCancel` in schema versions 0 and 1, without an account.
@@ -91,6 +92,10 @@ pub fn decode(body: &[u8], logic_version: u32) -> Result<Command, Rejection> {
             Ok(terms) => Ok(Command::DefineInstrument(terms)),
             Err(_) => reject(template, RejectReason::Malformed),
         },
+        amend_instrument_codec::SBE_TEMPLATE_ID => match fields.amend_instrument() {
+            Ok(amend) => Ok(Command::AmendInstrument(amend)),
+            Err(_) => reject(template, RejectReason::Malformed),
+        },
         _ => Ok(decode_extended(template, &fields)),
     }
 }
@@ -104,6 +109,7 @@ fn decode_extended(template: u16, fields: &Fields) -> Command {
         configure_session_codec::SBE_TEMPLATE_ID => Command::ConfigureSession(fields.configure_session()),
         drop_copy_codec::SBE_TEMPLATE_ID => Command::DropCopy(fields.drop_copy()),
         set_instrument_rules_codec::SBE_TEMPLATE_ID => Command::SetInstrumentRules(fields.set_instrument_rules()),
+        delist_instrument_codec::SBE_TEMPLATE_ID => Command::DelistInstrument(fields.delist_instrument()),
         set_phase_codec::SBE_TEMPLATE_ID => Command::SetPhase(fields.set_phase()),
         set_halt_codec::SBE_TEMPLATE_ID => Command::SetHalt(fields.set_halt()),
         schedule_phase_codec::SBE_TEMPLATE_ID => Command::SchedulePhase(fields.schedule_phase()),
@@ -112,6 +118,7 @@ fn decode_extended(template: u16, fields: &Fields) -> Command {
         set_limits_codec::SBE_TEMPLATE_ID => Command::SetLimits(fields.set_limits()),
         set_position_codec::SBE_TEMPLATE_ID => Command::SetPosition(fields.set_position()),
         set_user_status_codec::SBE_TEMPLATE_ID => Command::SetUserStatus(fields.set_user_status()),
+        _ if CalendarCommand::has_template(template) => Command::Calendar(CalendarCommand::decode(template, fields)),
         _ => Command::SetKillSwitch(fields.set_kill_switch()),
     }
 }
@@ -143,6 +150,8 @@ fn block_min(template: u16, logic_version: u32) -> Option<u16> {
         cancel_order_extended_codec::SBE_TEMPLATE_ID => cancel_order_extended_codec::SBE_BLOCK_LENGTH,
         replace_order_extended_codec::SBE_TEMPLATE_ID => replace_order_extended_codec::SBE_BLOCK_LENGTH,
         set_user_status_codec::SBE_TEMPLATE_ID => set_user_status_codec::SBE_BLOCK_LENGTH,
-        _ => return None,
+        amend_instrument_codec::SBE_TEMPLATE_ID => amend_instrument_codec::SBE_BLOCK_LENGTH,
+        delist_instrument_codec::SBE_TEMPLATE_ID => delist_instrument_codec::SBE_BLOCK_LENGTH,
+        _ => return CalendarCommand::block_length(template),
     })
 }

@@ -96,6 +96,7 @@ impl Engine {
     #[cold]
     pub(super) fn check_controls(&mut self, entry: &OrderEntry) -> CommandResult {
         self.check_user_status(entry.user)?;
+        self.check_listed(entry.book)?;
         self.check_phase(entry)?;
         self.check_instrument_rules(entry)?;
         self.check_risk(entry)

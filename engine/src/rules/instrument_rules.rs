@@ -17,7 +17,7 @@ impl Engine {
         rules: &SetInstrumentRules,
         events: &mut Vec<Event>,
     ) -> CommandResult {
-        let book = self.books.find(rules.instrument).ok_or(RejectReason::UnknownInstrument)?;
+        let book = self.listed_book(rules.instrument)?;
         if !check::are_rules_valid(rules) {
             return Err(RejectReason::InvalidRules);
         }

@@ -17,11 +17,12 @@ impl Engine {
         check::instrument(terms)?;
         let mut instrument = *terms;
         if let Some(book) = self.books.find(terms.id) {
+            self.check_listed(book)?;
             instrument = *self.books.terms(book);
             if instrument != *terms && !(self.logic_version >= EQUAL_TERMS && are_equivalent(&instrument, terms)) {
                 return Err(RejectReason::InstrumentExists);
             }
-        } else if self.logic_version >= UNIQUE_SYMBOLS && self.books.has_symbol(&terms.symbol) {
+        } else if self.logic_version >= UNIQUE_SYMBOLS && self.books.with_symbol(terms.symbol).next().is_some() {
             return Err(RejectReason::DuplicateSymbol);
         } else {
             self.books.open(instrument);

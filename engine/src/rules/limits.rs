@@ -45,7 +45,7 @@ impl Engine {
         command: &SetPosition,
         events: &mut Vec<Event>,
     ) -> CommandResult {
-        let book = self.books.find(command.instrument).ok_or(RejectReason::UnknownInstrument)?;
+        let book = self.listed_book(command.instrument)?;
         let scope = risk_scope(command.scope, command.id)?;
         if !(-POSITION_MAX_LOTS..=POSITION_MAX_LOTS).contains(&command.position) {
             return Err(RejectReason::InvalidLimits);
@@ -53,6 +53,10 @@ impl Engine {
         let entry = self.risk_entry(scope, command.id)?;
         for index in self.risk.entries.all_for(scope, command.id, self.users.count()) {
             self.risk.positions.get_or_insert(index, book).traded = 0;
+            for revision in self.life_cycles.revisions(book) {
+                let holding = self.risk.positions.get_or_insert(index, revision.book);
+                (holding.set, holding.traded) = (0, 0);
+            }
         }
         self.risk.positions.get_or_insert(entry, book).set = command.position.into();
         self.administered(session, set_position_codec::SBE_TEMPLATE_ID, command.id, events);

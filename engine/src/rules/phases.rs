@@ -1,7 +1,7 @@
 //! Trading phases and halts.
 
-use super::CommandResult;
 use super::controls::OrderEntry;
+use super::{CommandResult, check};
 use crate::engine::Engine;
 use crate::logic::{HALTED, HALTS};
 use crate::protocol::command::{OrdType, SetHalt, SetPhase, TimeInForce, TradingPhase};
@@ -19,10 +19,19 @@ fn requires_uncross(from: TradingPhase, to: TradingPhase) -> bool {
     to == TradingPhase::Continuous || (is_auction(from) && to != TradingPhase::Halt)
 }
 
+/// Returns false if the time in force is for an auction that does not collect orders in this phase.
+fn is_in_force(time_in_force: TimeInForce, phase: TradingPhase) -> bool {
+    match time_in_force {
+        TimeInForce::AtTheOpening => matches!(phase, TradingPhase::PreOpen | TradingPhase::OpeningAuction),
+        TimeInForce::AtTheClose => phase == TradingPhase::ClosingAuction,
+        _ => true,
+    }
+}
+
 /// Returns true if an order can wait for an uncross, that is, it does not demand immediate execution.
 fn can_join_auction(entry: &OrderEntry) -> bool {
     entry.ord_type != OrdType::Market
-        && matches!(entry.time_in_force, TimeInForce::Day | TimeInForce::GoodTillCancel | TimeInForce::GoodTillDate)
+        && check::is_resting_time_in_force(entry.time_in_force)
         && entry.attributes.minimum_quantity.is_none()
 }
 
@@ -52,7 +61,7 @@ impl Engine {
     ) -> CommandResult {
         match instrument {
             Some(instrument) => {
-                let book = self.books.find(instrument).ok_or(RejectReason::UnknownInstrument)?;
+                let book = self.listed_book(instrument)?;
                 self.tasks.step();
                 if self.logic_version >= HALTS {
                     // An unfinished change of all instruments must not overwrite this newer one.
@@ -61,7 +70,7 @@ impl Engine {
                 self.change_phase(session, book, change, events);
             }
             None => {
-                let next = self.books.next_instrument(0).ok_or(RejectReason::UnknownInstrument)?;
+                let next = self.next_listed(0).ok_or(RejectReason::UnknownInstrument)?;
                 let exempt = BTreeSet::new();
                 self.tasks.begin(Task::ChangePhases(PhaseChangeTask { session, change, next, exempt }));
             }
@@ -71,7 +80,7 @@ impl Engine {
 
     /// Continues changing the phases of all instruments, at one step each. Returns true when finished.
     pub(super) fn continue_phase_changes(&mut self, task: &mut PhaseChangeTask, events: &mut Vec<Event>) -> bool {
-        while let Some(instrument) = self.books.next_instrument(task.next) {
+        while let Some(instrument) = self.next_listed(task.next) {
             if self.tasks.is_budget_spent() {
                 return false;
             }
@@ -95,8 +104,15 @@ impl Engine {
         self.phases.set(book, state);
         let instrument = self.books.terms(book).id;
         self.sink(events).emit(Event::PhaseChanged(PhaseChanged { instrument, phase, session }));
+        if phase != previous && phase != TradingPhase::Halt {
+            for time_in_force in [TimeInForce::AtTheOpening, TimeInForce::AtTheClose] {
+                if is_auction(previous) || !is_in_force(time_in_force, phase) {
+                    self.end_period(book, time_in_force);
+                }
+            }
+        }
         match phase {
-            TradingPhase::Closed if phase != previous => self.begin_end_of_day(book),
+            TradingPhase::Closed if phase != previous => self.end_period(book, TimeInForce::Day),
             TradingPhase::Continuous if phase != previous => self.begin_stop_search(book),
             _ => {}
         }
@@ -118,7 +134,7 @@ impl Engine {
             _ => entry.replaced.is_some() || can_join_auction(entry),
         };
         match phase {
-            _ if allowed => Ok(()),
+            _ if allowed && is_in_force(entry.time_in_force, phase) => Ok(()),
             // `HALTED` is the logic version that introduced this reject reason; `HALTS` introduced `SetHalt`.
             TradingPhase::Halt if self.logic_version >= HALTED => Err(RejectReason::Halted),
             _ => Err(RejectReason::WrongPhase),

@@ -7,10 +7,11 @@ use crate::book::ladder::book_of;
 use crate::book::taker::Taker;
 use crate::engine::Engine;
 use crate::logic::MARKET_VALUE;
-use crate::protocol::command::OrdType;
+use crate::protocol::command::{OrdType, Side};
 use crate::protocol::event::RejectReason;
 use crate::protocol::optional::Optional;
 use crate::rules::check;
+use crate::venue::life_cycles::Revision;
 
 impl Engine {
     /// Checks the order against the limits of its session, then those of its account.
@@ -33,6 +34,7 @@ impl Engine {
         let entries = self.risk.of(taker.session, taker.user, taker.account);
         let rules = self.instrument_rules.of(book_of(taker.ladder)).map(|rules| rules.order_value_max);
         let limits = entries.map(|entry| self.risk.entries[entry].limits.order_value_max);
+        let limits = limits.map(|limit| self.life_cycles.limit(book_of(taker.ladder), limit, Revision::value));
         let value_max = rules.into_iter().chain(limits).filter_map(Optional::get).min();
         let exceeds = |value_max| self.books.would_cost_more(taker, value_max, self.time_ns);
         self.logic_version >= MARKET_VALUE && value_max.is_some_and(exceeds)
@@ -50,31 +52,41 @@ impl Engine {
         {
             return Err(RejectReason::RateExceeded);
         }
-        if limits.order_quantity_max.get().is_some_and(|max| order.quantity > max) {
+        let quantity_max = self.life_cycles.limit(order.book, limits.order_quantity_max, |revision| revision.lot);
+        if quantity_max.get().is_some_and(|max| order.quantity > max) {
             return Err(RejectReason::QuantityAboveMaximum);
         }
-        if limits.order_value_max.get().is_some_and(|max| self.exceeds_value(order, max)) {
+        let value_max = self.life_cycles.limit(order.book, limits.order_value_max, Revision::value);
+        if value_max.get().is_some_and(|max| self.exceeds_value(order, max)) {
             return Err(RejectReason::ValueAboveMaximum);
         }
         let adds_order = order.replaced.is_none() && order.may_become_live();
         if adds_order && limits.open_orders_max.is_some_and(|max| open_orders >= max) {
             return Err(RejectReason::TooManyOpenOrders);
         }
-        let worst_position = || {
-            // A replace releases the order's previous leaves.
-            let extra_lots = match order.replaced {
-                Some(slot) => {
-                    let live = &self.books.orders[slot];
-                    order.quantity - live.filled() - live.leaves
-                }
-                None => order.quantity,
-            };
-            self.risk.holding(index, order.book).worst_case(order.side, extra_lots)
-        };
-        if limits.position_max.get().is_some_and(|max| worst_position() > max.into()) {
+        if limits.position_max.get().is_some_and(|max| self.exceeds_position(index, order, max)) {
             return Err(RejectReason::PositionAboveMaximum);
         }
         Ok(())
+    }
+
+    /// Returns true if an entry's position could exceed `max`. That of an amended instrument is the sum over all of its
+    /// books, and `max` counts in the lots of the first.
+    fn exceeds_position(&self, index: u32, order: &OrderEntry, max: i64) -> bool {
+        // A replace releases the order's previous leaves.
+        let extra_lots = match order.replaced {
+            Some(slot) => {
+                let live = &self.books.orders[slot];
+                order.quantity - live.filled() - live.leaves
+            }
+            None => order.quantity,
+        };
+        let worst_lots = self.risk.holding(index, order.book).worst_case(order.side, extra_lots);
+        let [earlier @ .., current] = self.life_cycles.revisions(order.book) else { return worst_lots > max.into() };
+        let sign = if order.side == Side::Buy { 1 } else { -1 };
+        let held =
+            earlier.iter().map(|old| self.risk.holding(index, old.book).position().saturating_mul(sign * old.lot));
+        held.fold(worst_lots.saturating_mul(current.lot), i128::saturating_add) > i128::from(max) * earlier[0].lot
     }
 }
 

@@ -1,4 +1,4 @@
-//! Scheduled phase changes. If several have elapsed since the last tick, the latest wins.
+//! Phase changes by schedule or calendar. If several have elapsed since the last tick, the latest wins.
 
 use super::CommandResult;
 use crate::engine::Engine;
@@ -16,7 +16,7 @@ impl Engine {
         entry: &SchedulePhase,
         events: &mut Vec<Event>,
     ) -> CommandResult {
-        self.books.find(entry.instrument).ok_or(RejectReason::UnknownInstrument)?;
+        self.listed_book(entry.instrument)?;
         let is_valid = entry.phase != TradingPhase::NullVal
             && entry.time_ns > self.time_ns
             && (entry.interval_ns == 0 || entry.interval_ns >= SCHEDULE_INTERVAL_MIN_NS);
@@ -36,18 +36,27 @@ impl Engine {
         clear: &ClearSchedule,
         events: &mut Vec<Event>,
     ) -> CommandResult {
-        self.books.find(clear.instrument).ok_or(RejectReason::UnknownInstrument)?;
+        self.listed_book(clear.instrument)?;
         self.schedule.clear(clear.instrument);
         self.administered(session, clear_schedule_codec::SBE_TEMPLATE_ID, clear.instrument, events);
         Ok(())
     }
 
+    /// Returns the time and instrument of the next phase change.
+    pub(super) fn first_phase_due(&self) -> Option<(i64, u32)> {
+        self.schedule.first_due().into_iter().chain(self.calendars.first_due()).min()
+    }
+
     /// Applies the current scheduled phase of the instrument that is due first, which takes one step. Returns false if
     /// none is due.
     pub(super) fn apply_latest_scheduled(&mut self, events: &mut Vec<Event>) -> bool {
-        let Some(Elapsed { instrument, phase, missed, closed }) = self.schedule.take_elapsed(self.time_ns) else {
+        let now_ns = self.time_ns;
+        let Some((_, instrument)) = self.first_phase_due().filter(|&(time_ns, _)| time_ns <= now_ns) else {
             return false;
         };
+        let elapsed = [self.calendars.take_elapsed(instrument, now_ns), self.schedule.take_elapsed(instrument, now_ns)];
+        let Elapsed { phase, missed, closed, .. } =
+            elapsed.into_iter().flatten().reduce(Elapsed::merge).expect("one of them is due");
         self.tasks.step();
         self.tasks.exempt(instrument, PhaseChange::Phase(phase));
         let book = self.books.find(instrument).expect("an instrument stays once it is defined");

@@ -51,8 +51,12 @@ impl Engine {
             Task::CancelSession { session, last_order_id, reason } => {
                 self.cancel_session(session, last_order_id, reason, events)
             }
+            Task::CancelIntraday(ref mut sweep) => self.cancel_intraday(sweep, events),
             Task::CancelAccount(ref mut sweep) => self.cancel_account(sweep, events),
-            Task::EndDay { book, last_order_id } => self.cancel_day_orders(book, last_order_id, events),
+            Task::EndPeriod { book, time_in_force, last_order_id } => {
+                self.cancel_period(book, time_in_force, last_order_id, events)
+            }
+            Task::ClearBook { book } => self.clear_book(book, events),
             Task::SearchStops { book } => self.search_stops(book, events),
             Task::ChangePhases(ref mut phase_task) => self.continue_phase_changes(phase_task, events),
         }

@@ -1,12 +1,14 @@
 //! The snapshot section of instruments, by ascending id: definition, phase, last price, rules and schedule.
+//! The retired ids follow, each with its successor.
 
 use super::{Reader, SnapshotError, Writer};
 use crate::engine::Engine;
 use crate::limits::SCHEDULE_INTERVAL_MIN_NS;
-use crate::logic::HALTS;
+use crate::logic::{HALTS, LIFE_CYCLES};
 use crate::protocol::command::{Decimal, Instrument, SchedulePhase, SetInstrumentRules, TradingPhase};
 use crate::rules::check;
 use crate::venue::instrument_rules::NO_RULES;
+use crate::venue::life_cycles::ListingStatus;
 use crate::venue::phases::PhaseState;
 
 impl Engine {
@@ -41,6 +43,15 @@ impl Engine {
                 out.u8(entry.phase as u8);
             }
         }
+        for book in self.books.in_order() {
+            let successor = match self.life_cycles.status(book) {
+                ListingStatus::Listed => continue,
+                ListingStatus::Delisted => None,
+                ListingStatus::Amended { successor } => Some(successor),
+            };
+            out.u32(self.books.terms(book).id);
+            out.optional_u32(successor);
+        }
     }
 
     pub(super) fn load_instruments(&mut self, reader: &mut Reader) -> Result<(), SnapshotError> {
@@ -63,6 +74,26 @@ impl Engine {
             }
             self.load_rules(book, reader)?;
             self.load_schedule(id, reader)?;
+        }
+        self.load_retired(reader)
+    }
+
+    fn load_retired(&mut self, reader: &mut Reader) -> Result<(), SnapshotError> {
+        let mut id_min = 0;
+        while self.logic_version >= LIFE_CYCLES && !reader.is_empty() {
+            let (id, successor) = (reader.u32()?, reader.optional_u32()?);
+            let book =
+                self.books.find(id).filter(|_| id >= id_min).ok_or_else(|| reader.invalid("invalid retired id"))?;
+            id_min = id + 1;
+            let is_closed = self.phases.state(book) == PhaseState::RETIRED && self.schedule.of(id).is_empty();
+            reader.check(is_closed, "retired instrument is not closed")?;
+            if let Some(successor) = successor {
+                let next = self.books.find(successor).filter(|next| self.life_cycles.revisions(*next).is_empty());
+                let revisions = next.and_then(|next| self.revisions_with(book, next, self.books.terms(next)));
+                let (next, revisions) = next.zip(revisions).ok_or_else(|| reader.invalid("invalid successor"))?;
+                self.life_cycles.set_revisions(next, revisions);
+            }
+            self.mark_retired(book, successor);
         }
         Ok(())
     }

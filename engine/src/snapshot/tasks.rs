@@ -6,11 +6,11 @@ use super::instruments::load_trading_phase;
 use super::{Reader, SnapshotError, Writer};
 use crate::collections::NONE;
 use crate::engine::Engine;
-use crate::logic::HALTS;
-use crate::protocol::command::Side;
+use crate::logic::{HALTS, KEEP_GOOD_TILL};
+use crate::protocol::command::{Side, TimeInForce};
 use crate::protocol::event::CancelReason;
 use crate::venue::phases::PhaseChange;
-use crate::venue::tasks::{AccountSweep, MassCancelTask, PhaseChangeTask, Task};
+use crate::venue::tasks::{AccountSweep, IntradaySweep, MassCancelTask, PhaseChangeTask, Task};
 use std::collections::BTreeSet;
 
 const MASS_CANCEL: u8 = 1;
@@ -20,6 +20,10 @@ const END_DAY: u8 = 4;
 const SEARCH_STOPS: u8 = 5;
 const SET_PHASES: u8 = 6;
 const SET_HALTS: u8 = 7;
+const CLEAR_BOOK: u8 = 8;
+const CANCEL_INTRADAY: u8 = 16;
+const END_OPENING: u8 = 12;
+const END_CLOSING: u8 = 13;
 
 /// Cursor states: at an order, or at the end of the list.
 const AT_ORDER: u8 = 1;
@@ -51,6 +55,13 @@ impl Engine {
                     out.u64(last_order_id);
                     out.u8(reason as u8);
                 }
+                &Task::CancelIntraday(IntradaySweep { session, last_order_id, reason, cursor }) => {
+                    out.u8(CANCEL_INTRADAY);
+                    out.u32(session);
+                    out.u64(last_order_id);
+                    out.u8(reason as u8);
+                    self.save_cursor(self.slot_at_cursor(cursor, session, last_order_id), out);
+                }
                 Task::CancelAccount(sweep) => {
                     out.u8(CANCEL_ACCOUNT);
                     out.u32(sweep.account);
@@ -59,10 +70,18 @@ impl Engine {
                     out.u32(session);
                     self.save_cursor(slot, out);
                 }
-                &Task::EndDay { book, last_order_id } => {
-                    out.u8(END_DAY);
+                &Task::EndPeriod { book, time_in_force, last_order_id } => {
+                    out.u8(match time_in_force {
+                        TimeInForce::AtTheOpening => END_OPENING,
+                        TimeInForce::AtTheClose => END_CLOSING,
+                        _ => END_DAY,
+                    });
                     out.u32(self.books.terms(book).id);
                     out.u64(last_order_id);
+                }
+                &Task::ClearBook { book } => {
+                    out.u8(CLEAR_BOOK);
+                    out.u32(self.books.terms(book).id);
                 }
                 &Task::SearchStops { book } => {
                     out.u8(SEARCH_STOPS);
@@ -105,10 +124,13 @@ impl Engine {
             let task = match kind {
                 MASS_CANCEL => self.load_mass_cancel(reader)?,
                 CANCEL_SESSION => {
-                    let (session, last_order_id) = (reader.u32()?, self.load_last_order_id(reader)?);
-                    let reason = CancelReason::from(reader.u8()?);
-                    reader.check(reason != CancelReason::NullVal, "invalid cancel reason")?;
+                    let (session, last_order_id, reason) = self.load_session_cancel(reader)?;
                     Task::CancelSession { session, last_order_id, reason }
+                }
+                CANCEL_INTRADAY if self.logic_version >= KEEP_GOOD_TILL => {
+                    let (session, last_order_id, reason) = self.load_session_cancel(reader)?;
+                    let cursor = Some(self.load_cursor(reader, session, last_order_id)?);
+                    Task::CancelIntraday(IntradaySweep { session, last_order_id, reason, cursor })
                 }
                 CANCEL_ACCOUNT => {
                     let (account, last_order_id) = (reader.u32()?, self.load_last_order_id(reader)?);
@@ -119,9 +141,10 @@ impl Engine {
                     let cursor = Some(cursor);
                     Task::CancelAccount(AccountSweep { account, last_order_id, session, cursor })
                 }
-                END_DAY => {
-                    Task::EndDay { book: self.load_book(reader)?, last_order_id: self.load_last_order_id(reader)? }
-                }
+                END_DAY => self.load_period_end(TimeInForce::Day, reader)?,
+                END_OPENING => self.load_period_end(TimeInForce::AtTheOpening, reader)?,
+                END_CLOSING => self.load_period_end(TimeInForce::AtTheClose, reader)?,
+                CLEAR_BOOK => Task::ClearBook { book: self.load_book(reader)? },
                 SEARCH_STOPS => Task::SearchStops { book: self.load_book(reader)? },
                 SET_PHASES => {
                     let (session, phase) = (reader.u32()?, load_trading_phase(reader)?);
@@ -158,12 +181,17 @@ impl Engine {
         let (mut exempt, mut id_min) = (BTreeSet::new(), next);
         for _ in 0..if self.logic_version >= HALTS { reader.u32()? } else { 0 } {
             let instrument = reader.u32()?;
-            let is_pending = instrument >= id_min && self.books.find(instrument).is_some();
+            let is_pending = instrument >= id_min && self.listed_book(instrument).is_ok();
             reader.check(is_pending, "invalid exempt instrument in a phase change")?;
             id_min = instrument + 1;
             exempt.insert(instrument);
         }
         Ok(Task::ChangePhases(PhaseChangeTask { session, change, next, exempt }))
+    }
+
+    fn load_period_end(&self, time_in_force: TimeInForce, reader: &mut Reader) -> Result<Task, SnapshotError> {
+        let (book, last_order_id) = (self.load_book(reader)?, self.load_last_order_id(reader)?);
+        Ok(Task::EndPeriod { book, time_in_force, last_order_id })
     }
 
     fn load_mass_cancel(&mut self, reader: &mut Reader) -> Result<Task, SnapshotError> {
@@ -182,6 +210,13 @@ impl Engine {
         reader.check(affected <= self.orders_max, "mass cancel count out of range")?;
         let cursor = Some(self.load_cursor(reader, session, last_order_id)?);
         Ok(Task::MassCancel(MassCancelTask { session, instrument, side, account, last_order_id, affected, cursor }))
+    }
+
+    fn load_session_cancel(&self, reader: &mut Reader) -> Result<(u32, u64, CancelReason), SnapshotError> {
+        let (session, last_order_id) = (reader.u32()?, self.load_last_order_id(reader)?);
+        let reason = CancelReason::from(reader.u8()?);
+        reader.check(reason != CancelReason::NullVal, "invalid cancel reason")?;
+        Ok((session, last_order_id, reason))
     }
 
     fn load_book(&self, reader: &mut Reader) -> Result<u32, SnapshotError> {

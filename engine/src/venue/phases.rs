@@ -11,6 +11,9 @@ pub(crate) struct PhaseState {
 }
 
 impl PhaseState {
+    /// The state of a retired book.
+    pub(crate) const RETIRED: Self = Self { phase: TradingPhase::Closed, halted: false };
+
     /// Returns the phase in effect. `Closed` overrides a halt, so that the trading day of a halted book still ends.
     /// That is safe, because `Closed` allows nothing that a halt forbids.
     pub(crate) fn effective(self) -> TradingPhase {

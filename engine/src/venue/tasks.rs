@@ -1,7 +1,7 @@
 //! The queue of incremental tasks, and the current frame's step budget.
 
 use crate::limits::FRAME_STEPS_MAX;
-use crate::protocol::command::Side;
+use crate::protocol::command::{Side, TimeInForce};
 use crate::protocol::event::CancelReason;
 use crate::venue::phases::PhaseChange;
 use std::collections::{BTreeSet, VecDeque};
@@ -14,10 +14,14 @@ pub(crate) enum Task {
     MassCancel(MassCancelTask),
     /// Cancels all orders of a session up to an order id.
     CancelSession { session: u32, last_order_id: u64, reason: CancelReason },
+    /// Cancels a session's orders, except for GoodTillCancel and GoodTillDate.
+    CancelIntraday(IntradaySweep),
     /// Cancels all orders of an account.
     CancelAccount(AccountSweep),
-    /// Cancels a book's Day orders up to an order id.
-    EndDay { book: u32, last_order_id: u64 },
+    /// Cancels a book's `Day`, `AtTheOpening` or `AtTheClose` orders up to an order id.
+    EndPeriod { book: u32, time_in_force: TimeInForce, last_order_id: u64 },
+    /// Cancels all orders of a retired book.
+    ClearBook { book: u32 },
     /// Triggers a book's reached stops.
     SearchStops { book: u32 },
     /// Changes the phases of all instruments.
@@ -80,6 +84,18 @@ impl Tasks {
         }
     }
 
+    /// Takes a retired id out of pending changes to all instruments. Each applies to the successor only if it was still
+    /// to be applied to that id.
+    pub(crate) fn replace_instrument(&mut self, retired: u32, successor: Option<u32>) {
+        for task in &mut self.queue {
+            if let Task::ChangePhases(PhaseChangeTask { next, exempt, .. }) = task
+                && (exempt.remove(&retired) || retired < *next)
+            {
+                exempt.extend(successor.filter(|successor| *successor >= *next));
+            }
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.queue.is_empty()
     }
@@ -112,6 +128,17 @@ pub(crate) struct MassCancelTask {
     /// Newer orders are not affected.
     pub last_order_id: u64,
     pub affected: u32,
+    /// Between frames: the cursor at the next order to scan.
+    pub cursor: Option<usize>,
+}
+
+/// Progress of cancelling a session's intraday orders.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct IntradaySweep {
+    pub session: u32,
+    /// Newer orders are not affected.
+    pub last_order_id: u64,
+    pub reason: CancelReason,
     /// Between frames: the cursor at the next order to scan.
     pub cursor: Option<usize>,
 }

@@ -1,10 +1,17 @@
-"""The `INST` section: terms, rules, phase, last price and schedule of each instrument."""
+"""The `INST` section: terms, rules, phase, last price and schedule of each instrument, and the retired ids."""
 
 from seriatim.engine.commands import SetInstrumentRules
 from seriatim.engine.state.engine_state import Book, EngineState, ScheduleEntry
 from seriatim.engine.state.limits import PRICE_MAX, SCHEDULE_INTERVAL_MIN_NS, SCHEDULE_MAX
-from seriatim.engine.state.snapshot.packing import SectionReader, decode_optional, encode_optional, pack
-from seriatim.engine.state.validation import halted, instrument, is_valid_instrument, is_valid_rules, sizes_of
+from seriatim.engine.state.snapshot.packing import SectionReader, decode_optional, encode_optional, flagged, pack
+from seriatim.engine.state.validation import (
+    halted,
+    instrument,
+    is_valid_amendment,
+    is_valid_instrument,
+    is_valid_rules,
+    sizes_of,
+)
 from seriatim.schemas import TradingPhase
 
 # `struct` layouts, except `RULES`, which names the rules in their stored order.
@@ -12,12 +19,14 @@ TERMS = "I16sqbqb"
 STATE = "q6qB"
 RULES = "band_low", "band_high", "collar", "reference_price", "order_quantity_max", "order_value_max"
 ENTRY = "qqB"
+RETIRED = "I?I"
 
 
 def write(state: EngineState) -> bytes:
     """Serialise the instruments by ascending id."""
     books = [state.books[number] for number in sorted(state.books)]
-    return pack("I", len(books)) + b"".join(_book(book, state.logic_version) for book in books)
+    retired = b"".join(pack(RETIRED, number, *flagged(state.retired[number])) for number in sorted(state.retired))
+    return pack("I", len(books)) + b"".join(_book(book, state.logic_version) for book in books) + retired
 
 
 def _book(book: Book, logic_version: int) -> bytes:
@@ -56,6 +65,23 @@ def read(reader: SectionReader, state: EngineState) -> None:
         for _ in range(entry_count):
             book.schedule.append(_entry(reader, state))
         state.books[terms.id] = book
+    while state.logic_version >= 7 and reader.more:
+        _read_retired(reader, state)
+
+
+def _read_retired(reader: SectionReader, state: EngineState) -> None:
+    number, is_amended, successor = reader.take(RETIRED)
+    reader.check(number in state.books and number > next(reversed(state.retired), -1), "an invalid retired id")
+    book = state.books[number]
+    is_closed = book.phase == TradingPhase.CLOSED and book.under_halt is None and not book.schedule
+    reader.check(is_closed, "a retired instrument that is not closed")
+    state.retired[number] = successor if is_amended else None
+    if is_amended:
+        reader.check(successor in state.books and not state.books[successor].earlier, "an invalid successor")
+        reader.check(
+            is_valid_amendment(*book.earlier, book.terms, state.books[successor].terms), "an invalid successor"
+        )
+        state.books[successor].earlier = *book.earlier, book.terms
 
 
 def _read_phase(reader: SectionReader, logic_version: int) -> tuple[TradingPhase, TradingPhase | None]:

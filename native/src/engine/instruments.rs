@@ -1,6 +1,12 @@
 //! The row of an instrument.
 
-use engine::command::{Decimal, Instrument, TradingPhase};
+use engine::command::{Decimal, Instrument};
+use engine::{Engine, ListingStatus};
+use std::collections::BTreeSet;
+
+const LISTED: u8 = 0;
+const DELISTED: u8 = 1;
+const AMENDED: u8 = 2;
 
 /// The terms of an instrument.
 #[derive(Clone, Copy)]
@@ -12,15 +18,45 @@ pub struct InstrumentRow {
     tick_exponent: i8,
     lot_exponent: i8,
     symbol: [u8; 16],
-    /// A [`TradingPhase`], or 0 where it is not reported.
+    /// A `TradingPhase`, or 0 where it is not reported.
     pub(crate) phase: u8,
-    reserved: u8,
+    /// The row of an amended id is followed by that of its successor.
+    status: u8,
 }
 
 impl InstrumentRow {
-    /// The terms of an instrument that is in this phase.
-    pub(crate) fn in_phase(terms: &Instrument, phase: TradingPhase) -> Self {
-        Self { phase: phase as u8, ..terms.into() }
+    /// The terms of an instrument, with its status in `engine`.
+    pub(crate) fn with_status(terms: &Instrument, engine: &Engine) -> Self {
+        let status = match engine.listing_status(terms.id) {
+            Some(ListingStatus::Delisted) => DELISTED,
+            Some(ListingStatus::Amended { .. }) => AMENDED,
+            _ => LISTED,
+        };
+        Self { status, ..terms.into() }
+    }
+
+    /// All instruments with their phases, by ascending first id.
+    pub(crate) fn all(engine: &Engine) -> Vec<Self> {
+        let successor = |id| match engine.listing_status(id)? {
+            ListingStatus::Amended { successor } => engine.instrument(successor),
+            _ => None,
+        };
+        let later: BTreeSet<u32> = engine.instruments().filter_map(|terms| Some(successor(terms.id)?.id)).collect();
+        let first = engine.instruments().filter(|terms| !later.contains(&terms.id));
+        let all = first.flat_map(|terms| std::iter::successors(Some(terms), move |terms| successor(terms.id)));
+        all.map(|terms| Self {
+            phase: engine.phase(terms.id).unwrap_or_default() as u8,
+            ..Self::with_status(terms, engine)
+        })
+        .collect()
+    }
+
+    /// The retired ids among `rows`, each with its successor if it has one.
+    pub(crate) fn retired(rows: &[Self]) -> impl Iterator<Item = (u32, Option<u32>)> {
+        let retired = rows.iter().enumerate().filter(|(_, row)| row.status != LISTED);
+        retired.map(move |(index, row)| {
+            (row.id, rows.get(index + 1).filter(|_| row.status == AMENDED).map(|next| next.id))
+        })
     }
 }
 
@@ -34,7 +70,7 @@ impl From<&Instrument> for InstrumentRow {
             lot_exponent: terms.lot_size.exponent,
             symbol: terms.symbol,
             phase: 0,
-            reserved: 0,
+            status: LISTED,
         }
     }
 }

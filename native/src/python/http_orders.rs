@@ -1,14 +1,20 @@
 //! `seriatim._core.http_orders`: order entry over HTTP. Calls for a single order are short, and keep the GIL.
 
+mod history;
+
 use super::buffer::Buffer;
 use super::call::{Exclusive, catching};
 use crate::engine::instruments::InstrumentRow;
 use engine::rows::EventRow;
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
+use pyo3::types::PyBytes;
 use recorder::checkpoint::SessionCheckpoint;
 use sequencer::event_log::session_commands::bodies;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use web::trading::account::{self, AccountQuery, QueryError};
+use web::trading::batches::{Batch, BatchId, Batches, Rejects};
 use web::trading::body::{Body, digest};
 use web::trading::commands::{self, NewOrderCommand, NotSent};
 use web::trading::fast_path::Recognized;
@@ -68,11 +74,28 @@ fn resume_point((number, time_ns): PointFields) -> ResumePoint {
     ResumePoint { number, time_ns }
 }
 
+/// The fields of a [`Problem`].
+type ProblemFields = (u16, String, String);
+
+fn to_problem((status, code, message): ProblemFields) -> Problem {
+    Problem { status, code, message }
+}
+
+/// The mantissa and the exponent of a tick or lot size.
+type SizeFields = (i64, i8);
+
+/// An instrument's latest id and symbol; and under one of its ids: tick size, lot size, lots, and their cost basis.
+type PositionFields = (u32, Vec<u8>, SizeFields, SizeFields, i64, Option<(i128, i128)>);
+
+/// Commands, and the index and idempotency key of those that have one.
+type Unsent<'py> = (Vec<Bound<'py, PyBytes>>, Vec<(usize, Vec<u8>)>);
+
 /// The instruments, and the order that was parsed last.
 #[derive(Default)]
 #[pyclass(subclass, module = "seriatim._core.http_orders")]
 pub struct OrderCodec {
     listings: Listings,
+    rejects: Rejects,
     posted: Option<NewOrderCommand>,
 }
 
@@ -84,11 +107,22 @@ impl OrderCodec {
     }
 
     fn add(&mut self, terms: Buffer<'_, InstrumentRow>) -> PyResult<()> {
-        checked(|| terms.iter().for_each(|row| self.listings.add(&row.into())))
+        checked(|| {
+            terms.iter().for_each(|row| self.listings.add(&row.into()));
+            InstrumentRow::retired(&terms).for_each(|(id, successor)| self.listings.retire(id, successor));
+        })
     }
 
     fn clear(&mut self) {
-        *self = Self::default();
+        (self.listings, self.posted) = Default::default();
+    }
+
+    fn set_rejects(&mut self, problems: BTreeMap<u8, ProblemFields>) {
+        self.rejects = problems.into_iter().map(|(reason, fields)| (reason, to_problem(fields))).collect();
+    }
+
+    fn ids_named(&self, symbol: &str) -> Vec<u32> {
+        self.listings.ids_named(symbol)
     }
 
     fn parse_request<'a>(&mut self, data: &'a [u8]) -> Parsed<'a> {
@@ -113,10 +147,15 @@ unsafe impl Send for Exclusive<orders::OrderTracker> {}
 #[pyclass(frozen, subclass, module = "seriatim._core.http_orders")]
 pub struct OrderTracker {
     orders: Exclusive<orders::OrderTracker>,
+    batches: Mutex<Batches>,
     codec: Py<OrderCodec>,
 }
 
 impl OrderTracker {
+    fn batches(&self) -> MutexGuard<'_, Batches> {
+        self.batches.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Runs `read` without the GIL, since its time grows with the number of orders.
     fn read<T: Send>(
         &self,
@@ -141,7 +180,7 @@ impl OrderTracker {
 impl OrderTracker {
     #[new]
     fn new(codec: Py<OrderCodec>) -> Self {
-        Self { orders: Exclusive::new(orders::OrderTracker::default()), codec }
+        Self { orders: Exclusive::new(orders::OrderTracker::default()), batches: Mutex::default(), codec }
     }
 
     fn start_at(&self, py: Python<'_>, checkpoint: &[u8], restored_epoch: u32) -> PyResult<bool> {
@@ -206,9 +245,65 @@ impl OrderTracker {
         checked(|| self.orders.lock().record_command(number, command))
     }
 
-    fn apply_events(&self, events: Buffer<'_, EventRow>) -> PyResult<Option<Vec<ResultFields>>> {
-        let mut results = Vec::new();
-        let is_complete = checked(|| self.orders.lock().on_events(&events, &mut results))?;
+    fn open_batch(
+        &self,
+        py: Python<'_>,
+        message: &str,
+        logic_version: u32,
+        is_final: bool,
+    ) -> PyResult<Option<(BatchId, usize)>> {
+        let codec = self.codec.try_borrow(py)?;
+        checked(|| {
+            let batch = Batch::parse(message, &mut self.orders.lock(), &codec.listings, &codec.rejects, logic_version);
+            let order_count = batch.order_count();
+            (is_final || !batch.lacks_instrument).then(|| (self.batches().add(batch), order_count))
+        })
+    }
+
+    fn unsent<'py>(&self, py: Python<'py>, batch: BatchId) -> Unsent<'py> {
+        let (batches, mut commands, mut keys) = (self.batches(), Vec::new(), Vec::new());
+        for (command, key) in batches.unsent(batch) {
+            keys.extend(key.map(|key| (commands.len(), key.as_bytes().to_vec())));
+            commands.push(PyBytes::new(py, command));
+        }
+        (commands, keys)
+    }
+
+    fn mark_sent(&self, batch: BatchId, first: u64, count: usize) -> PyResult<()> {
+        checked(|| self.batches().mark_sent(batch, first, count, &mut self.orders.lock()))
+    }
+
+    fn refuse_unsent(&self, batch: BatchId, problem: ProblemFields, spares_cancels: bool) -> PyResult<()> {
+        checked(|| self.batches().refuse(batch, &to_problem(problem), spares_cancels))
+    }
+
+    fn in_flight(&self, end: u64) -> Vec<u64> {
+        self.batches().in_flight(end).collect()
+    }
+
+    fn fail_command(&self, number: u64, problem: ProblemFields) -> PyResult<()> {
+        checked(|| self.batches().fail(number, to_problem(problem)))
+    }
+
+    fn take_responses(&self) -> Vec<(BatchId, Vec<u8>)> {
+        std::mem::take(&mut self.batches().completed)
+    }
+
+    fn apply_events(&self, py: Python<'_>, events: Buffer<'_, EventRow>) -> PyResult<Option<Vec<ResultFields>>> {
+        let (codec, mut results) = (self.codec.try_borrow(py)?, Vec::new());
+        let is_complete = checked(|| {
+            let (mut batches, mut orders) = (self.batches(), self.orders.lock());
+            events.chunks(1).all(|event| {
+                let earlier = results.len();
+                let is_complete = orders.on_events(event, &mut results);
+                if let Some(result) = results.get(earlier)
+                    && batches.on_result(result, &orders, &codec.listings, &codec.rejects)
+                {
+                    results.pop();
+                }
+                is_complete
+            })
+        })?;
         let fields = |orders::CommandResult { number, order_id, cancelled, kind, outcome, reason }| {
             (number, order_id, cancelled, kind, outcome, reason)
         };
@@ -239,8 +334,27 @@ impl OrderTracker {
         self.list(py, AccountQuery::Executions(resume_point(after)))
     }
 
-    fn positions(&self, py: Python<'_>) -> Response {
-        self.list(py, AccountQuery::Positions)
+    fn positions(&self, py: Python<'_>) -> PyResult<Option<Vec<PositionFields>>> {
+        self.read(py, |orders, listings| {
+            let fields = |(&id, &lots): (&u32, &i64)| {
+                let (terms, current) = (listings.terms(id)?, listings.current(id));
+                let [tick, lot] = [terms.tick_size, terms.lot_size].map(|size| (size.mantissa, size.exponent));
+                let basis = orders.costs.get(&id).filter(|basis| basis.lots == i128::from(lots));
+                let symbol = listings.terms(current)?.symbol.to_vec();
+                Some((current, symbol, tick, lot, lots, basis.map(|basis| (basis.cost, basis.paid))))
+            };
+            orders.positions.iter().map(fields).collect()
+        })
+    }
+
+    #[getter]
+    fn is_partial(&self) -> bool {
+        self.orders.lock().is_partial
+    }
+
+    #[getter]
+    fn has_live_orders(&self) -> bool {
+        self.orders.lock().live().next().is_some()
     }
 
     fn snapshot(&self, py: Python<'_>, after: Option<PointFields>) -> Response {
@@ -263,5 +377,8 @@ impl OrderTracker {
 #[pymodule(submodule)]
 pub mod http_orders {
     #[pymodule_export]
-    use super::{OrderCodec, OrderTracker};
+    use super::{OrderCodec, OrderTracker, history::HistoryPage};
+
+    #[pymodule_export]
+    const COST_SCALE: i128 = recorder::cost_basis::COST_SCALE;
 }

@@ -29,6 +29,11 @@ struct NamedSessionRow {
 // SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for NamedSessionRow {}
 
+/// Returns true if the user may log on to a session of `owner`.
+pub fn may_log_on(user: UserName, is_gateway: bool, owner: UserName) -> bool {
+    User { name: user, roles: ALL_ROLES }.may_access(owner) || is_gateway && owner != OPERATOR
+}
+
 /// Holds a replica until it is closed, or a node takes it.
 #[pyclass(frozen, name = "Replica", module = "seriatim._core.replica")]
 pub struct ReplicaHandle(ForkAwareMutex<Option<Box<Replica>>>);
@@ -121,7 +126,7 @@ impl ReplicaHandle {
     ) -> PyResult<Option<bool>> {
         self.read(py, |replica| {
             let owner = replica.sessions().get(session)?.owner;
-            Some(User { name: user, roles: ALL_ROLES }.may_access(owner) || is_gateway && owner != OPERATOR)
+            Some(may_log_on(user, is_gateway, owner))
         })
     }
 
@@ -160,13 +165,7 @@ impl ReplicaHandle {
     }
 
     fn instruments<'py>(&self, py: Python<'py>) -> Rows<'py> {
-        self.rows(py, |replica| {
-            let engine = replica.engine();
-            engine
-                .instruments()
-                .map(|terms| InstrumentRow::in_phase(terms, engine.phase(terms.id).unwrap_or_default()))
-                .collect()
-        })
+        self.rows(py, |replica| InstrumentRow::all(replica.engine()))
     }
 
     fn levels<'py>(&self, py: Python<'py>, instrument: u32, side: u8, depth: usize) -> Rows<'py> {

@@ -109,7 +109,7 @@ impl Recording {
         append_rows(frame, replica.events(), &mut self.output.events);
         for event in replica.events() {
             if let Event::InstrumentDefined(defined) = event {
-                self.output.terms.push((&defined.instrument).into());
+                self.output.terms.push(InstrumentRow::with_status(&defined.instrument, replica.engine()));
             }
         }
     }

@@ -75,13 +75,13 @@ mod market;
 
 /// Builds the vector of `DefineInstrument` or `InstrumentDefined`, which have the same fields.
 macro_rules! instrument_vector {
-    ($codec:ident::$name:ident, $encoder:ident, $decoder:ident) => {
+    ($codec:ident::$name:ident, $encoder:ident, $decoder:ident $(, $field:ident: $value:expr)?) => {
         Vector {
             name: stringify!($name),
             encode: || {
                 let mut bytes = vec![0_u8; BYTES_MAX];
                 let mut message = seriatim::$codec::$encoder::default().wrap(WriteBuf::new(&mut bytes), HEADER_BYTES);
-                message.instrument(7).symbol_zero_padded(b"AAPL");
+                message.instrument(7)$(.$field($value))?.symbol_zero_padded(b"AAPL");
                 let mut tick_size = message.tick_size_encoder();
                 tick_size.mantissa(5).exponent(-3);
                 let mut lot_size = tick_size.parent().unwrap().lot_size_encoder();
@@ -96,6 +96,7 @@ macro_rules! instrument_vector {
                 let header = MessageHeaderDecoder::default().wrap(ReadBuf::new(bytes), 0);
                 let message = seriatim::$codec::$decoder::default().header(header, 0);
                 assert_eq!(message.instrument(), 7);
+                $(assert_eq!(message.$field(), $value);)?
                 assert_eq!(&message.symbol(), b"AAPL\0\0\0\0\0\0\0\0\0\0\0\0");
                 let tick_size = message.tick_size_decoder();
                 assert_eq!((tick_size.mantissa(), tick_size.exponent()), (5, -3));
@@ -343,8 +344,29 @@ fn administration() -> Vec<Vector> {
         vector!(set_halt_codec::SetHalt, SetHaltEncoder, SetHaltDecoder, {
             instrument (instrument_opt): Some(7), on: Boolean::True,
         }),
+        instrument_vector!(amend_instrument_codec::AmendInstrument, AmendInstrumentEncoder, AmendInstrumentDecoder,
+            successor: 8),
+        vector!(delist_instrument_codec::DelistInstrument, DelistInstrumentEncoder, DelistInstrumentDecoder, {
+            instrument: 7,
+        }),
         vector!(set_user_status_codec::SetUserStatus, SetUserStatusEncoder, SetUserStatusDecoder, {
             user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", session: 9, action: seriatim::user_action::UserAction::Kill,
+        }),
+    ]
+}
+
+fn calendars() -> Vec<Vector> {
+    vec![
+        vector!(draft_calendar_offset_codec::DraftCalendarOffset, DraftCalendarOffsetEncoder,
+            DraftCalendarOffsetDecoder, { since_seconds: 7, offset_seconds: -3_600 }),
+        vector!(draft_calendar_phase_codec::DraftCalendarPhase, DraftCalendarPhaseEncoder, DraftCalendarPhaseDecoder, {
+            date: 9, weekday: 2, second: 60, phase: TradingPhase::Closed,
+        }),
+        vector!(set_calendar_codec::SetCalendar, SetCalendarEncoder, SetCalendarDecoder, {
+            calendar: &[b'c'; 16], zone: &[b'z'; 48], entries: 3,
+        }),
+        vector!(assign_calendar_codec::AssignCalendar, AssignCalendarEncoder, AssignCalendarDecoder, {
+            instrument: 7, calendar: &[b'c'; 16],
         }),
     ]
 }
@@ -391,6 +413,9 @@ fn follow_protocol() -> Vec<Vector> {
         vector!(named_sessions_codec::NamedSessions, NamedSessionsEncoder, NamedSessionsDecoder, {
             rows: 10, rows_left: 3, row_bytes: 88, crc: 7,
         }),
+        vector!(fix_sessions_request_codec::FixSessionsRequest, FixSessionsRequestEncoder, FixSessionsRequestDecoder, {
+            correlation_id: 99, proof: &HASH, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0",
+        }),
         vector!(checkpoint_request_codec::CheckpointRequest, CheckpointRequestEncoder, CheckpointRequestDecoder, {
             correlation_id: 99, last_event: 8, session: 9, proof: &HASH, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0",
         }),
@@ -405,7 +430,7 @@ fn from_hex(text: &str) -> Vec<u8> {
 }
 
 fn main() {
-    let bus = [bus_headers(), order_entry(), sessions(), events(), administration(), follow_protocol()];
+    let bus = [bus_headers(), order_entry(), sessions(), events(), administration(), calendars(), follow_protocol()];
     let vectors: Vec<Vector> = bus.into_iter().flatten().chain(market::market()).chain(cluster::cluster()).collect();
     if std::env::args().nth(1).as_deref() != Some("check") {
         for vector in &vectors {

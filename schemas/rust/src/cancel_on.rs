@@ -56,16 +56,32 @@ impl CancelOn {
         };
         self
     }
+
+    #[inline]
+    pub fn get_keep_good_till(&self) -> bool {
+        0 != self.0 & (1 << 3)
+    }
+
+    #[inline]
+    pub fn set_keep_good_till(&mut self, value: bool) -> &mut Self {
+        self.0 = if value {
+            self.0 | (1 << 3)
+        } else {
+            self.0 & !(1 << 3)
+        };
+        self
+    }
 }
 impl core::fmt::Debug for CancelOn {
     #[inline]
     fn fmt(&self, fmt: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         write!(
             fmt,
-            "CancelOn[disconnect(0)={},logoff(1)={},unconfirmed_logon(2)={}]",
+            "CancelOn[disconnect(0)={},logoff(1)={},unconfirmed_logon(2)={},keep_good_till(3)={}]",
             self.get_disconnect(),
             self.get_logoff(),
             self.get_unconfirmed_logon(),
+            self.get_keep_good_till(),
         )
     }
 }

@@ -12,6 +12,9 @@ pub enum CancelReason {
     KillSwitch = 0x9_u8,
     Collar = 0xa_u8,
     ValueAboveMaximum = 0xb_u8,
+    AuctionEnded = 0xc_u8,
+    InstrumentDelisted = 0x14_u8,
+    InstrumentAmended = 0x15_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -30,6 +33,9 @@ impl From<u8> for CancelReason {
             0x9_u8 => Self::KillSwitch,
             0xa_u8 => Self::Collar,
             0xb_u8 => Self::ValueAboveMaximum,
+            0xc_u8 => Self::AuctionEnded,
+            0x14_u8 => Self::InstrumentDelisted,
+            0x15_u8 => Self::InstrumentAmended,
             _ => Self::NullVal,
         }
     }
@@ -49,6 +55,9 @@ impl From<CancelReason> for u8 {
             CancelReason::KillSwitch => 0x9_u8,
             CancelReason::Collar => 0xa_u8,
             CancelReason::ValueAboveMaximum => 0xb_u8,
+            CancelReason::AuctionEnded => 0xc_u8,
+            CancelReason::InstrumentDelisted => 0x14_u8,
+            CancelReason::InstrumentAmended => 0x15_u8,
             CancelReason::NullVal => 0xff_u8,
         }
     }
@@ -70,6 +79,9 @@ impl core::str::FromStr for CancelReason {
             "KillSwitch" => Ok(Self::KillSwitch),
             "Collar" => Ok(Self::Collar),
             "ValueAboveMaximum" => Ok(Self::ValueAboveMaximum),
+            "AuctionEnded" => Ok(Self::AuctionEnded),
+            "InstrumentDelisted" => Ok(Self::InstrumentDelisted),
+            "InstrumentAmended" => Ok(Self::InstrumentAmended),
             _ => Ok(Self::NullVal),
         }
     }
@@ -89,6 +101,9 @@ impl core::fmt::Display for CancelReason {
             Self::KillSwitch => write!(f, "KillSwitch"),
             Self::Collar => write!(f, "Collar"),
             Self::ValueAboveMaximum => write!(f, "ValueAboveMaximum"),
+            Self::AuctionEnded => write!(f, "AuctionEnded"),
+            Self::InstrumentDelisted => write!(f, "InstrumentDelisted"),
+            Self::InstrumentAmended => write!(f, "InstrumentAmended"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

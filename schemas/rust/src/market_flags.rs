@@ -41,15 +41,31 @@ impl MarketFlags {
         };
         self
     }
+
+    #[inline]
+    pub fn get_retired(&self) -> bool {
+        0 != self.0 & (1 << 2)
+    }
+
+    #[inline]
+    pub fn set_retired(&mut self, value: bool) -> &mut Self {
+        self.0 = if value {
+            self.0 | (1 << 2)
+        } else {
+            self.0 & !(1 << 2)
+        };
+        self
+    }
 }
 impl core::fmt::Debug for MarketFlags {
     #[inline]
     fn fmt(&self, fmt: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         write!(
             fmt,
-            "MarketFlags[end_of_event(0)={},auction(1)={}]",
+            "MarketFlags[end_of_event(0)={},auction(1)={},retired(2)={}]",
             self.get_end_of_event(),
             self.get_auction(),
+            self.get_retired(),
         )
     }
 }

@@ -57,6 +57,11 @@ pub fn reject_text(reason: RejectReason) -> &'static str {
         RejectReason::DuplicateSymbol => "another instrument already has this symbol",
         RejectReason::UserDisabled => "the user is disabled or was removed from the user list; an operator can enable it",
         RejectReason::InvalidUser => "the command needs a valid action, and either a user or a tenant's session",
+        RejectReason::InvalidCalendar => "the calendar is invalid or exceeds a limit, or another session has started a draft",
+        RejectReason::UnknownCalendar => "no calendar has this name",
+        RejectReason::InstrumentDelisted => "the instrument has been delisted",
+        RejectReason::InstrumentAmended => "the instrument's symbol, tick size or lot size has changed; fetch its new terms and retry",
+        RejectReason::InvalidAmendment => "the new id is not above the old one, a size is too far from an earlier one, or the instrument was amended too often",
         RejectReason::NullVal => "",
     }
 }
@@ -78,6 +83,11 @@ pub fn cancel_text(reason: CancelReason) -> &'static str {
         CancelReason::Collar => "the remainder would have traded outside the price collar",
         CancelReason::ValueAboveMaximum => {
             "the market order would have exceeded the maximum order value"
+        }
+        CancelReason::AuctionEnded => "the auction has ended",
+        CancelReason::InstrumentDelisted => "the instrument has been delisted",
+        CancelReason::InstrumentAmended => {
+            "the instrument's symbol, tick size or lot size has changed"
         }
         CancelReason::NullVal => "",
     }

@@ -53,6 +53,11 @@ pub enum RejectReason {
     DuplicateSymbol = 0x31_u8,
     UserDisabled = 0x32_u8,
     InvalidUser = 0x33_u8,
+    InvalidCalendar = 0x34_u8,
+    UnknownCalendar = 0x35_u8,
+    InstrumentDelisted = 0x3c_u8,
+    InstrumentAmended = 0x3d_u8,
+    InvalidAmendment = 0x3e_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -112,6 +117,11 @@ impl From<u8> for RejectReason {
             0x31_u8 => Self::DuplicateSymbol,
             0x32_u8 => Self::UserDisabled,
             0x33_u8 => Self::InvalidUser,
+            0x34_u8 => Self::InvalidCalendar,
+            0x35_u8 => Self::UnknownCalendar,
+            0x3c_u8 => Self::InstrumentDelisted,
+            0x3d_u8 => Self::InstrumentAmended,
+            0x3e_u8 => Self::InvalidAmendment,
             _ => Self::NullVal,
         }
     }
@@ -172,6 +182,11 @@ impl From<RejectReason> for u8 {
             RejectReason::DuplicateSymbol => 0x31_u8,
             RejectReason::UserDisabled => 0x32_u8,
             RejectReason::InvalidUser => 0x33_u8,
+            RejectReason::InvalidCalendar => 0x34_u8,
+            RejectReason::UnknownCalendar => 0x35_u8,
+            RejectReason::InstrumentDelisted => 0x3c_u8,
+            RejectReason::InstrumentAmended => 0x3d_u8,
+            RejectReason::InvalidAmendment => 0x3e_u8,
             RejectReason::NullVal => 0xff_u8,
         }
     }
@@ -234,6 +249,11 @@ impl core::str::FromStr for RejectReason {
             "DuplicateSymbol" => Ok(Self::DuplicateSymbol),
             "UserDisabled" => Ok(Self::UserDisabled),
             "InvalidUser" => Ok(Self::InvalidUser),
+            "InvalidCalendar" => Ok(Self::InvalidCalendar),
+            "UnknownCalendar" => Ok(Self::UnknownCalendar),
+            "InstrumentDelisted" => Ok(Self::InstrumentDelisted),
+            "InstrumentAmended" => Ok(Self::InstrumentAmended),
+            "InvalidAmendment" => Ok(Self::InvalidAmendment),
             _ => Ok(Self::NullVal),
         }
     }
@@ -294,6 +314,11 @@ impl core::fmt::Display for RejectReason {
             Self::DuplicateSymbol => write!(f, "DuplicateSymbol"),
             Self::UserDisabled => write!(f, "UserDisabled"),
             Self::InvalidUser => write!(f, "InvalidUser"),
+            Self::InvalidCalendar => write!(f, "InvalidCalendar"),
+            Self::UnknownCalendar => write!(f, "UnknownCalendar"),
+            Self::InstrumentDelisted => write!(f, "InstrumentDelisted"),
+            Self::InstrumentAmended => write!(f, "InstrumentAmended"),
+            Self::InvalidAmendment => write!(f, "InvalidAmendment"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

@@ -1,12 +1,14 @@
 //! Users and their roles. A logon writes both to the log, so a replay allows and refuses the same commands.
 
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
-use engine::logic::{HALTS, ORDER_ADDRESSING, USER_STATUS};
+use engine::command::CalendarCommand;
+use engine::logic::{CALENDARS, HALTS, LIFE_CYCLES, ORDER_ADDRESSING, USER_STATUS};
 use messages::assigned_kind::AssignedKind;
 use messages::roles::Roles;
 use messages::{
-    ReadBuf, cancel_order_extended_codec, define_instrument_codec, drop_copy_codec, new_order_codec,
-    open_session_codec, replace_order_extended_codec, set_halt_codec, set_kill_switch_codec, set_user_status_codec,
+    ReadBuf, amend_instrument_codec, cancel_order_extended_codec, define_instrument_codec, delist_instrument_codec,
+    drop_copy_codec, new_order_codec, open_session_codec, replace_order_extended_codec, set_halt_codec,
+    set_kill_switch_codec, set_user_status_codec,
 };
 
 /// The operator holds the venue's own key, and may do anything with any session.
@@ -96,8 +98,14 @@ pub fn allow(roles: Roles, template: u16, logic_version: u32) -> bool {
         {
             roles.get_trade()
         }
+        amend_instrument_codec::SBE_TEMPLATE_ID | delist_instrument_codec::SBE_TEMPLATE_ID
+            if logic_version >= LIFE_CYCLES =>
+        {
+            roles.get_administer()
+        }
         set_halt_codec::SBE_TEMPLATE_ID if logic_version >= HALTS => roles.get_administer(),
         set_user_status_codec::SBE_TEMPLATE_ID if logic_version >= USER_STATUS => roles.get_administer(),
+        _ if logic_version >= CALENDARS && CalendarCommand::has_template(template) => roles.get_administer(),
         _ => true,
     }
 }

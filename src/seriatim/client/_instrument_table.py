@@ -2,7 +2,7 @@
 
 from seriatim.client._instruments import instruments
 from seriatim.config import ClientConfig
-from seriatim.engine import InstrumentTable, instrument_of
+from seriatim.engine import InstrumentTable
 
 
 def fetch_instruments(config: ClientConfig) -> InstrumentTable:
@@ -10,4 +10,4 @@ def fetch_instruments(config: ClientConfig) -> InstrumentTable:
 
     Raises NoRecorder, NoAnswer or FollowRefused.
     """
-    return InstrumentTable(map(instrument_of, instruments(config)))
+    return InstrumentTable.from_terms(instruments(config))

@@ -9,7 +9,7 @@ from seriatim.schemas import InstrumentsRequest
 
 
 def instruments(config: ClientConfig) -> np.ndarray:
-    """Return the currently defined instruments, with their phases, as a TERMS array by ascending id. Raises NoRecorder,
+    """Return all instruments, with their phases, as a TERMS array by ascending first id. Raises NoRecorder,
     NoAnswer or FollowRefused."""
 
     def request(correlation_id: int, proof: bytes) -> InstrumentsRequest:

@@ -5,7 +5,8 @@ use client::config::{Claim, Config};
 use client::error::Error;
 use client_io::transport::Routes;
 use engine::command::{Instrument, TradingPhase};
-use fix::client::{Profile, RecordedEvents, SessionState};
+use fix::client::drop_copy::SourceList;
+use fix::client::{Profile, RecordedEvents, Renumbering, SessionOptions, SessionState};
 use fix::session::dictionary::Dictionary;
 use fix::trading::execution::Version;
 use fix::wire::write::CompIds;
@@ -30,6 +31,8 @@ pub struct Admission {
     pub cancel_after_ns: i64,
     /// See [`Profile`].
     pub day_began_ns: i64,
+    /// See [`Profile`].
+    pub options: SessionOptions,
     /// Maximum time that a `Logon` waits for the session's previous logon to end.
     pub takeover_wait_ns: i64,
 }
@@ -45,15 +48,16 @@ impl Admission {
         market_port: u16,
     ) -> Profile {
         let custom = self.dictionary.and_then(|index| dictionaries.get(index));
-        let custom = custom.filter(|custom| *custom.version.as_bytes() == *comp_ids.version);
+        let dictionary = custom.into_iter().chain(dictionaries).find(|it| *it.version.as_bytes() == *comp_ids.version);
         Profile {
             comp_ids: comp_ids.clone(),
             version,
-            dictionary: Rc::clone(custom.unwrap_or(&dictionaries[version as usize])),
+            dictionary: Rc::clone(dictionary.expect("each version has a standard dictionary")),
             messages_per_s: self.messages_per_s,
             market_port,
             cancel_after_ns: self.cancel_after_ns,
             day_began_ns: self.day_began_ns,
+            options: self.options,
         }
     }
 }
@@ -122,6 +126,11 @@ pub enum ConductorRequest {
         /// True if the FIX session layer has accepted the `Logon`.
         is_accepted: bool,
     },
+    /// Reports the result of [`OrderMessage::Renumber`].
+    Renumbered {
+        /// The reason, if it has failed.
+        error: Option<Box<str>>,
+    },
     /// Reports that a connection has closed.
     Closed {
         /// The connection.
@@ -162,31 +171,35 @@ pub enum OrderMessage {
         /// The reason, for the log.
         reason: Box<str>,
     },
-    /// A batch of the requested events.
-    Events {
+    /// A recorder's response to a client's query.
+    Recorded {
         /// The connection.
         client: ClientId,
-        /// The events.
-        events: RecordedEvents,
+        /// The client's own session, or a source of its drop copies.
+        session: u32,
+        /// The response.
+        result: QueryResult,
     },
-    /// Reports that the recorder no longer has all of the requested events.
-    EventsGone {
-        /// The connection.
-        client: ClientId,
-        /// Number of the request's first event.
-        first: u64,
-    },
-    /// The requested checkpoint.
-    Checkpoint {
-        /// The connection.
-        client: ClientId,
-        /// The event that the request named.
-        event: u64,
-        /// The session's state.
-        state: Box<SessionState>,
-    },
+    /// Supplies the current sources of a drop copy session.
+    Sources(ClientId, SourceList),
+    /// Changes the sequence numbers of a session that is not connected.
+    Renumber(Box<Claim>, Renumbering),
+    /// Appends a dictionary to the configured ones.
+    Dictionary(Box<Dictionary>),
+    /// The instrument ids that were delisted or amended.
+    Retired(Vec<u32>),
     /// All instruments, and their phases.
     Instruments(Vec<(Instrument, TradingPhase)>),
     /// Stops the gateway.
     Stop,
+}
+
+/// A recorder's response to [`ConductorRequest::Events`] or [`ConductorRequest::Checkpoint`].
+pub enum QueryResult {
+    /// A batch of the requested events.
+    Events(RecordedEvents),
+    /// The recorder no longer has all events of the request that began with this one.
+    EventsGone(u64),
+    /// The event that the request named, and the session's state.
+    Checkpoint(u64, Box<SessionState>),
 }

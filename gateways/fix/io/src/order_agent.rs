@@ -5,12 +5,12 @@ use crate::idle::SocketIdleStrategy;
 use crate::lookups::Lookups;
 use crate::message_log::MessageLog;
 use crate::order_connection::{OrderConnection, SharedState};
+use crate::renumbering::RenumberingTask;
 use crate::timing::{PublishedLatencies, StageLatencies};
 use crate::venue::VenueLink;
 use client::config::Config;
 use client::link::Slot;
 use client_io::transport::Channels;
-use fix::client::Client;
 use fix::session::dictionary::Dictionary;
 use fix::trading::instruments::Instruments;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor};
@@ -47,6 +47,7 @@ pub struct OrderAgent {
     /// Clients by their session's slot in the link.
     by_slot: HashMap<Slot, ClientId>,
     ready_queue: VecDeque<ClientId>,
+    renumberings: Vec<RenumberingTask>,
     shared: SharedState,
     inbox: Receiver<OrderMessage>,
     last_tick_ns: i64,
@@ -88,6 +89,7 @@ impl OrderAgent {
             connections: HashMap::new(),
             by_slot: HashMap::new(),
             ready_queue: VecDeque::new(),
+            renumberings: Vec::new(),
             shared,
             inbox,
             last_tick_ns: 0,
@@ -108,6 +110,7 @@ impl OrderAgent {
                 self.on_message(message, now_ns);
             }
             has_worked |= self.serve(now_ns);
+            self.renumberings.retain_mut(|task| !task.poll(&mut self.shared, now_ns));
             if self.stop_deadline_ns.is_some_and(|deadline_ns| self.connections.is_empty() || now_ns >= deadline_ns) {
                 self.close_all();
                 return Ok(());
@@ -188,31 +191,31 @@ impl OrderAgent {
                     self.schedule(client);
                 }
             }
-            OrderMessage::Events { client, events } => self.deliver(client, now_ns, |client| {
-                client.on_recorded_events(events);
-                Ok(())
-            }),
-            OrderMessage::EventsGone { client, first } => {
-                self.deliver(client, now_ns, |client| client.on_events_gone(first));
+            OrderMessage::Recorded { client, session, result } => {
+                if let Some(connection) = self.connections.get_mut(&client) {
+                    connection.deliver(session, result, &self.shared, now_ns);
+                    self.schedule(client);
+                }
             }
-            OrderMessage::Checkpoint { client, event, state } => {
-                self.deliver(client, now_ns, |client| client.on_checkpoint(event, *state, now_ns));
+            OrderMessage::Sources(client, list) => {
+                if let Some(copier) =
+                    self.connections.get_mut(&client).and_then(|connection| connection.client()?.copier())
+                {
+                    copier.on_sources(list);
+                    self.schedule(client);
+                }
             }
+            OrderMessage::Renumber(claim, numbers) => {
+                self.renumberings.push(RenumberingTask::new(*claim, numbers, &mut self.shared, now_ns));
+            }
+            OrderMessage::Dictionary(dictionary) => self.shared.dictionaries.push(dictionary.into()),
+            OrderMessage::Retired(ids) => ids.into_iter().for_each(|id| _ = self.shared.instruments.retire(id)),
             OrderMessage::Instruments(instruments) => {
                 for (instrument, phase) in instruments {
                     self.shared.instruments.define(instrument);
                     self.shared.instruments.set_phase(instrument.id, phase);
                 }
-                let (served, needs_another_lookup) = self.shared.lookups.finish();
-                if needs_another_lookup {
-                    self.shared.send(ConductorRequest::Instruments);
-                }
-                for id in served {
-                    if let Some(client) = self.connections.get_mut(&id).and_then(OrderConnection::client) {
-                        client.on_instruments();
-                    }
-                    self.schedule(id);
-                }
+                self.finish_lookup();
             }
             OrderMessage::Stop => {
                 self.stop_deadline_ns = Some(now_ns + STOP_NS);
@@ -224,15 +227,18 @@ impl OrderAgent {
         }
     }
 
-    /// Delivers the result of a recorder query. An error is the reason for closing the connection.
-    fn deliver(&mut self, id: ClientId, now_ns: i64, deliver: impl FnOnce(&mut Client) -> Result<(), &'static str>) {
-        let Some(connection) = self.connections.get_mut(&id) else { return };
-        let Some(client) = connection.client() else { return };
-        match deliver(client) {
-            Ok(()) => _ = client.poll(&self.shared.instruments, now_ns),
-            Err(reason) => connection.close_with(reason),
+    /// Resumes the clients that have waited for the instruments.
+    fn finish_lookup(&mut self) {
+        let (served, needs_another_lookup) = self.shared.lookups.finish();
+        if needs_another_lookup {
+            self.shared.send(ConductorRequest::Instruments);
         }
-        self.schedule(id);
+        for id in served {
+            if let Some(client) = self.connections.get_mut(&id).and_then(OrderConnection::client) {
+                client.on_instruments();
+            }
+            self.schedule(id);
+        }
     }
 
     /// Serves each client that has work once.

@@ -110,6 +110,14 @@ impl Entries {
         }
     }
 
+    /// Adds an entry that counts in the ticks and lots of `terms`, as a trade from before an amendment does.
+    pub fn add_with_terms(&mut self, terms: &Instrument, entry: &Entry) {
+        let sizes = (self.tick, self.lot);
+        (self.tick, self.lot) = (terms.tick_size, terms.lot_size);
+        self.add(entry);
+        (self.tick, self.lot) = sizes;
+    }
+
     /// Writes the body of a snapshot or an incremental refresh. Only a snapshot has `updated_ns`, its LastUpdateTime
     /// (779).
     pub fn write(&self, kind: &[u8], id: &[u8], updated_ns: Option<i64>, body: &mut Body) {

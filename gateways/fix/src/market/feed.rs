@@ -4,7 +4,7 @@ use crate::market::book_copy::{BookCopies, BookCopy, CopyRequest};
 use crate::trading::instruments::{Instrument, Instruments};
 use marketdata::{Book, FeedHealth, Receiver, Update};
 use messages::{snapshot_packet_codec, trade_broken_codec, traded_codec};
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 const SNAPSHOT: u8 = snapshot_packet_codec::SBE_TEMPLATE_ID as u8;
 const TRADED: u8 = traded_codec::SBE_TEMPLATE_ID as u8;
@@ -43,6 +43,8 @@ pub struct Feed {
     /// Trades that some client has yet to be sent, oldest first. `dropped_trades` came before them.
     trades: VecDeque<Trade>,
     dropped_trades: u64,
+    /// By retired id: the id that has its symbol now.
+    moved: BTreeMap<u32, u32>,
     /// Number of listings already added to `instruments`.
     listed: usize,
     /// By instrument: the last cycle in which it changed.
@@ -67,7 +69,7 @@ impl Feed {
             self.trades.pop_front();
             self.dropped_trades += 1;
         }
-        self.add_new_listings(receiver.book());
+        self.follow_listings(receiver.book());
         self.health.update(receiver, packets_received, now_ns);
     }
 
@@ -87,6 +89,11 @@ impl Feed {
     /// Returns the venue's time of an instrument's latest update, if the feed has seen one.
     pub fn updated_ns(&self, instrument: u32) -> Option<i64> {
         self.updated_ns.get(instrument as usize).copied().filter(|time_ns| *time_ns > 0)
+    }
+
+    /// Returns the id that the subscribers to an instrument's symbol follow now.
+    pub fn current_id(&self, instrument: u32) -> u32 {
+        self.moved.get(&instrument).copied().unwrap_or(instrument)
     }
 
     /// Returns the number of trades that the feed has seen.
@@ -142,11 +149,24 @@ impl Feed {
         }
     }
 
-    fn add_new_listings(&mut self, book: &Book) {
-        for listing in &book.listings()[self.listed..] {
+    fn follow_listings(&mut self, book: &Book) {
+        let new = &book.listings()[self.listed..];
+        let mut has_changed = !new.is_empty();
+        for listing in self.changed.iter().filter_map(|instrument| book.listing(*instrument)).chain(new) {
+            self.instruments.set_phase(listing.instrument, listing.phase);
+            has_changed |= listing.is_retired && self.instruments.retire(listing.instrument);
+        }
+        for listing in new {
             let marketdata::Terms { symbol, tick_size, lot_size } = listing.terms;
             self.instruments.define(Instrument { id: listing.instrument, symbol, tick_size, lot_size });
         }
         self.listed = book.listings().len();
+        if has_changed {
+            for (retired, current) in self.instruments.moved_symbols() {
+                if self.moved.insert(retired, current) != Some(current) && !self.changed.contains(&retired) {
+                    self.changed.push(retired);
+                }
+            }
+        }
     }
 }

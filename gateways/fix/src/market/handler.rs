@@ -13,7 +13,7 @@ use crate::session::{OutboundMessage, SessionHandler};
 use crate::slice_queue::SliceQueue;
 use crate::trading::client_id::ID_BYTES_MAX;
 use crate::trading::execution::Version;
-use crate::trading::instruments::{NO_SYMBOL, symbol};
+use crate::trading::instruments::{NO_SYMBOL, symbol, symbol_of, symbols_of};
 use crate::trading::order_fields::echoable;
 use crate::trading::order_tags::*;
 use crate::trading::responses::Responder;
@@ -159,7 +159,7 @@ impl MarketDataHandler {
             return !self.subscriptions.wants_trades();
         };
         for (position, trade) in trades.take(if self.has_capacity() { TRADES_PER_CYCLE } else { 0 }) {
-            self.subscriptions.add_trade(position, trade);
+            self.subscriptions.add_trade(position, trade, feed);
             self.trade_position = position + 1;
         }
         true
@@ -169,6 +169,12 @@ impl MarketDataHandler {
     /// if it is known, or the text of a `Logout` as the error.
     pub fn poll(&mut self, feed: &Feed, now_ns: i64) -> Result<Option<i64>, &'static str> {
         let retry_ns = self.respond_to_waiting(feed, now_ns);
+        if feed.is_current()
+            && self.has_capacity()
+            && let Some(update) = self.responder.session_status_update(0, &feed.instruments)
+        {
+            self.outgoing.send_encoded(update, now_ns);
+        }
         if !self.take_trades(feed) {
             return Err(TOO_SLOW);
         }
@@ -246,8 +252,8 @@ impl MarketDataHandler {
     /// Responds to a request. Returns false if it must wait for the feed or for an instrument, which it never does once
     /// `is_timed_out`.
     fn respond(&mut self, message: &Message, feed: &Feed, now_ns: i64, is_timed_out: bool) -> bool {
-        let is_unknown = |(tag, symbol)| tag == SYMBOL && feed.instruments.find(symbol).is_none();
-        let must_wait = !is_timed_out && (!feed.is_current() || message.fields().any(is_unknown));
+        let is_unknown = |symbol| feed.instruments.find(symbol).is_none();
+        let must_wait = !is_timed_out && (!feed.is_current() || symbols_of(message).any(is_unknown));
         let mut encoded_reject = None;
         self.responder.begin(message);
         if let Some(text) = unsupported_field(message) {
@@ -264,12 +270,19 @@ impl MarketDataHandler {
                 Ok(is_handled) => return is_handled,
                 Err(reject) => self.reject_request(message, &reject, now_ns),
             },
-            SECURITY_LIST_REQUEST | SECURITY_STATUS_REQUEST if must_wait => return false,
+            SECURITY_LIST_REQUEST | SECURITY_STATUS_REQUEST | TRADING_SESSION_STATUS_REQUEST if must_wait => {
+                return false;
+            }
+            TRADING_SESSION_STATUS_REQUEST if feed.is_current() => {
+                self.outgoing.send_encoded(self.responder.session_status(message, 0, &feed.instruments), now_ns);
+            }
             SECURITY_LIST_REQUEST if feed.is_current() => {
                 let Self { responder, outgoing, .. } = self;
                 responder.list(message, 0, &feed.instruments, &mut |command| outgoing.send_encoded(command, now_ns));
             }
-            SECURITY_LIST_REQUEST => encoded_reject = Some(self.responder.decline(message, NO_DATA, 0)),
+            SECURITY_LIST_REQUEST | TRADING_SESSION_STATUS_REQUEST => {
+                encoded_reject = Some(self.responder.decline(message, NO_DATA, 0))
+            }
             SECURITY_STATUS_REQUEST => {
                 if let Err(reason_text) = self.on_status_request(message, feed, now_ns) {
                     encoded_reject = Some(self.responder.decline(message, reason_text, 0));
@@ -296,7 +309,7 @@ impl MarketDataHandler {
     fn on_status_request(&mut self, message: &Message, feed: &Feed, now_ns: i64) -> Result<(), &'static str> {
         let id =
             echoable(message, SECURITY_STATUS_REQ_ID).ok_or("SecurityStatusReqID (324) must not exceed 64 bytes")?;
-        let symbol = echoable(message, SYMBOL).unwrap_or(NO_SYMBOL);
+        let symbol = symbol_of(message).filter(|symbol| symbol.len() <= ID_BYTES_MAX).unwrap_or(NO_SYMBOL);
         let action = action_of(message).map_err(|_| "SubscriptionRequestType (263) must be 0, 1 or 2")?;
         match action {
             Action::Unsubscribe if self.subscriptions.end(SECURITY_STATUS_REQUEST, id) => return Ok(()),
@@ -353,7 +366,7 @@ impl MarketDataHandler {
         if !feed.is_current() {
             return Err(RequestReject { reason: None, text: NO_DATA.into() });
         }
-        let symbols = || message.fields().filter(|(tag, _)| *tag == SYMBOL).map(|(_, symbol)| symbol);
+        let symbols = || symbols_of(message);
         let find = |symbol| feed.instruments.find(symbol).map(|instrument| instrument.id);
         if let Some(unknown) = symbols().find(|symbol| find(symbol).is_none()) {
             let text = format!("unknown Symbol (55): {}", String::from_utf8_lossy(&unknown[..unknown.len().min(64)]));

@@ -110,14 +110,27 @@ impl Subscriptions {
             self.require_snapshots();
         }
         for instrument in &feed.changed {
-            let is_rebuilt = feed.rebuilt.contains(instrument);
-            for (key, subscription) in self.all.range_mut(keys_of(*instrument)) {
+            let current = feed.current_id(*instrument);
+            let has_moved = current != *instrument && self.move_all(*instrument, current);
+            let is_rebuilt = has_moved || feed.rebuilt.contains(instrument);
+            for (key, subscription) in self.all.range_mut(keys_of(current)) {
                 if let Subject::Book(view) = &mut subscription.subject {
                     view.mark_changed(is_rebuilt);
                 }
                 mark_due(&mut self.due, *key, subscription);
             }
         }
+    }
+
+    /// Moves the subscriptions of a retired id to `instrument`. Returns false if there were none.
+    fn move_all(&mut self, retired: u32, instrument: u32) -> bool {
+        let keys: Vec<_> = self.all.range(keys_of(retired)).map(|(key, _)| *key).collect();
+        for key in &keys {
+            if let Some(subscription) = self.all.remove(key) {
+                self.add(SubscriptionKey { instrument, ..*key }, subscription.subject);
+            }
+        }
+        !keys.is_empty()
     }
 
     /// Requests copies of the books that have updates due.
@@ -131,8 +144,8 @@ impl Subscriptions {
     }
 
     /// Passes the trade at `position` to the subscriptions of its instrument.
-    pub fn add_trade(&mut self, position: u64, trade: &Trade) {
-        for (key, subscription) in self.all.range_mut(keys_of(trade.instrument)) {
+    pub fn add_trade(&mut self, position: u64, trade: &Trade, feed: &Feed) {
+        for (key, subscription) in self.all.range_mut(keys_of(feed.current_id(trade.instrument))) {
             if let Subject::Book(view) = &mut subscription.subject {
                 view.add_trade(position, trade);
                 mark_due(&mut self.due, *key, subscription);

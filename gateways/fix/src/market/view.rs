@@ -98,7 +98,7 @@ impl BookView {
     ) -> Option<&'static [u8]> {
         entries.begin(feed.instruments.get(instrument)?);
         if !self.request.is_full_refresh {
-            self.write_trades(true, entries);
+            self.write_trades(true, feed, entries);
         }
         let has_trades = !entries.is_empty();
         if feed.is_lost() && !has_trades {
@@ -119,7 +119,7 @@ impl BookView {
         }
         (self.needs_snapshot, self.is_cleared) = (false, false);
         self.first_trade.get_or_insert(feed.trade_count());
-        self.write_snapshot(copy, entries);
+        self.write_snapshot(copy, feed, entries);
         Some(SNAPSHOT)
     }
 
@@ -130,13 +130,14 @@ impl BookView {
         (!std::mem::replace(&mut self.is_cleared, true)).then_some(SNAPSHOT)
     }
 
-    fn write_trades(&mut self, is_update: bool, entries: &mut Entries) {
+    fn write_trades(&mut self, is_update: bool, feed: &Feed, entries: &mut Entries) {
         for trade in self.trades.drain(..) {
             let Trade { id, price, quantity, time_ns, is_bust, .. } = trade;
             let action = if is_bust { UpdateAction::Delete } else { UpdateAction::New };
             let entry = Entry { kind: TRADE, action: is_update.then_some(action), trade: Some(id), ..Entry::default() };
             let (price, quantity, time_ns) = (Some(price), Some(quantity), Some(time_ns));
-            entries.add(&if is_bust { entry } else { Entry { price, quantity, time_ns, ..entry } });
+            let Some(terms) = feed.instruments.get(trade.instrument) else { continue };
+            entries.add_with_terms(terms, &if is_bust { entry } else { Entry { price, quantity, time_ns, ..entry } });
         }
     }
 
@@ -178,7 +179,7 @@ impl BookView {
         has_changed
     }
 
-    fn write_snapshot(&mut self, copy: &BookCopy, entries: &mut Entries) {
+    fn write_snapshot(&mut self, copy: &BookCopy, feed: &Feed, entries: &mut Entries) {
         for ((_, kind), levels) in SIDES.into_iter().zip(&self.sides) {
             levels.iter().for_each(|level| entries.add(&level_entry(kind, level)));
         }
@@ -186,7 +187,7 @@ impl BookView {
         if last.is_some() {
             entries.add(&Entry { kind: TRADE, price: last, ..Entry::default() });
         }
-        self.write_trades(false, entries);
+        self.write_trades(false, feed, entries);
         for (statistic, kind) in self.statistics.iter().zip(TYPES) {
             statistic.iter().for_each(|statistic| entries.add(&statistic_entry(kind, *statistic)));
         }

@@ -12,7 +12,7 @@ pub const INVALID_PRICE_INCREMENT: u8 = 18;
 /// Returns `OrdRejReason` (103). A reason that FIX has no code for is Broker/Exchange Option (0).
 pub fn of_order(reason: RejectReason, version: Version) -> u8 {
     match reason {
-        RejectReason::UnknownInstrument => 1,
+        RejectReason::UnknownInstrument | RejectReason::InstrumentDelisted => 1,
         RejectReason::WrongPhase | RejectReason::Halted => 2,
         RejectReason::QuantityAboveMaximum
         | RejectReason::ValueAboveMaximum

@@ -3,7 +3,7 @@
 use crate::limits::{ALL_TRADES_KEPT, TRADES_KEPT};
 use crate::market::bars::BarCache;
 use crate::market::trades::{Trade, Trades};
-use marketdata::{Book, FeedHealth, HistorySnapshot, PriceHistory, Receiver, Update};
+use marketdata::{Book, FeedHealth, HistorySnapshot, Listing, PriceHistory, Receiver, Update};
 use messages::snapshot_packet_codec;
 use std::collections::BTreeMap;
 
@@ -38,8 +38,7 @@ impl MarketCache {
         receiver.drop_updates(receiver.updates().len());
         let listings = receiver.book().listings();
         for listing in &listings[self.listing_count..] {
-            let lowest = self.by_symbol.entry(listing.terms.symbol).or_insert(listing.instrument);
-            *lowest = listing.instrument.min(*lowest);
+            self.by_symbol.entry(listing.terms.symbol).or_insert(listing.instrument);
         }
         self.listing_count = listings.len();
         self.feed = receiver.feed().unwrap_or(0);
@@ -112,11 +111,9 @@ impl MarketCache {
         self.instrument_by_change.range(change + 1..).map(|(_, instrument)| *instrument)
     }
 
-    /// Returns the instrument with this symbol. In old journals several may share one; the lowest id wins.
-    pub fn find(&self, symbol: &[u8]) -> Option<u32> {
-        let mut padded = [0; 16];
-        padded.get_mut(..symbol.len())?.copy_from_slice(symbol);
-        self.by_symbol.get(&padded).copied()
+    /// Returns the topic of a listing: the first id that had its symbol. Subscriptions thus outlast an amendment.
+    pub fn topic(&self, listing: &Listing) -> u32 {
+        self.by_symbol.get(&listing.terms.symbol).copied().unwrap_or(listing.instrument)
     }
 
     /// Returns the recent trades of an instrument.

@@ -56,7 +56,7 @@ impl ConflationGroup {
         match selection {
             Selection::All => {
                 self.all_subscribers += 1;
-                self.unpublished.extend(view.book.listings().iter().map(|listing| listing.instrument));
+                self.unpublished.extend(view.book.listings().iter().map(|listing| view.cache.topic(listing)));
             }
             Selection::Only(instruments) => {
                 for instrument in instruments {
@@ -103,7 +103,7 @@ impl ConflationGroup {
             dirty.extend(self.topics.keys());
         }
         if cache.is_current() {
-            let changed = cache.changed_since(self.change);
+            let changed = cache.changed_since(self.change).filter_map(|id| Some(cache.topic(view.book.listing(id)?)));
             dirty.extend(
                 changed.filter(|instrument| self.all_subscribers > 0 || self.subscribers.contains_key(instrument)),
             );
@@ -111,10 +111,13 @@ impl ConflationGroup {
         }
         let (round, mut has_updates) = (self.round + 1, false);
         for instrument in dirty {
-            let Some(listing) = view.book.listing(instrument) else { continue };
-            if cache.find(&listing.terms.symbol) != Some(instrument) {
-                continue; // clients know instruments by symbol, and would mix two books
-            }
+            let current = view.book.listing(instrument).and_then(|first| view.book.find(&first.terms.symbol));
+            let published = self.topics.get(&instrument).and_then(|topic| view.book.listing(topic.instrument));
+            // The last trades under a retired id are published before its successor's snapshot.
+            let unfinished =
+                published.filter(|listing| listing.is_retired && self.topics[&instrument].has_new_trades(view));
+            self.unpublished.extend(unfinished.map(|_| instrument));
+            let Some(listing) = unfinished.or(current).or(published) else { continue };
             let topic = self.topics.entry(instrument).or_insert_with(|| Topic::new(listing));
             if topic.update(listing, self.settings.depth, view, staleness_changed, writer) {
                 self.by_round.remove(&(topic.rounds[0], instrument));
@@ -153,7 +156,7 @@ impl ConflationGroup {
                 send(Rc::clone(&topic.latest));
                 return;
             }
-            let trades = view.cache.trades(instrument);
+            let trades = view.cache.trades(topic.instrument);
             let window = match subscription.after.get(&instrument) {
                 _ if seen_round > 0 => TradeWindow::capped(trades.count_between(number, topic.number)),
                 Some(after) => TradeWindow::all(trades.count_between(*after, topic.number)),

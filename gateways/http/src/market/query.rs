@@ -1,6 +1,6 @@
 //! HTTP queries for an instrument's market data.
 
-use crate::json::{Object, phase_name, write_bars, write_empty_bars, write_trades};
+use crate::json::{Object, list, phase_name, write_bars, write_empty_bars, write_trades};
 use crate::market::cache::{MarketCache, MarketView};
 use crate::market::summary::InstrumentSummary;
 use marketdata::message::Side;
@@ -34,7 +34,7 @@ impl MarketQuery {
 /// Returns the JSON response to a query, or `None` if the symbol is unknown.
 pub fn run_query(query: MarketQuery, symbol: &[u8], view: MarketView) -> Option<Vec<u8>> {
     let MarketView { cache, book } = view;
-    let instrument = cache.find(symbol)?;
+    let instrument = book.find(symbol)?.instrument;
     let listing = book.listing(instrument)?;
     let mut text = Vec::new();
     match query {
@@ -66,6 +66,27 @@ pub fn run_query(query: MarketQuery, symbol: &[u8], view: MarketView) -> Option<
         }
     }
     Some(text)
+}
+
+/// Returns the phase, the best prices and the statistics of every listed instrument, by symbol.
+pub fn tickers(MarketView { cache, book }: MarketView) -> Vec<u8> {
+    let is_listed =
+        |listing: &&Listing| book.find(&listing.terms.symbol).map(|found| found.instrument) == Some(listing.instrument);
+    let mut listings: Vec<_> = book.listings().iter().filter(is_listed).collect();
+    listings.sort_unstable_by_key(|listing| listing.terms.symbol);
+    let mut text = Vec::new();
+    list(&mut text, listings.into_iter(), |listing, text| {
+        let mut ticker = begin_response(text, listing, cache);
+        ticker.literal("phase", phase_name(listing.phase));
+        for (name, side) in [("bid", Side::Buy), ("ask", Side::Sell)] {
+            if let Some(level) = book.levels(listing.instrument, side).next() {
+                ticker.amount(name, level.price, listing.terms.tick_size);
+            }
+        }
+        ticker.statistics(&listing.statistics, listing.indication, &listing.terms);
+        ticker.end();
+    });
+    text
 }
 
 fn begin_response<'a>(text: &'a mut Vec<u8>, listing: &Listing, cache: &MarketCache) -> Object<'a> {

@@ -21,7 +21,9 @@ impl SubscriberRegistry {
 
     /// Adds a subscriber. Fails with the unknown symbol if the request names one.
     pub fn join<'a>(&mut self, request: &'a SubscribeRequest, view: MarketView) -> Result<Subscription, &'a str> {
-        let find = |symbol: &'a String| view.cache.find(symbol.as_bytes()).ok_or(symbol.as_str());
+        let find = |symbol: &'a String| {
+            view.book.find(symbol.as_bytes()).map(|listing| view.cache.topic(listing)).ok_or(symbol.as_str())
+        };
         let selection = match &request.subscribe {
             None => Selection::All,
             Some(symbols) => Selection::Only(symbols.iter().map(find).collect::<Result<_, _>>()?),

@@ -38,6 +38,8 @@ impl MessageWriter {
 /// The state of an instrument as last published to a conflation group.
 #[derive(Debug)]
 pub struct Topic {
+    /// The id that was published last.
+    pub instrument: u32,
     terms: Terms,
     sides: [Vec<Level>; 2],
     summary: InstrumentSummary,
@@ -56,6 +58,7 @@ impl Topic {
     /// Creates a topic that has not been published yet.
     pub fn new(listing: &Listing) -> Self {
         Self {
+            instrument: listing.instrument,
             terms: listing.terms,
             sides: Default::default(),
             summary: InstrumentSummary::default(),
@@ -65,6 +68,11 @@ impl Topic {
             latest: Rc::new([]),
             snapshots: BTreeMap::new(),
         }
+    }
+
+    /// Returns true if there are trades that have not been published.
+    pub fn has_new_trades(&self, view: MarketView) -> bool {
+        view.cache.trades(self.instrument).count_between(self.number, view.cache.number()) > 0
     }
 
     /// Encodes the changes since the last update, or a snapshot if this is the first update or `force_snapshot` is set.
@@ -79,6 +87,10 @@ impl Topic {
     ) -> bool {
         let (cache, is_first) = (view.cache, self.rounds[0] == 0);
         self.feed = cache.feed();
+        let has_moved = self.instrument != listing.instrument;
+        if has_moved {
+            (self.instrument, self.terms, self.number) = (listing.instrument, listing.terms, 0);
+        }
         let previous_number = std::mem::replace(&mut self.number, cache.number());
         let trades = cache.trades(listing.instrument);
         let window = if is_first {
@@ -94,7 +106,7 @@ impl Topic {
         }
         let previous = std::mem::replace(&mut self.summary, summary);
         let previous_levels = std::mem::replace(&mut self.sides, current);
-        if is_first || force_snapshot {
+        if is_first || has_moved || force_snapshot {
             self.snapshots.clear();
             self.latest = self.snapshot(window, trades, writer);
             return true;

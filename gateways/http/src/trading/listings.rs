@@ -2,13 +2,16 @@
 
 use engine::command::Instrument;
 use marketdata::Terms;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Instrument terms, by id and by symbol.
 #[derive(Default)]
 pub struct Listings {
     by_id: BTreeMap<u32, Terms>,
-    by_symbol: BTreeMap<[u8; 16], u32>,
+    /// Symbol and id of each instrument that is not retired.
+    symbols: BTreeSet<([u8; 16], u32)>,
+    /// The ids that were delisted or amended, each with its successor.
+    retired: BTreeMap<u32, Option<u32>>,
 }
 
 impl Listings {
@@ -16,7 +19,30 @@ impl Listings {
     pub fn add(&mut self, instrument: &Instrument) {
         let Instrument { id, symbol, tick_size, lot_size } = *instrument;
         self.by_id.insert(id, Terms { symbol, tick_size, lot_size });
-        self.by_symbol.entry(symbol).and_modify(|lowest| *lowest = id.min(*lowest)).or_insert(id);
+        if !self.retired.contains_key(&id) {
+            self.symbols.insert((symbol, id));
+        }
+    }
+
+    /// Retires an id, which frees its symbol. Its terms stay.
+    pub fn retire(&mut self, id: u32, successor: Option<u32>) {
+        self.retired.insert(id, successor.filter(|successor| *successor > id));
+        if let Some(terms) = self.by_id.get(&id) {
+            self.symbols.remove(&(terms.symbol, id));
+        }
+    }
+
+    /// Returns the latest id of an instrument.
+    pub fn current(&self, id: u32) -> u32 {
+        std::iter::successors(Some(id), |id| *self.retired.get(id)?).last().unwrap_or(id)
+    }
+
+    /// Returns the ids that had this symbol, or whose instrument has it now, in ascending order.
+    pub fn ids_named(&self, symbol: &str) -> Vec<u32> {
+        let is_named = |id| {
+            self.terms(id).is_some_and(|terms| terms.symbol.split(|byte| *byte == 0).next() == Some(symbol.as_bytes()))
+        };
+        self.by_id.keys().copied().filter(|id| is_named(*id) || is_named(self.current(*id))).collect()
     }
 
     /// Returns the terms of an instrument.
@@ -28,7 +54,7 @@ impl Listings {
     pub fn find(&self, symbol: &str) -> Option<(u32, &Terms)> {
         let mut padded = [0; 16];
         padded.get_mut(..symbol.len())?.copy_from_slice(symbol.as_bytes());
-        let id = *self.by_symbol.get(&padded)?;
+        let id = self.symbols.range((padded, 0)..=(padded, u32::MAX)).next()?.1;
         Some((id, self.terms(id)?))
     }
 }

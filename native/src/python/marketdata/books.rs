@@ -175,6 +175,10 @@ impl Books {
         self.with(py, |feed| (feed.ended.correlation_id, feed.ended.reason))
     }
 
+    fn find(&self, py: Python<'_>, symbol: &str) -> Option<u32> {
+        self.with(py, |feed| feed.receiver.book().find(symbol.as_bytes()).map(|listing| listing.instrument))
+    }
+
     fn instruments(&self, py: Python<'_>) -> Vec<u32> {
         self.with(py, |feed| feed.receiver.book().listings().iter().map(|listing| listing.instrument).collect())
     }

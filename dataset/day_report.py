@@ -1,0 +1,136 @@
+"""The end-of-day report: open, high, low, close and volume of each instrument."""
+
+from collections import deque
+from collections.abc import Iterator
+from contextlib import closing
+from datetime import UTC, date, datetime, time, timedelta, tzinfo
+from decimal import Context, Decimal
+from typing import Any, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute
+
+from seriatim.dataset.source import JournalRange
+from seriatim.dataset.state import JournalState
+from seriatim.dataset.tables import Table
+from seriatim.dataset.times import SECOND_NS, parse_zone
+from seriatim.engine import InstrumentTable
+from seriatim.engine.settings import Settings
+from seriatim.engine.state.limits import TRADES_RETAINED
+from seriatim.errors import InvalidMoment
+
+pc: Any = pyarrow.compute
+"""Its functions are generated at import, so a type checker does not know them."""
+
+_EXACT = Context(prec=100)
+_AGGREGATES = [
+    ("row", "min"),
+    ("row", "max"),
+    ("row", "count"),
+    ("price", "max"),
+    ("price", "min"),
+    ("quantity", "sum"),
+]
+
+
+class _Bar(NamedTuple):
+    open: Decimal
+    high: Decimal
+    low: Decimal
+    close: Decimal
+    volume: Decimal
+    trades: int
+
+    def followed_by(self, later: "_Bar") -> "_Bar":
+        prices = self.open, max(self.high, later.high), min(self.low, later.low), later.close
+        return _Bar(*prices, _EXACT.add(self.volume, later.volume), self.trades + later.trades)
+
+
+def day_report(source: JournalRange, day: date | None = None, zone: tzinfo | None = None) -> pa.Table:
+    """A row for each instrument that traded on `day` or was listed at its end, by symbol. Busted trades do not count.
+
+    A day runs from midnight to midnight in `zone`, by default that of the instrument's calendar. The default day is
+    that of the last command. Raises InvalidMoment for a day outside the journal, and PositionGone if it was truncated.
+    """
+    settings = JournalState(source, source.last_seq).engine.settings()
+    sizes = (size for each in settings.instruments for size in (each.terms.tick_size, each.terms.lot_size))
+    decimals = max([0, *(-int(size.as_tuple().exponent) for size in sizes)])
+    rows: list[dict[str, Any]] = []
+    by_zone, outside = _ids_by_zone(settings, zone), list[str]()
+    for own_zone, ids in by_zone.items():
+        first, last = (
+            datetime.fromtimestamp(ns // SECOND_NS, own_zone).date() for ns in (source.start_ns, source.end.time_ns)
+        )
+        if first <= (day or last) <= last:
+            rows += (row for row in _rows(source, day or last, own_zone, decimals) if row["instrument"] in ids)
+        else:
+            outside.append(f"from {first} to {last} in {own_zone}")
+    if outside and len(outside) == len(by_zone):
+        raise InvalidMoment(f"{source.folder} has no day {day}; it runs {outside[0]}")
+    names = [("day", pa.date32()), ("zone", pa.string()), ("instrument", pa.uint32()), ("symbol", pa.string())]
+    amounts = [(name, pa.decimal128(38, decimals)) for name in _Bar._fields[:-1]]
+    rows.sort(key=lambda row: (row["symbol"], row["instrument"]))
+    return pa.Table.from_pylist(rows, pa.schema([*names, *amounts, ("trades", pa.uint64())]))
+
+
+def _ids_by_zone(settings: Settings, zone: tzinfo | None) -> dict[tzinfo, set[int]]:
+    """Group all ids. A delisted instrument has left its calendar, so it takes the zone that all calendars share."""
+    table, names = settings.instrument_table(), {each.terms.id: each.zone for each in settings.instruments}
+    if len(shared := {str(calendar.zone) for calendar in settings.calendars}) == 1:
+        names |= dict.fromkeys(table.retired, shared.pop())
+    zones = {name: zone or parse_zone(name) for name in set(names.values())}
+    groups: dict[tzinfo, set[int]] = {}
+    for instrument in names:
+        groups.setdefault(zones[names[table.current(instrument).id]], set()).add(instrument)
+    return groups
+
+
+def _rows(source: JournalRange, day: date, zone: tzinfo, decimals: int) -> Iterator[dict[str, Any]]:
+    """The rows of all instruments, under the ids and symbols that they had at the end of the day."""
+    start, end = (datetime.combine(day + timedelta(days), time(), zone).astimezone(UTC) for days in (0, 1))
+    last_seq = source.between(end).first_seq - 1
+    with source.replica_at(last_seq) as replica:
+        table = InstrumentTable.from_terms(replica.instruments())
+    bars: dict[int, _Bar] = {}
+    for trades in _valid_trades(source.between(start), last_seq, decimals):
+        for instrument, bar in _bars(trades):
+            current = table.current(instrument).id
+            bars[current] = bars[current].followed_by(bar) if current in bars else bar
+    for instrument in {*bars, *(terms.id for terms in table)}:
+        values = bars[instrument]._asdict() if instrument in bars else {"volume": Decimal(0), "trades": 0}
+        yield {"day": day, "zone": str(zone), "instrument": instrument, "symbol": table[instrument].symbol, **values}
+
+
+def _valid_trades(source: JournalRange, last_seq: int, decimals: int) -> Iterator[pa.RecordBatch]:
+    """The trades up to `last_seq` that were never busted. Each batch is held back until it is too old for a bust."""
+    busted: list[int] = []
+    held: deque[tuple[int, pa.RecordBatch]] = deque()
+
+    def release() -> pa.RecordBatch:
+        trades = held.popleft()[1]
+        return trades.filter(pc.invert(pc.is_in(trades["trade_id"], pa.array(busted, pa.uint64()))))
+
+    table = Table(source, "trades", decimals=decimals).select("seq", "trade_id", "instrument", "price", "quantity")
+    count = 0
+    with closing(table.batches()) as batches:
+        for batch in batches:
+            busts = batch["trade_id"].filter(pc.less(pc.sign(batch["quantity"]), 0))
+            busted += busts.to_pylist()
+            count += len(batch) - len(busts)
+            if len(of_day := batch.filter(pc.less_equal(batch["seq"], last_seq))):
+                held.append((count, of_day))
+            while held and count - held[0][0] >= TRADES_RETAINED:
+                yield release()
+            if not held:
+                return
+    while held:
+        yield release()
+
+
+def _bars(trades: pa.RecordBatch) -> Iterator[tuple[int, _Bar]]:
+    """The bar of each id, in the order of their first trades."""
+    numbered = pa.table(trades).append_column("row", pa.array(np.arange(len(trades))))
+    for it in numbered.group_by("instrument").aggregate(_AGGREGATES).sort_by("row_min").to_pylist():
+        first, last = (trades["price"][it[name]].as_py() for name in ("row_min", "row_max"))
+        yield it["instrument"], _Bar(first, it["price_max"], it["price_min"], last, it["quantity_sum"], it["row_count"])

@@ -1,0 +1,16 @@
+"""Converts ticks and lots between the terms of an amended instrument."""
+
+import math
+from fractions import Fraction
+
+from seriatim.engine.commands import Instrument
+
+
+def ratios(old: Instrument, new: Instrument) -> tuple[Fraction, Fraction]:
+    """Return the new ticks per old tick, and the new lots per old lot."""
+    return Fraction(old.tick_size) / Fraction(new.tick_size), Fraction(old.lot_size) / Fraction(new.lot_size)
+
+
+def convert_maximum(maximum: int | None, ratio: Fraction, highest: int) -> int | None:
+    """Convert a maximum, rounding down to at most `highest`."""
+    return None if maximum is None else min(math.floor(maximum * ratio), highest)

@@ -1,0 +1,71 @@
+"""Notices amended and delisted instruments, so that a gateway's symbols lead to the current ids.
+
+Correctness does not depend on it: the engine rejects an order for a retired id.
+"""
+
+import threading
+from collections.abc import Callable
+from contextlib import closing
+
+import numpy as np
+
+from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim._transport.recorder_query import RecorderQuery
+from seriatim.config import ClientConfig
+from seriatim.engine.terms import TERMS, retirements
+from seriatim.errors import SeriatimError
+from seriatim.schemas import FollowEnd, FollowEnded, InstrumentsRequest
+
+INTERVAL_S = 1.0
+ROWS_PER_S = 20_000
+"""A venue with more instruments is queried less often, which bounds the load on its recorder."""
+POLL_INTERVAL_S = 0.02
+
+
+class RetirementWatch:
+    """A thread that queries a recorder, and calls `on_change` with all instruments when the retired ids have changed.
+    `config` returns the gateway's current settings.
+    """
+
+    def __init__(self, config: Callable[[], ClientConfig], on_change: Callable[[np.ndarray], object]) -> None:
+        self._config, self._on_change = config, on_change
+        self._stopping = threading.Event()
+        self._thread = threading.Thread(target=self._run, name="seriatim-instruments", daemon=True)
+        self._thread.start()
+
+    def close(self) -> None:
+        """Stop the thread, and wait for it."""
+        self._stopping.set()
+        self._thread.join()
+
+    def _run(self) -> None:
+        known: dict[int, int | None] = {}
+        pause_s = INTERVAL_S
+        with closing(RecorderConnectionPool()) as pool:
+            while not self._stopping.wait(pause_s):
+                try:
+                    terms = self._fetch(pool)
+                except SeriatimError:
+                    continue  # the gateway reports a missing recorder when a client needs one
+                if terms is not None:
+                    pause_s = max(INTERVAL_S, len(terms) / ROWS_PER_S)
+                    if (retired := retirements(terms)) != known:
+                        known = retired
+                        self._on_change(terms)
+
+    def _fetch(self, pool: RecorderConnectionPool) -> np.ndarray | None:
+        config, rows = self._config(), bytearray()
+
+        def request(correlation_id: int, proof: bytes) -> InstrumentsRequest:
+            rows.clear()  # a new connection starts over
+            return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
+
+        with closing(RecorderQuery(config, "the instruments", request, config.timeout_s, pool)) as query:
+            while not self._stopping.wait(POLL_INTERVAL_S):
+                for header, data in query.poll():
+                    if isinstance(header, FollowEnded):
+                        return np.frombuffer(rows, TERMS) if header.reason is FollowEnd.COMPLETE else None
+                    if header.row_bytes != TERMS.itemsize:
+                        return None
+                    rows.extend(data)
+        return None

@@ -1,0 +1,96 @@
+"""The end-of-day report and the other readers of a journal in which instruments are amended."""
+
+import json
+from datetime import date, time
+from decimal import Decimal
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from seriatim import open_journal
+from seriatim.cluster.admin.generation import replayed_instruments
+from seriatim.dataset.day_report import day_report
+from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, Instrument, NewOrder, Side, TradingPhase
+from seriatim.engine.calendar_commands import AssignCalendar
+from seriatim.engine.calendars import Calendar
+from seriatim.errors import InvalidMoment
+from seriatim.schemas import OpenSession, Roles
+from seriatim.tools.book import journal_books
+from seriatim.tools.journal.report import report_command
+from tests.dataset.timed_journals import Entry, entry, ns, opening, scripted, write
+
+ALWAYS_OPEN = Calendar("us", "America/New_York", {1: {time(): TradingPhase.CONTINUOUS}})
+
+
+def trade(time_ns: int, instrument: int, lots: int, ticks: int) -> list[Entry]:
+    sides = (2, Side.BUY), (4, Side.SELL)
+    return [entry(time_ns, session, NewOrder(1, instrument, side, lots, ticks)) for session, side in sides]
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """In New York, 1 November 2026 has 25 hours."""
+    start, noon, end = map(ns, ("2026-11-01T04:00Z", "2026-11-01T17:00Z", "2026-11-02T05:00Z"))
+    entries = [
+        *opening(start - 10**9),
+        *(entry(start - 10**9, 1, command) for command in ALWAYS_OPEN.commands()),
+        *(entry(start - 10**9, 1, AssignCalendar(instrument=each, calendar="us")) for each in (1, 2)),
+        *trade(start - 1, 1, 1, 500),
+        *trade(start, 1, 2, 1_000),
+        *trade(noon, 1, 4, 9_900),
+        *trade(noon, 1, 8, 900),
+        entry(noon, 1, AmendInstrument(1, Instrument(3, "=OAK", Decimal("0.005"), Decimal(100)))),
+        *trade(noon, 3, 1, 2_201),
+        *trade(end - 1, 3, 2, 2_101),
+        *trade(end, 3, 4, 4_000),
+        entry(end, 1, BustTrade(3)),
+        entry(end, 1, DelistInstrument(2)),
+    ]
+    return write(tmp_path_factory.mktemp("report") / "journal", entries, block_frames=3)
+
+
+def report(folder: Path, *options: str) -> list[str]:
+    return CliRunner().invoke(report_command, [str(folder), *options], catch_exceptions=False).stdout.splitlines()
+
+
+def test_the_day_is_the_calendars_spans_an_amendment_and_omits_a_trade_that_is_busted_later(folder: Path):
+    assert report(folder, "--day", "2026-11-01", "--csv") == [
+        "day,zone,instrument,symbol,open,high,low,close,volume,trades",
+        "2026-11-01,America/New_York,3,'=OAK,10,11.005,9,10.505,310,4",
+        "2026-11-01,America/New_York,2,ELM,,,,,0,0",
+    ]
+
+
+def test_the_default_day_is_the_last_and_an_earlier_one_has_the_symbols_of_its_time(folder: Path):
+    (row,) = map(json.loads, report(folder, "--zone", "UTC", "--json"))
+    assert (row["day"], row["open"], row["close"], row["volume"]) == ("2026-11-02", "10.505", "20", "600")
+    assert report(folder, "--day", "2026-10-31")[-1].split()[2:] == ["1", "OAK", "5", "5", "5", "5", "1", "1"]
+    with pytest.raises(InvalidMoment, match="from 2026-10-31 to 2026-11-02"):
+        day_report(open_journal(folder).source, date(2026, 11, 3))
+
+
+def test_history_keeps_its_prices_and_positions_add_up(folder: Path):
+    journal = open_journal(folder)
+    trades = journal.trades.select("symbol", "price", "quantity").to_arrow().to_pylist()
+    assert [tuple(row.values()) for row in trades[-2:]] == [("=OAK", 20, 400), ("OAK", 99, -4)]
+    assert [(held.symbol, held.quantity) for held in journal.at().positions] == [("=OAK", 711), ("=OAK", -711)]
+    statuses = journal.instruments.select("status", "successor").to_arrow().to_pydict()
+    assert statuses == {"status": ["amended", "delisted", "listed"], "successor": [3, None, None]}
+
+
+@pytest.mark.parametrize("from_engine", [False, True])
+def test_a_late_receiver_finds_only_listed_symbols(folder: Path, from_engine: bool):
+    books, _ = journal_books(folder, None, open_journal(folder).last_seq if from_engine else None)
+    assert [books.find(symbol) for symbol in ("OAK", "=OAK", "ELM")] == [None, 3, None]
+
+
+def test_a_cluster_recovery_halts_no_retired_id(folder: Path):
+    assert [each.terms.id for each in replayed_instruments(folder, b"")[1]] == [3]
+
+
+def test_a_trader_can_neither_amend_nor_delist(tmp_path: Path):
+    logon = OpenSession(session=5, session_epoch=1, instance=1, user="trader", roles=Roles.TRADE)
+    amend = AmendInstrument(1, Instrument(3, "OAK", Decimal(1), Decimal(1)))
+    journal = open_journal(write(tmp_path / "journal", scripted((0, logon), (5, amend), (5, DelistInstrument(1)))))
+    assert journal.commands.to_arrow()["reject_reason"].to_pylist()[-2:] == ["not_allowed"] * 2

@@ -1,0 +1,88 @@
+"""Stores follow amendments and delistings, wherever a batch ends, and take them back."""
+
+import json
+from decimal import Decimal
+from pathlib import Path
+
+import pytest
+
+from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, Instrument, NewOrder, Side, instrument_of
+from seriatim.engine.terms import retirements
+from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.venue_state import venue_state
+from seriatim.sinks import redis
+from seriatim.sinks.cursor import with_own_terms
+from seriatim.sinks.postgres import PostgresStore
+from seriatim.sinks.store import Baseline, Checkpoint, Store
+from tests.bus.bus_help import run_command
+from tests.dataset.timed_journals import scripted, write
+from tests.sinks.postgres_server import PostgresServer
+from tests.sinks.redis_server import RedisServer
+from tests.sinks.store_readers import events_of, write_batch
+from tests.sinks.test_redis import open_store
+
+FIRST_RENAME_SEQ = 14
+POSITIONS = """
+    SELECT current_symbol, sum(lots * lot_size) FROM seriatim.positions JOIN seriatim.instruments ON id = instrument
+    JOIN seriatim.current_instruments USING (instrument) WHERE session = 2 GROUP BY 1 ORDER BY 1
+"""
+
+
+@pytest.fixture(scope="module")
+def log(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """OAK is renamed to ASH, and ELM then takes its symbol."""
+
+    def trade(instrument: int, lots: int) -> list[tuple[int, NewOrder]]:
+        return [(2, NewOrder(1, instrument, Side.BUY, lots, 100)), (4, NewOrder(1, instrument, Side.SELL, lots, 100))]
+
+    entries = scripted(
+        *(*trade(1, 1), *trade(1, 2), *trade(2, 5)),
+        (1, AmendInstrument(1, Instrument(3, "ASH", Decimal("0.05"), Decimal(10)))),
+        (1, AmendInstrument(2, Instrument(4, "OAK", Decimal(1), Decimal(1)))),
+        *(*trade(3, 4), *trade(4, 7)),
+        *((1, BustTrade(1)), (1, DelistInstrument(4))),
+    )
+    folder = tmp_path_factory.mktemp("amended")
+    run_command("recorder", write(folder / "journal", entries), folder / "log", "--once")
+    return folder / "log"
+
+
+def export(store: Store, log: Path, size: int) -> None:
+    events = events_of(log)
+    for start in range(0, len(events), size):
+        write_batch(store, with_own_terms(events.rows[start : start + size], events.terms))
+
+
+def after_first_rename(log: Path) -> Baseline:
+    with EventLog(log) as events:
+        state = venue_state(events, FIRST_RENAME_SEQ)
+    instruments = list(map(instrument_of, state.terms))
+    return Baseline(Checkpoint(state.seq + 1, 0), instruments, [], state.positions, retirements(state.terms))
+
+
+def test_redis_moves_positions_to_the_new_symbols(log: Path):
+    with RedisServer() as server:
+        for database, size in enumerate((1, 11, 100)):
+            client = server.client(database)
+            with open_store(f"{server.address}/{database}") as store:
+                export(store, log, size)
+                assert client.hgetall(redis.POSITIONS) == {
+                    "2/ASH": "42",
+                    "4/ASH": "-42",
+                    "2/OAK": "7.5",
+                    "4/OAK": "-7.5",
+                }
+                stored = client.hmget(redis.INSTRUMENTS, [1, 2, 3, 4])
+                assert [json.loads(each).get("successor", "listed") for each in stored] == [3, 4, "listed", None]
+                store.reset(after_first_rename(log))
+                assert client.hgetall(redis.POSITIONS) == {"2/ASH": "3", "4/ASH": "-3", "2/ELM": "0.5", "4/ELM": "-0.5"}
+
+
+def test_postgres_keeps_old_prices_and_links_the_ids(log: Path, postgres: PostgresServer):
+    with PostgresStore(postgres.database("amended"), "a journal") as store:
+        export(store, log, 1)
+        assert postgres.fetch_all(POSITIONS, "amended") == [("ASH", 42), ("OAK", Decimal("7.5"))]
+        prices = "SELECT symbol, price FROM seriatim.executions WHERE session = 2 AND NOT busted ORDER BY trade_id"
+        assert postgres.fetch_all(prices, "amended") == [("OAK", 1), ("ELM", 50), ("ASH", 5), ("OAK", 100)]
+        store.reset(after_first_rename(log))
+        assert postgres.fetch_all(POSITIONS, "amended") == [("ASH", 3), ("ELM", Decimal("0.5"))]
