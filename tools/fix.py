@@ -1,6 +1,7 @@
 """`seriatim fix`: a FIX client for the shell."""
 
 import json
+import os
 import re
 import ssl
 import sys
@@ -12,6 +13,7 @@ from typing import Any
 import click
 
 from seriatim.errors import ConfigError, FixRejected, NoAnswer
+from seriatim.gateways.fix.accounts import account_number
 from seriatim.gateways.fix.client import REJECT, RESERVED_TAGS, SESSION_KINDS, FixClient
 from seriatim.gateways.fix.message import Message, text_of
 from seriatim.tools.options.param_types import Duration, NonEmptyPath, Number
@@ -21,6 +23,7 @@ ORDER_ENTRY_TYPES = ("D", "F", "G", "q")
 """MsgType (35) values of order entry messages, which need ClOrdID (11) and TransactTime (60)."""
 HANDL_INST_TYPES = ("D", "G")
 EXECUTION_REPORT, CANCEL_REJECT, BUSINESS_REJECT, MARKET_DATA_REJECT = "8", "9", "j", "Y"
+ACCOUNT_BYTES_MAX = 64
 FIELD_SEPARATOR = re.compile(r"[|\x01](?=\d+=|$)")
 
 
@@ -257,3 +260,17 @@ def message_json(message: Message) -> str:
     return json.dumps(
         {str(tag): tag_values[0] if len(tag_values) == 1 else tag_values for tag, tag_values in values.items()}
     )
+
+
+@command.command("account", short_help="Print the number of an Account (1) name.")
+@click.argument("name")
+def account(name: str) -> None:
+    """Print the account number of an Account (1) name. Limits, kill switches, tables and sinks use that number.
+
+    \b
+    Example:
+      seriatim fix account FUND-A
+    """
+    if not 0 < len(text := os.fsencode(name)) <= ACCOUNT_BYTES_MAX:
+        raise click.BadParameter(f"an Account (1) has 1 to {ACCOUNT_BYTES_MAX} bytes.", param_hint="NAME")
+    click.echo(account_number(text))

@@ -345,7 +345,9 @@ fn converted(order: NewOrder, attributes: Attributes, target: &Target) -> Option
         ..Attributes::NONE
     };
     let time_in_force = match order.time_in_force {
-        TimeInForce::Day | TimeInForce::GoodTillDate => TimeInForce::GoodTillCancel,
+        TimeInForce::Day | TimeInForce::GoodTillDate | TimeInForce::AtTheOpening | TimeInForce::AtTheClose => {
+            TimeInForce::GoodTillCancel
+        }
         other => other,
     };
     let (price, quantity) = (optional(order.price, target.ticks)?, scaled(order.quantity, target.lots)?);

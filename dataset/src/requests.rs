@@ -119,7 +119,7 @@ impl Request {
     pub fn rejected_by_gateway(command: &CommandFrame, event: &Event) -> Option<(Self, GatewayReject)> {
         let (annotation, fields) = gateway_message(&EventRow::from_event(event, 0, 0), command.body)?;
         let (kind, id_tag) = match field(fields, MSG_TYPE)? {
-            _ if matches!(annotation, Some(Annotation::CopyOf(_))) => return None,
+            _ if matches!(annotation, Some(Annotation::CopyOf(_) | Annotation::DropCopy { .. })) => return None,
             EXECUTION_REPORT if field(fields, EXEC_TYPE)? == b"8" => (NEW_ORDER, CL_ORD_ID),
             CANCEL_REJECT if field(fields, CXL_REJ_RESPONSE_TO)? == b"1" => (CANCEL_REQUEST, CL_ORD_ID),
             CANCEL_REJECT => (REPLACE_REQUEST, CL_ORD_ID),
@@ -134,7 +134,11 @@ impl Request {
         };
         let number = |tag| field(fields, tag).and_then(read_number);
         let mut terms = Order::unknown(command.session, field(fields, order_tag).map_or(0, numeric_id));
-        terms.side = number(SIDE).and_then(|code| u8::try_from(code).ok()).map_or(Side::NullVal, Side::from);
+        terms.side = match number(SIDE) {
+            Some(1) => Side::Buy,
+            Some(2 | 5 | 6) => Side::Sell, // including short sales
+            _ => Side::NullVal,
+        };
         let [id, orig_id] = [id_tag, ORIG_CL_ORD_ID].map(|tag| ClientId::of_text(fix_text(fields, tag)));
         let [symbol, text] = [SYMBOL, TEXT].map(|tag| fix_text(fields, tag).map(String::from));
         let order_id = number(ORDER_ID).filter(|order_id| *order_id != 0);

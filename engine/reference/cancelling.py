@@ -22,8 +22,9 @@ def cancel(state: EngineState, order: Order, reason: CancelReason) -> None:
 
 
 def cancel_expired(state: EngineState, order: Order) -> None:
-    """Cancel an order that has expired or whose trading day has ended."""
-    cancel(state, order, CancelReason.EXPIRED if order.expire_ns is not None else CancelReason.DAY_ENDED)
+    """Cancel an order that has expired or whose trading day or auction has ended."""
+    reasons = {TimeInForce.GOOD_TILL_DATE: CancelReason.EXPIRED, TimeInForce.DAY: CancelReason.DAY_ENDED}
+    cancel(state, order, reasons.get(order.time_in_force, CancelReason.AUCTION_ENDED))
 
 
 def reduce_by(state: EngineState, order: Order, quantity: int, reason: CancelReason) -> None:
@@ -125,6 +126,14 @@ class SessionCancelTask(OrderScan):
         cancel(state, order, self.reason)
 
 
+class IntradayCancelTask(SessionCancelTask):
+    """Visits the same orders, but keeps those that are GoodTillCancel or GoodTillDate."""
+
+    def visit(self, state: EngineState, order: Order) -> None:
+        if order.time_in_force not in (TimeInForce.GOOD_TILL_CANCEL, TimeInForce.GOOD_TILL_DATE):
+            cancel(state, order, self.reason)
+
+
 @dataclass(eq=False)
 class AccountCancelTask(OrderScan):
     """Cancels all orders of a killed account. Visits every order that existed at the start, session by session."""
@@ -145,20 +154,21 @@ class AccountCancelTask(OrderScan):
 
 @dataclass(eq=False)
 class EndOfDayTask(OrderScan):
-    """Cancels the Day orders of an instrument that has closed, including untriggered stops."""
+    """Cancels the Day orders of an instrument that has closed, including untriggered stops, or those for an auction."""
 
     instrument: int
     last_order_id: int
+    time_in_force: TimeInForce = TimeInForce.DAY
 
     def covers(self, order: Order) -> bool:
         in_scope = order.instrument == self.instrument and order.order_id <= self.last_order_id
-        return in_scope and order.time_in_force == TimeInForce.DAY
+        return in_scope and order.time_in_force == self.time_in_force
 
     def ends_day_of(self, order: Order) -> bool:
         return self.covers(order)
 
     def visit(self, state: EngineState, order: Order) -> None:
-        cancel(state, order, CancelReason.DAY_ENDED)
+        cancel_expired(state, order)
 
 
 def kill(state: EngineState, scope: RiskScope, number: int) -> None:

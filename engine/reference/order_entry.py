@@ -10,6 +10,7 @@ from seriatim.engine.reference.stops import StopCascadeTask, trigger_if_reached
 from seriatim.engine.reference.user_status import check_may_order
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.enum_sets import (
+    AUCTION_ONLY,
     OLD_ORD_TYPES,
     OLD_TIMES_IN_FORCE,
     PRICED_TYPES,
@@ -90,6 +91,8 @@ def check_values(state: EngineState, request: NewOrder) -> None:
         request.time_in_force in (OLD_TIMES_IN_FORCE if is_legacy else set(TimeInForce)),
         RejectReason.INVALID_TIME_IN_FORCE,
     )
+    if request.time_in_force in AUCTION_ONLY:
+        check(state.logic_version >= 7 and request.ord_type == OrdType.LIMIT, RejectReason.INVALID_TIME_IN_FORCE)
     check(is_valid_price(request.price, PRICE_MAX, needed=request.ord_type in PRICED_TYPES), RejectReason.INVALID_PRICE)
     check(1 <= request.quantity <= QUANTITY_MAX, RejectReason.INVALID_QUANTITY)
     check(

@@ -6,7 +6,12 @@ from seriatim.schemas import OrdType, TimeInForce, TradingPhase
 
 STOP_TYPES = {OrdType.STOP, OrdType.STOP_LIMIT}
 PRICED_TYPES = {OrdType.LIMIT, OrdType.STOP_LIMIT}
-RESTING_TIMES_IN_FORCE = {TimeInForce.DAY, TimeInForce.GOOD_TILL_CANCEL, TimeInForce.GOOD_TILL_DATE}
+AUCTION_ONLY = {
+    TimeInForce.AT_THE_OPENING: {TradingPhase.PRE_OPEN, TradingPhase.OPENING_AUCTION},
+    TimeInForce.AT_THE_CLOSE: {TradingPhase.CLOSING_AUCTION},
+}
+"""The times in force for one auction, each with the phases that accept it."""
+RESTING_TIMES_IN_FORCE = {TimeInForce.DAY, TimeInForce.GOOD_TILL_CANCEL, TimeInForce.GOOD_TILL_DATE, *AUCTION_ONLY}
 AUCTIONS = {TradingPhase.OPENING_AUCTION, TradingPhase.CLOSING_AUCTION}
 """The phases that end with an uncross."""
 CALL_PHASES = {TradingPhase.PRE_OPEN, *AUCTIONS}

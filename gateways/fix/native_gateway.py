@@ -28,15 +28,24 @@ class Admission(NamedTuple):
     """Index among the configured dictionaries; None for the standard one of its FIX version."""
     takeover_wait_ns: int
     """Time for which its logon may wait while the session has another logon at the venue."""
+    is_drop_copy: bool
+    keeps_good_till: bool
+    keeps_on_logout: bool
+    has_microseconds: bool
+    gets_session_status: bool
+
+
+def read_dictionaries(config: FixConfig) -> dict[str, str]:
+    """Return the texts of the clients' own dictionaries, by CompID. Raises ConfigError."""
+    return {
+        counterparty.comp_id: dictionary_text(counterparty.dictionary, counterparty.transport_dictionary)
+        for counterparty in config.counterparties
+        if counterparty.dictionary is not None
+    }
 
 
 def create_gateway(config: FixConfig) -> tuple[Gateway, list[int], list[int]]:
     """Return the native gateway, and its order entry and market data ports. Raises ConfigError."""
-    dictionaries = [
-        dictionary_text(counterparty.dictionary, counterparty.transport_dictionary)
-        for counterparty in config.counterparties
-        if counterparty.dictionary is not None
-    ]
     pems = None if config.tls is None else tls_pems(config.tls)
     check_access(config.venue.aeron_dir)
     raise_open_file_limit()
@@ -44,7 +53,7 @@ def create_gateway(config: FixConfig) -> tuple[Gateway, list[int], list[int]]:
     orders_ports, market_ports = ([listener.getsockname()[1] for listener in listeners] for listeners in sockets)
     order_fds, market_fds = ([listener.detach() for listener in listeners] for listeners in sockets)
     venue = link_settings(config.venue, is_shared=True)
-    gateway = Gateway(venue, order_fds, market_fds, pems, dictionaries, config.messages is not None)
+    gateway = Gateway(venue, order_fds, market_fds, pems, config.messages is not None)
     return gateway, orders_ports, market_ports
 
 

@@ -12,7 +12,7 @@ from xml.etree.ElementTree import Element
 
 from seriatim.errors import ConfigError
 
-SUPPORTED_KINDS = frozenset(["0", "1", "2", "3", "4", "5", "A", "D", "F", "G", "H", "q", "AF", "V", "e", "x"])
+SUPPORTED_KINDS = frozenset(["0", "1", "2", "3", "4", "5", "A", "D", "F", "G", "H", "q", "AF", "V", "e", "g", "x"])
 """Message types that the gateway accepts. Others are only listed as known."""
 
 

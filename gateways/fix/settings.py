@@ -30,6 +30,10 @@ LISTEN = "127.0.0.1:9878"
 MARKET_DATA = "127.0.0.1:9978"
 """Not the port after the order entry port, which is often used for a second gateway."""
 VERSIONS = "FIX.4.2", "FIX.4.4", "FIXT.1.1"
+SEQUENCE_NUMBER_MAX = 2**31 - 1
+"""The highest sequence number that an operator may set. Many FIX engines hold them in 32 bits."""
+RELOADABLE = frozenset({"counterparties", "tls"})
+"""The fields of `FixConfig` that may change while the gateway runs."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -44,6 +48,12 @@ class Counterparty:
     transport_dictionary: The FIXT 1.1 dictionary that goes with a `dictionary` for FIX 5.0 SP2.
     cancel_on_disconnect: Cancel its orders after it has been disconnected for this long, such as `10s`; `0s` means
         at once. By default they stay.
+    keep_good_till: Exempt GoodTillCancel and GoodTillDate orders from `cancel_on_disconnect`.
+    keep_on_logout: Do not apply `cancel_on_disconnect` after an orderly logout.
+    drop_copy_of: CompIDs of the clients whose execution reports it receives. It then cannot trade.
+    microseconds: Report `TransactTime` (60) in microseconds instead of milliseconds.
+    trading_session_status: Send `TradingSessionStatus` (h) after each order entry logon and whenever it changes.
+    disabled: Refuse its logons.
     messages_per_second: Inbound rate limit, and also the burst size. Excess messages wait. 0 means no limit.
     """
 
@@ -55,6 +65,12 @@ class Counterparty:
     transport_dictionary: Path | None = None
     messages_per_second: Annotated[int, Range(0, 999_999)] = 0
     cancel_on_disconnect: str = ""
+    keep_good_till: bool = False
+    keep_on_logout: bool = False
+    drop_copy_of: tuple[str, ...] = ()
+    microseconds: bool = False
+    trading_session_status: bool = False
+    disabled: bool = False
 
     def __post_init__(self) -> None:
         check_comp_id(self.comp_id)
@@ -69,6 +85,10 @@ class Counterparty:
                 "of at most a day, such as 500ms, 10s, 5min or 1h"
             )
         check_types(self, f"[client.{self.comp_id}]")
+        if (self.keep_good_till or self.keep_on_logout) and not self.cancel_on_disconnect:
+            raise ConfigError(f"client {self.comp_id!r}: keep-good-till and keep-on-logout need cancel-on-disconnect")
+        if self.drop_copy_of and self.cancel_on_disconnect:
+            raise ConfigError(f"client {self.comp_id!r} is a drop copy and has no orders; remove cancel-on-disconnect")
         if self.version and self.version not in VERSIONS:
             raise ConfigError(
                 f"client {self.comp_id!r}: version is {self.version!r}; expected one of {', '.join(VERSIONS)}"
@@ -116,6 +136,10 @@ class FixConfig:
     messages: Path | None = None
     outage_timeout_s: OutageTimeout = None
 
+    def owner_of(self, counterparty: Counterparty) -> str:
+        """Return the venue user that owns a client's sessions."""
+        return counterparty.user or self.venue.user
+
     def open_messages(self) -> BinaryIO | None:
         """Open the message log for appending. Raises ConfigError."""
         if self.messages is None:
@@ -135,6 +159,7 @@ class FixConfig:
         names = [counterparty.comp_id for counterparty in self.counterparties]
         if duplicate := next((name for name in names if names.count(name) > 1), None):
             raise ConfigError(f"two clients have the CompID {duplicate!r}")
+        _check_drop_copies(self.counterparties)
         is_authenticated = bool(self.counterparties) and all(
             counterparty.password for counterparty in self.counterparties
         )
@@ -142,6 +167,16 @@ class FixConfig:
             if is_beyond_loopback(text, self.listen_beyond_loopback) and not is_authenticated:
                 raise ConfigError(f"{text} can be reached from other machines; list each client, with a password")
         check_distinct(*self.listen, *(self.market_data or ()))
+
+
+def _check_drop_copies(counterparties: tuple[Counterparty, ...]) -> None:
+    traders = {party.comp_id for party in counterparties if not party.drop_copy_of}
+    for party in counterparties:
+        if unknown := [source for source in party.drop_copy_of if source not in traders]:
+            raise ConfigError(
+                f"client {party.comp_id!r}: drop-copy-of names {unknown[0]!r}, which is not a trading client. Remove "
+                "the name, or keep that client's table with disabled = true"
+            )
 
 
 def check_comp_id(name: str) -> None:
@@ -160,6 +195,9 @@ def read_config(path: Path, aeron_dir: str) -> FixConfig:
         for name in ("listen", "market-data"):
             if not isinstance(table.get(name, []), list):
                 address_of(table[name])  # Raises ConfigError for an invalid single address.
+        for name, client in named_tables(table, "client"):
+            if client.get("drop-copy-of") == []:  # it would silently become a client that may trade
+                raise ConfigError(f"[client.{name}]: drop-copy-of is empty; list a client, or remove the table")
         counterparties = [
             from_table(Counterparty, client, f"[client.{name}]", path.parent, comp_id=name)
             for name, client in named_tables(table, "client")

@@ -2,12 +2,13 @@
 quantities are decimal numbers, in currency and units. Responses have them as strings, because JSON numbers get rounded.
 """
 
+import re
 from datetime import datetime
 from decimal import Decimal
 from enum import IntEnum
 from typing import Annotated, Literal
 
-from pydantic import BaseModel, ConfigDict, Field, WithJsonSchema
+from pydantic import AwareDatetime, BaseModel, BeforeValidator, ConfigDict, Field, WithJsonSchema
 from pydantic.json_schema import SkipJsonSchema
 
 # These mirror `src/limits.rs`, which gives the reasons.
@@ -61,10 +62,10 @@ class NewOrder(RequestBody):
     type: OrderType | Absent = Field(
         None, description="implied by `price` and `stop_price`; a type that contradicts them is refused"
     )
-    time_in_force: Literal["gtc", "day", "ioc", "fok", "gtd"] = Field(
+    time_in_force: Literal["gtc", "day", "ioc", "fok", "gtd", "opg", "cls"] = Field(
         "gtc",
-        description="good till cancelled (the default), day, immediate or cancel, fill or kill, or good till "
-        "`expire_time`",
+        description="good till cancelled (the default), day, immediate or cancel, fill or kill, good till "
+        "`expire_time`, or only in the opening or the closing auction",
     )
     expire_time: datetime | None = None
     display_quantity: Amount | None = Field(None, description="the visible part of an iceberg order")
@@ -120,9 +121,10 @@ class Order(BaseModel):
     self_trade_prevention: SelfTradePrevention
     self_trade_group: int
     average_price: str | None = Field(None, description="the average price of the fills")
-    time_in_force: Literal["gtc", "day", "ioc", "fok", "gtd"]
+    time_in_force: Literal["gtc", "day", "ioc", "fok", "gtd", "opg", "cls"]
     account: int
     time: datetime = Field(description="the time at which the venue accepted it")
+    end_time: datetime | None = Field(None, description="the time at which it was filled or cancelled")
 
 
 class Execution(BaseModel):
@@ -149,6 +151,59 @@ class Position(BaseModel):
 
     instrument: str
     quantity: str
+    average_price: str | None = Field(None, description="by the average cost method; omitted if the quantity is 0")
+    cost: str | None = Field(None, description="the unrealized profit at a price is quantity times price, less this")
+    realized_profit: str | None = Field(None, description="from the quantity that was closed, since the first trade")
+
+
+def _with_plus(text: str) -> str:
+    """Accept only RFC 3339, and restore the sign of an offset that the URL has not escaped."""
+    if not re.match(r"\d{4}-\d\d-\d\d[Tt ]", text):
+        raise ValueError("write a time such as 2026-12-24T10:00:00Z")
+    return re.sub(r"(:[\d.]+) (\d\d:\d\d)$", r"\1+\2", text)
+
+
+QueryTime = Annotated[AwareDatetime, BeforeValidator(_with_plus)]
+PageToken = Annotated[str, Field(pattern=r"^[0-9]{1,18}(\.[0-9]{1,18}){3}$")]
+
+
+class HistorySearch(BaseModel):
+    """The parameters of a history request."""
+
+    instrument: str | Absent = Field(None, description="a present or former symbol")
+    side: Literal["buy", "sell"] | Absent = None
+    order_id: Annotated[int, Field(ge=1, lt=2**53)] | Absent = None
+    client_order_id: ClientOrderId | Absent = None
+    since: QueryTime | Absent = Field(None, description="at or after this time")
+    until: QueryTime | Absent = Field(None, description="before this time")
+    sort: Literal["newest", "oldest"] = Field("newest", description="the entries that come first")
+    limit: int = Field(100, ge=1, le=ORDERS_MAX, description="the maximum number of entries in the page")
+    page: PageToken | Absent = Field(None, description="a response's `next_page`; repeat the other parameters")
+
+
+class OrderSearch(HistorySearch):
+    """The parameters of a request for closed orders."""
+
+    status: Literal["filled", "cancelled"] | Absent = None
+
+
+class Page(BaseModel):
+    """One page of history. It may be short, or even empty, without being the last."""
+
+    next_page: str | None = Field(description="pass it as `page` to continue; null on the last page")
+    truncated: bool = Field(description="true if the search has reached history that the venue no longer keeps")
+
+
+class OrderPage(Page):
+    """Closed orders, each as it was when it ended."""
+
+    orders: list[Order]
+
+
+class ExecutionPage(Page):
+    """Past executions."""
+
+    executions: list[Execution]
 
 
 class Problem(BaseModel):
@@ -164,6 +219,50 @@ class Outcome(BaseModel):
     status: int = Field(description="the HTTP status that the order would have got on its own")
     order: Order | None = None
     problem: Problem | None = None
+
+
+class TradeRequest(RequestBody):
+    """A request on the WebSocket /trade."""
+
+    id: str | float | Absent = Field(None, description="returned in the response")
+    op: Literal["place", "change", "cancel", "cancel_all"]
+    order: NewOrder | Absent = Field(None, description="required for `place`")
+    idempotency_key: str | Absent = Field(None, description="for `place`; the same as the header Idempotency-Key")
+    order_id: int | Absent = Field(None, description="required for `change` and `cancel`")
+    change: Change | Absent = Field(None, description="required for `change`")
+    instrument: str | Absent = Field(None, description="limits `cancel_all` to this symbol")
+
+
+class TradeResponse(Outcome):
+    """The response to a request on the WebSocket /trade."""
+
+    id: str | float | Absent = None
+    orders: int | Absent = Field(None, description="the number that `cancel_all` has cancelled")
+
+
+class HaltTarget(RequestBody):
+    """One instrument, or all."""
+
+    model_config = ConfigDict(json_schema_extra={"minProperties": 1, "maxProperties": 1})
+
+    instrument: str | Absent = None
+    all: Literal[True] | Absent = None
+
+
+class UserTarget(RequestBody):
+    """A user of the venue, or the owner of one of this gateway's API keys."""
+
+    model_config = ConfigDict(json_schema_extra={"minProperties": 1, "maxProperties": 1})
+
+    user: Annotated[str, Field(pattern="^[!-~]{1,16}$")] | Absent = None
+    key: str | Absent = Field(None, description="the key's name")
+
+
+class Done(BaseModel):
+    """An operator's command that the venue has executed."""
+
+    seq: int = Field(description="its position in the log")
+    sessions: int | Absent = Field(None, description="the sessions that the user has opened; 0 suggests a wrong name")
 
 
 class Cancelled(BaseModel):
@@ -192,7 +291,9 @@ class Key(BaseModel):
     """The name and scopes of the request's API key."""
 
     name: str
-    scopes: list[Literal["read", "trade", "operate"]] = Field(description="`trade` implies `read`")
+    scopes: list[Literal["read", "trade", "operate", "administer"]] = Field(
+        description="`trade` implies `read`, and `administer` implies `operate`"
+    )
 
 
 class FixClient(BaseModel):
@@ -318,6 +419,14 @@ class Statistics(BaseModel):
     auction_price: str | None = Field(None, description="the indicative auction price")
     auction_quantity: str | None = None
     auction_surplus: str | None = Field(None, description="the auction imbalance: positive to buy, negative to sell")
+
+
+class Ticker(Statistics):
+    """An instrument's phase, best prices and statistics."""
+
+    phase: Phase
+    bid: str | None = None
+    ask: str | None = None
 
 
 class Ready(BaseModel):

@@ -23,7 +23,7 @@ AAPL = Instrument(1, "AAPL", Decimal("0.01"), Decimal(1))
         ({"side": 0}, RejectReason.INVALID_SIDE),
         ({"side": 3}, RejectReason.INVALID_SIDE),
         ({"ord_type": 9}, RejectReason.INVALID_ORD_TYPE),
-        ({"time_in_force": 2}, RejectReason.INVALID_TIME_IN_FORCE),
+        ({"time_in_force": 5}, RejectReason.INVALID_TIME_IN_FORCE),
         ({"time_in_force": 255}, RejectReason.INVALID_TIME_IN_FORCE),
         ({"price": None}, RejectReason.INVALID_PRICE),
         ({"price": 0}, RejectReason.INVALID_PRICE),

@@ -1,17 +1,20 @@
-"""FIX initiators built on unmodified QuickFIX and QuickFIX/J, each with a file store."""
+"""FIX initiators built on unmodified QuickFIX and QuickFIX/J, each with a file store, and on quickfixgo."""
 
 import atexit
+import json
 import os
+import shutil
 import socket
 import subprocess
 import threading
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Self
 from zipfile import ZipFile
 
+import pytest
 import quickfix as fix
 
 from seriatim.gateways.fix.message import Fields, Message, pairs, pop_message
@@ -99,6 +102,23 @@ def parse(text: str) -> Message:
     return message
 
 
+def dictionary_settings(folder: str, version: str) -> dict[str, object]:
+    """Return the settings that validate inbound messages with the dictionaries in a directory."""
+    if version == "FIXT.1.1":
+        files = {"TransportDataDictionary": f"{folder}/FIXT11.xml", "AppDataDictionary": f"{folder}/FIX50SP2.xml"}
+        return {"UseDataDictionary": "Y", **files}
+    return {"UseDataDictionary": "Y", "DataDictionary": f"{folder}/{version.replace('.', '')}.xml"}
+
+
+def record_callbacks(firm: Firm, lines: Iterable[str]) -> None:
+    """Record the callbacks that an engine in another process prints."""
+    for line in lines:
+        if line[0] in "<>":
+            (firm.inbound if line[0] == "<" else firm.outbound).append(parse(line[1:-1]))
+        else:
+            firm.is_logged_on = line == "on\n"
+
+
 class QuickFix(Firm):
     """QuickFIX's C++ engine."""
 
@@ -106,12 +126,7 @@ class QuickFix(Firm):
     """The plain and the TLS initiator."""
 
     def dictionary(self, version: str) -> dict[str, object]:
-        if not SPECS:
-            return {}
-        if version == "FIXT.1.1":
-            files = {"TransportDataDictionary": f"{SPECS}/FIXT11.xml", "AppDataDictionary": f"{SPECS}/FIX50SP2.xml"}
-            return {"UseDataDictionary": "Y", **files}
-        return {"UseDataDictionary": "Y", "DataDictionary": f"{SPECS}/{version.replace('.', '')}.xml"}
+        return dictionary_settings(SPECS, version) if SPECS else {}
 
     def start(self, next_out: int = 0, next_in: int = 0) -> None:
         read_settings = fix.SessionSettings(str(self.configuration))
@@ -230,11 +245,7 @@ class QuickFixJ(Firm):
 
     def _listen(self) -> None:
         with self._control.makefile(encoding="utf-8") as lines:
-            for line in lines:
-                if line[0] in "<>":
-                    (self.inbound if line[0] == "<" else self.outbound).append(parse(line[1:-1]))
-                else:
-                    self.is_logged_on = line == "on\n"
+            record_callbacks(self, lines)
 
     def close(self) -> None:
         with self._control:
@@ -251,3 +262,55 @@ class QuickFixJ(Firm):
 
     def _write_line(self, line: str) -> None:
         self._control.sendall(f"{line}\n".encode())
+
+
+@cache
+def quickfixgo() -> tuple[Path, str]:
+    """Build `quickfixgo/main.go`. Returns the program and the module's dictionaries. May skip the test."""
+    if not shutil.which("go"):
+        pytest.skip("Go is not installed")
+
+    def go(*arguments: str) -> str:
+        folder = Path(__file__).with_name("quickfixgo")
+        return subprocess.check_output(["go", *arguments], cwd=folder, text=True, timeout=600).strip()
+
+    program = Path(__file__).parents[2] / "build" / "quickfixgo-firm"
+    go("build", "-buildvcs=false", "-o", str(program))
+    return program, go("list", "-m", "-f", "{{.Dir}}/spec", "github.com/quickfixgo/quickfix")
+
+
+class QuickFixGo(Firm):
+    """quickfixgo with its stock dictionaries. It stores nothing, so each start begins at sequence number 1."""
+
+    @classmethod
+    def prepared(cls) -> type[Self]:
+        quickfixgo()
+        return cls
+
+    def dictionary(self, version: str) -> dict[str, object]:
+        return dictionary_settings(quickfixgo()[1], version)
+
+    def start(self, next_out: int = 0, next_in: int = 0) -> None:
+        self.renumber(next_out, next_in)
+        command = [quickfixgo()[0], self.configuration]
+        self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self._listener = threading.Thread(target=record_callbacks, args=(self, self._process.stdout), daemon=True)
+        self._listener.start()
+
+    def close(self) -> None:
+        with self._process as process:
+            assert process.stdin is not None
+            process.stdin.close()
+            self._listener.join(BOUND_S)
+            process.kill()
+
+    def renumber(self, next_out: int = 0, next_in: int = 0) -> None:
+        assert next_out == next_in == 0, "this firm cannot set its sequence numbers"
+
+    def send(self, kind: str, fields: Fields, header: Fields = (), groups: Groups = ()) -> None:
+        def encoded(part: Fields) -> list[dict[str, object]]:
+            return [{"Tag": tag, "Value": value} for tag, value in pairs(part)]
+
+        entries = {count: [encoded(entry) for tag, entry in groups if tag == count] for count, _ in groups}
+        request = {"Header": encoded([(35, kind), *pairs(header)]), "Body": encoded(fields), "Groups": entries}
+        print(json.dumps(request), file=self._process.stdin, flush=True)

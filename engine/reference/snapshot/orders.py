@@ -6,7 +6,7 @@ from seriatim.engine.reference.auction import candidates
 from seriatim.engine.reference.matching import queue
 from seriatim.engine.reference.stops import trigger_priority
 from seriatim.engine.state.engine_state import EngineState
-from seriatim.engine.state.enum_sets import RESTING_TIMES_IN_FORCE, STOP_TYPES
+from seriatim.engine.state.enum_sets import AUCTION_ONLY, RESTING_TIMES_IN_FORCE, STOP_TYPES
 from seriatim.engine.state.limits import ICEBERG_SLICES_MAX, PRICE_MAX, QUANTITY_MAX
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.snapshot.packing import (
@@ -113,6 +113,7 @@ def read_stops(reader: SectionReader, state: EngineState) -> None:
             order.waiting = True
             _read_attributes(reader, order)
             reader.check(not order.post_only, "a post-only stop")
+            reader.check(order.time_in_force not in AUCTION_ONLY, "an auction-only stop")
             order.show_slice()
     for order in sorted(state.live.values(), key=lambda order: order.order_id):
         if order.waiting:

@@ -4,7 +4,7 @@ use crate::limits::{
     EXPONENT_MAX, GRACE_MAX_NS, ICEBERG_SLICES_MAX, INSTRUMENTS_MAX, PRICE_MAX_TICKS, QUANTITY_MAX_LOTS,
     RATE_INTERVAL_MAX_NS, RATE_INTERVAL_MIN_NS,
 };
-use crate::logic::{CONFIRMED_LOGONS, VENUE_CONTROLS};
+use crate::logic::{AUCTION_ORDERS, CONFIRMED_LOGONS, KEEP_GOOD_TILL, VENUE_CONTROLS};
 use crate::protocol::command::{
     Attributes, CancelOn, ConfigureSession, Decimal, ExecInst, Instrument, NewOrder, Optional, OrdType, RiskScope,
     SelfTradePrevention, SetInstrumentRules, SetLimits, Side, TimeInForce,
@@ -48,6 +48,8 @@ pub fn terms(order: &NewOrder, logic_version: u32) -> CheckResult {
     match order.time_in_force {
         TimeInForce::GoodTillCancel | TimeInForce::ImmediateOrCancel | TimeInForce::FillOrKill => {}
         TimeInForce::Day | TimeInForce::GoodTillDate if has_venue_controls => {}
+        TimeInForce::AtTheOpening | TimeInForce::AtTheClose
+            if logic_version >= AUCTION_ORDERS && order.ord_type == OrdType::Limit => {}
         _ => return Err(RejectReason::InvalidTimeInForce),
     }
     match order.price {
@@ -123,6 +125,12 @@ pub fn may_rest(order: &NewOrder) -> bool {
     matches!(order.ord_type, OrdType::Limit | OrdType::StopLimit) && is_resting_time_in_force(order.time_in_force)
 }
 
+/// Returns true if the time in force restricts an order to one auction.
+#[inline]
+pub fn is_auction_only(time_in_force: TimeInForce) -> bool {
+    matches!(time_in_force, TimeInForce::AtTheOpening | TimeInForce::AtTheClose)
+}
+
 /// Returns true unless the time in force is immediate.
 #[inline]
 pub fn is_resting_time_in_force(time_in_force: TimeInForce) -> bool {
@@ -183,6 +191,9 @@ pub fn are_session_options_valid(requested: &ConfigureSession, logic_version: u3
     // The unconfirmed-logon flag is valid only with a grace period; otherwise it counts as an unknown bit.
     if logic_version >= CONFIRMED_LOGONS && !requested.grace_ns.is_none() {
         cancel_on.set_unconfirmed_logon(false);
+    }
+    if logic_version >= KEEP_GOOD_TILL && (cancel_on.get_disconnect() || cancel_on.get_logoff()) {
+        cancel_on.set_keep_good_till(false);
     }
     let within = |grace_ns| (1..=GRACE_MAX_NS).contains(&grace_ns) && requested.cancel_on.get_disconnect();
     has_only_known_bits(cancel_on) && requested.grace_ns.get().is_none_or(within)

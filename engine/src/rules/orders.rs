@@ -104,7 +104,7 @@ impl Engine {
         let user = self.users.of(session);
         self.check_ownership(user, order.account, attributes.self_trade_group)?;
         let is_continuous = self.is_continuous(book);
-        if self.has_controls(book, is_continuous) {
+        if self.has_controls(book, is_continuous) || check::is_auction_only(order.time_in_force) {
             self.check_controls(&OrderEntry::of_new(session, user, book, order, attributes))?;
         }
         if self.is_near_capacity() && (check::may_rest(order) || check::is_stop(order.ord_type)) {

@@ -5,21 +5,25 @@ pub mod annotation;
 mod copy_batch;
 mod cursor;
 mod delivery;
+pub mod drop_copy;
 mod handler;
 mod history;
 mod profile;
 mod query;
 mod recorded_events;
+mod renumbering;
 mod replay;
 mod resend_cache;
 mod state;
 pub(crate) mod throttle;
 
-pub use profile::{NodeLogon, Profile};
+pub use profile::{NodeLogon, Profile, SessionOptions};
 pub use query::Query;
 pub use recorded_events::{RecordedEvent, RecordedEvents};
+pub use renumbering::Renumbering;
 pub use state::SessionState;
 
+use crate::client::drop_copy::Copier;
 use crate::client::handler::{Context, OrderEntryHandler};
 use crate::client::throttle::Throttle;
 use crate::session::{NextSeqNums, Session};
@@ -85,7 +89,10 @@ impl Client {
         let (mut consumed, start) = (0, self.handler.offsets.consumed);
         self.handler.offsets.arrived = start + stream.len() as u64;
         while self.can_receive(now_ns) {
-            self.begin_day();
+            if self.session.is_new() {
+                self.session.set_next_out(self.handler.next_number()); // the node does not know an operator's setting
+                self.begin_day();
+            }
             let mut context = Context { handler: &mut self.handler, instruments, now_ns };
             consumed += match find(&stream[consumed..]) {
                 ScanResult::Message(message) => {
@@ -130,6 +137,7 @@ impl Client {
 
     /// Runs the timers: heartbeats, receipt requests and timeouts.
     pub fn tick(&mut self, instruments: &Instruments, now_ns: i64) {
+        self.handler.poll_phases(self.last_tick_ns, now_ns);
         let elapsed_ns = now_ns - std::mem::replace(&mut self.last_tick_ns, now_ns);
         let heartbeat_ns = self.session.heartbeat_ns();
         if self.is_stalled(now_ns) || !self.handler.is_caught_up() {
@@ -238,6 +246,11 @@ impl Client {
     /// at once.
     pub fn on_checkpoint(&mut self, event: u64, checkpoint: SessionState, now_ns: i64) -> Result<(), &'static str> {
         self.handler.on_checkpoint(event, checkpoint, now_ns)
+    }
+
+    /// Returns the reader of the sources, if the session is a drop copy.
+    pub fn copier(&mut self) -> Option<&mut Copier> {
+        self.handler.copier.as_deref_mut()
     }
 
     /// Reports that a [`Query::Instruments`] has finished.

@@ -4,6 +4,7 @@
 pub mod cancel_reject;
 pub mod client_id;
 pub mod commands;
+pub mod echo;
 pub mod entry;
 pub mod execution;
 pub mod field_rules;
@@ -14,5 +15,6 @@ pub mod order_tags;
 pub mod orders;
 pub mod reasons;
 pub mod report;
+pub mod report_format;
 pub mod responses;
 pub mod security_status;

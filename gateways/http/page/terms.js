@@ -9,6 +9,8 @@ export const IN_FORCE = {
   ioc: "IOC",
   fok: "FOK",
   gtd: "GTD",
+  opg: "OPG",
+  cls: "CLS",
 };
 const SELF_TRADE = {
   cancel_newest: "cancel newest",

@@ -1,7 +1,7 @@
 """The model of the venue: limit orders, matched by price and then by time (docs/concepts/matching.md)."""
 
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from decimal import Decimal
 
 TICK_SIZES = {"OAK": Decimal("0.01"), "ELM": Decimal("0.005")}
@@ -39,6 +39,9 @@ class Order:
     order_id: int = 0
     status: str = "open"
     filled: int = 0
+    echo: dict[int, str] = field(default_factory=dict)
+    """The FIX fields that its reports return."""
+    on_auction_end: Callable[["Order"], None] | None = None
 
     @property
     def is_live(self) -> bool:
@@ -56,6 +59,10 @@ class Book:
 
     def __init__(self) -> None:
         self._orders: list[Order] = []
+        self.auction = ""
+        """The time in force of the running auction, `opg` or `cls`; empty in continuous trading."""
+        self.last_trade_id = 0
+        self._last_prices: dict[str, Decimal] = {}
 
     def queue(self, instrument: str, side: str) -> list[Order]:
         """Return one side of a book in priority order."""
@@ -72,6 +79,8 @@ class Book:
             return "invalid_quantity"
         if terms.quantity <= filled:
             return "quantity_not_above_filled"
+        if terms.time_in_force not in ("gtc", "day", self.auction or "ioc"):
+            return "wrong_phase"
         return "would_trade" if terms.post_only and self._makers(terms) else None
 
     def add(self, order: Order) -> None:
@@ -90,11 +99,49 @@ class Book:
         for maker in self._makers(taker.terms):
             if not (quantity := min(taker.leaves, maker.leaves)):
                 return
-            for order in taker, maker:
-                order.filled += quantity
-                if not order.leaves:
-                    self.remove(order, "filled")
-                order.on_fill(order, maker.terms.price, quantity)
+            self._trade(taker, maker, maker.terms.price, quantity)
+
+    def end_auction(self) -> None:
+        """Uncross each book, and cancel what remains of the orders for this auction."""
+        for instrument in TICK_SIZES:
+            price = self._auction_price(instrument)
+            while price and all(sides := self._executable(instrument, price)):
+                buy, sell = (orders[0] for orders in sides)
+                self._trade(buy, sell, price, min(buy.leaves, sell.leaves))
+        for instrument in TICK_SIZES:
+            for order in sorted(self._orders, key=lambda order: order.order_id):
+                if (order.terms.instrument, order.terms.time_in_force) == (instrument, self.auction):
+                    assert order.on_auction_end
+                    self.remove(order)
+                    order.on_auction_end(order)
+        self.auction = ""
+
+    def _executable(self, instrument: str, price: Decimal) -> list[list[Order]]:
+        queues = self.queue(instrument, "buy"), self.queue(instrument, "sell")
+        return [[order for order in queue if order.terms.accepts(price)] for queue in queues]
+
+    def _auction_price(self, instrument: str) -> Decimal | None:
+        ranks, surplus = {}, {}
+        for price in {order.terms.price for order in self._orders if order.terms.instrument == instrument}:
+            buys, sells = (sum(order.leaves for order in side) for side in self._executable(instrument, price))
+            if buys and sells:
+                ranks[price], surplus[price] = (min(buys, sells), -abs(buys - sells)), buys - sells
+        if not (tied := sorted(price for price, rank in ranks.items() if rank == max(ranks.values()))):
+            return None
+        if surplus[tied[-1]] > 0 or surplus[tied[0]] < 0:
+            return tied[-1] if surplus[tied[-1]] > 0 else tied[0]
+        tick = TICK_SIZES[instrument]
+        reference = self._last_prices.get(instrument, (tied[0] + tied[-1]) // (2 * tick) * tick)
+        return min(tied, key=lambda price: (abs(price - reference), -price))
+
+    def _trade(self, taker: Order, maker: Order, price: Decimal, quantity: int) -> None:
+        self.last_trade_id += 1
+        self._last_prices[taker.terms.instrument] = price
+        for order in taker, maker:
+            order.filled += quantity
+            if not order.leaves:
+                self.remove(order, "filled")
+            order.on_fill(order, price, quantity)
 
     def remove(self, order: Order, status: str = "cancelled") -> None:
         """Close a live order."""
@@ -103,4 +150,4 @@ class Book:
 
     def _makers(self, terms: Terms) -> list[Order]:
         other_side = self.queue(terms.instrument, "sell" if terms.side == "buy" else "buy")
-        return [order for order in other_side if terms.accepts(order.terms.price)]
+        return [order for order in other_side if terms.accepts(order.terms.price) and not self.auction]

@@ -8,14 +8,19 @@ from collections import deque
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from decimal import Decimal
+from functools import partial
 
 from seriatim.gateways.fix.message import Message
 from tests.gateways.model.book import Book, Order, Terms
 
 NEW, CANCEL, REPLACE, STATUS = "D", "F", "G", "H"
 SIDES = {"buy": "1", "sell": "2"}
-TIMES_IN_FORCE = {"day": "0", "gtc": "1", "ioc": "3"}
+TIMES_IN_FORCE = {"day": "0", "gtc": "1", "opg": "2", "ioc": "3", "cls": "7"}
+ACCOUNTS = {1: "1", 2: "002", 3: "FUND 3", 4: "fund 3"}
+NO_ECHO = dict.fromkeys((22, 47, 48, 109, 447, 448, 452, 453, 526, 528), "")
+TRADE_ID_TAGS = {"FIX.4.4": 527, "FIX.5.0SP2": 880}
 EXEC_TYPES = {"new": "0", "cancelled": "4", "replaced": "5", "rejected": "8", "fill": "F", "status": "I"}
+EXEC_TYPES["auction ended"] = EXEC_TYPES["cancelled"]
 
 Value = str | set[str] | Decimal | int | Order
 """The value that a field must have: a text, one of several, a number, or the OrderID of an order."""
@@ -36,6 +41,8 @@ class Request:
     """The order that this same message created earlier. Other PossResend orders only share an id with one."""
     time: datetime = field(default_factory=lambda: datetime.now(UTC))
     """TransactTime (60)."""
+    echo: dict[int, str] = field(default_factory=dict)
+    """The fields that reports must return."""
 
 
 @dataclass(eq=False)
@@ -95,6 +102,7 @@ class FixModel:
         self.orders: list[Order] = []
         self.expected: deque[Expected] = deque()
         self._is_42, self._book = version == "FIX.4.2", book
+        self._trade_id_tag = TRADE_ID_TAGS.get(version)
         self._live: list[Order] = []
         self._orders_by_id: dict[str, list[Order | None]] = {}
         """The orders that each ClOrdID has referred to since the last reset, oldest first."""
@@ -143,6 +151,11 @@ class FixModel:
             return [latest]
         return referents.copy() if latest and latest.cl_ord_id == cl_ord_id else [None, *referents]
 
+    def fixed_terms(self, terms: Terms) -> dict[int, str]:
+        """Return Account (1), OrdType (40) and TimeInForce (59) in the session's version."""
+        fields = {1: ACCOUNTS[terms.account], 40: "2", 59: TIMES_IN_FORCE[terms.time_in_force]}
+        return fields | {40: "B", 59: "0"} if self._is_42 and terms.time_in_force == "cls" else fields
+
     def send(self, request: Request) -> None:
         """Execute a request."""
         self._sent.add(fingerprint(request.cl_ord_id, request.terms))
@@ -167,11 +180,13 @@ class FixModel:
             self.expected.append(Expected("duplicate order", [pattern], [holder]))
         elif refusal:
             self._orders_by_id.setdefault(cl_ord_id, []).append(None)
-            if refusal == "would_trade" and not any_live(self._orders_by_id[cl_ord_id]):
+            if refusal in ("would_trade", "wrong_phase") and not any_live(self._orders_by_id[cl_ord_id]):
                 self._received.add(cl_ord_id)
-            self.expected.append(Expected("refused order", [{35: "8", 150: "8", 39: "8", 11: cl_ord_id}], [None]))
+            pattern = {35: "8", 150: "8", 39: "8", 11: cl_ord_id, 1: ACCOUNTS[request.terms.account], **request.echo}
+            self.expected.append(Expected("refused order", [pattern], [None]))
         else:
-            order = Order(request.terms, self._on_fill, cl_ord_id)
+            order = Order(request.terms, self._on_fill, cl_ord_id, echo=request.echo)
+            order.on_auction_end = partial(self._report, "auction ended")
             self.orders.append(order)
             self._live.append(order)
             self._orders_by_id.setdefault(cl_ord_id, []).append(order)
@@ -188,7 +203,7 @@ class FixModel:
         order, referents = candidates[-1], self._orders_by_id.setdefault(request.cl_ord_id, [])
         if order is None or not self._is_valid(request, order):  # B.1.c, B.1.f, C.1.c, D.2.c
             response_to = "1" if request.kind == CANCEL else "2"
-            reject: Pattern = {35: "9", 11: request.cl_ord_id, 434: response_to}
+            reject: Pattern = {35: "9", 11: request.cl_ord_id, 434: response_to, 526: request.echo.get(526, "")}
             states = [
                 {37: candidate, 39: self._ord_status(candidate)} if candidate else {37: "NONE", 39: "8"}
                 for candidate in candidates
@@ -198,10 +213,11 @@ class FixModel:
                 referents += candidates  # a pipelined request names the order by this id
         elif request.kind == CANCEL:
             self._book.remove(order)
-            self._report("cancelled", order, {11: request.cl_ord_id, 41: order.cl_ord_id})
+            self._report("cancelled", order, {11: request.cl_ord_id, 41: order.cl_ord_id, **request.echo})
             referents.append(order)
         else:
             previous, order.cl_ord_id = order.cl_ord_id, request.cl_ord_id
+            order.echo = order.echo | {54: SIDES[order.terms.side]} | request.echo
             self._book.amend(order, request.terms)
             self._report("replaced", order, {41: previous})
             self._book.match(order)
@@ -222,8 +238,9 @@ class FixModel:
         self.expected.append(Expected(outcome, [kind | state for state in states], candidates))
 
     def _on_fill(self, order: Order, price: Decimal, quantity: int) -> None:
-        exec_type: Pattern = {150: self._ord_status(order)} if self._is_42 else {}
-        self._report("fill", order, {31: price, 32: quantity, **exec_type})
+        tag = self._trade_id_tag
+        by_version: Pattern = {tag: self._book.last_trade_id} if tag else {150: self._ord_status(order)}
+        self._report("fill", order, {31: price, 32: quantity, **by_version})
 
     def _report(self, outcome: str, order: Order, fields: Pattern | None = None) -> None:
         pattern = {35: "8", 150: EXEC_TYPES[outcome], 11: order.cl_ord_id, **self._state(order), **(fields or {})}
@@ -231,7 +248,7 @@ class FixModel:
 
     def _state(self, order: Order) -> Pattern:
         terms = order.terms
-        fixed = {55: terms.instrument, 54: SIDES[terms.side], 59: TIMES_IN_FORCE[terms.time_in_force], 1: terms.account}
+        fixed = {55: terms.instrument, 54: SIDES[terms.side], **self.fixed_terms(terms), **NO_ECHO, **order.echo}
         amounts = {44: terms.price, 38: terms.quantity, 14: order.filled, 151: order.leaves}
         return {37: order, 39: self._ord_status(order), **fixed, **amounts}
 

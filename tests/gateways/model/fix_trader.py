@@ -3,6 +3,8 @@
 import socket
 import time
 from collections.abc import Callable, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from dataclasses import replace
 
 from seriatim.errors import Disconnected, NoAnswer
@@ -10,13 +12,13 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from tests.gateways.model.book import Book, Order
 from tests.gateways.model.choices import Choices
-from tests.gateways.model.fix_model import CANCEL, NEW, REPLACE, SIDES, STATUS, TIMES_IN_FORCE, FixModel, Request
+from tests.gateways.model.fix_model import CANCEL, NEW, REPLACE, SIDES, STATUS, Expected, FixModel, Request
 from tests.gateways.model.history import RETRY_S, TIMEOUT_S, History, Mismatch
 
 IDS_REUSED = 20
 """A reused ClOrdID is drawn from this many most recent ones."""
 ENVELOPE = {8, 9, 10, 34, 43, 49, 52, 56, 97, 122}
-NOT_SHOWN = (ENVELOPE - {43, 97}) | {6, 17, 21, 40, 60}
+NOT_SHOWN = (ENVELOPE - {43, 97}) | {6, 17, 21, 60}
 
 
 class PipeliningClient(FixClient):
@@ -40,11 +42,14 @@ class FixTrader:
         self._book, self._model = book, FixModel(version, book)
         self._client = self._new_client(reset=True)
         self._is_logged_on, self._is_reset = False, False
+        self._status = ""
         self._ids: list[str] = []
         self._reused: set[str] = set()
         self._resendable: list[Request] = []
         """The accepted orders, as they would be sent again."""
         self._seen: set[tuple[tuple[int, str], ...]] = set()
+        self.reports: dict[str, Message] = {}
+        """The execution reports other than responses to status requests, by ExecID (17)."""
 
     def trade(self, interrupt: Callable[[], None] = lambda: None) -> None:
         """Send a chain of requests, mostly about one order, and call `interrupt` before it reads any response."""
@@ -59,6 +64,7 @@ class FixTrader:
             request = (
                 self._new_order() if order is None or choices.random() < 0.35 else self._request_about(order, last_id)
             )
+            request = self._with_echo(request)
             chain.append(self._execute(request))
             if len(orders) > count:
                 order, last_id = orders[-1], request.cl_ord_id
@@ -69,6 +75,16 @@ class FixTrader:
         self._send(chain)
         interrupt()
         self._read()
+
+    def await_status(self, previous: str, current: str) -> None:
+        """Request TradSesStatus (340) until it is `current`. It comes from a recorder, which may lag."""
+        self._ensure_logged_on()
+        self._status, deadline = "", time.monotonic() + TIMEOUT_S
+        while self._status != current:
+            allowed = {previous, current} if time.monotonic() < deadline else current
+            self._model.expected.append(Expected("session status", [{35: "h", 335: "s", 340: allowed}], []))
+            self._send([("g", {335: "s", 263: 0})])
+            self._read()
 
     def drop_connection(self) -> None:
         """Disconnect without a logout, and log on again."""
@@ -89,6 +105,32 @@ class FixTrader:
             self._ensure_logged_on()
             self._read()
 
+    def call_operator(self, fix_session: Callable[..., str]) -> None:
+        """Have the operator disconnect the session while requests are in flight, and then change its numbers."""
+        name = f"{self._version.replace('FIX.5.0SP2', 'FIXT.1.1')}:DESK->SERIATIM"
+        self._history.add_context(f"the operator disconnects and renumbers {self._version}", self._model.orders)
+
+        def disconnect() -> None:
+            with ThreadPoolExecutor(1) as pool:
+                closed = pool.submit(fix_session, "disconnect", name)
+                with suppress(Disconnected):
+                    while True:
+                        self._check(self._client.receive(TIMEOUT_S))
+                closed.result()
+            self._log_on()
+
+        self.trade()  # reconnects if the gateway has restarted
+        self.trade(disconnect)
+        self._client.disconnect()
+        self._client, self._is_logged_on, self._is_reset = self._new_client(reset=False), False, True
+        if self._choices.random() < 0.3:
+            fix_session("reset", name)
+        else:
+            self._client.next_out, self._client.next_in = self._choices.sample(range(1, 200), 2)
+            fix_session("set", name, "--next-in", self._client.next_out, "--next-out", self._client.next_in)
+        self._history.checked["FIX operator"] += 1
+        self.trade()
+
     def end_day(self) -> None:
         """Log out. The next logon has MsgSeqNum (34) 1 and no ResetSeqNumFlag (141)."""
         if self._is_logged_on:
@@ -104,11 +146,27 @@ class FixTrader:
         copies = [request for request in self._resendable[-IDS_REUSED:] if request.cl_ord_id not in self._reused]
         if copies and choices.uses("poss-resend", 0.08):
             return choices.choice(copies)
+        if choices.uses("auctions", 0.6 if self._book.auction else 0.02):
+            terms = replace(terms, time_in_force=choices.choice(("opg", "cls", self._book.auction or "cls")))
         if choices.uses("refusals", 0.1):
             terms = replace(terms, instrument="FIR") if choices.random() < 0.1 else choices.invalid(terms)
         poss_resend = choices.uses("poss-resend", 0.2)
         cl_ord_id = self._id(0.8 if poss_resend else 0.35)
         return Request(NEW, terms, cl_ord_id, poss_resend=poss_resend and self._model.may_resend(cl_ord_id, terms))
+
+    def _with_echo(self, request: Request) -> Request:
+        choices, is_42 = self._choices, self._version == "FIX.4.2"
+        if request.copy_of or request.kind == STATUS or not choices.uses("echo", 0.6):
+            return request
+        name, capacity = f"n{choices.randrange(1_000)}", choices.choice("AP")
+        parts = [] if is_42 else [{526: name}]
+        if request.kind != CANCEL:
+            parties = {453: "1", 448: name, 447: "D", 452: "3"}
+            parts += [{47: capacity}, {109: name}] if is_42 else [{528: capacity}, parties]
+            parts += [{48: request.terms.instrument, 22: "8"}]
+            parts += [{54: choices.choice("56")}] if request.terms.side == "sell" else []
+        chosen = [part for part in parts if choices.random() < 0.5]
+        return replace(request, echo={tag: value for part in chosen for tag, value in part.items()})
 
     def _request_about(self, order: Order, last_id: str) -> Request:
         choices = self._choices
@@ -156,8 +214,8 @@ class FixTrader:
         fields |= {18: "6"} if request.kind in (NEW, REPLACE) and terms.post_only else {}
         fields = {tag: value for tag, value in fields.items() if value}
         if request.kind in (NEW, REPLACE):
-            fields |= {38: terms.quantity, 44: terms.price, 59: TIMES_IN_FORCE[terms.time_in_force]}
-            fields |= {1: terms.account, 21: 1, 40: 2}
+            fields |= {38: terms.quantity, 44: terms.price, 21: 1, **self._model.fixed_terms(terms)}
+        fields |= request.echo | ({55: "[N/A]"} if 48 in request.echo else {})
         if request.kind != STATUS:
             fields[60] = request.time
         text = format_message(Message(((35, request.kind), *((tag, str(value)) for tag, value in fields.items()))))
@@ -201,6 +259,8 @@ class FixTrader:
         if message.get(97) == "Y" and body in self._seen:
             return  # a report that was not confirmed before a reset is resent
         self._seen.add(body)
+        if message.kind == "8" and message[17] != "0":
+            self.reports[message[17]] = message
         if len(expected) > 1 and expected[0].outcome == expected[1].outcome == "fill" and expected[1].matches(message):
             expected[0], expected[1] = expected[1], expected[0]  # either side of a self-trade may come first
         orders = self._model.candidate_orders("", message.whole(37)) + (
@@ -210,6 +270,7 @@ class FixTrader:
         if not expected or not expected[0].matches(message):
             expectation = expected[0] if expected else "no message"
             raise Mismatch(f"{self._version} expected {expectation}\nand received {format_message(message)}", orders)
+        self._status = message.get(340)
         matched = expected.popleft()
         self._history.checked[f"FIX {matched.outcome}"] += 1
         if matched.outcome == "new":

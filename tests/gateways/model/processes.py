@@ -10,7 +10,7 @@ from pathlib import Path
 
 from seriatim import Client, administer
 from seriatim._common.limits import CLIENT_LIVENESS_NS
-from seriatim.engine import Instrument
+from seriatim.engine import Instrument, SetPhase, TradingPhase
 from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
 from seriatim.tools.supervisor.driver import supervised_driver
@@ -26,6 +26,7 @@ DUPLICATE_ID = 9
 """A second ELM in the old journal. Although it is defined first, the symbol belongs to the lowest id."""
 OLD_LOGIC = "--logic-version", "6"
 """The last logic version that allows two instruments with one symbol."""
+FIX_CLIENTS = '[client.DESK]\nmicroseconds = true\n[client.AUDIT]\nmicroseconds = true\ndrop-copy-of = ["DESK"]\n'
 CLOCK_MARGIN = timedelta(seconds=1)
 """No FIX session logs on this close to the start of a day: the log's clock may differ slightly from ours."""
 
@@ -38,6 +39,7 @@ class Processes:
     fix: GatewayProcess
     http: GatewayProcess
     fix_config: Path
+    aeron_dir: str
 
     def restart(self, name: str, is_crash: bool) -> None:
         """Stop a process with SIGKILL or SIGTERM, and start it again."""
@@ -49,9 +51,14 @@ class Processes:
     def begin_day(self) -> None:
         """Restart the FIX gateway with trading hours that start a new day during the restart."""
         opening = datetime.now(UTC).replace(microsecond=0) + 2 * CLOCK_MARGIN
-        self.fix_config.write_text(f"[hours]\nopen = {opening:%H:%M:%S}\n")
+        self.fix_config.write_text(f"{FIX_CLIENTS}[hours]\nopen = {opening:%H:%M:%S}\n")
         self.restart("fix", is_crash=False)
         wait_for(lambda: datetime.now(UTC) > opening + CLOCK_MARGIN, TIMEOUT_S)
+
+    def set_phase(self, phase: TradingPhase) -> None:
+        """Set the phase of all instruments."""
+        with Client(self.node.client_config(timeout_s=TIMEOUT_S)) as operator:
+            administer(operator, SetPhase(phase))
 
     def real_book(self) -> dict[tuple[int, str], list[tuple[int, int, int]]]:
         """Stop the node and replay its journal.
@@ -90,9 +97,9 @@ def running_venue(folder: Path, has_duplicate: bool) -> Iterator[Processes]:
         node.stop()
         node = stack.enter_context(SupervisedNode(journal, aeron_dir=aeron_dir, options=options))
         stack.enter_context(RecorderProcess(journal, folder / "log", aeron_dir=aeron_dir))
-        (fix_config := folder / "fix.toml").touch()
+        (fix_config := folder / "fix.toml").write_text(FIX_CLIENTS)
         fix = stack.enter_context(GatewayProcess(aeron_dir, "--config", str(fix_config)))
         http = stack.enter_context(
             GatewayProcess(aeron_dir, "--config", str(write_http_config(folder)), protocol="http")
         )
-        yield Processes(node, fix, http, fix_config)
+        yield Processes(node, fix, http, fix_config, aeron_dir)

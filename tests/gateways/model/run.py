@@ -3,12 +3,16 @@
 import time
 from collections import Counter
 from collections.abc import Collection
+from functools import partial
 from itertools import product
 from pathlib import Path
 
 from seriatim.errors import CommandRejected
+from seriatim.schemas import TradingPhase
+from tests.gateways.fix_operator import fix_session
 from tests.gateways.model.book import TICK_SIZES, Book
 from tests.gateways.model.choices import Choices
+from tests.gateways.model.drop_copy import DropCopy
 from tests.gateways.model.fix_trader import FixTrader
 from tests.gateways.model.history import History, Mismatch
 from tests.gateways.model.http_trader import HttpTrader
@@ -18,6 +22,8 @@ FIX_VERSIONS = "FIX.4.2", "FIX.4.4", "FIX.5.0SP2"
 HTTP_KEYS = "alice", "bob"
 RESTARTS = (*product(("node", "fix", "http"), (False, True)), ("new day", False))
 """Pairs of a process and whether it crashes. Restarts dominate a run's time, so only their order is random."""
+AUCTIONS = ("opg", TradingPhase.OPENING_AUCTION, "4"), ("cls", TradingPhase.CLOSING_AUCTION, "5")
+"""The time in force, the phase and TradSesStatus (340) of each auction."""
 RESTART_EVERY = 100
 QUICK_STEPS = RESTART_EVERY * len(RESTARTS) + 50
 """The length of the run in CI: every restart once."""
@@ -31,6 +37,9 @@ class Run:
         shared = self._book, choices, history
         self._fix = [FixTrader(version, processes.fix.port, *shared) for version in FIX_VERSIONS]
         self._http = [HttpTrader(name, processes.http.port, *shared) for name in HTTP_KEYS]
+        self._drop_copies = (
+            [DropCopy(processes.fix.port, self._fix, choices, history)] if choices.has("drop-copy") else []
+        )
         self._restarts: list[tuple[str, bool]] = []
 
     def step(self) -> None:
@@ -39,8 +48,12 @@ class Run:
         self._history.step += 1
         if self._history.step % RESTART_EVERY == 0 and choices.uses("restarts"):
             self._restart()
+        elif choices.uses("auctions", 0.01) and choices.has("fix"):
+            self._auction()
         elif choices.uses("duplicate-symbols", 0.005):
             self._define_duplicate()
+        elif choices.uses("drop-copy", 0.03):
+            self._drop_copies[0].act()
         elif choices.uses("fix", 0.6) or not choices.uses("http"):
             self._fix_action(choices.choice(self._fix))
         else:
@@ -48,7 +61,7 @@ class Run:
 
     def finish(self) -> None:
         """Let every trader check its orders, and compare the model's book with the journal's."""
-        for trader in (*self._fix, *self._http):
+        for trader in (*self._fix, *self._http, *self._drop_copies):
             trader.finish()
         real_book = self._processes.real_book()
         for symbol, instrument in INSTRUMENT_IDS.items():
@@ -64,12 +77,27 @@ class Run:
         if real_book:
             raise Mismatch(f"orders rest in a book that no symbol names: {real_book}")
 
+    def _auction(self) -> None:
+        """Let the FIX traders fill the books of an auction, and then resume continuous trading."""
+        self._book.auction, phase, status = self._choices.choice(AUCTIONS)
+        self._history.add_context(f"{phase.name} begins")
+        self._processes.set_phase(phase)
+        self._choices.choice(self._fix).await_status("2", status)
+        for trader in self._choices.choices(self._fix, k=8):
+            trader.trade()
+        self._history.add_context(f"{phase.name} ends")
+        self._processes.set_phase(TradingPhase.CONTINUOUS)
+        self._book.end_auction()
+        self._choices.choice(self._fix).await_status(status, "2")
+
     def _fix_action(self, trader: FixTrader) -> None:
         chance = self._choices.random()
         if chance < 0.1:
             trader.leave()
         elif chance < 0.12:
             trader.trade(trader.drop_connection)
+        elif chance < 0.14 and self._choices.has("operator"):
+            trader.call_operator(partial(fix_session, self._processes.aeron_dir))
         else:
             trader.trade()
 
@@ -78,6 +106,10 @@ class Run:
             trader.race()
         elif self._choices.uses("refusals", 0.05):
             trader.misprice()
+        elif self._choices.uses("websocket", 0.25):
+            trader.trade_on_socket()
+        elif self._choices.uses("history", 0.08):
+            trader.look_back()
         else:
             trader.trade()
 
@@ -110,7 +142,7 @@ class Run:
 
     def _begin_day(self) -> None:
         if self._choices.uses("new-days"):
-            for trader in self._fix:
+            for trader in (*self._fix, *self._drop_copies):
                 trader.end_day()
             self._history.add_context("a new day begins")
             self._history.checked["new day"] += 1

@@ -9,9 +9,9 @@ from tests.gateways.model.run import QUICK_STEPS, run
 SEED = 1
 OUTCOMES = {
     "FIX": "new, replaced, cancelled, fill, status, cancel reject, refused order, duplicate order, resent order, "
-    "report from before a reset",
+    "report from before a reset, auction ended, session status, drop copy, operator",
     "HTTP": "POST, PATCH, DELETE, GET, refused POST, refused PATCH, repeated POST, reused key, no such order, "
-    "live orders, mass cancel, execution, race",
+    "live orders, mass cancel, execution, race, WebSocket request, cancel on disconnect, history, position",
     "restart of": "node, fix, http",
 }
 

@@ -1,14 +1,18 @@
 //! The order entry handler, between a client's FIX session and the node. It holds the unacknowledged commands and the
 //! events that have yet to become messages.
 
+mod cancel_on_disconnect;
 mod carry_over;
 mod checkpoints;
+mod drop_copies;
 mod receipts;
 mod resends;
+mod session_status;
 
 use crate::client::copy_batch::CopyBatch;
+use crate::client::drop_copy::Copier;
 use crate::client::history::HistoryRead;
-use crate::client::profile::{NodeLogon, Profile};
+use crate::client::profile::{NodeLogon, Profile, SessionOptions};
 use crate::client::query::Query;
 use crate::client::recorded_events::{RecordedEvent, RecordedEvents};
 use crate::client::replay::Replay;
@@ -18,12 +22,15 @@ use crate::session::resend::SentMessage;
 use crate::session::{OutboundMessage, SessionHandler, news};
 use crate::slice_queue::SliceQueue;
 use crate::trading::client_id::ID_BYTES_MAX;
-use crate::trading::commands::{decode_cancel_on_disconnect, encode_cancel_on_disconnect, encode_message};
+use crate::trading::commands::{decode_cancel_on_disconnect, encode_message};
 use crate::trading::entry::CommandEncoder;
-use crate::trading::instruments::Instruments;
-use crate::trading::order_tags::{CL_ORD_ID, SECURITY_LIST_REQUEST, SECURITY_STATUS_REQUEST, SYMBOL};
+use crate::trading::instruments::{Instruments, symbol_of};
+use crate::trading::order_tags::{
+    CL_ORD_ID, SECURITY_LIST_REQUEST, SECURITY_STATUS_REQUEST, TRADING_SESSION_STATUS_REQUEST,
+};
 use crate::trading::reasons;
 use crate::trading::report::{MissingData, ReportGenerator};
+use crate::trading::report_format::{MICROSECONDS_FIELD, ReportFormat};
 use crate::wire::message::{Message, Parser};
 use crate::wire::outbox::Outbox;
 use crate::wire::route::Route;
@@ -31,7 +38,6 @@ use crate::wire::tags::{BUSINESS_REJECT, LOGON, LOGOUT, NEWS, ORIG_SENDING_TIME,
 use crate::wire::time::read_time;
 use crate::wire::write::{Body, CompIds, Header, Writer};
 use engine::event::RejectReason;
-use engine::logic::CONFIRMED_LOGONS;
 use engine::rows::EventRow;
 use messages::{outcome_codec, rejected_codec, session_closed_codec};
 use std::collections::VecDeque;
@@ -119,8 +125,8 @@ pub(super) struct OrderEntryHandler {
     next_in: u64,
     /// The number of the last command that resets the sequence numbers.
     reset_command: Option<u64>,
-    /// The number of a command whose message is only logged: it follows the `Logout`.
-    unsent_command: Option<u64>,
+    /// From this command number on, messages are only logged: they follow the `Logout`.
+    first_unsent_command: u64,
     /// The logon was accepted, and neither a logout nor the end of the connection has followed.
     is_logged_on: bool,
     /// The client has yet to learn that the venue was restored.
@@ -145,8 +151,12 @@ pub(super) struct OrderEntryHandler {
     needs_lookup: bool,
     /// Number of outstanding instrument lookups.
     lookups: u32,
+    /// A lookup has finished since the trading session status was last checked.
+    has_new_phases: bool,
     /// The grace period of cancel on disconnect; see [`Profile`].
     cancel_after_ns: i64,
+    options: SessionOptions,
+    pub copier: Option<Box<Copier>>,
     waits_for_instruments: bool,
     /// No command of this connection is acknowledged yet. Nothing is sent meanwhile, because the `Logon` response must
     /// come first.
@@ -172,23 +182,29 @@ impl SessionHandler for Context<'_> {
             Some(receipt) => receipt.write(outbound, handler.next_in, &mut handler.command),
             None => encode_message(outbound, handler.next_in, &mut handler.command),
         }
+        if outbound.kind == LOGON && handler.options.has_microseconds {
+            handler.command.extend_from_slice(MICROSECONDS_FIELD);
+        }
         handler.push();
         if outbound.resets_sequence {
             (handler.reset_command, handler.receipt_requested, handler.batch) =
                 (Some(handler.last_command()), None, None);
         }
         match outbound.kind {
-            LOGON => handler.log_on(),
+            LOGON => {
+                handler.log_on();
+                handler.copy_next(self.instruments); // the first positions are logged along with the `Logon`
+            }
             LOGOUT => handler.stop_carrying_over(),
             _ => {}
         }
     }
 
     fn command(&mut self, message: &Message, next_in: u64) {
-        if self.handler.predates_reset(message) {
+        if let Some((reason, text)) = self.handler.refusal(message) {
             let mut fields = Vec::new();
-            let text = b"PossDup message predates the sequence reset; ignored";
-            business_reject::write(message, message.get(CL_ORD_ID), Reason::Other, text, &mut Body::new(&mut fields));
+            let id = message.get(CL_ORD_ID).filter(|id| id.len() <= ID_BYTES_MAX);
+            business_reject::write(message, id, reason, text.as_bytes(), &mut Body::new(&mut fields));
             let route = Route::reply_to(message, ID_BYTES_MAX);
             let outbound = OutboundMessage {
                 kind: BUSINESS_REJECT,
@@ -225,6 +241,9 @@ impl SessionHandler for Context<'_> {
     }
 
     fn on_logout(&mut self, has_text: bool) {
+        if !has_text {
+            self.handler.keep_orders_after_logout();
+        }
         self.handler.on_client_logout(has_text);
     }
 
@@ -248,7 +267,7 @@ impl OrderEntryHandler {
             command: Vec::new(),
             next_in: logon.next_in,
             reset_command: None,
-            unsent_command: None,
+            first_unsent_command: u64::MAX,
             is_logged_on: false,
             is_stale: logon.is_stale,
             receipt_requested: None,
@@ -265,7 +284,12 @@ impl OrderEntryHandler {
             logon_counts_from: logon.counts_from,
             needs_lookup: false,
             lookups: 0,
+            has_new_phases: false,
             cancel_after_ns: profile.cancel_after_ns,
+            options: profile.options,
+            copier: profile.options.is_drop_copy.then(|| {
+                Box::new(Copier::new(profile.version, ReportFormat::of_setting(profile.options.has_microseconds)))
+            }),
             waits_for_instruments: false,
             awaits_logon_response: true,
             outbox: Outbox::default(),
@@ -287,12 +311,14 @@ impl OrderEntryHandler {
             && self.close_reason.is_none()
             && !self.has_missed_events()
             && !self.is_carrying_over()
+            && !self.copier.as_deref().is_some_and(Copier::awaits_sources)
     }
 
     /// Handles an accepted logon, whose response has been queued.
     fn log_on(&mut self) {
         self.is_logged_on = true;
         self.state.delivery.expect_logon();
+        self.begin_session_status();
         self.confirm_logon();
         if std::mem::take(&mut self.is_stale) || self.state.delivery.owes_restore_notice(self.is_resetting()) {
             let receipt_ns = self.state.delivery.receipt_ns();
@@ -306,16 +332,6 @@ impl OrderEntryHandler {
         let outbound = OutboundMessage { kind: NEWS, route: &[], fields: &fields, resets_sequence: false };
         encode_message(&outbound, self.next_in, &mut self.command);
         self.push();
-    }
-
-    /// Stops the cancel-on-disconnect timer if the client is logged on. The session's logon at the node does not stop
-    /// it, because that precedes the validation of the FIX logon.
-    pub fn confirm_logon(&mut self) {
-        let confirms = self.cancel_after_ns > 0 && self.entry.logic_version >= CONFIRMED_LOGONS;
-        if self.is_logged_on && (confirms || self.cancel_after_ns != self.state.cancel_after_ns) {
-            encode_cancel_on_disconnect(self.cancel_after_ns, confirms, self.next_in, &mut self.command);
-            self.push();
-        }
     }
 
     pub fn disconnect(&mut self) {
@@ -351,6 +367,14 @@ impl OrderEntryHandler {
         });
     }
 
+    /// Returns the reason if the session may not send this application message.
+    fn refusal(&self, message: &Message) -> Option<(Reason, &'static str)> {
+        if self.options.is_drop_copy {
+            return Some((Reason::UnsupportedMessage, "A drop copy session is read-only"));
+        }
+        self.predates_reset(message).then_some((Reason::Other, "PossDup message predates the sequence reset; ignored"))
+    }
+
     /// Returns true for a `PossDup` message that was first sent before the last sequence reset, as happens when a
     /// client starts its day later than the venue. Yesterday's order must not trade today.
     fn predates_reset(&self, message: &Message) -> bool {
@@ -363,8 +387,9 @@ impl OrderEntryHandler {
         if !self.commands.is_empty() && self.entry.must_wait(message, self.state.orders()) {
             return Some(DelayUntil::Acknowledged);
         }
-        let has_unknown_symbol = message.get(SYMBOL).is_some_and(|symbol| instruments.find(symbol).is_none());
-        let is_security_request = [SECURITY_LIST_REQUEST, SECURITY_STATUS_REQUEST].contains(&message.kind());
+        let has_unknown_symbol = symbol_of(message).is_some_and(|symbol| instruments.find(symbol).is_none());
+        let is_security_request =
+            [SECURITY_LIST_REQUEST, SECURITY_STATUS_REQUEST, TRADING_SESSION_STATUS_REQUEST].contains(&message.kind());
         ((has_unknown_symbol || is_security_request) && self.offsets.consumed > self.offsets.looked_up).then(|| {
             self.needs_lookup = true;
             DelayUntil::InstrumentLookup
@@ -456,6 +481,7 @@ impl OrderEntryHandler {
             return; // this lookup began too early
         }
         self.waits_for_instruments = false;
+        self.has_new_phases = true;
         if let Some(delayed) = self.delayed.as_mut().filter(|delayed| delayed.until == DelayUntil::InstrumentLookup) {
             delayed.until = DelayUntil::Now;
         }
@@ -463,12 +489,16 @@ impl OrderEntryHandler {
 
     /// Returns true if work remains for the next duty cycle.
     pub fn poll(&mut self, instruments: &Instruments, now_ns: i64) -> bool {
+        self.update_session_status(instruments);
         for _ in 0..EVENTS_PER_CYCLE {
             let has_capacity = self.outbox.output().len() < OUT_BYTES_MAX && !self.waits_for_instruments;
             let is_finished = self.close_reason.is_some() && self.is_drained();
             if is_finished
                 || !has_capacity
-                || !(self.begin_resend(now_ns) || self.carry_over() || self.step(instruments, now_ns))
+                || !(self.begin_resend(now_ns)
+                    || self.carry_over()
+                    || self.step(instruments, now_ns)
+                    || self.copy_next(instruments))
             {
                 return false;
             }
@@ -485,6 +515,11 @@ impl OrderEntryHandler {
         } else {
             self.apply_live_event(instruments)
         };
+        self.progress_of(result)
+    }
+
+    /// Returns whether a step has made progress, and requests the data that it lacks.
+    fn progress_of(&mut self, result: Result<bool, MissingData>) -> bool {
         match result {
             Ok(has_progress) => has_progress,
             Err(MissingData::Instrument(_)) => {
@@ -510,7 +545,7 @@ impl OrderEntryHandler {
         if has_event_number(&event) && event.session == self.session {
             let command = command_index.and_then(|index| self.commands.get(index as usize)).unwrap_or_default();
             let awaits_logon_response = self.awaits_logon_response && command_index.is_none();
-            let is_sent = !awaits_logon_response && self.unsent_command != Some(event.number);
+            let is_sent = !awaits_logon_response && event.number < self.first_unsent_command;
             let (comp_ids, writer) = (&self.comp_ids, &mut self.outbox.writer);
             self.state.apply(&event, command, &mut self.reporter, instruments, |sent| {
                 if is_sent {
@@ -519,11 +554,11 @@ impl OrderEntryHandler {
             })?;
             self.awaits_logon_response = awaits_logon_response;
             if u16::from(event.kind) == rejected_codec::SBE_TEMPLATE_ID
-                && decode_cancel_on_disconnect(command).is_some()
+                && (self.options.is_drop_copy || decode_cancel_on_disconnect(command).is_some())
             {
+                let what = if self.options.is_drop_copy { "a drop copy" } else { "the cancel-on-disconnect setting" };
                 let reason_text = reasons::reject_text(RejectReason::from(event.reason));
-                self.close_reason =
-                    Some(format!("the venue rejected the cancel-on-disconnect setting: {reason_text}").into());
+                self.close_reason = Some(format!("the venue rejected {what}: {reason_text}").into());
             }
         }
         self.events.pop_front();
@@ -543,7 +578,7 @@ impl OrderEntryHandler {
         self.reporter.epoch = epoch;
         if number == self.state.next_event() {
             let awaits_logon_response = self.awaits_logon_response && event.number < self.first_command;
-            let is_sent = !awaits_logon_response && self.unsent_command != Some(event.number);
+            let is_sent = !awaits_logon_response && event.number < self.first_unsent_command;
             if awaits_logon_response && number + MISSED_EVENTS_CACHED <= self.missed_last {
                 self.state.skip(event, command);
             } else {
@@ -560,9 +595,13 @@ impl OrderEntryHandler {
         Ok(true)
     }
 
-    /// Returns the sending time of message 1, or 0 if it has not been sent.
+    pub fn next_number(&self) -> u64 {
+        self.state.next_number()
+    }
+
+    /// Returns the time at which the current sequence began, or 0 if the session has no message.
     pub fn sequence_start_ns(&self) -> i64 {
-        if self.state.next_number() == 1 { 0 } else { self.state.began_ns }
+        self.state.began_ns
     }
 
     pub fn close_reason(&self) -> Option<&str> {

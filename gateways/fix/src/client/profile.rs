@@ -22,6 +22,23 @@ pub struct Profile {
     pub cancel_after_ns: i64,
     /// Start of the trading day, at which both sides reset their sequence numbers; 0 for no daily reset.
     pub day_began_ns: i64,
+    /// Further settings, all of which are off by default.
+    pub options: SessionOptions,
+}
+
+/// Optional behaviour of a session.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SessionOptions {
+    /// The session receives other sessions' reports, and may send no application message.
+    pub is_drop_copy: bool,
+    /// Cancel on disconnect exempts GoodTillCancel and GoodTillDate orders.
+    pub keeps_good_till: bool,
+    /// Cancel on disconnect does not apply after an orderly logout.
+    pub keeps_on_logout: bool,
+    /// `TransactTime` (60) has microseconds.
+    pub has_microseconds: bool,
+    /// `TradingSessionStatus` (h) is sent without a request.
+    pub gets_session_status: bool,
 }
 
 /// The node's response to the logon of the client's session.

@@ -1,12 +1,13 @@
 //! `OrderCancelReject` (9), for a cancel or replace that was not carried out.
 
+use crate::trading::echo::Echo;
 use crate::trading::execution::{Version, status};
 use crate::trading::order_tags::*;
 use crate::trading::orders::{Order, Orders, State};
+use crate::trading::report_format::ReportFormat;
 use crate::wire::fields::field;
 use crate::wire::message::read_number;
 use crate::wire::tags::TEXT;
-use crate::wire::time::write_time;
 use crate::wire::write::Body;
 
 /// The order that a cancel or a replace is about.
@@ -43,6 +44,10 @@ pub struct CancelReject<'a> {
     pub is_replace: bool,
     /// `TransactTime` (60).
     pub time_ns: i64,
+    /// The form of the session's reports.
+    pub format: ReportFormat,
+    /// The request's echo.
+    pub echo: Echo<'a>,
 }
 
 /// `CxlRejReason` (102) for an unknown order.
@@ -61,8 +66,9 @@ impl CancelReject<'_> {
             body.field(ORIG_CL_ORD_ID, self.target.original_id);
         }
         body.field(TEXT, self.text.as_bytes());
-        body.field(TRANSACT_TIME, &write_time(self.time_ns));
+        self.format.write_transact_time(self.time_ns, body);
         body.number(CXL_REJ_REASON, self.target.order.map_or(UNKNOWN_ORDER, |_| self.reason).into());
         body.field(CXL_REJ_RESPONSE_TO, if self.is_replace { b"2" } else { b"1" });
+        self.echo.write_secondary_id(version, body);
     }
 }

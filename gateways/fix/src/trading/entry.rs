@@ -18,6 +18,7 @@ use crate::wire::message::Message;
 use crate::wire::tags::{POSS_RESEND, Tag};
 use crate::wire::write::Body;
 use engine::command::{Command, ExtendedOrder, NewOrder, OrdType, TimeInForce};
+use engine::event::RejectReason;
 use engine::logic::ORDER_ADDRESSING;
 use engine::{LOGIC_VERSION, encode_order_command};
 
@@ -31,7 +32,7 @@ const STATUS_REQUEST_TAGS: [Tag; 5] = [CL_ORD_ID, ORDER_ID, SIDE, SYMBOL, ORD_ST
 /// Encodes commands. Does not allocate once it has grown.
 pub struct CommandEncoder {
     command: Vec<u8>,
-    responder: Responder,
+    pub(crate) responder: Responder,
     /// Port of the market data acceptor; 0 for none.
     pub market_port: u16,
     /// The logic version under which the node executes commands.
@@ -51,7 +52,9 @@ impl CommandEncoder {
         message.is_set(POSS_RESEND)
             || match message.kind() {
                 MASS_STATUS_REQUEST => true,
-                MASS_CANCEL_REQUEST => message.get(ON_BEHALF_OF_COMP_ID).is_some(),
+                MASS_CANCEL_REQUEST => {
+                    message.get(ON_BEHALF_OF_COMP_ID).is_some() || mass::account_name(message).is_some()
+                }
                 CANCEL_REQUEST => is_checked_by_gateway || !changes::account_matches(message, orders),
                 REPLACE_REQUEST => is_checked_by_gateway || changes::needs_order(message, orders),
                 _ => false,
@@ -70,7 +73,14 @@ impl CommandEncoder {
         send: &mut impl FnMut(&[u8]),
     ) {
         self.responder.begin(message);
-        if let Some(error) = ECHOED_IDS.iter().find_map(|tag| optional_id(message, *tag).err()) {
+        if message.kind() == TRADING_SESSION_STATUS_REQUEST {
+            return send(self.responder.session_status(message, next_in, instruments));
+        }
+        if let Some(error) = ECHOED_IDS
+            .iter()
+            .find_map(|tag| optional_id(message, *tag).err())
+            .or(self.responder.read_echo(message).err())
+        {
             return send(self.responder.reject_request(message, &error, next_in));
         }
         if message.is_set(POSS_RESEND)
@@ -111,7 +121,10 @@ impl CommandEncoder {
             _ => return send(self.responder.unsupported(message, next_in)),
         };
         match encoded {
-            Ok(()) => send(&self.command),
+            Ok(()) => {
+                self.command.extend_from_slice(self.responder.echo());
+                send(&self.command);
+            }
             Err(error) => send(self.responder.reject_request(message, &error, next_in)),
         }
     }
@@ -120,6 +133,10 @@ impl CommandEncoder {
         let id = required_id(message, CL_ORD_ID)?;
         let instrument = instrument_of(message, instruments)?;
         let (ord_type, time_in_force) = (ord_type_of(message)?, time_in_force_of(message)?);
+        if matches!(time_in_force, TimeInForce::AtTheOpening | TimeInForce::AtTheClose) && ord_type != OrdType::Limit {
+            let text = "an order for an auction must be a limit order";
+            return Err(RequestError::Invalid(RejectReason::InvalidTimeInForce, text));
+        }
         for (tag, is_needed) in [
             (PRICE, matches!(ord_type, OrdType::Limit | OrdType::StopLimit)),
             (STOP_PX, matches!(ord_type, OrdType::Stop | OrdType::StopLimit)),

@@ -1,23 +1,27 @@
 //! `ExecutionReport` (8), in each supported FIX version.
 
+use crate::trading::echo::Echo;
 use crate::trading::instruments::{Instrument, NO_SYMBOL, symbol};
+use crate::trading::order_fields::LIMIT_ON_CLOSE;
 use crate::trading::order_tags::*;
 use crate::trading::orders::{Order, State};
+use crate::trading::report_format::ReportFormat;
 use crate::wire::tags::{TEXT, Tag};
 use crate::wire::time::write_time;
 use crate::wire::write::Body;
+use engine::command::TimeInForce;
 use gateways::decimal::Decimal;
 use messages::liquidity::Liquidity;
 
-/// A supported FIX version.
+/// A supported FIX version. Journals store the discriminant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Version {
     /// 4.2.
-    Fix42,
+    Fix42 = 42,
     /// 4.4.
-    Fix44,
+    Fix44 = 44,
     /// 5.0 SP2, over FIXT 1.1.
-    Fix50,
+    Fix50 = 50,
 }
 
 /// The cause of an execution report, from which `ExecType` (150) is derived.
@@ -73,6 +77,10 @@ pub struct ExecutionReport<'a> {
     pub original_id: Option<&'a [u8]>,
     /// `TransactTime` (60).
     pub time_ns: i64,
+    /// The form of the session's reports.
+    pub format: ReportFormat,
+    /// The client's fields to return.
+    pub echo: Echo<'a>,
     /// `Text` (58); omitted if empty.
     pub text: &'a str,
     /// Additional fields to append.
@@ -122,11 +130,14 @@ pub fn status(order: &Order, version: Version) -> &'static [u8] {
 }
 
 impl ExecutionReport<'_> {
-    /// Writes the body, by ascending tag.
+    /// Writes the body, by ascending tag, and then the echo.
     pub fn write(&self, order: &Order, instrument: &Instrument, version: Version, body: &mut Body) {
         let lots = |count| Decimal::of(count, instrument.lot_size);
         let price = |ticks| Decimal::of(ticks, instrument.tick_size);
-        if order.account != 0 {
+        let is_limit_on_close = version == Version::Fix42 && order.time_in_force == TimeInForce::AtTheClose as u8;
+        if let Some(account) = self.echo.get(ACCOUNT) {
+            body.field(ACCOUNT, account);
+        } else if order.account != 0 {
             body.number(ACCOUNT, order.account.into());
         }
         body.decimal(AVG_PX, Decimal::average(order.value, order.traded, instrument.tick_size));
@@ -154,24 +165,32 @@ impl ExecutionReport<'_> {
         }
         body.decimal(ORDER_QTY, lots(order.quantity));
         body.field(ORD_STATUS, status(order, version));
-        body.number(ORD_TYPE, order.ord_type.into());
+        if is_limit_on_close {
+            body.field(ORD_TYPE, LIMIT_ON_CLOSE);
+        } else {
+            body.number(ORD_TYPE, order.ord_type.into());
+        }
         if let Some(original_id) = self.original_id {
             body.field(ORIG_CL_ORD_ID, original_id);
         }
         if let Some(ticks) = order.price.get() {
             body.decimal(PRICE, price(ticks));
         }
-        body.number(SIDE, order.side.into());
+        match self.echo.get(SIDE) {
+            Some(side) => body.field(SIDE, side),
+            None => body.number(SIDE, order.side.into()),
+        }
         body.field(SYMBOL, symbol(instrument));
         if !self.text.is_empty() {
             body.field(TEXT, self.text.as_bytes());
         }
-        body.number(TIME_IN_FORCE, order.time_in_force.into());
-        body.field(TRANSACT_TIME, &write_time(self.time_ns));
+        body.number(TIME_IN_FORCE, if is_limit_on_close { 0 } else { order.time_in_force.into() });
+        self.format.write_transact_time(self.time_ns, body);
         if let Some(ticks) = order.stop_price.get() {
             body.decimal(STOP_PX, price(ticks));
         }
         self.write_from_tag_100(order, instrument, version, body);
+        self.echo.write(version, body);
     }
 
     /// Writes the fields from tag 100 on.

@@ -22,6 +22,7 @@ mod messages {
     pub const SECURITY_LIST: u16 = 1 << 6;
     pub const SECURITY_STATUS: u16 = 1 << 7;
     pub const MARKET_DATA: u16 = 1 << 8;
+    pub const SESSION_STATUS: u16 = 1 << 9;
     /// Requests about one order.
     pub const ORDER: u16 = NEW | CANCEL | REPLACE | STATUS;
     /// Requests in which a field selects among orders or instruments.
@@ -115,6 +116,7 @@ fn request_type(message: &Message) -> Option<u16> {
         tags::SECURITY_LIST_REQUEST => messages::SECURITY_LIST,
         tags::SECURITY_STATUS_REQUEST => messages::SECURITY_STATUS,
         tags::MARKET_DATA_REQUEST => messages::MARKET_DATA,
+        tags::TRADING_SESSION_STATUS_REQUEST => messages::SESSION_STATUS,
         _ => return None,
     })
 }

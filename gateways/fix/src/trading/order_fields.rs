@@ -2,7 +2,7 @@
 
 use crate::trading::client_id::ID_BYTES_MAX;
 use crate::trading::field_rules::Unsupported;
-use crate::trading::instruments::{Instrument, Instruments};
+use crate::trading::instruments::{Instrument, Instruments, symbol_of};
 use crate::trading::order_tags::*;
 use crate::wire::message::{Message, read_number};
 use crate::wire::tags::Tag;
@@ -10,6 +10,7 @@ use crate::wire::time::{read_end_of_day, read_time};
 use engine::command::{Attributes, ExecInst, Optional, OptionalSide, OrdType, SelfTradePrevention, Side, TimeInForce};
 use engine::event::RejectReason;
 use gateways::decimal::{Decimal, Size};
+use sha2::{Digest, Sha256};
 
 /// The reason for which the gateway rejects a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,11 +27,17 @@ pub enum RequestError {
     Unsupported(Unsupported),
 }
 
+/// The `OrdType` (40) with which FIX 4.2, which has no such `TimeInForce` (59), requests the closing auction.
+pub const LIMIT_ON_CLOSE: &[u8] = b"B";
+
 const DAY_NS: i64 = 86_400_000_000_000;
 
-/// Returns the instrument of `Symbol` (55).
+/// The lowest account number that a name maps to.
+const NAMED_ACCOUNT_MIN: u32 = 1 << 31;
+
+/// Returns the instrument of `Symbol` (55) or `SecurityID` (48).
 pub fn instrument_of<'a>(message: &Message, instruments: &'a Instruments) -> Result<&'a Instrument, RequestError> {
-    let instrument = message.get(SYMBOL).and_then(|symbol| instruments.find(symbol));
+    let instrument = symbol_of(message).and_then(|symbol| instruments.find(symbol));
     instrument.ok_or(RequestError::Invalid(RejectReason::UnknownInstrument, "unknown Symbol (55)"))
 }
 
@@ -57,19 +64,32 @@ pub fn required_increments(message: &Message, tag: Tag, size: Size) -> Result<i6
     increments_of(message, tag, size)?.ok_or(RequestError::Missing(tag))
 }
 
-/// Returns `Account` (1), which must be numeric; 0 if it is absent.
+/// Returns the engine's number for `Account` (1); 0 if it is absent. A name is hashed, so that all gateways agree
+/// without a table. The hash must never change: limits and positions are stored under it.
 pub fn account_of(message: &Message) -> Result<u32, RequestError> {
-    let Some(text) = message.get(ACCOUNT) else { return Ok(0) };
-    let account = read_number(text).and_then(|account| u32::try_from(account).ok());
-    account.ok_or(RequestError::Invalid(RejectReason::AnotherUsers, "Account (1) must be a number below 4294967296"))
+    let Some(text) = optional_id(message, ACCOUNT)? else { return Ok(0) };
+    Ok(numeric_account(text).unwrap_or_else(|| {
+        let hash = Sha256::digest(text);
+        NAMED_ACCOUNT_MIN + u32::from_le_bytes(std::array::from_fn(|index| hash[index])) % (NAMED_ACCOUNT_MIN - 1)
+    }))
 }
 
-/// Returns `Side` (54).
+/// Returns the number of an `Account` (1) that is not a name.
+pub fn numeric_account(text: &[u8]) -> Option<u32> {
+    read_number(text).and_then(|account| u32::try_from(account).ok())
+}
+
+/// Returns true if the engine's account number does not reproduce this `Account` (1).
+pub fn is_account_text(text: &[u8]) -> bool {
+    matches!(text, [b'0', _, ..]) || numeric_account(text).is_none()
+}
+
+/// Returns `Side` (54). For the engine a short sale is a sale.
 pub fn side_of(message: &Message) -> Result<Side, RequestError> {
     match message.get(SIDE) {
         Some(b"1") => Ok(Side::Buy),
-        Some(b"2") => Ok(Side::Sell),
-        _ => Err(RequestError::Invalid(RejectReason::InvalidSide, "Side (54) must be 1 or 2")),
+        Some(b"2" | b"5" | b"6") => Ok(Side::Sell),
+        _ => Err(RequestError::Invalid(RejectReason::InvalidSide, "Side (54) must be 1, 2, 5 or 6")),
     }
 }
 
@@ -86,22 +106,32 @@ pub fn optional_side_of(message: &Message) -> Result<OptionalSide, RequestError>
 pub fn ord_type_of(message: &Message) -> Result<OrdType, RequestError> {
     match message.get(ORD_TYPE) {
         Some(b"1") => Ok(OrdType::Market),
-        Some(b"2") => Ok(OrdType::Limit),
+        Some(b"2" | LIMIT_ON_CLOSE) => Ok(OrdType::Limit),
         Some(b"3") => Ok(OrdType::Stop),
         Some(b"4") => Ok(OrdType::StopLimit),
-        _ => Err(RequestError::Invalid(RejectReason::InvalidOrdType, "OrdType (40) must be 1, 2, 3 or 4")),
+        _ => Err(RequestError::Invalid(RejectReason::InvalidOrdType, "OrdType (40) must be 1, 2, 3, 4 or B")),
     }
 }
 
 /// Returns `TimeInForce` (59); the default is Day.
 pub fn time_in_force_of(message: &Message) -> Result<TimeInForce, RequestError> {
+    let is_on_close = message.get(ORD_TYPE) == Some(LIMIT_ON_CLOSE);
     match message.get(TIME_IN_FORCE) {
+        None | Some(b"0" | b"7") if is_on_close => Ok(TimeInForce::AtTheClose),
+        _ if is_on_close => {
+            Err(RequestError::Invalid(RejectReason::InvalidTimeInForce, "OrdType (40) B needs TimeInForce (59) 0"))
+        }
         None | Some(b"0") => Ok(TimeInForce::Day),
         Some(b"1") => Ok(TimeInForce::GoodTillCancel),
+        Some(b"2") => Ok(TimeInForce::AtTheOpening),
         Some(b"3") => Ok(TimeInForce::ImmediateOrCancel),
         Some(b"4") => Ok(TimeInForce::FillOrKill),
         Some(b"6") => Ok(TimeInForce::GoodTillDate),
-        _ => Err(RequestError::Invalid(RejectReason::InvalidTimeInForce, "TimeInForce (59) must be 0, 1, 3, 4 or 6")),
+        Some(b"7") => Ok(TimeInForce::AtTheClose),
+        _ => Err(RequestError::Invalid(
+            RejectReason::InvalidTimeInForce,
+            "TimeInForce (59) must be 0, 1, 2, 3, 4, 6 or 7",
+        )),
     }
 }
 

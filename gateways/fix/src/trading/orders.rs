@@ -7,8 +7,11 @@ mod lookup;
 pub use lookup::IdUse;
 
 use crate::trading::client_id::ClientOrderId;
+use crate::trading::echo::Echo;
 use crate::trading::order_tags::DELIVER_TO_COMP_ID;
+use crate::trading::report_format::ReportFormat;
 use crate::wire::fields::field;
+use crate::wire::route::route_of;
 use engine::command::{Optional, OrdType, TimeInForce};
 use engine::index::{Index, Secret, hash_of};
 use engine::limits::TRADES_KEPT;
@@ -23,8 +26,9 @@ pub type Order = engine::order_state::Order<ClientOrderId>;
 
 struct OrderRecord {
     order: Order,
-    /// Encoded routing fields of the order's reports, usually empty; see [`Route`](crate::wire::route::Route).
-    route: Box<[u8]>,
+    /// The encoded routing fields of the order's reports, followed by its [`Echo`]; usually empty. A slot keeps its
+    /// buffer for the next order.
+    fields: Vec<u8>,
     /// No later order has reused the ClOrdID.
     owns_cl_ord_id: bool,
     /// Id of the order's latest trade; 0 for none.
@@ -38,8 +42,8 @@ struct OrderRecord {
 }
 
 impl OrderRecord {
-    fn with_route(&self) -> (&Order, &[u8]) {
-        (&self.order, &self.route)
+    fn with_fields(&self) -> (&Order, &[u8]) {
+        (&self.order, &self.fields)
     }
 }
 
@@ -114,6 +118,10 @@ pub struct Orders {
     reset_seq: u64,
     /// The number of live orders that have a busted trade.
     live_busted: usize,
+    /// The form of the session's reports as of the last event.
+    pub format: ReportFormat,
+    /// Scratch buffer for the fields of a replaced order.
+    replaced_fields: Vec<u8>,
 }
 
 impl Orders {
@@ -133,6 +141,8 @@ impl Orders {
             last_trade: 0,
             reset_seq: 0,
             live_busted: 0,
+            format: ReportFormat::default(),
+            replaced_fields: Vec::new(),
         }
     }
 
@@ -178,17 +188,24 @@ impl Orders {
 
     /// Returns the OnBehalfOfCompID (115) with which an order was entered or last replaced.
     pub fn firm_of(&self, order: &Order) -> Option<&[u8]> {
-        field(&self.record(order.order_id)?.route, DELIVER_TO_COMP_ID)
+        field(&self.record(order.order_id)?.fields, DELIVER_TO_COMP_ID)
     }
 
-    /// Applies a session event. Returns the updated order and its routing fields; None if the event concerns no known
-    /// order. `id` and `route` are the ClOrdID and routing fields of a new or replaced order.
-    pub fn apply(&mut self, event: &EventRow, id: Option<ClientOrderId>, route: &[u8]) -> Option<(&Order, &[u8])> {
+    /// Returns the fields that an order's reports return.
+    pub fn echo_of(&self, order: &Order) -> Echo<'_> {
+        let slot =
+            if order.order_id == 0 { self.slot_by_cl_ord_id(order.cl_ord_id) } else { self.slot(order.order_id) };
+        slot.map(|slot| Echo::of(&self.slots[slot as usize].fields)).unwrap_or_default()
+    }
+
+    /// Applies a session event. Returns the updated order with its routing fields and echo; None if the event concerns
+    /// no known order. `id` and `fix_fields` are the ClOrdID and the logged fields of a new order or a replace.
+    pub fn apply(&mut self, event: &EventRow, id: Option<ClientOrderId>, fix_fields: &[u8]) -> Option<(&Order, &[u8])> {
         let id = || id.unwrap_or_else(|| ClientOrderId::of_number(event.cl_ord_id));
         match u16::from(event.kind) {
-            accepted_codec::SBE_TEMPLATE_ID => return Some(self.add(Order::accepted(event, id()), route, event)),
+            accepted_codec::SBE_TEMPLATE_ID => return Some(self.add(Order::accepted(event, id()), fix_fields, event)),
             accepted_extended_codec::SBE_TEMPLATE_ID => {
-                return Some(self.add(Order::accepted_extended(event, id()), route, event));
+                return Some(self.add(Order::accepted_extended(event, id()), fix_fields, event));
             }
             filled_codec::SBE_TEMPLATE_ID => {
                 self.last_trade = self.last_trade.max(trade_id(event));
@@ -211,7 +228,13 @@ impl Orders {
                 self.by_cl_ord_id.remove(hash_of(self.secret, 0, cl_ord_id), slot);
             }
             record.order.id = id();
-            record.route = route.into();
+            route_of(fix_fields).clone_into(&mut self.replaced_fields);
+            Echo::of(&record.fields).append_updated(
+                Echo::of(fix_fields),
+                !fix_fields.is_empty(),
+                &mut self.replaced_fields,
+            );
+            record.fields.clone_from(&self.replaced_fields);
             record.order.cl_ord_id = event.cl_ord_id;
             let origin = std::mem::replace(&mut record.assignment, IdAssignment::of(&record.order, event));
             push_alias(&mut self.former, Alias { key: cl_ord_id, order_id: event.order_id, seq: event.seq, origin });
@@ -220,7 +243,7 @@ impl Orders {
         if was_live && self.slots[slot as usize].order.state != State::Live {
             self.end(slot, event.seq);
         }
-        Some(self.slots[slot as usize].with_route())
+        Some(self.slots[slot as usize].with_fields())
     }
 
     /// Prefetches the index entries that applying `event` will touch.
@@ -240,8 +263,8 @@ impl Orders {
     }
 
     /// Adds an order that the engine rejected with `event` to the ended ones.
-    pub fn add_rejected(&mut self, order: Order, event: &EventRow) {
-        let slot = self.store(order, &[], event);
+    pub fn add_rejected(&mut self, order: Order, echo: Echo, event: &EventRow) {
+        let slot = self.store(order, echo.bytes(), event);
         self.claim_cl_ord_id(slot);
         self.retire(slot);
     }
@@ -263,11 +286,15 @@ impl Orders {
         self.retire(slot);
     }
 
-    fn store(&mut self, order: Order, route: &[u8], event: &EventRow) -> u32 {
+    fn store(&mut self, order: Order, fix_fields: &[u8], event: &EventRow) -> u32 {
         let (assignment, ended_seq) = (IdAssignment::of(&order, event), event.seq);
+        let reused = self.free.last().map(|slot| std::mem::take(&mut self.slots[*slot as usize].fields));
+        let mut fields = reused.unwrap_or_default();
+        route_of(fix_fields).clone_into(&mut fields);
+        fields.extend_from_slice(Echo::of(fix_fields).bytes());
         let record = OrderRecord {
             order,
-            route: route.into(),
+            fields,
             owns_cl_ord_id: false,
             last_trade: 0,
             last_trade_at_end: 0,
@@ -286,11 +313,11 @@ impl Orders {
         }
     }
 
-    fn add(&mut self, order: Order, route: &[u8], event: &EventRow) -> (&Order, &[u8]) {
-        let slot = self.store(order, route, event);
+    fn add(&mut self, order: Order, fix_fields: &[u8], event: &EventRow) -> (&Order, &[u8]) {
+        let slot = self.store(order, fix_fields, event);
         self.index_order_id(slot);
         self.claim_cl_ord_id(slot);
-        self.slots[slot as usize].with_route()
+        self.slots[slot as usize].with_fields()
     }
 
     fn index_order_id(&mut self, slot: u32) {

@@ -10,15 +10,16 @@ pub use tracking::apply_without_report;
 use crate::session::resend::SentMessage;
 use crate::trading::client_id::ClientOrderId;
 use crate::trading::commands;
+use crate::trading::echo::Echo;
 use crate::trading::execution::{ExecKind, ExecutionReport, Restated, Version};
 use crate::trading::instruments::{Instrument, Instruments};
 use crate::trading::order_tags::*;
 use crate::trading::orders::{Order, Orders, trade_id};
 use crate::trading::reasons;
+use crate::trading::report_format::{MICROSECONDS_FIELD, ReportFormat};
 use crate::wire::fields::{field, first_field};
-use crate::wire::route::Route;
+use crate::wire::route::{Route, route_of};
 use crate::wire::tags::{self, TEXT, Tag};
-use crate::wire::time::write_time;
 use crate::wire::write::Body;
 use engine::event::{CancelReason, MassCancelResponse, RejectReason};
 use engine::rows::EventRow;
@@ -74,6 +75,12 @@ pub struct ReportGenerator {
     version: Version,
     /// The epoch of the log in which the next event was emitted.
     pub epoch: u32,
+    /// Overrides the session's format, for a drop copy.
+    pub fixed_format: Option<ReportFormat>,
+    /// The format of the current report.
+    format: ReportFormat,
+    /// The echo of the current report, if it responds to a cancel.
+    echo: Vec<u8>,
     /// Encoded routing fields of the current report.
     route: Vec<u8>,
     body: Vec<u8>,
@@ -93,6 +100,8 @@ impl<'a> Report<'a> {
     pub fn parse(fix_fields: &'a [u8]) -> Option<Self> {
         let (tags::MSG_TYPE, kind, rest) = first_field(fix_fields)? else { return None };
         let (route, fields) = Route::parse(rest);
+        let fields =
+            if kind == tags::LOGON { fields.strip_suffix(MICROSECONDS_FIELD).unwrap_or(fields) } else { fields };
         Some(Self { kind, route, fields })
     }
 
@@ -113,7 +122,17 @@ impl<'a> Report<'a> {
 impl ReportGenerator {
     /// Creates a generator for a client of this FIX version.
     pub fn new(version: Version) -> Self {
-        Self { version, epoch: 0, route: Vec::new(), body: Vec::new(), exec_id: Vec::new(), busted_exec_id: Vec::new() }
+        Self {
+            version,
+            epoch: 0,
+            fixed_format: None,
+            format: ReportFormat::default(),
+            echo: Vec::new(),
+            route: Vec::new(),
+            body: Vec::new(),
+            exec_id: Vec::new(),
+            busted_exec_id: Vec::new(),
+        }
     }
 
     /// Applies an event and returns its message. `command` is the session's own command that caused it, or empty. An
@@ -126,6 +145,7 @@ impl ReportGenerator {
         instruments: &Instruments,
     ) -> Result<Report<'a>, MissingData> {
         self.body.clear();
+        self.format = self.fixed_format.unwrap_or(orders.format);
         self.set_exec_id(event);
         let fix_fields = commands::fix_fields(command);
         // A command that another client of the session sent has no FIX fields. Its reject is not reported over FIX.
@@ -189,7 +209,7 @@ impl ReportGenerator {
     ) -> Result<(), MissingData> {
         let kind = u16::from(event.kind);
         let is_replaced = kind == replaced_codec::SBE_TEMPLATE_ID;
-        let (previous_id, order, route) = apply(event, fix_fields, orders)?;
+        let (previous_id, order, stored) = apply(event, fix_fields, orders)?;
         let reason = CancelReason::from(event.reason);
         let (cause, text) = match kind {
             filled_codec::SBE_TEMPLATE_ID => {
@@ -208,7 +228,7 @@ impl ReportGenerator {
         // A response to a request is routed like that request. Any other report uses the route stored with the order.
         if previous_id.is_some() && !is_replaced && !is_requested {
             self.route.clear();
-            self.route.extend_from_slice(route);
+            self.route.extend_from_slice(route_of(stored));
         }
         let request =
             || Some((field(fix_fields, CL_ORD_ID)?, field(fix_fields, ORIG_CL_ORD_ID).unwrap_or(order.id.text())));
@@ -216,14 +236,31 @@ impl ReportGenerator {
             Some((id, original)) => (id, Some(original)),
             _ => (order.id.text(), previous_id.as_ref().filter(|_| is_replaced).map(ClientOrderId::text)),
         };
-        let time_ns = event.time_ns;
-        ExecutionReport { cause, exec_id: &self.exec_id, id, original_id, time_ns, text, extra_fields: &[] }.write(
-            order,
-            instrument,
-            self.version,
-            &mut Body::new(&mut self.body),
-        );
+        let mut echo = Echo::of(stored);
+        if is_requested {
+            self.echo.clear();
+            echo.append_updated(Echo::of(fix_fields), false, &mut self.echo);
+            echo = Echo::of(&self.echo);
+        }
+        let mut digits = itoa::Buffer::new();
+        let trade = self.trade_id_tag(cause).map(|tag| (tag, digits.format(trade_id(event)).as_bytes()));
+        let (exec_id, time_ns, format, extra_fields) =
+            (&self.exec_id[..], event.time_ns, self.format, trade.as_slice());
+        let report = ExecutionReport { cause, exec_id, id, original_id, time_ns, format, echo, text, extra_fields };
+        report.write(order, instrument, self.version, &mut Body::new(&mut self.body));
         Ok(())
+    }
+
+    /// Returns the field for the id that both sides of a trade share. An execution report has `TrdMatchID` (880) only
+    /// from FIX 5.0 on.
+    fn trade_id_tag(&self, cause: ExecKind) -> Option<Tag> {
+        let is_trade = matches!(cause, ExecKind::Trade { .. } | ExecKind::TradeCancel(_));
+        match self.version {
+            _ if !is_trade || self.format == ReportFormat::BeforeSchema6 => None,
+            Version::Fix42 => None,
+            Version::Fix44 => Some(SECONDARY_EXEC_ID),
+            Version::Fix50 => Some(TRD_MATCH_ID),
+        }
     }
 
     /// Writes the report of a mass cancel, accepted or rejected. Each cancelled order has its own execution report.
@@ -238,7 +275,8 @@ impl ReportGenerator {
         if let Some(reason) = rejected {
             body.field(TEXT, reasons::reject_text(reason).as_bytes());
         }
-        body.field(TRANSACT_TIME, &write_time(event.time_ns));
+        self.format.write_transact_time(event.time_ns, &mut body);
+        Echo::of(fix_fields).write_secondary_id(self.version, &mut body);
         body.field(MASS_CANCEL_REQUEST_TYPE, kind);
         body.field(MASS_CANCEL_RESPONSE, if rejected.is_some() { b"0" } else { kind });
         if let Some(reason) = rejected {
@@ -259,14 +297,8 @@ fn write_id(prefix: &[u8], number: u64, suffix: &[u8], id: &mut Vec<u8>) {
     id.extend_from_slice(suffix);
 }
 
-/// Returns the encoded routing fields at the start of `fix_fields`.
-fn route_of(fix_fields: &[u8]) -> &[u8] {
-    let (_, rest) = Route::parse(fix_fields);
-    &fix_fields[..fix_fields.len() - rest.len()]
-}
-
 /// Applies an order event. Returns the order's previous ClOrdID (None for a new order), the updated order, and its
-/// routing fields.
+/// routing fields and echo.
 fn apply<'a>(
     event: &EventRow,
     fix_fields: &[u8],
@@ -283,8 +315,8 @@ fn apply<'a>(
     }
     let assigns_id = is_new || kind == replaced_codec::SBE_TEMPLATE_ID;
     let id = if assigns_id { field(fix_fields, CL_ORD_ID).and_then(ClientOrderId::new) } else { None };
-    let (order, route) = orders.apply(event, id, route_of(fix_fields)).ok_or(missing)?;
-    Ok((previous_id, order, route))
+    let (order, stored) = orders.apply(event, id, fix_fields).ok_or(missing)?;
+    Ok((previous_id, order, stored))
 }
 
 /// Returns true if neither the client nor the order's terms caused the cancel.

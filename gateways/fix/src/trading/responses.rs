@@ -2,11 +2,13 @@
 //! through the log too.
 
 mod securities;
+mod session_status;
 
 use crate::session::OutboundMessage;
 use crate::session::business_reject::{self, Reason, write_unsupported};
 use crate::trading::client_id::ID_BYTES_MAX;
 use crate::trading::commands::encode_message;
+use crate::trading::echo::{self, Echo};
 use crate::trading::execution::{OrderlessReport, Version};
 use crate::trading::order_fields::{RequestError, echoable};
 use crate::trading::order_tags::*;
@@ -23,6 +25,9 @@ pub struct Responder {
     version: Version,
     /// Encoded routing fields of the responses; see [`Route`].
     route: Vec<u8>,
+    /// The current request's [`Echo`].
+    echo: Vec<u8>,
+    status_subscription: Option<session_status::Subscription>,
     fields: Vec<u8>,
     /// `Text` (58) of a reject. A security list reuses the buffer for its instrument entries.
     text: Vec<u8>,
@@ -32,7 +37,15 @@ pub struct Responder {
 impl Responder {
     /// Creates a responder for a client of this FIX version.
     pub fn new(version: Version) -> Self {
-        Self { version, route: Vec::new(), fields: Vec::new(), text: Vec::new(), command: Vec::new() }
+        Self {
+            version,
+            route: Vec::new(),
+            echo: Vec::new(),
+            status_subscription: None,
+            fields: Vec::new(),
+            text: Vec::new(),
+            command: Vec::new(),
+        }
     }
 
     /// Starts responding to `message`, and derives the routing fields from it.
@@ -40,6 +53,16 @@ impl Responder {
         self.route.clear();
         let mut body = Body::new(&mut self.route);
         Route::reply_to(message, ID_BYTES_MAX).fields().iter().for_each(|(tag, value)| body.field(*tag, value));
+    }
+
+    /// Collects the fields of `message` that its reports return.
+    pub fn read_echo(&mut self, message: &Message) -> Result<(), RequestError> {
+        echo::encode(message, self.version, &mut self.echo)
+    }
+
+    /// Returns those fields, encoded.
+    pub fn echo(&self) -> &[u8] {
+        &self.echo
     }
 
     /// Returns the encoded routing fields.
@@ -95,7 +118,10 @@ impl Responder {
                 let (reason, text) = (code(reasons::of_order(reason, self.version)), &self.text[..]);
                 let rejected = OrderlessReport { exec_id: None, fields, reason, text, extra_fields: &[] };
                 self.fields.clear();
-                rejected.write(self.version, &mut Body::new(&mut self.fields));
+                let body = &mut Body::new(&mut self.fields);
+                echoable(message, ACCOUNT).into_iter().for_each(|account| body.field(ACCOUNT, account));
+                rejected.write(self.version, body);
+                Echo::of(&self.echo).write(self.version, body);
                 EXECUTION_REPORT
             }
             MASS_CANCEL_REQUEST => {
@@ -112,6 +138,7 @@ impl Responder {
                 body.field(TEXT, &self.text);
                 body.number(CXL_REJ_REASON, code(reasons::of_change(reason, self.version)).into());
                 body.field(CXL_REJ_RESPONSE_TO, if kind == REPLACE_REQUEST { b"2" } else { b"1" });
+                body.fields(&self.echo);
                 CANCEL_REJECT // the order's status is added when the reject is sent
             }
             _ => return self.reject(message, Reason::Other, next_in),
@@ -169,6 +196,7 @@ impl Responder {
         body.field(MASS_CANCEL_REQUEST_TYPE, message.get(MASS_CANCEL_REQUEST_TYPE).unwrap_or_default());
         body.field(MASS_CANCEL_RESPONSE, b"0");
         body.number(MASS_CANCEL_REJECT_REASON, reason.into());
+        Echo::of(&self.echo).write_secondary_id(self.version, &mut body);
     }
 
     fn encode_message(&mut self, kind: &[u8], next_in: u64) -> &[u8] {
@@ -184,6 +212,6 @@ impl Responder {
 
 /// Returns the business-level id of a request of any type.
 fn id_of<'a>(message: &Message<'a>) -> Option<&'a [u8]> {
-    let ids = [CL_ORD_ID, MASS_STATUS_REQ_ID, SECURITY_REQ_ID, SECURITY_STATUS_REQ_ID];
+    let ids = [CL_ORD_ID, MASS_STATUS_REQ_ID, SECURITY_REQ_ID, SECURITY_STATUS_REQ_ID, TRAD_SES_REQ_ID];
     ids.iter().find_map(|tag| echoable(message, *tag))
 }

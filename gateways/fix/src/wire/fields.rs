@@ -21,3 +21,12 @@ pub fn field(mut fix_fields: &[u8], tag: Tag) -> Option<&[u8]> {
     }
     None
 }
+
+/// Returns all fields.
+pub fn all_fields(mut fix_fields: &[u8]) -> impl Iterator<Item = (Tag, &[u8])> {
+    std::iter::from_fn(move || {
+        let (tag, value, rest) = first_field(fix_fields)?;
+        fix_fields = rest;
+        Some((tag, value))
+    })
+}

@@ -96,6 +96,13 @@ impl<'a> Message<'a> {
         self.spans.iter().map(move |span| (span.tag, &bytes[span.start as usize..span.end as usize]))
     }
 
+    /// Returns the fields after the one at `index`, which starts an entry of a repeating group, up to the next entry or
+    /// the end of the message.
+    pub fn entry(&self, index: usize) -> impl Iterator<Item = (Tag, &'a [u8])> + use<'a> {
+        let first = self.spans[index].tag;
+        Self { spans: &self.spans[index + 1..], ..*self }.fields().take_while(move |(tag, _)| *tag != first)
+    }
+
     /// Returns the value of the first field with this tag.
     pub fn get(&self, tag: Tag) -> Option<&'a [u8]> {
         if !self.tags.may_have(tag) {

@@ -50,3 +50,9 @@ impl<'a> Route<'a> {
         self.count += 1;
     }
 }
+
+/// Returns the encoded routing fields at the start of `fix_fields`.
+pub fn route_of(fix_fields: &[u8]) -> &[u8] {
+    let (_, rest) = Route::parse(fix_fields);
+    &fix_fields[..fix_fields.len() - rest.len()]
+}

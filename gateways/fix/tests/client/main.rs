@@ -2,8 +2,12 @@
 
 mod checkpoints;
 mod delays;
+mod drop_copies;
 mod firm;
+mod logouts;
 #[path = "../fuzz/node.rs"]
 #[allow(dead_code)]
 mod node;
+mod renumbering;
+mod report_forms;
 mod resets;

@@ -31,7 +31,16 @@ fn profile(version: Version, name: &str, dictionary: &str) -> Profile {
     let dictionary = Rc::new(Dictionary::read(dictionary).expect("a dictionary"));
     let [name, sender, target] = [name, "VENUE", "CLIENT"].map(|text| text.as_bytes().into());
     let comp_ids = CompIds { version: name, sender, target, ..CompIds::default() };
-    Profile { comp_ids, version, dictionary, messages_per_s: 0, market_port: 0, cancel_after_ns: 0, day_began_ns: 0 }
+    Profile {
+        comp_ids,
+        version,
+        dictionary,
+        messages_per_s: 0,
+        market_port: 0,
+        cancel_after_ns: 0,
+        day_began_ns: 0,
+        options: Default::default(),
+    }
 }
 
 /// An engine and the gateway's view of its feed.
@@ -161,7 +170,8 @@ impl Client {
     }
 
     pub fn connected(version: Version, fixture: &MarketFixture) -> Self {
-        let profile = PROFILES.with(|all| all[version as usize].clone());
+        let profile =
+            PROFILES.with(|all| all.iter().find(|profile| profile.version == version).cloned()).expect("a profile");
         let subscriber = Subscriber::new(&profile, fixture.now_ns);
         Self { subscriber, book: ClientBook::default(), profile, number: 1, partial: Vec::new() }
     }

@@ -42,7 +42,7 @@ fn assert_rejected(fixture: &mut OrderFixture, (request, reject): (&str, &str), 
 fn every_field_that_the_dictionaries_admit_in_a_request_is_classified() {
     for text in DICTIONARIES {
         let dictionary = Dictionary::read(text).expect("a dictionary");
-        let kinds = ["D", "F", "G", "H", "q", "AF", "x", "e", "V"];
+        let kinds = ["D", "F", "G", "H", "q", "AF", "x", "e", "g", "V"];
         let bodies = kinds.iter().filter_map(|kind| match dictionary.message(kind.as_bytes())? {
             Supported(body) => Some(body),
             Unsupported => None,
@@ -176,7 +176,6 @@ fn a_filter_that_the_venue_cannot_apply_does_not_select_everything() {
         ("167=CS", "SecurityType (167)"),
         ("48=US0000000001", "SecurityID (48)"),
         ("207=XELM", "SecurityExchange (207)"),
-        ("1=FUND", "Account (1)"),
         ("54=5", "Side (54)"),
         ("44=50", "Price (44)"),
     ] {

@@ -1,6 +1,7 @@
 //! Orders and their reports, against the real engine.
 
 mod addressing;
+mod echo;
 mod harness;
 mod instructions;
 mod log;

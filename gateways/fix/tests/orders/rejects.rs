@@ -21,11 +21,11 @@ fn an_invalid_order_is_rejected_with_a_reason_and_a_text() {
         ("55=ASH", &[35, 150, 39, 103, 37, 11, 58][..], "8|8|8|1|NONE|X|unknown Symbol (55)"),
         ("44=50.005", &[35, 103, 58], "8|0|Price (44) is out of range or not a multiple of 0.01"),
         ("38=1.5", &[35, 103, 58], "8|13|OrderQty (38) is out of range or not a multiple of 1"),
-        ("54=5", &[35, 103, 58], "8|11|Side (54) must be 1 or 2"),
-        ("40=P", &[35, 103, 58], "8|11|OrdType (40) must be 1, 2, 3 or 4"),
-        ("59=2", &[35, 103, 58], "8|11|TimeInForce (59) must be 0, 1, 3, 4 or 6"),
+        ("54=8", &[35, 103, 58], "8|11|Side (54) must be 1, 2, 5 or 6"),
+        ("40=P", &[35, 103, 58], "8|11|OrdType (40) must be 1, 2, 3, 4 or B"),
+        ("59=5", &[35, 103, 58], "8|11|TimeInForce (59) must be 0, 1, 2, 3, 4, 6 or 7"),
         ("18=G", &[35, 103, 58], "8|11|ExecInst (18) must be 6 (post-only), 1, 5, E, F, g or h"),
-        ("1=ACME", &[35, 103, 58], "8|15|Account (1) must be a number below 4294967296"),
+        (&format!("1={long}"), &[35, 58], "j|Account (1) must not exceed 64 bytes"),
         ("44=", &[35, 372, 379, 380, 58], "j|D|X|5|Price (44) is required"),
         ("40=4", &[35, 380, 58], "j|5|StopPx (99) is required"),
         ("59=6", &[35, 380, 58], "j|5|ExpireTime (126) is required"),
@@ -45,8 +45,8 @@ fn an_invalid_order_is_rejected_with_a_reason_and_a_text() {
 #[test]
 fn fix_4_2_falls_back_to_the_generic_reject_reason() {
     let mut fixture = OrderFixture::new(&[Fix42]);
-    let order = "35=D 11=X 55=OAK 54=5 38=10 40=2 44=50";
-    assert_eq!(respond(&mut fixture, order, &[35, 20, 103, 58]), "8|0|0|Side (54) must be 1 or 2");
+    let order = "35=D 11=X 55=OAK 54=8 38=10 40=2 44=50";
+    assert_eq!(respond(&mut fixture, order, &[35, 20, 103, 58]), "8|0|0|Side (54) must be 1, 2, 5 or 6");
 }
 
 /// A fixed term is a field of the order that a replace cannot change.

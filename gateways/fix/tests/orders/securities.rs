@@ -17,9 +17,10 @@ fn respond(fixture: &mut OrderFixture, message: &str) -> Vec<String> {
 /// A `SecurityList` has either all instruments or the one requested by symbol, each with its tick and lot size.
 #[test]
 fn a_list_has_all_instruments_or_that_of_one_symbol_with_tick_and_lot() {
-    for (version, oak, elm) in
-        [(Fix44, "55=OAK|561=1|", "55=ELM|561=10|"), (Fix50, "55=OAK|969=0.01|561=1|", "55=ELM|969=0.25|561=10|")]
-    {
+    for (version, oak, elm) in [
+        (Fix44, "55=OAK|48=OAK|22=8|561=1|", "55=ELM|48=ELM|22=8|561=10|"),
+        (Fix50, "55=OAK|48=OAK|22=8|969=0.01|561=1|", "55=ELM|48=ELM|22=8|969=0.25|561=10|"),
+    ] {
         let mut fixture = OrderFixture::new(&[version]);
         let all = respond(&mut fixture, "35=x 320=ALL 559=4");
         assert_eq!(all, [format!("35=y|320=ALL|393=2|560=0|893=Y|146=2|{oak}{elm}")]);
@@ -72,4 +73,37 @@ fn a_security_status_has_the_trading_phase() {
         let declined = respond(&mut fixture, "35=e 34=7 324=S 263=1 55=OAK");
         assert_eq!([35, 45, 372, 379, 380].map(|tag| field(&declined[0], tag)), ["j", "7", "e", "S", "0"]);
     }
+}
+
+#[test]
+fn a_security_id_selects_the_instrument_only_as_an_exchange_symbol() {
+    let mut fixture = OrderFixture::new(&[Fix50]);
+    let requests = [
+        "35=D 11=A 48=ELM 22=8 54=1 38=10 40=2 44=50",
+        "35=D 11=B 55=[N/A] 48=OAK 22=8 54=1 38=10 40=2 44=50",
+        "35=D 11=C 48=OAK 22=4 54=1 38=10 40=2 44=50",
+        "35=F 11=D 41=A 48=OAK 22=8 54=1",
+        "35=q 11=E 530=1 48=ELM 22=8",
+    ];
+    let expected = ["8|0|ELM|ELM", "8|0|OAK|OAK", "8|8|[N/A]|OAK", "9|0||", "8|4|ELM|ELM", "r|||"];
+    assert_eq!(fixture.exchange(&requests, &[35, 39, 55, 48]), expected);
+}
+
+#[test]
+fn the_trading_session_has_the_status_of_the_most_active_instrument() {
+    use TradingPhase::*;
+    let mut fixture = OrderFixture::new(&[Fix44]);
+    for (oak, elm, status) in [
+        (Halt, Continuous, 2),
+        (Halt, Closed, 1),
+        (PreOpen, Halt, 4),
+        (PreOpen, ClosingAuction, 5),
+        (Closed, Closed, 3),
+    ] {
+        fixture.instruments.set_phase(1, oak);
+        fixture.instruments.set_phase(2, elm);
+        assert_eq!(respond(&mut fixture, "35=g 335=S 263=0"), [format!("35=h|325=N|335=S|336=1|340={status}|")]);
+    }
+    let requests = ["35=g 335=S 263=1", "35=g 335=S 263=2", "35=g 335=S 263=2", "35=g 335=S 263=0 339=1"];
+    assert_eq!(fixture.exchange(&requests, &[35, 379]), ["h|", "h|", "j|S", "j|S"]);
 }

@@ -21,6 +21,8 @@ pub const TIMES_IN_FORCE: Names<TimeInForce> = &[
     ("ioc", TimeInForce::ImmediateOrCancel),
     ("fok", TimeInForce::FillOrKill),
     ("gtd", TimeInForce::GoodTillDate),
+    ("opg", TimeInForce::AtTheOpening),
+    ("cls", TimeInForce::AtTheClose),
 ];
 
 pub const SELF_TRADE_PREVENTIONS: Names<SelfTradePrevention> = &[

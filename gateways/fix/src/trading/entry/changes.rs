@@ -177,7 +177,8 @@ fn expected_terms_of(
         account: has(ACCOUNT).then_some(i64::from(account_of(message)?)).into(),
         self_trade_group: has(SELF_TRADE_GROUP).then_some(i64::from(attributes.self_trade_group)).into(),
         ord_type: Some(ord_type),
-        time_in_force: has(TIME_IN_FORCE).then_some(time_in_force_of(message)?),
+        time_in_force: (has(TIME_IN_FORCE) || message.get(ORD_TYPE) == Some(LIMIT_ON_CLOSE))
+            .then_some(time_in_force_of(message)?),
         instructions: has(EXEC_INST).then_some(attributes.instructions),
         self_trade_prevention: has(SELF_TRADE_PREVENTION).then_some(attributes.self_trade_prevention),
     })

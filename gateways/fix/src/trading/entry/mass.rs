@@ -36,7 +36,7 @@ impl CommandEncoder {
             b"7" => None,
             _ => return rejected("MassCancelRequestType (530) must be 1 or 7"),
         };
-        let (side, account) = (optional_side_of(message)?, account_filter_of(message)?);
+        let (side, account) = (side_filter_of(message)?, account_filter_of(message)?);
         if account == Some(u32::MAX) {
             // The command encodes "all accounts" as this value.
             return rejected("a mass cancel cannot select Account (1) 4294967295");
@@ -47,6 +47,11 @@ impl CommandEncoder {
             && orders.live().any(|order| matches_filter(&cancel, order) && orders.firm_of(order) != Some(firm))
         {
             return rejected(OTHER_FIRMS);
+        }
+        if account_name(message).is_some()
+            && orders.live().any(|order| matches_filter(&cancel, order) && has_other_name(message, order, orders))
+        {
+            return rejected("another Account (1) with live orders has the same account number; cancel each order");
         }
         self.write(&Command::MassCancel(cancel), next_in, &[(CL_ORD_ID, id), (MASS_CANCEL_REQUEST_TYPE, kind)]);
         Ok(())
@@ -69,6 +74,7 @@ impl CommandEncoder {
         let is_selected = |order: &&Order| {
             filter.is_some_and(|filter| matches_filter(&filter, order))
                 && (firm.is_none() || orders.firm_of(order) == firm)
+                && !has_other_name(message, order, orders)
         };
         let count = orders.live().filter(is_selected).count();
         if count > MASS_STATUS_MAX {
@@ -92,6 +98,24 @@ impl CommandEncoder {
     }
 }
 
+/// The engine does not distinguish short sales, so it cannot select them.
+fn side_filter_of(message: &Message) -> Result<OptionalSide, RequestError> {
+    match message.get(SIDE) {
+        None | Some(b"1" | b"2") => optional_side_of(message),
+        _ => Err(RequestError::Invalid(RejectReason::InvalidSide, "Side (54) must be 1, or 2 for all sales")),
+    }
+}
+
+/// Returns Account (1) unless it is a number.
+pub(super) fn account_name<'a>(message: &Message<'a>) -> Option<&'a [u8]> {
+    message.get(ACCOUNT).filter(|text| numeric_account(text).is_none())
+}
+
+/// Returns true if the request and the order name different accounts, whose numbers may collide.
+fn has_other_name(message: &Message, order: &Order, orders: &Orders) -> bool {
+    account_name(message).is_some_and(|name| orders.echo_of(order).get(ACCOUNT).is_some_and(|other| other != name))
+}
+
 fn account_filter_of(message: &Message) -> Result<Option<u32>, RequestError> {
     message.get(ACCOUNT).map(|_| account_of(message)).transpose()
 }
@@ -104,7 +128,7 @@ fn status_filter_of(message: &Message, instruments: &Instruments) -> Result<Opti
         _ => return Err(RequestError::Invalid(RejectReason::UnknownCommand, "MassStatusReqType (585) must be 1 or 7")),
     };
     let instrument = symbol.map(|symbol| instruments.find(symbol).map(|instrument| instrument.id));
-    let (side, account) = (optional_side_of(message)?, account_filter_of(message)?);
+    let (side, account) = (side_filter_of(message)?, account_filter_of(message)?);
     Ok((instrument != Some(None)).then_some(MassCancel { instrument: instrument.flatten(), side, account }))
 }
 

@@ -4,7 +4,7 @@
 use super::changes::{live_order, order_ref_of};
 use crate::session::CLOCK_SKEW_NS_MAX;
 use crate::trading::client_id::numeric_id;
-use crate::trading::instruments::{Instruments, symbol};
+use crate::trading::instruments::{Instruments, symbol, symbol_of};
 use crate::trading::order_fields::{account_of, increments_of, side_of};
 use crate::trading::order_tags::*;
 use crate::trading::orders::{IdUse, Order, Orders};
@@ -77,7 +77,7 @@ fn has_same_terms(message: &Message, earlier: &IdUse, instruments: &Instruments)
     let IdUse { order, origin, .. } = earlier;
     let Some(instrument) = instruments.get(order.instrument) else { return true };
     let price_tag = if message.get(PRICE).is_some() { PRICE } else { STOP_PX };
-    message.get(SYMBOL) == Some(symbol(instrument))
+    symbol_of(message) == Some(symbol(instrument))
         && side_of(message).is_ok_and(|side| side as u8 == order.side)
         && (message.get(ACCOUNT).is_none() || account_of(message) == Ok(order.account))
         && increments_of(message, ORDER_QTY, instrument.lot_size) == Ok(Some(origin.quantity))

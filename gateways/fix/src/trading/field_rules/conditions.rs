@@ -1,7 +1,7 @@
 //! Conditions under which a field asks for nothing beyond what the venue does anyway.
 
 use super::{Condition, is_selecting, selects_without_symbol};
-use crate::trading::instruments::symbol_of;
+use crate::trading::instruments::{symbol_of, symbols_of};
 use crate::trading::order_tags::*;
 use crate::wire::tags::SENDING_TIME;
 use crate::wire::time::read_time;
@@ -64,13 +64,13 @@ pub const HAS_ORIG_CL_ORD_ID: Condition = Condition {
     requirement: "needs OrigClOrdID (41), which is checked instead",
 };
 
-/// SecurityID (48) accompanies a Symbol (55). It is compared with the symbol only if SecurityIDSource (22) is 8,
+/// SecurityID (48) selects the instrument, or is compared with Symbol (55), only if SecurityIDSource (22) is 8,
 /// exchange symbol, because the venue knows no external identifiers.
 pub const SECURITY_ID_CONSISTENT: Condition = Condition {
     holds: |message, value| {
         let is_exchange_symbol = message.get(SECURITY_ID_SOURCE) == Some(b"8");
         // A market data request may name several symbols.
-        let is_named = || message.fields().any(|field| field == (SYMBOL, value));
+        let is_named = || symbols_of(message).any(|symbol| symbol == value);
         let contradicts = is_exchange_symbol && symbol_of(message).is_some() && !is_named();
         !contradicts && !selects_without_symbol(message)
     },
@@ -84,7 +84,7 @@ pub const COMMON_SHARE: Condition = Condition {
 };
 
 /// In a mass request, a party that is a client, an investor, or a customer, position or clearing account would be a
-/// filter. The log does not have the parties of orders.
+/// filter. The engine does not have the parties of orders.
 pub const ROLE_WITHOUT_FILTER: Condition = Condition {
     holds: |message, value| !(matches!(value, b"3" | b"5" | b"24" | b"38" | b"83") && is_selecting(message)),
     requirement: "cannot select a client or an account; use Account (1)",

@@ -37,7 +37,8 @@ table! {
     Honoured(MASS_STATUS) => [584 MassStatusReqID, 585 MassStatusReqType];
     Honoured(SECURITY_LIST) => [320 SecurityReqID, 559 SecurityListRequestType];
     Honoured(SECURITY_STATUS) => [324 SecurityStatusReqID];
-    Honoured(SECURITY_LIST | SECURITY_STATUS | MARKET_DATA) => [263 SubscriptionRequestType];
+    Honoured(SESSION_STATUS) => [335 TradSesReqID];
+    Honoured(SECURITY_LIST | SECURITY_STATUS | SESSION_STATUS | MARKET_DATA) => [263 SubscriptionRequestType];
     Honoured(MARKET_DATA) => [
         146 NoRelatedSym, 262 MDReqID, 264 MarketDepth, 265 MDUpdateType, 266 AggregatedBook, 267 NoMDEntryTypes,
         269 MDEntryType
@@ -89,7 +90,8 @@ table! {
     // Accepted with the values that ask for what the venue does anyway.
     Only(&["0"]) => [63 SettlType, 775 BookingType, 854 QtyType, 1092 PriceProtectionScope];
     Only(&["N"]) => [114 LocateReqd, 121 ForexReq];
-    Only(&["1"]) => [336 TradingSessionID, 1084 DisplayMethod];
+    Only(&["1"]) => [336 TradingSessionID, 338 TradSesMethod, 1084 DisplayMethod];
+    Only(&["3"]) => [339 TradSesMode];
     Only(&["2"]) => [423 PriceType, 1083 DisplayWhen];
     // Market data: the daily opening price, no conflation by queue length, explicit deletes, tradeable local prices.
     Only(&["0"]) => [286 OpenCloseSettlFlag, 815 ApplQueueAction];

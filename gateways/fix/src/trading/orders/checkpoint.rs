@@ -2,12 +2,16 @@
 
 use super::{Alias, IdAssignment, OrderRecord, Orders, State};
 use crate::trading::client_id::ClientOrderId;
+use crate::trading::report_format::ReportFormat;
 use engine::index::Secret;
 use engine::order_state::Order;
 use engine::rows::EventRow;
 use recorder::encoding::{Decoder, Encoder};
 use recorder::order_encoding::{read_order, write_order};
 use std::collections::VecDeque;
+
+/// Precedes a [`ReportFormat`] other than the default. It is not a trade id, which would otherwise come first.
+const FORMAT_FOLLOWS: u64 = u64::MAX;
 
 impl Orders {
     /// Creates a set of live orders whose FIX fields are unknown. Each has its numeric id as its ClOrdID.
@@ -21,6 +25,10 @@ impl Orders {
     }
 
     pub(crate) fn write(&self, out: &mut Encoder) {
+        if self.format != ReportFormat::default() {
+            out.unsigned(FORMAT_FOLLOWS);
+            out.unsigned(self.format as u64);
+        }
         out.unsigned(self.last_trade);
         out.unsigned(self.reset_seq);
         let mut live: Vec<_> = self.slots.iter().filter(|record| record.order.state == State::Live).collect();
@@ -36,7 +44,11 @@ impl Orders {
     }
 
     pub(crate) fn read(input: &mut Decoder, secret: Secret) -> Option<Self> {
-        let mut orders = Self { last_trade: input.unsigned()?, reset_seq: input.unsigned()?, ..Self::new(secret) };
+        let (format, last_trade): (_, u64) = match input.unsigned()? {
+            FORMAT_FOLLOWS => (ReportFormat::from_code(input.unsigned()?)?, input.unsigned()?),
+            last_trade => (ReportFormat::default(), last_trade),
+        };
+        let mut orders = Self { format, last_trade, reset_seq: input.unsigned()?, ..Self::new(secret) };
         orders.read_records(input)?;
         orders.live_busted = orders.live().filter(|order| order.busted > 0).count();
         orders.bustable = orders.read_records(input)?;
@@ -68,7 +80,7 @@ impl OrderRecord {
     fn write(&self, out: &mut Encoder) {
         write_order(&self.order.with_id(()), out);
         out.bytes(self.order.id.text());
-        out.bytes(&self.route);
+        out.bytes(&self.fields);
         out.unsigned(self.owns_cl_ord_id);
         [self.last_trade, self.last_trade_at_end, self.ended_seq].into_iter().for_each(|value| out.unsigned(value));
         self.assignment.write(out);
@@ -77,7 +89,7 @@ impl OrderRecord {
     fn read(input: &mut Decoder) -> Option<Self> {
         Some(Self {
             order: read_order(input)?.with_id(ClientOrderId::new(input.bytes()?)?),
-            route: input.bytes()?.into(),
+            fields: input.bytes()?.into(),
             owns_cl_ord_id: input.flag()?,
             last_trade: input.unsigned()?,
             last_trade_at_end: input.unsigned()?,

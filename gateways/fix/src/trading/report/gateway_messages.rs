@@ -4,6 +4,7 @@ use super::{MissingData, Report, ReportGenerator};
 use crate::trading::cancel_reject::{CancelReject, Target};
 use crate::trading::client_id::numeric_id;
 use crate::trading::commands;
+use crate::trading::echo::Echo;
 use crate::trading::execution::{ExecKind, ExecutionReport, OrderlessReport, Version};
 use crate::trading::instruments::Instruments;
 use crate::trading::order_tags::*;
@@ -12,7 +13,6 @@ use crate::wire::fields::{field, first_field};
 use crate::wire::message::read_number;
 use crate::wire::route::Route;
 use crate::wire::tags::{self, TEXT, Tag};
-use crate::wire::time::write_time;
 use crate::wire::write::Body;
 use engine::rows::EventRow;
 
@@ -44,7 +44,7 @@ impl ReportGenerator {
             EXECUTION_REPORT => {
                 let live = field(rest, CL_ORD_ID).and_then(|id| orders.live_by_cl_ord_id(numeric_id(id)));
                 match live.filter(|_| !predates_schema_6 && field(rest, EXEC_ID).is_none()) {
-                    Some(live) => self.duplicate_reject(event, live, instruments)?,
+                    Some(live) => self.duplicate_reject(event, live, orders, instruments)?,
                     None => self.copy_with_generated_fields(event, rest, &[EXEC_ID, TRANSACT_TIME]),
                 }
             }
@@ -96,7 +96,9 @@ impl ReportGenerator {
         // If the request used an earlier ClOrdID of the order, the report echoes it in OrigClOrdID (41).
         let original_id =
             requested_id.filter(|request| !predates_schema_6 && *request != id && orders.had_cl_ord_id(order, request));
-        let execution = ExecutionReport { cause, exec_id, id, original_id, time_ns, text: "", extra_fields };
+        let (format, echo) = (self.format, orders.echo_of(order));
+        let execution =
+            ExecutionReport { cause, exec_id, id, original_id, time_ns, format, echo, text: "", extra_fields };
         execution.write(order, instrument, self.version, body);
         Ok(())
     }
@@ -104,18 +106,20 @@ impl ReportGenerator {
     /// Copies `fields`, and inserts the fields of `generated_tags`, whose values depend on the position in the log: ids
     /// and `TransactTime` (60).
     fn copy_with_generated_fields(&mut self, event: &EventRow, mut fields: &[u8], generated_tags: &[Tag]) {
-        let time = write_time(event.time_ns);
-        let value = |tag| if tag == TRANSACT_TIME { &time[..] } else { &self.exec_id[..] };
+        let write = |tag, body: &mut Body| match tag {
+            TRANSACT_TIME => self.format.write_transact_time(event.time_ns, body),
+            _ => body.field(tag, &self.exec_id),
+        };
         let mut generated_tags = generated_tags.iter().copied().peekable();
         let mut body = Body::new(&mut self.body);
         while let Some((tag, logged_value, rest)) = first_field(fields) {
             while let Some(generated) = generated_tags.next_if(|generated| *generated < tag) {
-                body.field(generated, value(generated));
+                write(generated, &mut body);
             }
             body.field(tag, logged_value);
             fields = rest;
         }
-        generated_tags.for_each(|generated| body.field(generated, value(generated)));
+        generated_tags.for_each(|generated| write(generated, &mut body));
     }
 
     /// Adds the order's status to the gateway's own reject of a cancel or replace.
@@ -132,6 +136,8 @@ impl ReportGenerator {
             text: field(fields, TEXT).and_then(|text| std::str::from_utf8(text).ok()).unwrap_or_default(),
             is_replace: field(fields, CXL_REJ_RESPONSE_TO) == Some(b"2"),
             time_ns: event.time_ns,
+            format: self.format,
+            echo: Echo::of(fields),
         };
         reject.write(self.version, &mut Body::new(&mut self.body));
     }

@@ -4,6 +4,7 @@ use super::tracking::rejected_order;
 use super::{CANCELS, MissingData, REPLACES, ReportGenerator};
 use crate::trading::cancel_reject::{CancelReject, Target};
 use crate::trading::commands::predates_schema_6;
+use crate::trading::echo::Echo;
 use crate::trading::execution::{ExecKind, ExecutionReport};
 use crate::trading::instruments::Instruments;
 use crate::trading::order_tags::*;
@@ -34,8 +35,10 @@ impl ReportGenerator {
                 // Applies only if a live order has this ClOrdID. From schema 6 on, that overrides any other reason.
                 let is_duplicate = reason == RejectReason::DuplicateClOrdId || !predates_schema_6(command);
                 match orders.live_by_cl_ord_id(order.cl_ord_id).filter(|_| is_duplicate) {
-                    Some(live) => self.duplicate_reject(event, &Order { id: order.id, ..*live }, instruments)?,
-                    None => self.order_reject(event, &order, reason, instruments)?,
+                    Some(live) => {
+                        self.duplicate_reject(event, &Order { id: order.id, ..*live }, orders, instruments)?
+                    }
+                    None => self.order_reject(event, &order, Echo::of(fix_fields), reason, instruments)?,
                 }
                 Ok(EXECUTION_REPORT)
             }
@@ -58,15 +61,17 @@ impl ReportGenerator {
         &mut self,
         event: &EventRow,
         live: &Order,
+        orders: &Orders,
         instruments: &Instruments,
     ) -> Result<(), MissingData> {
-        self.order_reject(event, live, RejectReason::DuplicateClOrdId, instruments)
+        self.order_reject(event, live, orders.echo_of(live), RejectReason::DuplicateClOrdId, instruments)
     }
 
     fn order_reject(
         &mut self,
         event: &EventRow,
         order: &Order,
+        echo: Echo,
         reason: RejectReason,
         instruments: &Instruments,
     ) -> Result<(), MissingData> {
@@ -77,6 +82,8 @@ impl ReportGenerator {
             id: order.id.text(),
             original_id: None,
             time_ns: event.time_ns,
+            format: self.format,
+            echo,
             text: reasons::reject_text(reason),
             extra_fields: &[],
         };
@@ -102,6 +109,8 @@ impl ReportGenerator {
             reason: reasons::of_change(reason, self.version),
             text,
             is_replace: REPLACES.contains(&event.template),
+            format: self.format,
+            echo: Echo::of(fix_fields),
             time_ns: event.time_ns,
         };
         reject.write(self.version, &mut Body::new(&mut self.body));

@@ -5,6 +5,7 @@ use super::{CANCELS, ORDER_EVENTS, REPLACES, Report, apply};
 use crate::trading::cancel_reject::Target;
 use crate::trading::client_id::ClientOrderId;
 use crate::trading::commands;
+use crate::trading::echo::Echo;
 use crate::trading::order_tags::{CANCEL_REJECT, CL_ORD_ID};
 use crate::trading::orders::{Order, Orders, State};
 use crate::wire::fields::field;
@@ -25,6 +26,7 @@ pub fn apply_without_report(event: &EventRow, command: &[u8], orders: &mut Order
 
 /// Records the ids that later requests may refer to. `command` is the session's own command that caused the event.
 pub(super) fn track(event: &EventRow, command: &[u8], orders: &mut Orders) {
+    orders.format = orders.format.after(command);
     let fix_fields = || commands::fix_fields(command);
     match u16::from(event.kind) {
         administered_codec::SBE_TEMPLATE_ID if commands::resets_sequence(command) => orders.reset(event),
@@ -67,7 +69,7 @@ fn track_rejected_order(event: &EventRow, command: &[u8], orders: &mut Orders) {
         orders.find(None, Some(order.id.text())).is_some_and(|other| other.state == State::Live)
     };
     if !is_taken && RejectReason::from(event.reason) != RejectReason::DuplicateClOrdId {
-        orders.add_rejected(order, event);
+        orders.add_rejected(order, Echo::of(commands::fix_fields(command)), event);
     }
 }
 

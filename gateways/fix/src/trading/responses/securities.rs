@@ -1,8 +1,8 @@
 //! Responses to `SecurityListRequest` (x) and `SecurityStatusRequest` (e).
 
 use super::{Responder, Version};
-use crate::trading::instruments::{Instrument, Instruments, NO_SYMBOL, symbol, symbol_of};
-use crate::trading::order_fields::echoable;
+use crate::trading::client_id::ID_BYTES_MAX;
+use crate::trading::instruments::{EXCHANGE_SYMBOL, Instrument, Instruments, NO_SYMBOL, symbol, symbol_of};
 use crate::trading::order_tags::*;
 use crate::trading::security_status;
 use crate::wire::message::Message;
@@ -33,7 +33,7 @@ struct Fragment {
 impl Responder {
     /// Responds to a `SecurityListRequest`, in as many fragments as needed.
     pub fn list(&mut self, message: &Message, next_in: u64, instruments: &Instruments, send: &mut impl FnMut(&[u8])) {
-        let requested = message.get(SYMBOL).and_then(|symbol| instruments.find(symbol));
+        let requested = symbol_of(message).and_then(|symbol| instruments.find(symbol));
         let is_snapshot_request = message.get(SUBSCRIPTION_REQUEST_TYPE).is_none_or(|kind| kind == b"0");
         self.text.clear(); // the buffer is reused for the instrument entries
         match message.get(SECURITY_LIST_REQUEST_TYPE) {
@@ -80,6 +80,8 @@ impl Responder {
     fn add_entry(&mut self, instrument: &Instrument) {
         let mut body = Body::new(&mut self.text);
         body.field(SYMBOL, symbol(instrument));
+        body.field(SECURITY_ID, symbol(instrument));
+        body.field(SECURITY_ID_SOURCE, EXCHANGE_SYMBOL);
         if self.version == Version::Fix50 {
             body.decimal(MIN_PRICE_INCREMENT, Decimal::of(1, instrument.tick_size));
         }
@@ -105,7 +107,7 @@ impl Responder {
         if message.get(SUBSCRIPTION_REQUEST_TYPE) != Some(b"0") {
             return self.decline(message, "SubscriptionRequestType (263) must be 0 on the order entry port", next_in);
         }
-        let symbol = echoable(message, SYMBOL).unwrap_or(NO_SYMBOL);
+        let symbol = symbol_of(message).filter(|symbol| symbol.len() <= ID_BYTES_MAX).unwrap_or(NO_SYMBOL);
         let phase = instruments.find(symbol).and_then(|instrument| instruments.phase(instrument.id));
         let id = message.get(SECURITY_STATUS_REQ_ID).unwrap_or_default();
         self.fields.clear();

@@ -1,0 +1,61 @@
+//! The client's fields that reports return, and account names.
+
+use crate::harness::{OrderFixture, field};
+use fix::trading::execution::Version::{Fix42, Fix44, Fix50};
+
+const TERMS: &str = "55=OAK 38=10 40=2 44=50";
+
+#[test]
+fn a_replace_changes_the_fields_that_it_states_and_a_rejected_one_changes_nothing() {
+    let mut fixture = OrderFixture::new(&[Fix44]);
+    for (request, expected) in [
+        ("35=D 11=A 54=5 1=FUND 526=a 528=A 453=1 448=X 447=D 452=3", "8|5|FUND|a|A|X|D"),
+        ("35=G 11=B 41=A 54=6 526=b 453=1 448=Y 452=3", "8|6|FUND|b|A|Y|"),
+        ("35=G 11=C 41=B 54=2 1=OTHER 526=c 528=P", "9|||c|||"),
+        ("35=D 11=B 54=1 526=duplicate", "8|6|FUND|b|A|Y|"),
+        ("35=G 11=D 41=B 54=2 453=0", "8|2|FUND|b|A||"),
+        ("35=F 11=E 41=D 54=2 526=e", "8|2|FUND|e|A||"),
+        ("35=D 11=F 54=5 1=007 526=f 59=7", "8|5|007|f|||"),
+        ("35=H 11=F 54=5", "8|5|007|f|||"),
+        ("35=D 11=G 54=5 1=FUND 526=g 59=5", "8|5|FUND|g|||"),
+    ] {
+        let reports = fixture.exchange(&[&format!("{request} {TERMS}")], &[35, 54, 1, 526, 528, 448, 447]);
+        assert_eq!(reports, [expected], "{request}");
+    }
+    assert_eq!(fixture.clients[0].reports, fixture.replay_reports(1, 1));
+}
+
+#[test]
+fn parties_return_in_the_standards_order_and_only_in_a_version_that_has_their_values() {
+    let mut fixture = OrderFixture::new(&[Fix50]);
+    let parties = "453=2 448=X 802=1 523=S 803=2 452=3 447=D 448=Y 452=83";
+    fixture.send(1, &[&format!("35=D 11=A 54=1 {TERMS} {parties} 528=A")]);
+    for (version, end) in [
+        (Fix50, "|151=10|453=2|448=X|447=D|452=3|802=1|523=S|803=2|448=Y|452=83|528=A|"),
+        (Fix44, "|151=10|528=A|"),
+        (Fix42, "|151=10|"),
+    ] {
+        fixture.clients[0].version = version;
+        let report = &fixture.replay_reports(1, 1)[0];
+        assert!(report.ends_with(end), "{report}");
+    }
+}
+
+#[test]
+fn too_many_parties_are_rejected() {
+    let mut fixture = OrderFixture::new(&[Fix44]);
+    fixture.send(1, &[&format!("35=D 11=A 54=1 {TERMS} 453=400{}", " 448=X".repeat(400))]);
+    assert!(field(&fixture.clients[0].reports[0], 58).contains("2048 bytes"));
+    assert_eq!(fixture.engine.live_orders(), 0);
+}
+
+/// F25155 and F35683 have the same account number.
+#[test]
+fn a_mass_request_selects_no_order_of_another_name() {
+    let mut fixture = OrderFixture::new(&[Fix44]);
+    for name in ["FUND", "F25155", "F35683"] {
+        fixture.send(1, &[&format!("35=D 11={name} 1={name} 54=1 {TERMS}")]);
+    }
+    let requests = ["35=AF 584=S 585=7 1=F25155", "35=q 11=C 530=7 1=F25155", "35=q 11=C 530=7 1=FUND 526=c"];
+    assert_eq!(fixture.exchange(&requests, &[1, 39, 531, 526]), ["F25155|0||", "||0|", "FUND|4||", "||7|c"]);
+}
