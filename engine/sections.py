@@ -34,6 +34,9 @@ class Sections:
             reader.check(name not in self._spans, "a duplicate section", at=start - size_of(SECTION))
             self._spans[name] = start, offset, crc
 
+    def __contains__(self, name: bytes) -> bool:
+        return name in self._spans
+
     def open(self, name: bytes) -> SectionReader:
         """Return a reader of one section. Raises `SnapshotError` if the section is missing or corrupt."""
         start, end = self._verified_span(name)

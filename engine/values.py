@@ -72,6 +72,13 @@ def user_name(user: Any) -> bytes:
     return user.encode("ascii").ljust(16, b"\0")
 
 
+def name_bytes(field: str, name: Any, length: int) -> bytes:
+    """Encode the name of a calendar or a time zone, which may be empty. Raises `FieldOutOfRangeError`."""
+    if not (isinstance(name, str) and len(name) <= length and all("!" <= letter <= "~" for letter in name)):
+        raise FieldOutOfRangeError(field, name, f"up to {length} ASCII characters, without spaces")
+    return name.encode("ascii")
+
+
 def tenant_name(tenant: Any) -> bytes:
     """Encode a tenant name in 16 bytes. It contains a space, which no user name does. Raises `FieldOutOfRangeError`."""
     if not (

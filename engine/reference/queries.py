@@ -56,7 +56,7 @@ def next_due(state: EngineState) -> int | None:
         return UNFINISHED
     times = [order.expire_ns for order in state.live.values() if order.expire_ns is not None]
     times += [risk.grace_until_ns for risk in state.risks.values() if risk.grace_until_ns is not None]
-    scheduled = phases.next_entry(state)
+    scheduled = phases.next_change(state)
     if scheduled is not None:
-        times.append(scheduled[1].time_ns)
+        times.append(scheduled[0])
     return min(times, default=None)

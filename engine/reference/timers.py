@@ -1,7 +1,7 @@
 """Ticks (unfinished tasks, expiries, scheduled phases, grace periods) and the end of a session."""
 
-from seriatim.engine.reference.cancelling import SessionCancelTask, cancel
-from seriatim.engine.reference.phases import enter_scheduled, follow_schedule, next_entry
+from seriatim.engine.reference.cancelling import IntradayCancelTask, SessionCancelTask, cancel
+from seriatim.engine.reference.phases import enter_scheduled, follow_schedule, next_change, next_entry
 from seriatim.engine.reference.risk import cancel_grace, cancels_on, stop_grace_at_logon
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.limits import FRAME_STEPS_MAX, TIME_MAX
@@ -18,8 +18,8 @@ def tick(state: EngineState) -> None:
         tick_tasks_first(state)
         return
     steps = FRAME_STEPS_MAX
-    while steps and (scheduled := next_entry(state)) is not None and scheduled[1].time_ns <= state.now_ns:
-        enter_scheduled(state, scheduled[0])
+    while steps and (change := next_change(state)) is not None and change[0] <= state.now_ns:
+        enter_scheduled(state, change[1])
         steps -= 1
     while steps > FRAME_STEPS_MAX // 2 and end_next_grace(state):
         steps -= 1
@@ -63,7 +63,7 @@ def end_next_grace(state: EngineState) -> bool:
     if until_ns > state.now_ns:
         return False
     cancel_grace(state, session)
-    start_task(state, SessionCancelTask(session, state.last_order_id, CancelReason.DISCONNECTED))
+    start_cancel(state, session, CancelOn.DISCONNECT)
     return True
 
 
@@ -72,8 +72,8 @@ def session_closed(state: EngineState, session: int, end: SessionEnd) -> None:
     if end == SessionEnd.EXPIRED:
         cancel_grace(state, session)
     stop_grace_at_logon(state, session)  # applies to the end of a logon as to its start
-    logoff = end == SessionEnd.LOGOFF
-    if not cancels_on(state, session, CancelOn.LOGOFF if logoff else CancelOn.DISCONNECT):
+    trigger = CancelOn.LOGOFF if end == SessionEnd.LOGOFF else CancelOn.DISCONNECT
+    if not cancels_on(state, session, trigger):
         return
     risk = state.risks[RiskScope.SESSION, session]
     has_grace = risk.own_grace_ns is not None and not risk.cancel_on & CancelOn.DISCONNECT and state.logic_version >= 6
@@ -83,5 +83,12 @@ def session_closed(state: EngineState, session: int, end: SessionEnd) -> None:
         if risk.grace_until_ns is None and any(order.session == session for order in state.live.values()):
             risk.grace_until_ns = min(state.now_ns + (risk.own_grace_ns or 0), TIME_MAX)
         return
-    reason = CancelReason.LOGGED_OFF if logoff else CancelReason.DISCONNECTED
-    start_task(state, SessionCancelTask(session, state.last_order_id, reason))
+    start_cancel(state, session, trigger)
+
+
+def start_cancel(state: EngineState, session: int, trigger: CancelOn) -> None:
+    """Start cancelling a session's orders. It may keep its good-till orders, unless its limits demand the cancel."""
+    risk = state.risks[RiskScope.SESSION, session]
+    keeps = risk.own_cancel_on & CancelOn.KEEP_GOOD_TILL and not risk.cancel_on & trigger
+    reason = CancelReason.LOGGED_OFF if trigger == CancelOn.LOGOFF else CancelReason.DISCONNECTED
+    start_task(state, (IntradayCancelTask if keeps else SessionCancelTask)(session, state.last_order_id, reason))

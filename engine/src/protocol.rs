@@ -2,6 +2,7 @@
 
 pub mod addressing;
 pub mod administration;
+pub mod calendars;
 pub mod command;
 pub mod command_fields;
 pub mod command_row;

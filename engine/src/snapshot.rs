@@ -5,6 +5,7 @@
 //! lists is rebuilt on load. Loading validates every byte. Corrupt input gives an error with an offset, never a panic,
 //! and memory use is bounded by the input's length.
 
+mod calendars;
 mod error;
 mod fills;
 mod format;
@@ -41,6 +42,7 @@ const STOPS: [u8; 4] = *b"STOP";
 const RISK: [u8; 4] = *b"RISK";
 const TASKS: [u8; 4] = *b"TASK";
 const FILLS: [u8; 4] = *b"FILL";
+const CALENDARS: [u8; 4] = *b"CALE";
 
 impl Engine {
     /// Serialises the state. [`Engine::load`] restores an engine that behaves identically.
@@ -60,6 +62,9 @@ impl Engine {
         writer.section(RISK, |out| self.save_risk(out));
         writer.section(TASKS, |out| self.save_tasks(out));
         writer.section(FILLS, |out| self.save_fills(out));
+        if !self.calendars.is_empty() {
+            writer.section(CALENDARS, |out| self.save_calendars(out));
+        }
         writer.finish()
     }
 
@@ -84,6 +89,9 @@ impl Engine {
         sections.read(RISK, |reader| engine.load_risk(reader))?;
         sections.read(TASKS, |reader| engine.load_tasks(reader))?;
         sections.read(FILLS, |reader| engine.load_fills(reader))?;
+        if engine.logic_version >= crate::logic::CALENDARS && sections.is_next(CALENDARS) {
+            sections.read(CALENDARS, |reader| engine.load_calendars(reader))?;
+        }
         sections.finish()?;
         Ok(engine)
     }

@@ -7,19 +7,34 @@ import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
+from datetime import UTC, datetime, timedelta
+from decimal import Decimal
 from pathlib import Path
 from threading import Event
 
 import numpy as np
 import pytest
 
-from seriatim.client import Client, Link
+from seriatim.client import Client, Link, administer
 from seriatim.cluster.clients import client_config
 from seriatim.config import ClientConfig
-from seriatim.engine import CancelOn, CancelReason, ConfigureSession, DropCopy, EventKind
+from seriatim.engine import (
+    AssignCalendar,
+    Calendar,
+    CancelOn,
+    CancelReason,
+    ConfigureSession,
+    DropCopy,
+    EventKind,
+    Instrument,
+    NewOrder,
+    Side,
+    TradingPhase,
+)
 from seriatim.journal.storage import sync_marker
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.sync_marker import is_in_sync
+from seriatim.schemas import RejectReason
 from seriatim.tools.supervisor.cluster import SupervisedCluster
 from seriatim.tools.supervisor.driver import supervised_driver
 from tests.bus.bus_help import instrument, order, popen, wait_for
@@ -178,3 +193,25 @@ def test_a_member_is_marked_again_once_it_has_settled(tmp_path: Path, monkeypatc
     for is_marked in (False, False, True):
         marker.update(seems_in_sync=True)
         assert any(tmp_path.iterdir()) == is_marked
+
+
+def test_a_new_leader_closes_an_instrument_by_the_calendar_that_the_old_one_was_given(venue: Venue):
+    cluster, config = venue
+    with Client(config) as client:
+        now = datetime.now(UTC).replace(microsecond=0)
+        opens, closes = now - timedelta(days=1), now + timedelta(seconds=3)
+        weekdays = {
+            opens.isoweekday(): {opens.time(): TradingPhase.CONTINUOUS},
+            closes.isoweekday(): {closes.time(): TradingPhase.CLOSED},
+        }
+        administer(client, Instrument(9, "YEW", Decimal(1), Decimal(1)))
+        for command in (*Calendar("short", "UTC", weekdays).commands(), AssignCalendar(9, "short")):
+            administer(client, command)
+        cluster.leader().kill()
+        wait_for(lambda: datetime.now(UTC) > closes, BOUND_S)
+        wait_for(
+            lambda: (
+                client.call(NewOrder(client.next_number, 9, Side.BUY, 1, 1))["reason"][0] == RejectReason.WRONG_PHASE
+            ),
+            BOUND_S,
+        )

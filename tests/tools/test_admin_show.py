@@ -158,7 +158,7 @@ def test_no_session_is_logged_on_once_the_node_has_stopped(tmp_path: Path):
 def test_json_has_all_settings_in_ticks_and_lots(journal: Path):
     settings = json.loads(run("admin", "show", str(journal), "--json"))
     assert list(settings)[:4] == ["seq", "time_ns", "logic_version", "orders_max"]
-    assert list(settings)[4:] == ["instruments", "limits", "sessions", "live_orders", "assigned", "users"]
+    assert list(settings)[4:] == ["instruments", "limits", "sessions", "live_orders", "assigned", "users", "calendars"]
     oak, elm, ash = settings["instruments"]
     daily, once = oak.pop("schedule")
     assert oak == {

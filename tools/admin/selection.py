@@ -42,6 +42,8 @@ def selected(settings: VenueSettings, selection: Selection) -> VenueSettings:
         instruments=tuple(entry for entry in engine.instruments if entry.terms.id in selection.instruments),
         owners=tuple(_narrowed(entry, selection) for entry in engine.owners if _owner_selected(entry, selection)),
     )
+    followed = {entry.calendar for entry in narrowed.instruments}
+    narrowed = replace(narrowed, calendars=tuple(entry for entry in engine.calendars if entry.name in followed))
     sessions = tuple(entry for entry in settings.sessions if entry.id in selection.sessions)
     live = tuple(entry for entry in settings.live_orders if _orders_selected(entry, selection))
     return replace(settings, sessions=sessions, engine=narrowed, live_orders=live)

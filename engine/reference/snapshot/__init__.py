@@ -14,6 +14,7 @@ from seriatim.engine.state.snapshot import (
     FORMAT_VERSIONS,
     MAGIC,
     VENUE_LAYOUT,
+    calendars,
     instruments,
     read_venue,
     risks,
@@ -56,6 +57,8 @@ def save(state: EngineState, outcome_hash: int) -> bytes:
     sections = _section(b"VENU", pack(VENUE_LAYOUT, state.logic_version, state.orders_max, *remaining_fields) + skipped)
     for name, (write, _) in sections_of(state).items():
         sections += _section(name, write(state))
+    if state.calendars or state.calendar_draft:
+        sections += _section(b"CALE", calendars.write(state))
     return pack(HEADER, MAGIC, format_of(state.logic_version), 0, size_of(HEADER) + len(sections)) + sections
 
 
@@ -77,6 +80,8 @@ def load(snapshot: bytes) -> tuple[EngineState, int]:
         section = reader.section(name)
         read(section, state)
         section.finish()
+    if state.logic_version >= 7 and reader.more:
+        calendars.read(reader.section(b"CALE"), state)
     reader.finish()
     _check_canonical(snapshot, save(state, outcome_hash))
     return state, outcome_hash

@@ -52,7 +52,7 @@ impl Engine {
 
     /// Returns the time of the next scheduled phase change.
     pub fn next_phase(&self) -> Option<i64> {
-        self.schedule.next_due()
+        self.first_phase_due().map(|(time_ns, _)| time_ns)
     }
 
     /// Returns the earliest time at which a tick has work to do; `i64::MIN` while a task is unfinished.
@@ -61,6 +61,6 @@ impl Engine {
             return Some(i64::MIN);
         }
         let expiry = self.books.specials.next_expiry().map(|(time_ns, _)| time_ns);
-        expiry.into_iter().chain(self.schedule.next_due()).chain(self.grace_periods.next_due()).min()
+        expiry.into_iter().chain(self.next_phase()).chain(self.grace_periods.next_due()).min()
     }
 }

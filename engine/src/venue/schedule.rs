@@ -18,13 +18,21 @@ pub(crate) struct Timer {
 
 /// Summary of an instrument's elapsed timers.
 pub(crate) struct Elapsed {
-    pub instrument: u32,
-    /// Phase of the latest one.
+    /// Time and phase of the latest one.
+    pub time_ns: i64,
     pub phase: TradingPhase,
     /// True if earlier ones elapsed without being applied.
     pub missed: bool,
     /// True if one of those would have closed the instrument.
     pub closed: bool,
+}
+
+impl Elapsed {
+    /// Combines two summaries. `other` wins a tie.
+    pub(crate) fn merge(self, other: Self) -> Self {
+        let (earlier, later) = if self.time_ns <= other.time_ns { (self, other) } else { (other, self) };
+        Self { missed: true, closed: later.closed || earlier.closed || earlier.phase == TradingPhase::Closed, ..later }
+    }
 }
 
 /// The scheduled phases of all instruments.
@@ -37,9 +45,9 @@ pub(crate) struct Schedule {
 }
 
 impl Schedule {
-    /// Returns the time of the next timer.
-    pub(crate) fn next_due(&self) -> Option<i64> {
-        self.due.first().map(|&(time_ns, ..)| time_ns)
+    /// Returns the time and instrument of the next timer.
+    pub(crate) fn first_due(&self) -> Option<(i64, u32)> {
+        self.due.first().map(|&(time_ns, instrument, _)| (time_ns, instrument))
     }
 
     /// Returns an instrument's timers in insertion order.
@@ -66,10 +74,8 @@ impl Schedule {
         }
     }
 
-    /// Summarises the elapsed timers of the instrument that is due first, and advances them past `now_ns` or removes
-    /// them.
-    pub(crate) fn take_elapsed(&mut self, now_ns: i64) -> Option<Elapsed> {
-        let &(_, instrument, _) = self.due.first().filter(|&&(time_ns, ..)| time_ns <= now_ns)?;
+    /// Summarises an instrument's elapsed timers, and advances them past `now_ns` or removes them.
+    pub(crate) fn take_elapsed(&mut self, instrument: u32, now_ns: i64) -> Option<Elapsed> {
         let timers = self.by_instrument.get_mut(&instrument)?;
         let elapsed = timers.iter().filter(|timer| timer.time_ns <= now_ns);
         let (time_ns, number, phase) = elapsed
@@ -90,7 +96,7 @@ impl Schedule {
             }
             next_ns.is_some()
         });
-        Some(Elapsed { instrument, phase, missed, closed })
+        Some(Elapsed { time_ns, phase, missed, closed })
     }
 
     /// Returns the instrument and phase of the earliest timer if it is due, and advances it past `now_ns` or removes
