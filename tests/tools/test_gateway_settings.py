@@ -10,7 +10,9 @@ import pytest
 
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.client import FixClient
-from seriatim.tools.up import api_key, check_key_listed, fix_options, http_options
+from seriatim.tools.up import check_key_listed
+from seriatim.tools.venue.plan import fix_options, http_options
+from seriatim.tools.venue.settings_files import api_key
 from tests.command_line import SERIATIM
 from tests.gateways.http_venue import HttpClient
 from tests.tools.test_up import free_ports
@@ -58,10 +60,10 @@ def test_an_option_of_up_overrides_a_file_with_a_warning(tmp_path: Path, capsys:
 
 def test_up_warns_of_a_key_that_the_file_does_not_list(tmp_path: Path, capsys: pytest.CaptureFixture[str]):
     secret = api_key(tmp_path)
-    check_key_listed(tmp_path, secret, "driver")
+    check_key_listed(tmp_path / "http.toml", secret, "driver")
     assert capsys.readouterr().err == ""
     (tmp_path / "http.toml").write_text("silence-s = 5")
-    check_key_listed(tmp_path, secret, "driver")
+    check_key_listed(tmp_path / "http.toml", secret, "driver")
     assert "does not list it" in capsys.readouterr().err
 
 

@@ -23,7 +23,9 @@ from seriatim.metrics.counters import node_counts
 from seriatim.tools.cluster.local import LeaderActivity, open_cluster
 from seriatim.tools.supervisor.cluster import SupervisedCluster
 from seriatim.tools.supervisor.process import SupervisedProcess
-from seriatim.tools.up import STOP_TIMEOUT_S, Component, api_key, plan_components, stop_component, supervise
+from seriatim.tools.venue.components import STOP_TIMEOUT_S, Component, stop_component, supervise
+from seriatim.tools.venue.plan import plan_components
+from seriatim.tools.venue.settings_files import api_key
 from tests.bus.bus_help import wait_for
 from tests.command_line import SERIATIM
 from tests.gateways.deployment import self_signed

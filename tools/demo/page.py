@@ -6,7 +6,9 @@ from pathlib import Path
 
 from seriatim.tools.demo.venues import ClusterVenue, NodeVenue
 from seriatim.tools.output.tables import print_line
-from seriatim.tools.up import api_key, plan_components, stop_component
+from seriatim.tools.venue.components import stop_component
+from seriatim.tools.venue.plan import plan_components
+from seriatim.tools.venue.settings_files import api_key
 
 PAGE_COMPONENTS = {"recorder", "market data", "http"}
 """A cluster's recorders have other names; they are already running."""
@@ -18,7 +20,7 @@ ANY_PORTS = "127.0.0.1:0", "127.0.0.1:0"
 def serve_page(folder: Path, venue: NodeVenue | ClusterVenue) -> Iterator[None]:
     """Serve the page for the running venue whose files are in `folder`, and print its URL."""
     cluster = venue.cluster if isinstance(venue, ClusterVenue) else None
-    secret = api_key(folder, cluster)
+    secret = api_key(folder)
     planned = plan_components(folder, ANY_PORTS, ANY_PORTS, venue.aeron_dir, cluster, published=venue.journal)
     with ExitStack() as stack:
         components = [component for component in planned if component.name in PAGE_COMPONENTS]

@@ -7,7 +7,7 @@ import subprocess
 import sys
 import threading
 from collections import deque
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Any, Self
@@ -39,9 +39,12 @@ class SupervisedProcess:
     ) -> None:
         self.command = [sys.executable, *program, *arguments, "--with-parent", "--json"]
         """The command line. It may be changed between starts."""
+        self.subcommand = arguments[0]
         self.process: subprocess.Popen[str] | None = None
         self.log: deque[str] = deque(maxlen=LOG_LINES_KEPT)
         """The latest lines of standard error, across restarts."""
+        self.on_log: Callable[[str], None] | None = None
+        """Receives each of those lines as plain text, in another thread."""
         self.ready_fields: dict[str, Any] = {}
         """The fields of the latest ready event."""
         self._name = f"`seriatim {arguments[0]}`"
@@ -178,6 +181,8 @@ class SupervisedProcess:
         assert process.stderr is not None
         for line in process.stderr:
             self.log.append(line.strip())
+            if self.on_log is not None:
+                self.on_log(_plain_text(line.strip()))
             if self._ready_marker in line:
                 self._became_ready, self.ready_fields = True, json.loads(line)
                 self._ready_or_exited.set()

@@ -30,7 +30,7 @@ from seriatim.tools.supervisor.cluster import POLL_S, SupervisedCluster, Supervi
 from seriatim.tools.supervisor.driver import fresh_aeron_dir
 from seriatim.tools.supervisor.process import LOG_TAIL_LINES, SupervisedProcess, start_together
 from seriatim.tools.testing._network import LOOPBACK, Network
-from seriatim.tools.up import CONFIG_FILE, FIX_FILE, api_key
+from seriatim.tools.venue.settings_files import CONFIG_FILE, FIX_FILE, api_key
 
 TIMEOUT_S = 60.0
 """Timeout of every wait, also of the clients'. It is long, because a test machine may be busy."""
@@ -107,8 +107,8 @@ class ClusterProcesses(FailoverVenue):
 
     @property
     def api_key(self) -> str:
-        """The HTTP gateway's bearer token, with the scopes `trade` and `operate`."""
-        return api_key(self.folder, self._cluster)
+        """The HTTP gateway's bearer token, with all scopes."""
+        return api_key(self.folder)
 
     def client_config(self, **settings: Any) -> ClientConfig:
         """Return the operator's settings for a `Client`, `AsyncClient` or `Link`. `settings` override its fields."""

@@ -1,0 +1,178 @@
+"""The venue file: its reader, the commands for its instruments, and a venue that it changes while it runs."""
+
+import json
+import os
+import re
+import signal
+import subprocess
+from datetime import date, time
+from decimal import Decimal
+from pathlib import Path
+
+import pytest
+
+from seriatim import Client, ClientConfig, administer
+from seriatim._transport.control import local_processes
+from seriatim.auth.keys import write_key
+from seriatim.client import fetch_instruments
+from seriatim.engine import AmendInstrument, AssignCalendar, Instrument, InstrumentTable, TradingPhase
+from seriatim.engine.calendars import HOLIDAY
+from seriatim.errors import CommandRejected, ConfigError, LogonRefused
+from seriatim.gateways.fix.client import FixClient
+from seriatim.gateways.http.keys import hash_of, new_secret
+from seriatim.tools.venue.file import VenueFile, read_venue_file
+from seriatim.tools.venue.listing import InstrumentEntry, Listing, plan_steps
+from seriatim.tools.venue.settings_files import SettingsFiles, create_keys, settings_files
+from tests.bus.bus_help import wait_for
+from tests.gateways.http_venue import KEYS, HttpClient
+from tests.root.page_reader import blocks, pages
+from tests.tools.test_up import SERIATIM, free_ports, up
+
+EXAMPLE = next(blocks(pages()["operations/venue-file"].read_text())).text
+HOLIDAYS = "holidays = [2030-12-25, 2030-12-26]"
+HALF_DAY = 'half-day-hours = { "9:00" = "continuous", "12:00" = "closed" }\nhalf-days = '
+BOUND_S = 120
+
+
+@pytest.fixture
+def folder(tmp_path: Path) -> Path:
+    write_key(tmp_path / "alice.key")
+    return tmp_path
+
+
+def read(folder: Path, text: str, encoding: str = "utf-8") -> tuple[VenueFile, SettingsFiles]:
+    (folder / "venue.toml").write_text(text, encoding)
+    venue = read_venue_file(folder)
+    create_keys(folder, venue, None)
+    return venue, settings_files(folder, venue, None, "driver")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_the_file_is_read_alike_as_windows_saves_it_and_with_quoted_values(folder: Path, encoding: str):
+    quoted = re.sub(r"2030-12-2\d|0\.0+1\b(?!:)", r'"\g<0>"', EXAMPLE)
+    assert read(folder, quoted.replace("\n", "\r\n"), encoding) == read(folder, EXAMPLE)
+
+
+def test_tables_become_options_and_calendars(folder: Path):
+    text = EXAMPLE.replace("segment-mib = 16", 'low-latency = true\nlisted-users-only = false\ningress = "aeron:udp"')
+    text = text.replace(HOLIDAYS, f'{HOLIDAYS}\n{HALF_DAY}2030-12-24\nother-hours.sun = {{ "22:00" = "pre-open" }}')
+    venue, files = read(folder, text + '[sink.parquet]\nto = "tables"\n[grpc]\n')
+    assert venue.options == {"node": ("--ingress=aeron:ipc", "--ingress=aeron:udp", "--low-latency")}
+    assert venue.sinks == {"parquet": ("parquet", f"--to={folder}/tables")}
+    assert files.generated.keys() == {"users", "http", "fix", "grpc"}
+    [calendar] = venue.listing.calendars
+    half_day = {time(9): TradingPhase.CONTINUOUS, time(12): TradingPhase.CLOSED}
+    assert calendar.dates == {date(2030, 12, 24): half_day, date(2030, 12, 25): HOLIDAY, date(2030, 12, 26): HOLIDAY}
+    assert sorted(calendar.weekdays) == [1, 2, 3, 4, 5, 7]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "cause"),
+    [
+        pytest.param(EXAMPLE, "", "it has no settings", id="empty"),
+        ("[node]", "[nod]", "the file has 'nod'"),
+        ("keep-days = 30", "nodes = 2", "nodes: '2' is not one of"),
+        ("segment-mib = 16", "segment-mib = 0", "[node]: segment-mib: 0 is not in the range"),
+        ("segment-mib = 16", 'low-latency = "no"', "low-latency must be true or false"),
+        ("segment-mib = 16", 'aeron-dir = "x"', "[node] has 'aeron-dir'"),
+        ("[node]", "[sink.db]\n[node]", "[sink.db] needs a kind"),
+        ("[node]", "[sink.redis]\n[node]", "[sink.redis] lacks to"),
+        ("[user.alice]", "[[user]]", "written as [user.NAME]"),
+        ("alice.key", "operator.key", "in [user]: user 'alice' has the key of the venue"),
+        ("listen", "lisen", "in [http]: the table has 'lisen'"),
+        ("[node]", '[fix.tls]\ncertificate = "no.pem"\nkey = "no.key"\n[node]', "no.pem cannot be read"),
+        ("instrument.OAK", "instrument.BRK.B", '[instrument."BRK.B"]'),
+        ("0.01", '"0,01"', "'0,01' is not a valid number"),
+        ("lot-size = 1\n", "", "[instrument.OAK] lacks lot-size"),
+        ('"equities"', '"bonds"', "no table [calendar.bonds]"),
+        ("Europe/London", "London", "such as UTC or Europe/London"),
+        ('"16:30"', '"4:30 PM"', "is not a time of day"),
+        ('"16:30"', '"8:00"', "twice"),
+        ('"continuous"', '"open"', "'open' is not a phase"),
+        ("2030-12-25", '"01/02/2030"', "01/02/2030 is not a date"),
+        (HOLIDAYS, "half-days = [2030-12-24]", "half-day-hours must have"),
+        (HOLIDAYS, f"{HOLIDAYS}\n{HALF_DAY}2030-12-25", "already a holiday"),
+        (HOLIDAYS, f"{HALF_DAY}2030-12-28", "is a Saturday"),
+    ],
+)
+def test_a_mistake_is_refused_with_the_file_and_the_cause(folder: Path, old: str, new: str, cause: str):
+    with pytest.raises(ConfigError, match=rf"^{folder}/venue.toml: .*{re.escape(cause)}"):
+        read(folder, EXAMPLE.replace(old, new))
+    assert not list(folder.glob(".venue*"))
+
+
+def test_settings_that_would_be_ignored_are_refused(folder: Path):
+    (folder / "venue.toml.txt").touch()
+    with pytest.raises(ConfigError, match="rename it"):
+        read_venue_file(folder)
+    (folder / "fix.toml").touch()
+    with pytest.raises(ConfigError, match=r"both .*fix\.toml and \[fix\]"):
+        read(folder, EXAMPLE)
+
+
+def test_an_outdated_table_undoes_no_amendment_or_delisting_but_an_edited_one_amends():
+    first, second = (InstrumentEntry("OAK", Decimal(tick), Decimal(1), "") for tick in ("0.01", "0.05"))
+
+    def commands(previous: Listing | None, retired: dict[int, int | None]) -> list[object]:
+        table = InstrumentTable([first.terms(1), second.terms(2)], retired)
+        return [command for _, command in plan_steps(Listing((first,)), previous, table)]
+
+    assert commands(None, {1: 2}) == [AssignCalendar(2)]
+    assert commands(None, {1: 2, 2: None}) == commands(Listing((first,)), {1: 2}) == []
+    assert commands(Listing((second,)), {1: 2}) == [AmendInstrument(2, first.terms(3)), AssignCalendar(3)]
+
+
+@pytest.mark.timeout(600)
+def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_whole(folder: Path):
+    pytest.importorskip("pyarrow")
+    file, aeron_dir, ports = folder / "venue.toml", f"/dev/shm/seriatim-up-file-{os.getpid()}", free_ports(4)
+    file.write_text(text := EXAMPLE.replace("[http]", '[user.bob]\nkey-file = "bob.key"\nroles = ["trade"]\n[http]'))
+    for name in ("bob", "carol"):
+        write_key(folder / f"{name}.key")
+    KEYS["added"] = new_secret()
+    changed = text.replace("bob", "carol").replace("0.01", "0.05").replace('"continuous"', '"closed"')
+    changed += f'[http.key.added]\nhash = "{hash_of(KEYS["added"])}"\n[fix.client.NEW]\n[sink.parquet]\nto = "out"\n'
+
+    def config(user: str) -> ClientConfig:
+        return ClientConfig(aeron_dir=aeron_dir, user=user, key_file=folder / f"{user}.key", timeout_s=BOUND_S)
+
+    def order_status(client: FixClient, symbol: str, cl_ord_id: str) -> str:
+        client.send("D", {11: cl_ord_id, 55: symbol, 54: 2, 38: 1, 40: 2, 44: "50.5", 60: "20261224-10:00:00"})
+        return client.receive()[39]
+
+    with (
+        up(folder, Path(aeron_dir), ports) as (process, printed),
+        FixClient("127.0.0.1", ports[1], sender="DESK", target="SERIATIM", timeout_s=BOUND_S) as desk,
+        Client(config("bob")) as bob,
+    ):
+        KEYS["first"], web = printed["key"], HttpClient(ports[0])
+        [control] = [each for each in local_processes() if each.pid == process.pid]
+        for old, new, cause in (("8080", "8081", "listen needs a restart"), ("= 16", "= 32", r"\[node\] needs a")):
+            file.write_text(changed.replace(old, new))
+            with pytest.raises(ConfigError, match=cause):
+                control.request("reload", BOUND_S)
+        assert [web.request("GET", "/orders", who=who).status for who in ("first", "added")] == [200, 401]
+        with pytest.raises(CommandRejected, match=r"not allowed|role"):
+            administer(bob, AssignCalendar(1))
+        bob.close()
+        file.write_text(re.sub(r"\[fix.client.*\n(user.*)?", "", changed))  # only the running gateway objects
+        with pytest.raises(ConfigError, match="fix: without any"):
+            control.request("reload", BOUND_S)
+        assert web.request("GET", "/orders", who="added").status == 401
+        assert fetch_instruments(config("bob"))["OAK"].id == 1
+
+        file.write_text(changed)
+        (folder / "http.key").unlink()
+        process.send_signal(signal.SIGHUP)
+        wait_for((folder / "out").exists, BOUND_S)  # sinks start last
+        assert [web.request("GET", "/orders", who=who).status for who in ("first", "added")] == [401, 200]
+        amended = Instrument(3, "OAK", Decimal("0.05"), Decimal(1))
+        wait_for(lambda: fetch_instruments(config("carol"))["OAK"] == amended, BOUND_S)
+        with pytest.raises(LogonRefused):
+            Client(config("bob")).connect()
+        with FixClient("127.0.0.1", ports[1], sender="NEW", target="SERIATIM", timeout_s=BOUND_S) as added:
+            assert order_status(added, "BTC/USD", "1") == order_status(desk, "BTC/USD", "1") == "0"
+    shown = json.loads(subprocess.check_output([*SERIATIM, "admin", "show", folder / "journal", "--json"]))
+    [calendar] = shown["calendars"]
+    assert (calendar["instruments"], calendar["hours"]["mon"]["08:00:00"]) == ([3], "CLOSED")
+    assert shown["instruments"][-1]["phase"] == "CLOSED"

@@ -1,0 +1,88 @@
+"""Reads venue.toml, which describes a whole venue (docs/operations/venue-file.md)."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from importlib import import_module
+from pathlib import Path
+from typing import Any
+
+import click
+
+from seriatim._common.validation import check_keys, named_tables, read_toml
+from seriatim.errors import ConfigError
+from seriatim.tools.options.retention import retention_options
+from seriatim.tools.options.shared import nodes_option
+from seriatim.tools.venue.listing import Listing, read_listing
+from seriatim.tools.venue.options import arguments_of
+
+VENUE_FILE = "venue.toml"
+TOP_LEVEL = "nodes", "keep", "keep-days", "archive"
+PROCESSES = "node", "recorder", "marketdata"
+EMBEDDED = "user", "http", "fix", "grpc"
+"""Tables that hold the content of another settings file."""
+SUPPLIED = {"aeron-dir", "cluster", "member", "key-file", "user", "users", "outside-driver", "once", "log"}
+SUPPLIED |= {"json", "log-file", "with-parent", "parent-pid"}
+"""Options that `seriatim up` decides for its processes."""
+
+
+@dataclass(frozen=True, slots=True)
+class VenueFile:
+    """The content of a venue file. The embedded tables are checked by the readers of their own files."""
+
+    exists: bool = False
+    top_level: Mapping[str, Any] = field(default_factory=dict)
+    """Values of the parameters of `seriatim up`."""
+    options: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """Further options of node, recorder and publisher, by command."""
+    embedded: Mapping[str, Mapping[str, Any]] = field(default_factory=dict)
+    sinks: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The subcommand and options of each sink, by name."""
+    listing: Listing = field(default_factory=Listing)
+
+
+@click.command()
+@nodes_option("", default=None)
+@retention_options("")
+def _top_level(**_: Any) -> None:
+    """Declares the options of `seriatim up` that are also settings."""
+
+
+def read_venue_file(directory: Path) -> VenueFile:
+    """Read the file of the venue in a directory, if it has one. Raises ConfigError, which names the file."""
+    path = directory / VENUE_FILE
+    if path.exists() or path.is_symlink():
+        return read_toml(path, lambda document: _read(document, directory))
+    for other in directory.glob("*"):
+        if other.name.lower() in (VENUE_FILE, f"{VENUE_FILE}.txt"):
+            raise ConfigError(f"{other} would be ignored; rename it to {VENUE_FILE}")
+    return VenueFile()
+
+
+def _read(document: dict[str, Any], folder: Path) -> VenueFile:
+    if not document:
+        raise ConfigError("it has no settings; complete it, or remove it")
+    check_keys(document, (*TOP_LEVEL, *PROCESSES, *EMBEDDED, "sink", "instrument", "calendar"), "the file")
+    embedded = {name: document[name] for name in EMBEDDED if name in document}
+    for name, table in embedded.items():
+        if not isinstance(table, dict):
+            raise ConfigError(f"{name} must be a table, written as [{'user.NAME' if name == 'user' else name}]")
+    top_level = {key: document[key] for key in TOP_LEVEL if key in document}
+    context = _top_level.make_context("up", list(arguments_of(_top_level, top_level, "the file", folder)))
+    options = {
+        name: arguments_of(_command(name), document[name], f"[{name}]", folder, {*SUPPLIED, *TOP_LEVEL})
+        for name in PROCESSES
+        if name in document
+    }
+    sinks = {name: _read_sink(name, table, folder) for name, table in named_tables(document, "sink")}
+    return VenueFile(True, context.params, options, embedded, sinks, read_listing(document))
+
+
+def _read_sink(name: str, table: dict[str, Any], folder: Path) -> tuple[str, ...]:
+    commands, kind = _command("sink").commands, str(table.pop("kind", name))
+    if kind not in commands:
+        raise ConfigError(f"[sink.{name}] needs a kind: one of {', '.join(commands)}")
+    return kind, *arguments_of(commands[kind], table, f"[sink.{name}]", folder, SUPPLIED)
+
+
+def _command(name: str) -> Any:
+    return import_module(f"seriatim.tools.{name}").command  # on demand, because each takes long to load

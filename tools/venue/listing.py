@@ -1,0 +1,121 @@
+"""The instruments and calendars of a venue file, and the commands that give them to a running venue."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from decimal import Decimal
+from itertools import count
+from typing import Any
+
+import click
+
+from seriatim._common.log import Log
+from seriatim._common.validation import check_keys, named_tables
+from seriatim.engine import (
+    AmendInstrument,
+    AssignCalendar,
+    Calendar,
+    Command,
+    Engine,
+    Instrument,
+    InstrumentTable,
+    Rejected,
+)
+from seriatim.engine.reasons import reject_text
+from seriatim.errors import ConfigError
+from seriatim.tools.admin.calendar_file import read_calendars
+from seriatim.tools.admin.param_types import Price, Symbol
+
+log = Log("seriatim.up")
+
+Step = tuple[str, Command]
+"""The table that asks for a command, and that command."""
+
+
+@dataclass(frozen=True, slots=True)
+class InstrumentEntry:
+    """A table `[instrument.SYMBOL]`."""
+
+    symbol: str
+    tick_size: Decimal
+    lot_size: Decimal
+    calendar: str
+
+    def terms(self, instrument: int) -> Instrument:
+        """Its definition under this id."""
+        return Instrument(instrument, self.symbol, self.tick_size, self.lot_size)
+
+
+@dataclass(frozen=True, slots=True)
+class Listing:
+    """The part of a venue file that is stored in the log."""
+
+    instruments: tuple[InstrumentEntry, ...] = ()
+    calendars: tuple[Calendar, ...] = ()
+
+
+def read_listing(document: Mapping[str, Any]) -> Listing:
+    """Read the instruments and calendars of a parsed file. Raises ConfigError."""
+    calendars = read_calendars(document)
+    names = ["", *(calendar.name for calendar in calendars)]
+    entries = (_read_instrument(symbol, table, names) for symbol, table in named_tables(document, "instrument"))
+    return Listing(tuple(entries), calendars)
+
+
+def _read_instrument(symbol: str, table: Mapping[str, Any], calendars: list[str]) -> InstrumentEntry:
+    what = f"[instrument.{symbol}]"
+    if nested := next((key for key, value in table.items() if isinstance(value, dict)), None):
+        raise ConfigError(f'{what} has a table {nested}; quote a symbol with a dot: [instrument."{symbol}.{nested}"]')
+    check_keys(table, ("tick-size", "lot-size", "calendar"), what)
+    if (calendar := table.get("calendar", "")) not in calendars:
+        raise ConfigError(f"{what} names the calendar {calendar!r}, but there is no table [calendar.{calendar}]")
+    try:
+        tick_size, lot_size = (Price().convert(str(table[key]), None, None) for key in ("tick-size", "lot-size"))
+        return InstrumentEntry(Symbol().convert(symbol, None, None), tick_size, lot_size, calendar)
+    except KeyError as error:
+        raise ConfigError(f"{what} lacks {error.args[0]}; add it") from None
+    except click.BadParameter as error:
+        raise ConfigError(f"{what}: {error.message}") from None
+
+
+def plan_steps(listing: Listing, previous: Listing | None, table: InstrumentTable) -> list[Step]:
+    """Return the commands for the tables that differ from `previous`, which is None at a start. They are tried on an
+    empty engine with the venue's instruments, so that a rejection raises ConfigError before the venue gets any.
+    """
+    steps = list(_instrument_steps(listing, previous, table))
+    engine = Engine()
+    for instrument in table:
+        engine.apply(1, instrument)
+    for what, command in (*_calendar_steps(listing, None), *steps):
+        if isinstance(event := engine.apply(1, command)[0], Rejected):
+            raise ConfigError(f"{what}: {reject_text(event.reason)}")
+    return [*_calendar_steps(listing, previous), *steps]
+
+
+def _calendar_steps(listing: Listing, previous: Listing | None) -> Iterator[Step]:
+    for calendar in listing.calendars:
+        if previous is None or calendar not in previous.calendars:
+            yield from ((f"[calendar.{calendar.name}]", command) for command in calendar.commands())
+
+
+def _instrument_steps(listing: Listing, previous: Listing | None, table: InstrumentTable) -> Iterator[Step]:
+    """Sizes that the venue has replaced come back only if they are written anew while it runs. Otherwise an outdated
+    file would undo an operator's amendment or delisting at the next start, and cancel orders.
+    """
+    before = {entry.symbol: entry for entry in (previous or listing).instruments}
+    new_ids = count(table.next_id)
+    for entry in listing.instruments:
+        what, old = f"[instrument.{entry.symbol}]", before.get(entry.symbol)
+        if previous is not None and entry == old:
+            continue
+        known = [terms for terms in table.history(entry.symbol) if terms == entry.terms(terms.id)]
+        is_edited = old is None or old.terms(0) != entry.terms(0)
+        if known and known[-1].id not in table.retired:
+            terms = known[-1]
+        elif known and not is_edited:
+            log.warning("an instrument was amended or delisted since its table was written; update it", table=what)
+            terms = table.current(known[-1].id)
+        else:
+            terms = entry.terms(next(new_ids))
+            yield what, AmendInstrument(table[entry.symbol].id, terms) if entry.symbol in table else terms
+        if terms.id not in table.retired:
+            yield what, AssignCalendar(terms.id, entry.calendar)

@@ -1,0 +1,159 @@
+"""Applies the venue file to the processes and the log of a running venue."""
+
+import time
+from dataclasses import dataclass, field
+from pathlib import Path
+from threading import Event
+
+from seriatim._common.log import Log
+from seriatim._transport.control import local_processes
+from seriatim.client import administer, fetch_instruments
+from seriatim.config import ClientConfig
+from seriatim.engine import AssignCalendar
+from seriatim.errors import CommandRejected, ConfigError, NoAnswer
+from seriatim.gateways.settings import check_gateway_reload
+from seriatim.metrics.counters import counts, node_counts
+from seriatim.schemas import RejectReason
+from seriatim.tools.admin.shared_session import operator_client
+from seriatim.tools.supervisor.cluster import SupervisedCluster
+from seriatim.tools.venue.components import Component, stop_component
+from seriatim.tools.venue.file import PROCESSES, TOP_LEVEL, VENUE_FILE, VenueFile, read_venue_file
+from seriatim.tools.venue.listing import Listing, Step, plan_steps
+from seriatim.tools.venue.plan import sink_component
+from seriatim.tools.venue.settings_files import GATEWAYS, SettingsFiles, settings_files
+
+log = Log("seriatim.up")
+
+TIMEOUT_S = 60.0
+POLL_S = 0.05
+RELOADING = "node", "recorder", "gateway"
+"""The commands that have settings files."""
+
+
+@dataclass
+class RunningVenue:
+    """A venue's components, with the settings that they have accepted."""
+
+    directory: Path
+    aeron_dir: str
+    users_file: Path | None
+    cluster: SupervisedCluster | None
+    venue: VenueFile
+    files: SettingsFiles
+    components: list[Component]
+    _sinks: dict[tuple[str, tuple[str, ...]], Component] = field(default_factory=dict)
+    _unreached: list[Component] = field(default_factory=list)
+    """Components that were starting during a reload, and may have read the previous files."""
+
+    def plan(self, listing: Listing, previous: Listing | None, stopped: Event) -> list[Step]:
+        """Return the commands for a change of instruments and calendars. Raises ConfigError or a client's error."""
+        if listing in (previous, Listing()):
+            return []
+        config = self._operator()
+        _await_recorder(config.aeron_dir, stopped)
+        return [] if stopped.is_set() else plan_steps(listing, previous, fetch_instruments(config))
+
+    def send(self, steps: list[Step]) -> None:
+        """Send commands as the operator. Raises ConfigError or a client's error."""
+        if not steps:
+            return
+        with operator_client(self._operator()) as client:
+            for what, command in steps:
+                try:
+                    administer(client, command)
+                except CommandRejected as error:
+                    is_unassignment = isinstance(command, AssignCalendar) and not command.calendar
+                    if is_unassignment and error.reason == RejectReason.UNKNOWN_COMMAND:
+                        continue  # the venue's logic version has no calendars
+                    raise ConfigError(f"{what}: {error}; earlier calendars and instruments were applied") from None
+
+    def _operator(self) -> ClientConfig:
+        aeron_dir = self.cluster.leader().aeron_dir if self.cluster else self.aeron_dir
+        return ClientConfig(aeron_dir=aeron_dir, key_file=self.files.paths.get("key"), timeout_s=TIMEOUT_S)
+
+    def update_sinks(self) -> None:
+        """Stop and start sinks to match the venue file, without waiting for their stores."""
+        for sink in self._sinks.keys() - self.venue.sinks.items():
+            self.components.remove(component := self._sinks.pop(sink))
+            stop_component(component)
+        for sink in self.venue.sinks.items():
+            if sink not in self._sinks:
+                component = self._sinks[sink] = sink_component(*sink, self.directory, self.aeron_dir, self.cluster)
+                self.components.append(component)
+                component.supervised.spawn()
+
+    def stop(self) -> None:
+        """Stop all components, the last one first."""
+        for component in reversed(self.components):
+            stop_component(component)
+
+    def reload(self, stopped: Event) -> None:
+        """Check the whole venue file, and then apply it. If a process refuses, the others return to the old tables."""
+        try:
+            venue = read_venue_file(self.directory)
+            files = settings_files(self.directory, venue, self.users_file, self.aeron_dir)
+            self._check_reloadable(venue, files)
+            steps = self.plan(venue.listing, self.venue.listing, stopped)
+            files.write()
+            if refusals := self._reload_components(self.components):
+                raise ConfigError("; ".join(refusals))
+            self.send(steps)
+        except Exception:
+            self.files.write()
+            self._reload_or_log(self.components)  # also if nothing was applied, so that they reopen their logs
+            raise
+        self.venue, self.files = venue, files
+        self.update_sinks()
+
+    def poll(self) -> None:
+        """Reload the components that a reload could not reach."""
+        if self._unreached:
+            self._reload_or_log(self._unreached)
+
+    def _reload_or_log(self, components: list[Component]) -> None:
+        for refusal in self._reload_components(components):
+            log.error("a process refused the reload", error=refusal)
+
+    def _check_reloadable(self, venue: VenueFile, files: SettingsFiles) -> None:
+        source, old = self.directory / VENUE_FILE, self.venue
+        if venue.exists != old.exists or files.paths != self.files.paths:
+            raise ConfigError(f"adding or removing {source}, [grpc] or a gateway's own file needs a restart")
+        changed = [" or ".join(TOP_LEVEL)] if venue.top_level != old.top_level else []
+        changed += [f"[{name}]" for name in PROCESSES if venue.options.get(name, ()) != old.options.get(name, ())]
+        if changed:
+            raise ConfigError(f"{source}: a change of {changed[0]} needs a restart; undo it to reload the rest")
+        for name in GATEWAYS.keys() & files.configs.keys():
+            try:
+                check_gateway_reload(self.files.configs[name], files.configs[name], GATEWAYS[name].RELOADABLE)
+            except ConfigError as error:
+                raise ConfigError(f"{source}: in [{name}]: {error}") from None
+
+    def _reload_components(self, components: list[Component]) -> list[str]:
+        """Reload them in start order, so that nodes know a key before a gateway uses it. Return the refusals."""
+        by_pid = {process.pid: process for process in local_processes()}
+        refusals, self._unreached = [], []
+        for component in components:
+            child = component.supervised.process
+            if child is not None and child.pid in by_pid:
+                try:
+                    by_pid[child.pid].request("reload")
+                except ConfigError as error:
+                    refusals.append(f"{component.name}: {error}")
+                except NoAnswer as error:  # the request stays in its queue
+                    log.warning("a process has not confirmed the reload", error=str(error))
+            elif component.supervised.is_running and component.supervised.subcommand in RELOADING:
+                self._unreached.append(component)
+        return refusals
+
+
+def _await_recorder(aeron_dir: str, stopped: Event) -> None:
+    """Wait until the recorder knows the instruments that the node has now. Raises NoAnswer if it does not advance."""
+    target, last_seq, deadline = node_counts(aeron_dir).get("executed seq"), 0, time.monotonic() + TIMEOUT_S
+    while not stopped.wait(POLL_S):
+        seq = next((each.value for each in counts(aeron_dir) if (each.who, each.name) == ("recorder", "seq")), 0)
+        if target is None or (seq == last_seq and time.monotonic() > deadline):
+            raise NoAnswer("instruments and calendars need the node and its recorder; try again when both work")
+        if seq >= target:
+            return
+        if seq != last_seq:
+            last_seq, deadline = seq, time.monotonic() + TIMEOUT_S

@@ -1,0 +1,158 @@
+"""The settings files of a venue's processes: the operator's own, or generated from the tables of the venue file.
+
+A generated file lies beside the venue file, so that relative paths keep their meaning. It holds the settings that were
+last accepted, so that a process can restart while the venue file is invalid.
+"""
+
+import os
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import tomli_w
+
+from seriatim.auth.keys import read_key, write_key
+from seriatim.auth.users import check_users, read_users
+from seriatim.cluster.admin.init import CLUSTER_FILE, OPERATOR_KEY_FILE
+from seriatim.errors import ConfigError
+from seriatim.gateways.fix import settings as fix_settings
+from seriatim.gateways.grpc import settings as grpc_settings
+from seriatim.gateways.http import settings as http_settings
+from seriatim.gateways.http.keys import Scope, hash_of, new_secret
+from seriatim.gateways.tls import LoadedTls
+from seriatim.tools.venue.file import VENUE_FILE, VenueFile
+
+KEY_FILE, CONFIG_FILE, FIX_FILE = "http.key", "http.toml", "fix.toml"
+GATEWAYS = {"http": http_settings, "fix": fix_settings, "grpc": grpc_settings}
+HEADER = f"# Generated from {VENUE_FILE}. Edit that file instead.\n"
+
+
+@dataclass(frozen=True, slots=True)
+class SettingsFiles:
+    """The files by purpose: `http` and `fix`, and if in use `key`, `users` and `grpc`."""
+
+    paths: dict[str, Path]
+    generated: dict[str, str] = field(default_factory=dict)
+    """The content of those that are generated."""
+    configs: dict[str, Any] = field(default_factory=dict)
+    """That content as the processes will read it."""
+
+    def write(self) -> None:
+        """Replace the generated files."""
+        for purpose, text in self.generated.items():
+            _write_candidate(self.paths[purpose], text).replace(self.paths[purpose])
+
+
+def plain_files(directory: Path) -> SettingsFiles:
+    """The files of a venue that has neither users nor a venue file."""
+    key = {"key": file} if (file := directory / OPERATOR_KEY_FILE).exists() else {}
+    return SettingsFiles({"http": directory / CONFIG_FILE, "fix": directory / FIX_FILE, **key})
+
+
+def create_keys(directory: Path, venue: VenueFile, users_file: Path | None) -> None:
+    """Create the operator's key if there are users, and the first API key unless the venue file lists keys."""
+    if (users_file or "user" in venue.embedded) and not (directory / OPERATOR_KEY_FILE).exists():
+        read_users(users_file)  # a mistyped option must not leave a key behind
+        write_key(directory / OPERATOR_KEY_FILE)
+    if not venue.exists:
+        api_key(directory)
+    elif "key" not in venue.embedded.get("http", {}):
+        _create_secret(directory)
+
+
+def api_key(directory: Path) -> str:
+    """Return the venue's HTTP API key. A new venue gets a key, and an http.toml that lists it."""
+    secret, config = _create_secret(directory), directory / CONFIG_FILE
+    if not config.exists():
+        config.write_text(venue_table(directory) + tomli_w.dumps({"key": _first_key(secret)}))
+    return secret
+
+
+def read_secret(directory: Path) -> str | None:
+    """Return the first API key, if the venue has one."""
+    file = directory / KEY_FILE
+    return (file.read_text().strip() or None) if file.exists() else None
+
+
+def _create_secret(directory: Path) -> str:
+    if (secret := read_secret(directory)) is None:
+        secret = new_secret()
+        _write_candidate(directory / KEY_FILE, f"{secret}\n").replace(directory / KEY_FILE)
+    return secret
+
+
+def _first_key(secret: str) -> dict[str, Any]:
+    return {"first": {"hash": hash_of(secret), "scopes": [scope.value for scope in Scope if scope != Scope.READ]}}
+
+
+def venue_table(directory: Path) -> str:
+    """The table that connects a gateway to the venue in its directory; empty if it needs none."""
+    return f"{tomli_w.dumps({'venue': table})}\n" if (table := _connection(directory)) else ""
+
+
+def _connection(directory: Path) -> dict[str, str]:
+    files = {"cluster": CLUSTER_FILE, "key-file": OPERATOR_KEY_FILE}
+    return {key: name for key, name in files.items() if (directory / name).exists()}
+
+
+def settings_files(directory: Path, venue: VenueFile, users_file: Path | None, aeron_dir: str) -> SettingsFiles:
+    """Choose the files, and check those that `write` will generate. Raises ConfigError."""
+    files, source = plain_files(directory), directory / VENUE_FILE
+
+    def generate(purpose: str, name: str, table: Mapping[str, Any], read: Callable[[Path], Any]) -> None:
+        path, text = directory / f".venue.{purpose}.toml", HEADER + tomli_w.dumps(table)
+        files.paths[purpose], files.generated[purpose], candidate = path, text, _write_candidate(path, text)
+        try:
+            files.configs[purpose] = read(candidate)
+        except ConfigError as error:
+            cause = str(error).removeprefix(f"{candidate}: ").replace("the file has", "the table has")
+            raise ConfigError(f"{source}: in [{name}]: {cause}") from None
+        finally:
+            candidate.unlink()
+
+    if users_file is not None:
+        if "user" in venue.embedded:
+            raise ConfigError(f"both --users and {source} list users; keep them in one place")
+        files.paths["users"] = users_file
+    elif venue.exists and "key" in files.paths:
+        key = read_key(files.paths["key"])
+        generate("users", "user", venue.embedded.get("user", {}), lambda path: check_users(read_users(path), key))
+    elif "user" in venue.embedded:
+        raise ConfigError(f"{source}: the first user needs a restart, because the venue runs without keys")
+    for name in GATEWAYS:
+        has_own_file = name in files.paths and files.paths[name].exists()
+        if has_own_file and name in venue.embedded:
+            raise ConfigError(f"both {files.paths[name]} and [{name}] in {source} describe a gateway; remove one")
+        if name in venue.embedded or (venue.exists and name in files.paths and not has_own_file):
+            table = _gateway_table(directory, name, venue.embedded.get(name, {}))
+            generate(name, name, table, lambda path, name=name: _read_gateway(name, path, aeron_dir))
+    return files
+
+
+def _gateway_table(directory: Path, name: str, given: Mapping[str, Any]) -> dict[str, Any]:
+    """Add the connection and the first API key. Values of the wrong type are left for the gateway's reader."""
+    table, connection = dict(given), _connection(directory)
+    if name == "grpc":
+        connection.pop("key-file", None)  # its clients have their own
+    if isinstance(own := table.get("venue", {}), dict):
+        table["venue"] = connection | own
+    keys, secret = table.get("key", {}), read_secret(directory)
+    if name == "http" and secret and isinstance(keys, dict) and hash_of(secret) not in str(keys).lower():
+        table["key"] = _first_key(secret) | keys
+    return table
+
+
+def _read_gateway(name: str, path: Path, aeron_dir: str) -> Any:
+    config = GATEWAYS[name].read_config(path, aeron_dir)
+    if config.tls is not None:
+        LoadedTls(config.tls)
+    return config
+
+
+def _write_candidate(path: Path, text: str) -> Path:
+    """Write the next version of a file beside it, readable only by its owner."""
+    candidate = path.with_name(f"{path.name}.new")
+    with open(os.open(candidate, os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o600), "w", encoding="utf-8") as file:
+        file.write(text)
+    return candidate
