@@ -16,6 +16,7 @@ from typing import Any
 
 import httptools
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol
+from uvicorn.protocols.websockets.websockets_sansio_impl import WebSocketsSansIOProtocol
 
 from seriatim.gateways.http.metrics import RequestMetrics
 from seriatim.gateways.http.native_orders import Received
@@ -74,7 +75,11 @@ class Connection(HttpToolsProtocol):
     def connection_made(self, transport: asyncio.Transport) -> None:
         """Start the idle timeout, and let handlers check whether their client is still connected."""
         super().connection_made(transport)
-        self.app_state = {**self.app_state, "has_hung_up": functools.partial(has_hung_up, transport)}
+        self.app_state = {
+            **self.app_state,
+            "has_hung_up": functools.partial(has_hung_up, transport),
+            "ping_every": functools.partial(ping_every, transport),
+        }
         self._idle_timer = self.loop.call_later(self.timeout_keep_alive, self._check_idle_timeout)
 
     def data_received(self, data: bytes) -> None:
@@ -204,6 +209,12 @@ class Connection(HttpToolsProtocol):
             self.transport.close()
         if self.pipeline:
             self.on_response_complete()
+
+
+def ping_every(transport: asyncio.Transport, interval_s: float) -> None:
+    """Set the ping interval and timeout of one WebSocket, before it is accepted."""
+    if isinstance(protocol := transport.get_protocol(), WebSocketsSansIOProtocol):
+        protocol.ping_interval = protocol.ping_timeout = interval_s
 
 
 def has_hung_up(transport: asyncio.Transport) -> bool:

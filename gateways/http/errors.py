@@ -16,6 +16,10 @@ class HttpError(SeriatimError):
         """Return the response body, a `schema.Problem`."""
         return {"error": self.code, "message": self.message}
 
+    def fields(self) -> tuple[int, str, str]:
+        """Return the error as the native core takes it."""
+        return self.status, self.code, self.message
+
 
 def rejected(reason: RejectReason) -> HttpError:
     """Return the error for a command that the venue has rejected."""

@@ -11,11 +11,10 @@ of a list under the key itself. Their keys outlive an upgrade by a day, so a rej
 import asyncio
 import functools
 
-from seriatim.engine import EventKind
 from seriatim.gateways.http.errors import HttpError, rejected, venue_busy
-from seriatim.gateways.http.native_orders import CommandResult, Prepared
+from seriatim.gateways.http.native_orders import CommandResult, Prepared, Result, accepted, reject_reason
 from seriatim.gateways.http.trading_session import ResultCallback, TradingSession, future_result
-from seriatim.schemas import Boolean, OutcomeKind, RejectReason, SetNumbers
+from seriatim.schemas import Boolean, RejectReason, SetNumbers
 
 KEY_LENGTH_MAX = 255
 SCHEMA_VERSION_OF_KEYS = 5
@@ -26,8 +25,6 @@ NO_OP = _NO_OP_COMMAND[:6] + SCHEMA_VERSION_OF_KEYS.to_bytes(2, "little") + _NO_
 PROBE_LIFE_S = 1e-9
 """Lifetime of a key that is only probed, so that it expires at once."""
 
-Result = CommandResult | HttpError
-
 
 def key_of(header: bytes | None) -> str | None:
     """Validate and decode the Idempotency-Key header, if there is one. Raises HttpError."""
@@ -36,25 +33,6 @@ def key_of(header: bytes | None) -> str | None:
     if not 0 < len(header) <= KEY_LENGTH_MAX:
         raise HttpError(422, "invalid_request", f"an Idempotency-Key must have 1 to {KEY_LENGTH_MAX} characters")
     return header.decode("latin-1")
-
-
-def reject_reason(result: Result) -> RejectReason | None:
-    """Return the venue's reject reason, or None if it has not rejected the command."""
-    if isinstance(result, HttpError) or not result.reason:  # the common case skips the enums, which are slow to look up
-        return None
-    kind = result.kind
-    if kind == EventKind.REJECTED or (kind == EventKind.OUTCOME and result.outcome == OutcomeKind.REJECTED):
-        return RejectReason(result.reason)
-    return None
-
-
-def accepted(result: Result) -> CommandResult:
-    """Return the result of an accepted command. Raises HttpError for any other."""
-    if isinstance(result, HttpError):
-        raise result
-    if (reason := reject_reason(result)) is not None:
-        raise rejected(reason)
-    return result
 
 
 def place(trader: TradingSession, command: bytes, key: str | None, on_result: ResultCallback) -> None:

@@ -22,6 +22,7 @@ class Scope(StrEnum):
     READ = "read"
     TRADE = "trade"
     OPERATE = "operate"
+    ADMINISTER = "administer"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -31,7 +32,8 @@ class ApiKey:
     name: A human-readable label.
     hash: The SHA-256 of the key, in hex. Keys are random, so the hash cannot be reversed.
     user: The venue user that owns the key's orders; by default the gateway's own.
-    scopes: The permissions: `read` shows orders, `trade` also sends them, `operate` shows the venue's metrics.
+    scopes: The permissions: `read` shows orders, `trade` also sends them, `operate` shows the venue's metrics,
+        `administer` also halts trading and disables users.
     requests_per_second: Request rate limit and burst size; 0 for no limit. Cancels are exempt.
     orders_per_second: Rate limit for new and changed orders, counting each order of a list; 0 for no limit.
     """

@@ -9,8 +9,9 @@ from typing import NamedTuple
 import numpy as np
 
 from seriatim._core import http_orders as native
+from seriatim.engine import EventKind
 from seriatim.gateways.http.errors import HttpError, rejected
-from seriatim.schemas import RejectReason
+from seriatim.schemas import OutcomeKind, RejectReason
 
 NUMBER_MAX = 2**64 - 1
 """The largest event number or order id."""
@@ -36,6 +37,28 @@ _result_of = functools.partial(tuple.__new__, CommandResult)
 """Equivalent of `CommandResult._make` that avoids a Python-level call for each order."""
 
 
+Result = CommandResult | HttpError
+
+
+def reject_reason(result: Result) -> RejectReason | None:
+    """Return the venue's reject reason, or None if it has not rejected the command."""
+    if isinstance(result, HttpError) or not result.reason:  # the common case skips the enums, which are slow to look up
+        return None
+    kind = result.kind
+    if kind == EventKind.REJECTED or (kind == EventKind.OUTCOME and result.outcome == OutcomeKind.REJECTED):
+        return RejectReason(result.reason)
+    return None
+
+
+def accepted(result: Result) -> CommandResult:
+    """Return the result of an accepted command. Raises HttpError for any other."""
+    if isinstance(result, HttpError):
+        raise result
+    if (reason := reject_reason(result)) is not None:
+        raise rejected(reason)
+    return result
+
+
 class Received(IntEnum):
     """The classification of the bytes that a connection has received."""
 
@@ -55,6 +78,9 @@ class OrderHeaders(NamedTuple):
 
 class OrderCodec(native.OrderCodec):
     """The event loop's native parser and encoder."""
+
+    def __init__(self) -> None:
+        self.set_rejects({reason: rejected(reason).fields() for reason in RejectReason})
 
     def read(self, data: bytes) -> OrderHeaders | Received:
         """Return the headers if these bytes are a plain order request; otherwise their classification."""

@@ -20,7 +20,7 @@ MODEL = "#/components/schemas/{model}"
 PROBLEMS = {
     401: "the API key is missing or unknown",
     403: "the API key is not permitted to do this",
-    404: "unknown order or instrument",
+    404: "unknown order, instrument or key name",
     408: "the request did not arrive in time",
     409: "rejected by the venue, a retry of an order that ended long ago (`done_before`), or lost in a restore "
     "(`history_changed`)",
@@ -39,12 +39,14 @@ def documented(
     body: Any = None,
     problems: tuple[int, ...] = (),
     key: bool = False,
+    *,
+    is_public: bool = False,
 ) -> dict[str, Any]:
     """Return FastAPI's route options for OpenAPI. It cannot infer them, because the handler parses the request.
 
-    With `key`, the route accepts an Idempotency-Key.
+    With `key`, the route accepts an Idempotency-Key. With `is_public`, the API key is optional.
     """
-    extra: dict[str, Any] = {"security": [{"key": []}]}
+    extra: dict[str, Any] = {"security": [{"key": []}, {}] if is_public else [{"key": []}]}
     if body is not None:
         body_schema = TypeAdapter(body).json_schema(ref_template=MODEL)
         body_schema.pop("$defs", None)  # the models are among the description's components

@@ -6,6 +6,7 @@ from contextlib import closing
 from typing import TypeVar
 
 from seriatim._common.limits import FIRST_GENERATION, RESTORED_GENERATION_MIN
+from seriatim._core.http_orders import HistoryPage, OrderTracker
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client.checkpoint import CheckpointQuery
 from seriatim.client.history import SessionHistory
@@ -22,29 +23,48 @@ NO_EPOCH = 2**32 - 1
 POLL_PAUSE_S = 0.0005
 
 
-def load_session(
-    config: ClientConfig, pool: RecorderConnectionPool, trader: TradingSession, session: int, last_event: int
-) -> None:
-    """Bring `trader.orders` up to the last event before the logon. Blocks, and raises SeriatimError."""
-    orders = trader.orders
-    restored_epoch = NO_EPOCH if trader.generation == FIRST_GENERATION else RESTORED_GENERATION_MIN
-    if last_event:
-        with closing(CheckpointQuery(config, session, max(last_event - RESUMABLE_EVENTS, 0), lines=pool)) as query:
-            checkpoint = _wait_for(query.poll, trader)
-        if checkpoint.last_event > last_event:
-            raise Disconnected("the event log was truncated during the logon")
-        if not orders.start_at(checkpoint.data, restored_epoch):
+class SessionReplay:
+    """Replays parts of a session's history into `target`. Its methods block, and raise SeriatimError."""
+
+    def __init__(
+        self,
+        config: ClientConfig,
+        pool: RecorderConnectionPool,
+        trader: TradingSession,
+        target: OrderTracker | HistoryPage,
+    ) -> None:
+        self._config, self._pool, self._trader, self._target = config, pool, trader, target
+        self._restored_epoch = NO_EPOCH if trader.generation == FIRST_GENERATION else RESTORED_GENERATION_MIN
+
+    def start(self, event: int) -> int:
+        """Load the newest checkpoint at or before this event, or else the oldest one. Return its last event."""
+        with closing(CheckpointQuery(self._config, self._trader.id, event, lines=self._pool)) as query:
+            checkpoint = _wait_for(query.poll, self._trader)
+        if not self._target.start_at(checkpoint.data, self._restored_epoch):
             raise ConfigError("the recorder's checkpoint cannot be read; run the same release in recorder and gateway")
+        return checkpoint.last_event
 
-    def replay(_: int, rows: memoryview, commands: memoryview) -> None:
-        if history.epoch >= restored_epoch:
-            orders.mark_restored()
-        orders.replay(rows, commands)
+    def advance(self, last: int) -> None:
+        """Apply the events up to this one."""
 
-    with closing(SessionHistory(config, session, orders.last_event + 1, last_event, replay, lines=pool)) as history:
-        _wait_for(history.poll, trader)
+        def replay(_: int, rows: memoryview, commands: memoryview) -> None:
+            if history.epoch >= self._restored_epoch:
+                self._target.mark_restored()
+            self._target.replay(rows, commands)
+
+        first = self._target.last_event + 1
+        with closing(SessionHistory(self._config, self._trader.id, first, last, replay, lines=self._pool)) as history:
+            _wait_for(history.poll, self._trader)
+
+
+def load_session(config: ClientConfig, pool: RecorderConnectionPool, trader: TradingSession, last_event: int) -> None:
+    """Bring `trader.orders` up to the last event before the logon. Blocks, and raises SeriatimError."""
+    replay = SessionReplay(config, pool, trader, trader.orders)
+    if last_event and replay.start(max(last_event - RESUMABLE_EVENTS, 0)) > last_event:
+        raise Disconnected("the event log was truncated during the logon")
+    replay.advance(last_event)
     if trader.generation != FIRST_GENERATION:
-        orders.mark_restored()
+        trader.orders.mark_restored()
 
 
 def _wait_for(poll: Callable[[], T | None], trader: TradingSession) -> T:

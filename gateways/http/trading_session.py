@@ -1,6 +1,7 @@
 """An owner's session in the event loop: sends commands, and matches results and events to them."""
 
 import asyncio
+import math
 import time
 from collections.abc import Callable
 from itertools import takewhile
@@ -12,8 +13,10 @@ from seriatim._common.limits import FIRST_GENERATION, IDS_PER_GENERATION
 from seriatim.client import LinkSession
 from seriatim.engine import EventKind
 from seriatim.errors import NoAnswer
+from seriatim.gateways.http.batches import Batch, Batches
+from seriatim.gateways.http.cancel_on_disconnect import CancelOnDisconnect
 from seriatim.gateways.http.errors import HttpError, history_changed, outcome_unknown, venue_busy
-from seriatim.gateways.http.native_orders import CommandResult, OrderCodec, OrderTracker
+from seriatim.gateways.http.native_orders import CommandResult, OrderCodec, OrderTracker, accepted
 
 COMMAND_TIMEOUT_S = 10.0
 TIMED_OUT_MAX = 10_000
@@ -31,7 +34,7 @@ def future_result(start: Callable[[ResultCallback], None]) -> asyncio.Future[Com
 
 
 class PendingCommand:
-    """A command, or the number of an earlier one to query, with the callback for its result."""
+    """A command, a batch, or the number of an earlier command to query, with the callback for its result."""
 
     __slots__ = ("key", "key_life_s", "message", "on_result", "submitted_at", "trader")
 
@@ -68,11 +71,13 @@ class TradingSession:
         self.connection = connection
         """The link's connection on which the session first logged on."""
         self.orders = OrderTracker(codec)
-        self.generation = session.generation
+        self.batches = Batches(session, self.orders)
+        self.cancel_on_disconnect = CancelOnDisconnect(session.session, self._execute)
+        self.id, self.generation, self._next_in = session.session, session.generation, session.next_in
         self._outcome_base = 0 if self.generation == FIRST_GENERATION else self.generation * IDS_PER_GENERATION
         """Added to a command number for GET /outcomes, because a restore makes the venue use the same numbers again."""
         self._first_logon, self._first_number = session.epoch, session.next_number
-        self.is_logged_off = False
+        self.is_logged_off, self.logged_off = False, asyncio.Event()
         self._buffered: list[np.ndarray] | None = []
         """Events buffered while the history is replayed; None afterwards."""
         self._in_flight: dict[int, PendingCommand] = {}
@@ -87,6 +92,7 @@ class TradingSession:
         buffered, self._buffered = self._buffered or [], None
         for events in buffered:
             self.on_events(events)
+        self.cancel_on_disconnect.resume(self._next_in, has_live_orders=self.orders.has_live_orders)
 
     def on_events(self, events: np.ndarray) -> bool:
         """Apply session events. Return False if events were missed."""
@@ -102,6 +108,7 @@ class TradingSession:
                 pending.on_result(result)
             elif result.number in self._timed_out:
                 self._timed_out[result.number] = result
+        self.batches.deliver()
         self._wake()
         return True
 
@@ -116,6 +123,9 @@ class TradingSession:
     ) -> None:
         """Send a command, and call `on_result` once with its result or HttpError."""
         self._enqueue(PendingCommand(self, message, key, on_result, key_life_s))
+
+    async def _execute(self, command: object) -> CommandResult:
+        return accepted(await self.submit(command))
 
     async def outcome(self, outcome_number: int, logon: int) -> CommandResult | None:
         """Return the final result of a command that timed out, by the numbers in its error; `logon` is 0 if unknown.
@@ -143,6 +153,9 @@ class TradingSession:
 
     def send(self, pending: PendingCommand) -> None:
         """Write a pending command to the link."""
+        if isinstance(pending.message, Batch):
+            self.batches.send(pending.message)
+            return
         if isinstance(pending.message, int):
             if (earlier := self._in_flight.get(pending.message)) is not None:
                 earlier.add_callback(pending.on_result)
@@ -165,11 +178,15 @@ class TradingSession:
         cutoff = time.monotonic() - COMMAND_TIMEOUT_S
         timed_out = list(takewhile(lambda item: item[1].submitted_at < cutoff, self._in_flight.items()))
         for number, pending in timed_out:
-            pending.on_result(outcome_unknown(self._outcome_base + number, self.session.epoch))
+            pending.on_result(self._time_out(number))
             del self._in_flight[number]
-            self._timed_out[number] = None
-            if len(self._timed_out) > TIMED_OUT_MAX:
-                del self._timed_out[next(iter(self._timed_out))]
+        self.batches.expire(cutoff, self._time_out)
+
+    def _time_out(self, number: int) -> HttpError:
+        self._timed_out[number] = None
+        if len(self._timed_out) > TIMED_OUT_MAX:
+            del self._timed_out[next(iter(self._timed_out))]
+        return outcome_unknown(self._outcome_base + number, self.session.epoch)
 
     def on_logged_off(self) -> None:
         """Mark the session as logged off, and fail its pending commands."""
@@ -177,6 +194,9 @@ class TradingSession:
         for number, pending in self._in_flight.items():
             pending.on_result(outcome_unknown(self._outcome_base + number, self.session.epoch))
         self._in_flight.clear()
+        self.batches.expire(math.inf, self._time_out)
+        self.cancel_on_disconnect.stop()
+        self.logged_off.set()
         self._wake()
 
     async def wait_for_event(self, after: int) -> bool:

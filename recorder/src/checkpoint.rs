@@ -1,11 +1,14 @@
 //! A session's state as of one of its events. `docs/internals/checkpoint-format.md` has the byte format.
 
+use crate::cost_basis::CostBasis;
 use crate::encoding::{Decoder, Encoder};
 use crate::order_encoding::{read_order, write_order};
 use engine::order_state::Order;
+use std::collections::BTreeMap;
 
-/// The version of the encoding.
-const VERSION: u8 = 1;
+/// The versions of the encoding.
+const WITHOUT_COSTS: u8 = 1;
+const WITH_COSTS: u8 = 2;
 
 /// Executions per checkpoint: enough for a client that polls for them to bridge a restore.
 pub const EXECUTIONS_KEPT: usize = 100;
@@ -39,6 +42,8 @@ pub struct SessionCheckpoint {
     pub last_evicted: u64,
     /// The encoded [`GatewayState`](crate::gateway_state::GatewayState); empty if the session has none.
     pub gateway: Vec<u8>,
+    /// By instrument: the cost of the position over all accounts.
+    pub costs: BTreeMap<u32, CostBasis>,
 }
 
 /// A live order, with the command that entered it.
@@ -115,7 +120,7 @@ impl SessionCheckpoint {
 
     /// Writes the checkpoint with `orders` in place of `self.orders`, so that the ledger need not copy them.
     pub(crate) fn write_with<'a>(&self, orders: impl ExactSizeIterator<Item = &'a LiveOrder>, out: &mut Encoder) {
-        out.unsigned(VERSION);
+        out.unsigned(if self.costs.is_empty() { WITHOUT_COSTS } else { WITH_COSTS });
         out.unsigned(self.last_event);
         out.unsigned(self.seq);
         out.signed(self.time_ns);
@@ -130,10 +135,17 @@ impl SessionCheckpoint {
         self.executions.iter().for_each(|execution| execution.write(out));
         out.unsigned(self.last_evicted);
         out.bytes(&self.gateway);
+        if !self.costs.is_empty() {
+            out.count(self.costs.len());
+            for (instrument, cost) in &self.costs {
+                out.unsigned(*instrument);
+                cost.write(out);
+            }
+        }
     }
 
     pub(crate) fn read(input: &mut Decoder) -> Option<Self> {
-        input.unsigned().filter(|version: &u8| *version == VERSION)?;
+        let version = input.unsigned().filter(|version| [WITHOUT_COSTS, WITH_COSTS].contains(version))?;
         let checkpoint = Self {
             last_event: input.unsigned()?,
             seq: input.unsigned()?,
@@ -146,6 +158,12 @@ impl SessionCheckpoint {
             executions: input.list(Execution::read)?,
             last_evicted: input.unsigned()?,
             gateway: input.bytes()?.to_vec(),
+            costs: match version {
+                WITH_COSTS => {
+                    input.list(|input| Some((input.unsigned()?, CostBasis::read(input)?)))?.into_iter().collect()
+                }
+                _ => BTreeMap::new(),
+            },
         };
         checkpoint.orders.is_sorted_by(|left, right| left.now.order_id < right.now.order_id).then_some(checkpoint)
     }

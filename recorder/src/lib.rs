@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 
 pub mod checkpoint;
+pub mod cost_basis;
 pub mod day_volumes;
 pub mod encoding;
 pub mod frame_rows;

@@ -1,6 +1,7 @@
 //! One session's part of the ledger.
 
 use crate::checkpoint::{EXECUTIONS_KEPT, Execution, Fields, LiveOrder, Position, SessionCheckpoint};
+use crate::cost_basis::CostBasis;
 use crate::encoding::Encoder;
 use crate::gateway_state::GatewayState;
 use crate::order_table::OrderTable;
@@ -35,6 +36,7 @@ pub struct NamedState<G> {
     last_cl_ord_id: u64,
     pub executions: VecDeque<Execution>,
     last_evicted: u64,
+    costs: BTreeMap<u32, CostBasis>,
     pub gateway: Option<G>,
     /// The event at which the next checkpoint is due.
     due_event: u64,
@@ -50,6 +52,7 @@ impl<G: GatewayState> SessionLedger<G> {
             is_partial,
             last_cl_ord_id,
             executions: checkpoint.executions.into(),
+            costs: checkpoint.costs,
             last_evicted,
             gateway: Some(&checkpoint.gateway)
                 .filter(|bytes| !bytes.is_empty())
@@ -177,6 +180,7 @@ impl<G: GatewayState> NamedState<G> {
     }
 
     fn add_execution(&mut self, event: &EventRow, fields: Fields) {
+        self.costs.entry(event.instrument).or_default().apply(event);
         if self.executions.len() >= EXECUTIONS_KEPT
             && let Some(evicted) = self.executions.pop_front()
         {
@@ -214,6 +218,7 @@ impl<G: GatewayState> NamedState<G> {
             last_cl_ord_id: self.last_cl_ord_id,
             executions: self.executions.iter().cloned().collect(),
             last_evicted: self.last_evicted,
+            costs: self.costs.clone(),
             gateway,
             ..SessionCheckpoint::default()
         }

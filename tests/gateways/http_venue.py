@@ -14,8 +14,20 @@ from seriatim.engine import LOGIC_VERSION
 from seriatim.gateways.http.keys import hash_of
 from tests.gateways.deployment import Deployment, deployed
 
-KEYS = {"alice": "srt_alice", "bob": "srt_bob", "viewer": "srt_viewer", "slow": "srt_slow", "few": "srt_few"}
-KEY_SETTINGS = {"viewer": 'scopes = ["read"]', "slow": "requests-per-second = 5", "few": "orders-per-second = 5"}
+KEYS = {
+    "alice": "srt_alice",
+    "bob": "srt_bob",
+    "viewer": "srt_viewer",
+    "slow": "srt_slow",
+    "few": "srt_few",
+    "admin": "srt_admin",
+}
+KEY_SETTINGS = {
+    "viewer": 'scopes = ["read"]',
+    "slow": "requests-per-second = 5",
+    "few": "orders-per-second = 5",
+    "admin": 'scopes = ["read", "administer"]',
+}
 
 
 @dataclass

@@ -84,11 +84,11 @@ class MarketVenue:
 
 
 @contextmanager
-def market(folder: Path) -> Iterator[MarketVenue]:
+def market(folder: Path, extra: str = "") -> Iterator[MarketVenue]:
     """Start a venue with an HTTP gateway and a publisher."""
     port = free_port()
     with (
-        http_venue(folder, f'market-listen = "127.0.0.1:{port}"') as (deployment, web),
+        http_venue(folder, f'market-listen = "127.0.0.1:{port}"\n{extra}') as (deployment, web),
         deployment.publisher() as publisher,
     ):
         yield MarketVenue(deployment, web, publisher, port)

@@ -63,10 +63,10 @@ def place_wide_orders(venue: MarketVenue) -> None:
     place(venue, "sell", "1.50000001", "66000.00", stop_price="66100.00")
 
 
-def open_page(browser: Browser, venue: MarketVenue) -> None:
-    """Log in as alice, and wait for the book of BTC/USD."""
+def open_page(browser: Browser, venue: MarketVenue, who: str = "alice") -> None:
+    """Log in, and wait for the book of BTC/USD."""
     browser.open(f"http://127.0.0.1:{venue.web.port}/")
-    browser.write("#key", KEYS["alice"])
+    browser.write("#key", KEYS[who])
     browser.press("Enter", 13, "\r")
     browser.until("document.querySelector('#book .asks').innerText.includes('67,0')")
 
@@ -90,6 +90,22 @@ def take_screenshots(browser: Browser, folder: Path, suffix: str) -> None:
     browser.screenshot(folder / f"phone-orders{suffix}.png")
 
 
+def trade_other_markets(venue: MarketVenue) -> None:
+    """List more instruments, and give alice a position in each."""
+    prices = {
+        "ELM": ("42.10", "42.85"),
+        "FIR": ("118.40", "116.95"),
+        "OAK": ("100.00", "100.50"),
+        "YEW": ("7.32", "7.29"),
+    }
+    for number, (symbol, (first, last)) in enumerate(prices.items(), 3):
+        if symbol != "OAK":
+            venue.deployment.define(number, symbol)
+        for buyer, seller, quantity, price in (("alice", "bob", number * 100, first), ("bob", "alice", 120, last)):
+            place(venue, "buy", str(quantity), price, buyer, instrument=symbol)
+            place(venue, "sell", str(quantity), price, seller, instrument=symbol)
+
+
 def main(folder: Path) -> None:
     """Trade for half a minute, so that the chart has bars, and take the screenshots."""
     folder.mkdir(parents=True, exist_ok=True)
@@ -98,6 +114,7 @@ def main(folder: Path) -> None:
         bitcoin_market(Path(work)) as venue,
         Browser(Path(work, "profile")) as browser,
     ):
+        trade_other_markets(venue)
         for step in range(100):
             price = f"{67_000 + 1.6 * math.sin(step / 11) + 0.5 * math.sin(step * 2.3):.2f}"
             quantity = f"0.{(step + 1) * 7_654_321 % 10**8:08}"
@@ -119,6 +136,15 @@ def main(folder: Path) -> None:
         take_screenshots(browser, folder, "-halt")
         browser.click("#cancel-all")
         browser.screenshot(folder / "phone-cancel-all.png")
+        browser.click("#confirm .main")
+        browser.click("#to-history")
+        browser.until("document.querySelector('#history td') !== null")
+        take_screenshots(browser, folder, "-history")
+        browser.replace_page()
+        open_page(browser, venue, "admin")
+        browser.click("#to-venue")
+        browser.until("document.querySelector('#halted').innerText")
+        take_screenshots(browser, folder, "-venue")
 
 
 if __name__ == "__main__":

@@ -4,17 +4,22 @@ import shutil
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlencode
 
 import pytest
 from websockets.exceptions import ConnectionClosed
 
+from seriatim.client import administer
+from seriatim.engine import AmendInstrument, BustTrade, Instrument
 from seriatim.gateways.http.session_loader import RESUMABLE_EVENTS
 from tests.bus.bus_help import run_command, wait_for
 from tests.gateways.browser import CHROMIUM, Browser
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, Response, http_venue
+from tests.gateways.test_fix_history import TRUNCATING, age_history
 from tests.gateways.test_http_page import log_in
 from tests.gateways.test_http_stream import receive, stream
 
@@ -37,6 +42,13 @@ def trade(web: HttpClient, who: str = "alice", key: str = "") -> dict[str, Any]:
     assert web.order("sell", 1, "50.00", who="bob").status == 201
     assert web.order("buy", 1, "50.00", who=who, headers={"Idempotency-Key": key} if key else {}).status == 201
     return get(web, "/executions", who).body[-1]
+
+
+def history(web: HttpClient, kind: str, who: str = "alice", **query: Any) -> list[dict[str, Any]]:
+    """Return the entries of all pages."""
+    page = get(web, f"/history/{kind}?{urlencode(query)}", who).body
+    assert not page["truncated"]
+    return page[kind] + (history(web, kind, who, **{**query, "page": page["next_page"]}) if page["next_page"] else [])
 
 
 def account(web: HttpClient, who: str = "alice") -> list[Any]:
@@ -73,6 +85,7 @@ def test_a_client_that_is_ahead_of_a_restore_is_refused_and_can_continue(venue: 
         receive(client)
         with lost_in_a_restore(venue, tmp_path / "copy"):
             lost = trade(web, key="lost")
+            lost_page = get(web, "/history/orders?limit=1").body["next_page"]
             deployment.define(2, "ELM")
             assert web.order("buy", 1, "1.00", instrument="ELM").status == 201
         with pytest.raises(ConnectionClosed, match="1013"):
@@ -87,6 +100,8 @@ def test_a_client_that_is_ahead_of_a_restore_is_refused_and_can_continue(venue: 
     assert get(web, f"/orders/{again['order_id']}").body["client_order_id"] == "lost"
     assert get(web, f"/orders/{lost['order_id']}").status == 404
     assert get(web, "/outcomes/1").body["error"] == "history_changed"
+    assert get(web, f"/history/orders?page={lost_page}").body["error"] == "history_changed"
+    assert history(web, "executions") == [again, kept]
     later = trade(web, "few")  # this session has lost nothing, and was resumed
     for is_replayed in (False, True):
         if is_replayed:
@@ -188,3 +203,61 @@ def test_a_logon_starts_at_a_checkpoint(venue: Venue):
     assert web.request("POST", "/orders", resting, headers=key).body == entered
     assert web.order("buy", 1, "50.00", headers={"Idempotency-Key": "ended"}).body["error"] == "done_before"
     assert web.request("DELETE", f"/orders/{entered['id']}").body["average_price"] == "20.00"
+
+    assert history(web, "executions", sort="oldest", limit=60) == executions
+    assert history(web, "executions", limit=60) == executions[::-1]
+    [ended] = history(web, "orders", client_order_id="ended", until=executions[-1]["time"])
+    assert (ended["id"], ended["status"], ended["end_time"]) == (first["order_id"], "filled", first["time"])
+    newest = get(web, "/history/orders?limit=1000").body["orders"]
+    assert newest[0] == get(web, f"/orders/{entered['id']}").body
+    since = newest[1]["end_time"]
+    recent = history(web, "orders", since=since, limit=1_000)
+    assert recent[:1_000] == [order for order in newest if order["end_time"] >= since]
+    assert history(web, "orders", since=since, limit=1_000, sort="oldest") == recent[::-1]
+
+
+@pytest.mark.parametrize("query", ["limit=0", "page=1", "since=2026-12-24T10:00:00", "since=5", "symbol=OAK"])
+def test_an_invalid_search_is_refused(venue: Venue, query: str):
+    assert get(venue[1], f"/history/orders?{query}").status == 422
+
+
+def test_profit_and_history_continue_through_a_bust_and_an_amendment(venue: Venue):
+    def position_after(symbol: str, side: str, quantity: int, price: str) -> str:
+        other_side = "buy" if side == "sell" else "sell"
+        wait_for(lambda: web.order(other_side, quantity, price, instrument=symbol, who="bob").status == 201)
+        wait_for(lambda: web.order(side, quantity, price, instrument=symbol, who="few").status == 201)
+        return " ".join(get(web, "/positions", "few").body[-1].values())
+
+    deployment, web = venue
+    deployment.define(10, "BOX")
+    assert position_after("BOX", "buy", 2, "10.00") == "BOX 2 10.00 20.00 0.00"
+    assert position_after("BOX", "buy", 1, "11.00") == "BOX 3 10.33333333 31.00 0.00"
+    assert position_after("BOX", "sell", 5, "12.00") == "BOX -2 12.00 -24.00 5.00"
+    with deployment.node.client() as operator:
+        administer(operator, BustTrade(history(web, "executions", "few")[1]["trade_id"]))
+        administer(operator, AmendInstrument(10, Instrument(11, "BAY", Decimal("0.005"), Decimal("0.5"))))
+    assert position_after("BAY", "buy", 3, "10.005") == "BAY 0.0 0.000 9.985"  # 60 - 20 - 30.015
+    found = history(web, "executions", "few", instrument="BAY", side="buy", since="2020-01-01T00:00:00 01:00")
+    assert [each["price"] for each in found] == ["10.005", "11.00", "11.00", "10.00"]
+    assert [each["busted"] for each in found] == [False, True, False, False]
+    assert get(web, "/history/orders?instrument=NONE").status == 404
+
+
+def test_a_search_reports_that_older_history_is_deleted(venue: Venue):
+    deployment, web = venue
+    trade(web, "few")
+    deployment.recorder.stop()
+    deployment.recorder.command += TRUNCATING
+    deployment.recorder.start()
+    wait_for(age_history(deployment), 120)
+    kept = trade(web, "few")
+    for sort in ("newest", "oldest"):
+        path, found, is_truncated = f"/history/executions?sort={sort}", [], False
+        page = get(web, path, "few").body
+        while True:
+            found, is_truncated = found + page["executions"], is_truncated or page["truncated"]
+            if not page["next_page"]:
+                break
+            page = get(web, f"{path}&page={page['next_page']}", "few").body
+        assert (found, is_truncated) == ([kept], True)
+        assert history(web, "executions", "few", sort=sort, since=kept["time"]) == [kept]

@@ -69,7 +69,8 @@ def test_each_key_has_its_own_orders_executions_and_positions(web: HttpClient):
     web.order("sell", 3, "99.00", who="bob")
     (execution,) = web.request("GET", f"/executions?after={number}").body
     assert [execution[name] for name in ("side", "price", "quantity")] == ["buy", "99.00", "3"]
-    assert web.request("GET", "/positions").body == [{"instrument": "OAK", "quantity": str(before.get("OAK", 0) + 3)}]
+    [position] = web.request("GET", "/positions").body
+    assert (position["instrument"], position["quantity"]) == ("OAK", str(before.get("OAK", 0) + 3))
 
 
 def test_a_retry_with_a_key_is_executed_once_and_gets_the_original_response(web: HttpClient):

@@ -44,7 +44,7 @@ def browser(shared_browser: Browser) -> Iterator[Browser]:
 
 @pytest.fixture(scope="module")
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
-    """A venue whose only instrument is OAK."""
+    """A venue whose first instrument is OAK."""
     with market(tmp_path_factory.mktemp("venue")) as venue:
         wait_for(lambda: venue.web.request("GET", "/instruments/OAK/book").status == 200)
         yield venue
@@ -204,6 +204,52 @@ def test_at_any_width_trades_are_not_clipped_and_panels_fill_the_page(browser: B
             total_area, *parts = (box["width"] * box["height"] for box in boxes("#trading, #trading > section"))
             assert sum(parts) > 0.98 * total_area, (who, width)
         browser.run("sessionStorage.clear()")
+
+
+def await_text(browser: Browser, selector: str, text: str) -> None:
+    browser.until(f"document.querySelector({selector!r}).innerText.replace(/\\s+/g, ' ').includes({text!r})")
+
+
+def test_the_page_shows_markets_profit_and_history(browser: Browser, venue: MarketVenue):
+    venue.deployment.define(2, "YEW")
+    for side, other_side, quantity, price in (("buy", "sell", 5, "10.00"), ("sell", "buy", 2, "9.50")):
+        venue.web.order(side, quantity, price, instrument="YEW", client_order_id="<b>mine</b>")
+        venue.web.order(other_side, quantity, price, instrument="YEW", who="bob")
+    missed = {"instrument": "YEW", "side": "buy", "quantity": 1, "price": 1, "time_in_force": "ioc"}
+    venue.web.request("POST", "/orders", [missed] * 100)
+    log_in(browser, venue.web.port, KEYS["alice"])
+    await_text(browser, "#positions", "YEW 3 10.00 −1.50 −1.00")
+    browser.write("#markets input", "ye")
+    await_text(browser, "#markets", "Day YEW 9.50 −5.00 %")
+    browser.click("#markets button")
+    await_text(browser, "#last", "9.50")
+    browser.click("#to-history")
+    browser.click("#older")
+    await_text(browser, "#history", "YEW Sell 9.50 2 2 9.50 filled")
+    browser.run(
+        "(({ kind }) => (kind.value = 'executions', kind.form.onchange()))(document.querySelector('#history form'))"
+    )
+    await_text(browser, "#history", "YEW Buy 10.00 5 maker")
+    await_text(browser, "#history", "<b>mine</b>")
+
+
+def test_the_operator_halts_resumes_disables_and_enables(browser: Browser, venue: MarketVenue):
+    venue.web.request("GET", "/orders", who="bob")
+    log_in(browser, venue.web.port, KEYS["admin"])
+    browser.click("#to-venue")
+    browser.write("#halt input", "OAK")
+    browser.write("#access input", "bob")
+    browser.run("document.querySelector('#access select').value = 'key'")
+    for action, text, status in (
+        ("halt", "Halted: OAK", 409),
+        ("resume", "Resumed OAK", 201),
+        ("disable", "Disabled the owner of key bob", 403),
+        ("enable", "Enabled", 201),
+    ):
+        browser.click(f"#controls [value={action}]")
+        browser.click("#confirm-control .main")
+        await_text(browser, "#controls", text)
+        wait_for(lambda status=status: venue.web.order("buy", 1, "1.00", who="bob").status == status)
 
 
 def headers_of(web: HttpClient, path: str) -> Message:

@@ -106,7 +106,12 @@ def running_exchange(folder: Path, *keys: str, node_options: tuple[str, ...] = (
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Exchange]:
     """The keys `alice` and `bob` have no user. The key `firm` has, and the test client `viewer` holds it."""
-    keys = key("alice", "alice"), key("bob", "bob"), key("firm", "viewer", "firm")
+    keys = (
+        key("alice", "alice"),
+        key("bob", "bob"),
+        key("firm", "viewer", "firm"),
+        key("admin", "admin", "firm") + 'scopes = ["administer"]\n',
+    )
     with running_exchange(tmp_path_factory.mktemp("venue"), *keys) as exchange:
         yield exchange
 
@@ -118,6 +123,11 @@ def exchange(shared: Exchange) -> Iterator[Exchange]:
     for user in ("firm", "gateway"):
         shared.do(SetUserStatus(UserAction.KILL, user))
         shared.do(SetUserStatus(UserAction.ENABLE, user))
+
+
+def test_an_http_key_cannot_administer_without_the_role(exchange: Exchange):
+    assert exchange.web.request("POST", "/admin/halt", {"all": True}, who="admin").status == 409
+    assert exchange.web.order("buy", 1, "1.00").status == 201
 
 
 def fix_status(client: FixClient, fields: dict[int, object]) -> str:

@@ -3,6 +3,7 @@
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
+from fractions import Fraction
 from typing import Any, Self
 
 from seriatim.engine import NO_PRICE, EventKind, Side
@@ -43,19 +44,24 @@ class Checkpoint:
     executions: list[tuple[Any, ...]] = field(default_factory=list)
     last_evicted: int = 0
     gateway: bytes = b""
+    costs: dict[int, tuple[int, ...]] = field(default_factory=dict)
+    """By instrument: lots, cost and net payment."""
 
     @classmethod
     def decode(cls, data: bytes) -> Self:
         fields = Fields(data)
-        assert fields.read("u") == (1,)
+        [version] = fields.read("u")
         last_event, seq, time_ns, epoch, is_partial, last_cl_ord_id = fields.read("uusuuu")
         orders = dict(fields.live_order() for _ in fields.items())
         positions = {fields.read("uu"): fields.read("s")[0] for _ in fields.items()}
         executions = [fields.read("uusuuuussuub") for _ in fields.items()]
         last_evicted, gateway = fields.read("ub")
-        assert fields.offset == len(data)
+        costs = {fields.read("u")[0]: fields.read("sss") for _ in fields.items()} if version == 2 else {}
+        assert (version, fields.offset) == (2 if costs else 1, len(data))
         stamp = seq, time_ns, epoch
-        return cls(last_event, stamp, is_partial, last_cl_ord_id, orders, positions, executions, last_evicted, gateway)
+        return cls(
+            last_event, stamp, is_partial, last_cl_ord_id, orders, positions, executions, last_evicted, gateway, costs
+        )
 
 
 class Fields:
@@ -122,6 +128,15 @@ def _add_execution(state: Checkpoint, event: dict[str, int], account: int) -> No
     is_bust, order = event["kind"] == EventKind.TRADE_BUSTED, state.orders.get(event["order_id"])
     key, sign = (account, event["instrument"]), (1 if event["side"] == Side.BUY else -1) * (-1 if is_bust else 1)
     state.positions[key] = state.positions.get(key, 0) + sign * event["quantity"]
+    held, cost, paid = state.costs.get(event["instrument"], (0, 0, 0))
+    lots, price = sign * event["quantity"], event["price"]
+    if held * lots >= 0:
+        cost += lots * price * 10**6
+    elif abs(lots) > abs(held):
+        cost = (held + lots) * price * 10**6
+    else:
+        cost += int(Fraction(cost * lots, held))
+    state.costs[event["instrument"]] = held + lots, cost, paid + lots * price
     names = "time_ns", "order_id", "orig_cl_ord_id", "instrument", "side", "price", "quantity", "liquidity"
     trade = (event[name] for name in names)
     state.executions.append((state.last_event, state.stamp[2], *trade, is_bust, order.fields if order else b""))

@@ -1,7 +1,8 @@
 // The user's orders, executions and positions, from the gateway's private stream.
 
+import { multiply, rounded, subtract } from "./decimal.js";
 import { cells, requestRedraw, find, make, Rows, write } from "./dom.js";
-import { grouped, timeOf } from "./format.js";
+import { decimalPlaces, grouped, sideOf, timeOf } from "./format.js";
 import { Stream } from "./gateway.js";
 import { conditions, IN_FORCE } from "./terms.js";
 
@@ -55,14 +56,14 @@ export class Account {
       else this.orders.delete(order.id);
     }
     if (executions.length) this.executions = [...executions.toReversed(), ...this.executions].slice(0, EXECUTIONS_MAX);
-    if (executions.length || !this.hasSnapshot) this.#loadPositions();
+    if (executions.length || !this.hasSnapshot) this.loadPositions();
     this.hasSnapshot = true;
     this.isStale = false;
     this.cursor = cursor;
     this.views.forEach(requestRedraw);
   }
 
-  #loadPositions() {
+  loadPositions() {
     this.positionsTimer ||= setTimeout(
       async () => {
         this.positionsTimer = 0;
@@ -70,7 +71,7 @@ export class Account {
           this.positions = await this.gateway.get("positions");
         } catch ({ status }) {
           if (status === GONE) this.positions = null;
-          else this.#loadPositions();
+          else this.loadPositions();
         }
         this.views.forEach(requestRedraw);
       },
@@ -85,8 +86,6 @@ export class Account {
     return bySide;
   }
 }
-
-const sideOf = ({ side }) => (side === "buy" ? "Buy" : "Sell");
 
 /** The panel with live orders. `actions` has the handlers of their buttons. */
 export class Orders {
@@ -143,7 +142,8 @@ export class Orders {
 
 /** The panels with executions and positions. */
 export class Holdings {
-  constructor(account) {
+  constructor(account, tickers) {
+    this.tickers = tickers;
     this.account = account;
     this.executions = new Rows(
       find("#executions tbody"),
@@ -164,16 +164,30 @@ export class Holdings {
     );
     this.positions = new Rows(
       find("#positions tbody"),
-      (position) => position.instrument,
-      (row, { instrument, quantity }) => cells(row, [instrument, ""], [grouped(quantity), "numeric"]),
+      (position) => position.index, // a delisted instrument may share its symbol with a later one
+      (row, position) => this.#fillPosition(row, position),
     );
+  }
+
+  #fillPosition(row, { instrument, quantity, cost, average_price: average, realized_profit: realized, isLatest }) {
+    const last = isLatest && this.tickers.bySymbol.get(instrument)?.last;
+    const unrealized = last && average && subtract(multiply(quantity, last), cost);
+    const digits = Math.max(decimalPlaces(last || average || realized || ""), 2);
+    const amounts = [average, unrealized, realized].map((value) => (value ? grouped(rounded(value, digits)) : "–"));
+    cells(row, [instrument, ""], ...[grouped(quantity), ...amounts].map((text) => [text, "numeric"]));
+    [unrealized, realized].forEach((profit, index) => {
+      row.cells[3 + index].className = `numeric ${profit > 0 ? "gain" : profit < 0 ? "loss" : ""}`;
+    });
   }
 
   draw() {
     const { executions, positions } = this.account;
     find("#restored").hidden = !this.account.wasRestored;
     this.executions.show(executions);
-    this.positions.show(positions ?? []);
+    const latest = new Map(positions?.map(({ instrument }, index) => [instrument, index]));
+    this.positions.show(
+      positions?.map((each, index) => ({ ...each, index, isLatest: latest.get(each.instrument) === index })) ?? [],
+    );
     find("#executions .empty").hidden = executions.length > 0;
     find("#positions .empty").hidden = positions?.length > 0;
     write(find("#positions .empty"), positions ? "None" : "Unknown");

@@ -52,3 +52,9 @@ export function trimmed(text, scale) {
   const kept = fraction.replace(/0+$/, "").padEnd(scale, "0");
   return kept ? `${whole}.${kept}` : whole;
 }
+
+/** Rounds to `digits` decimal places, half away from zero. */
+export function rounded(text, digits) {
+  const [units, step] = aligned(text, format(1n, digits));
+  return format((2n * units + (units < 0n ? -step : step)) / (2n * step), digits);
+}

@@ -53,3 +53,12 @@ export const humanized = (name) =>
     .replaceAll("_", " ")
     .replace(/\B[A-Z]/g, " $&")
     .toLowerCase();
+
+export const sideOf = ({ side }) => (side === "buy" ? "Buy" : "Sell");
+
+/** Formats the change from the day's first price to its last, in percent; "" before the first trade. */
+export function moveOf({ open, last }) {
+  if (!Number(open) || !last) return "";
+  const move = (100 * (last - open)) / open;
+  return `${move < 0 ? "−" : "+"}${Math.abs(move).toFixed(2)} %`;
+}

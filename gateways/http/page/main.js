@@ -4,10 +4,13 @@ import { Account, Holdings, Orders } from "./account.js";
 import { Book } from "./book.js";
 import { Changes } from "./changes.js";
 import { Chart } from "./chart.js";
-import { find, ignoreRepeats, make, write } from "./dom.js";
+import { Controls } from "./controls.js";
+import { find, ignoreRepeats, make, requestRedraw, write } from "./dom.js";
 import { sentence } from "./format.js";
 import { Gateway, pause } from "./gateway.js";
+import { History } from "./history.js";
 import { Market } from "./market.js";
+import { Markets, Tickers } from "./markets.js";
 import { Ticket } from "./ticket.js";
 import { Headline, Trades } from "./trades.js";
 import { OperatorView } from "./operator.js";
@@ -17,7 +20,7 @@ const STORED_SYMBOL = "instrument";
 const POLL_MS = 2_000;
 const INSTRUMENTS_POLL_MS = 10_000;
 const TIMEOUT_MS = 5_000;
-const VIEWS = ["trading", "venue"];
+const VIEWS = ["trading", "history", "venue"];
 
 /** Polls and shows the connection status for as long as the page is open. */
 async function pollStatus() {
@@ -42,45 +45,55 @@ async function instruments(gateway) {
   }
 }
 
-/** Inserts new instruments into the selector in symbol order, keeping the existing options. */
-function addOptions(selector, listed) {
-  listed.forEach((instrument, index) => {
-    if (selector.options[index]?.value === instrument.symbol) return;
-    selector.add(Object.assign(make("option", "", instrument.symbol), { instrument }), index);
-  });
+/** Fills the selector. If the selected instrument is gone or has new terms, the panels start over. */
+function setOptions(selector, listed) {
+  const previous = JSON.stringify(selector.selectedOptions[0]?.instrument);
+  const option = (instrument) =>
+    Object.assign(make("option", "", instrument.symbol), { instrument, value: instrument.symbol });
+  selector.replaceChildren(...listed.map(option));
+  find("#symbols").replaceChildren(...listed.map(option));
+  const selected = listed.find(({ symbol }) => symbol === sessionStorage.getItem(STORED_SYMBOL)) ?? listed[0];
+  selector.value = selected.symbol;
+  if (JSON.stringify(selected) !== previous) selector.onchange();
 }
 
-/** Polls for newly listed instruments for as long as the page is open. */
-async function pollInstruments(gateway, selector) {
-  for (;;) {
+/** Calls `onChange` with the instruments now, and whenever they have changed. */
+async function pollInstruments(gateway, listed, onChange) {
+  let known = "";
+  for (let current = listed; ; current = await instruments(gateway)) {
+    if (JSON.stringify(current) !== known) onChange(current);
+    known = JSON.stringify(current);
     await pause(INSTRUMENTS_POLL_MS);
-    addOptions(selector, await gateway.get("instruments").catch(() => []));
   }
 }
 
 /** Creates and connects the trading panels. */
-function createPanels(gateway, listed) {
+function createPanels(gateway, tickers, listed) {
   const market = new Market(gateway);
   const account = new Account(gateway, () => location.reload());
   const ticket = new Ticket(gateway, market);
   const chart = new Chart(market);
   const book = new Book(market, account, (price) => ticket.choose(price));
   market.views.push(new Headline(market), book, chart, new Trades(market), ticket);
-  account.views.push(new Orders(account, new Changes(gateway, account)), new Holdings(account), book);
+  const holdings = new Holdings(account, tickers);
+  account.views.push(new Orders(account, new Changes(gateway, account)), holdings, book);
   const selector = find("#instrument");
-  addOptions(selector, listed);
-  selector.value = listed.some(({ symbol }) => symbol === sessionStorage.getItem(STORED_SYMBOL))
-    ? sessionStorage.getItem(STORED_SYMBOL)
-    : listed[0].symbol;
+  const markets = new Markets(tickers, selector);
+  tickers.views.push(markets, holdings);
   selector.onchange = () => {
     sessionStorage.setItem(STORED_SYMBOL, selector.value);
     market.follow(selector.selectedOptions[0].instrument);
     chart.clear();
     book.clear();
     ticket.clear();
+    requestRedraw(markets);
   };
-  selector.onchange();
-  pollInstruments(gateway, selector);
+  pollInstruments(gateway, listed, (current) => {
+    setOptions(selector, current);
+    account.loadPositions();
+    requestRedraw(markets);
+  });
+  new History(gateway);
 }
 
 /** Logs in with an API key. Throws a Problem if the gateway refuses it. */
@@ -92,9 +105,12 @@ async function logIn(key) {
   find("#app").hidden = false;
   find("#entry").hidden = !scopes.includes("trade");
   find("#to-venue").hidden = !scopes.includes("operate");
+  find("#to-history").hidden = !scopes.includes("read");
   pollStatus();
+  const tickers = new Tickers(gateway);
+  if (scopes.includes("administer")) tickers.views.push(new Controls(gateway, tickers));
   if (scopes.includes("operate")) new OperatorView(gateway);
-  if (scopes.includes("read")) createPanels(gateway, await instruments(gateway));
+  if (scopes.includes("read")) createPanels(gateway, tickers, await instruments(gateway));
   else location.hash = "#/venue";
 }
 

@@ -67,6 +67,8 @@ export class Market {
       address: () => stream,
       greeting: () => ({ key: this.gateway.key, ...this.#subscription() }),
       onMessage: (message) => this.#onMessage(message),
+      // The symbol was renamed or delisted, so the next `follow` needs a new stream.
+      refused: () => Object.assign(this, { stream: null, opening: null }),
       // A book and a phase that are not updated any more must not look current.
       closed: () => this.#onMessage({ instrument: this.instrument.symbol, whole: true, phase: "unknown" }),
     });

@@ -35,9 +35,8 @@ export class OperatorView {
   constructor(gateway) {
     this.gateway = gateway;
     this.samples = [];
-    const charts = make("div", "charts");
-    const tables = make("div", "tables");
-    find("#venue").append(charts, tables);
+    const charts = find("#venue .charts");
+    const tables = find("#venue .tables");
     const rateOf = (name) => (sample) => sample.per_second[name];
     const latency = (percentile) => (sample) => sample.latency_us.all?.[percentile] ?? 0;
     this.charts = [

@@ -1,7 +1,7 @@
 // The public trades, newest first, and the statistics in the page header.
 
 import { cells, find, make, Rows, write } from "./dom.js";
-import { grouped, timeOf, humanized } from "./format.js";
+import { grouped, timeOf, humanized, moveOf } from "./format.js";
 
 const STATISTICS = { high: "High", low: "Low", volume: "Volume" };
 const NOTICES = {
@@ -53,10 +53,9 @@ export class Headline {
 
   draw() {
     const { statistics, phase, instrument } = this.market;
-    const { open, last } = statistics;
+    const { last } = statistics;
     write(find("#last"), last ? grouped(last) : "–");
-    const move = open && last ? (100 * (last - open)) / open : 0;
-    write(find("#move"), open && last ? `${move < 0 ? "−" : "+"}${Math.abs(move).toFixed(2)} %` : "");
+    write(find("#move"), moveOf(statistics));
     for (const [name, value] of this.values) write(value, statistics[name] ? grouped(statistics[name]) : "–");
     write(find("#phase"), humanized(phase));
     write(find("#notice"), phase in NOTICES ? `${instrument.symbol}: ${NOTICES[phase]}` : "");

@@ -1,5 +1,6 @@
 """Market data routes: those under /instruments, and the address of the WebSocket."""
 
+from functools import partial
 from typing import Annotated
 
 from fastapi import APIRouter, Query, Request, Response
@@ -9,9 +10,11 @@ from seriatim.gateways.http.addresses import is_proxied, websocket_base
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.market_data import MarketDataServer, MarketQuery
+from seriatim.gateways.http.public import PublicRequests
 from seriatim.gateways.http.relay import RELAY_PATH
-from seriatim.gateways.http.responses import JSON, documented
+from seriatim.gateways.http.responses import JSON, JsonResponse, documented
 from seriatim.gateways.http.settings import HttpConfig
+from seriatim.gateways.http.venue_link import VenueLink
 
 WILDCARD_HOSTS = {"0.0.0.0", "::"}
 Depth = Annotated[int, Query(ge=1, le=schema.DEPTH_MAX, description="price levels per side")]
@@ -22,20 +25,37 @@ Interval = Annotated[schema.Interval, Query(description="bar length, in seconds"
 class MarketRoutes:
     """The market data request handlers."""
 
-    def __init__(self, auth: Authenticator, market_data: MarketDataServer, config: HttpConfig) -> None:
+    def __init__(
+        self, auth: Authenticator, market_data: MarketDataServer, config: HttpConfig, venue: VenueLink
+    ) -> None:
         self._auth, self._market_data, self._config = auth, market_data, config
         self.router = router = APIRouter(tags=["market data"])
-        problems = (404,)
-        router.get("/market", **documented(schema.Market))(self.market)
+        self._venue, self._public = venue, config.public and PublicRequests(config.public)
+        problems, described = (404,), partial(documented, is_public=config.public is not None)
+        router.get("/instruments", **described(list[schema.Instrument]))(self.instruments)
+        router.get("/tickers", **described(list[schema.Ticker]))(self.tickers)
+        router.get("/market", **described(schema.Market))(self.market)
         instrument_path = "/instruments/{symbol:path}"
-        router.get(f"{instrument_path}/book", **documented(schema.Book, problems=problems))(self.book)
-        router.get(f"{instrument_path}/trades", **documented(list[schema.Trade], problems=problems))(self.trades)
-        router.get(f"{instrument_path}/bars", **documented(schema.Bars, problems=problems))(self.bars)
-        router.get(f"{instrument_path}/statistics", **documented(schema.Statistics, problems=problems))(self.statistics)
+        router.get(f"{instrument_path}/book", **described(schema.Book, problems=problems))(self.book)
+        router.get(f"{instrument_path}/trades", **described(list[schema.Trade], problems=problems))(self.trades)
+        router.get(f"{instrument_path}/bars", **described(schema.Bars, problems=problems))(self.bars)
+        router.get(f"{instrument_path}/statistics", **described(schema.Statistics, problems=problems))(self.statistics)
+
+    async def instruments(self, request: Request) -> Response:
+        """List the venue's instruments."""
+        self._authorize(request, Scope.READ)
+        listed = await self._venue.all_instruments()
+        sizes = [(listing.symbol, f"{listing.tick_size:f}", f"{listing.lot_size:f}") for listing in listed]
+        return JsonResponse([{"symbol": symbol, "tick_size": tick, "lot_size": lot} for symbol, tick, lot in sizes])
+
+    async def tickers(self, request: Request) -> Response:
+        """List the phase, the best prices and the day's statistics of every instrument."""
+        self._authorize(request, None)
+        return JsonResponse(await self._market_data.query("", lambda gateway, _: gateway.tickers()))
 
     async def market(self, request: Request) -> schema.Market:
         """Get the address of the WebSocket that streams books, trades and statistics."""
-        self._auth.authorize(request, Scope.READ)
+        self._authorize(request, Scope.READ)
         return schema.Market(stream=self.address(request))
 
     def address(self, request: Request) -> str | None:
@@ -76,5 +96,11 @@ class MarketRoutes:
     async def _respond(
         self, request: Request, symbol: str, query: MarketQuery, *, needs_history: bool = False
     ) -> Response:
-        self._auth.authorize(request, Scope.READ)
+        self._authorize(request, Scope.READ)
         return Response(await self._market_data.query(symbol, query, needs_history=needs_history), media_type=JSON)
+
+    def _authorize(self, request: Request, scope: Scope | None) -> None:
+        if self._public is None or "authorization" in request.headers:
+            self._auth.authorize(request, scope)
+        else:
+            self._public.take(request)

@@ -1,25 +1,17 @@
 """The private WebSocket for a client's orders and executions: a snapshot, then updates."""
 
-import asyncio
-import json
-from contextlib import suppress
+from fastapi import APIRouter, WebSocket
 
-from fastapi import APIRouter, WebSocket, WebSocketDisconnect
-
-from seriatim.errors import SeriatimError
 from seriatim.gateways.http import resume
-from seriatim.gateways.http.auth import Authenticator, KeyHolder
-from seriatim.gateways.http.errors import HttpError
+from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.keys import Scope
+from seriatim.gateways.http.routes.private_socket import accepted_socket, authorize, serve
 from seriatim.gateways.http.trading_session import TradingSession
 from seriatim.gateways.http.venue_link import VenueLink
 
-KEY_TIMEOUT_S = 10.0
 PARAMETERS = "after", "cursor"
 EMPTY_UPDATE = b'"orders":[],"executions":[]}'
 """The end of an update without content."""
-POLICY_VIOLATION, TRY_AGAIN_LATER = 1008, 1013
-"""WebSocket close codes."""
 
 
 class StreamRoutes:
@@ -32,47 +24,12 @@ class StreamRoutes:
 
     async def stream(self, socket: WebSocket, after: int | None = None, cursor: str | None = None) -> None:
         """Stream updates until either side closes the connection."""
-        await socket.accept()
-        if unknown_parameters := set(socket.query_params) - set(PARAMETERS):
-            await socket.close(POLICY_VIOLATION, f"invalid_request: unknown parameter {min(unknown_parameters)[:80]!r}")
-            return
-        for name in PARAMETERS:
-            if len(set(socket.query_params.getlist(name))) > 1:
-                await socket.close(POLICY_VIOLATION, f"invalid_request: {name!r} takes one value")
-                return
-        try:
-            caller = await self._authorize(socket)
+        async with accepted_socket(socket):
+            caller = await authorize(socket, self._auth, Scope.READ, *PARAMETERS)
             start = resume.point_of(after or 0, cursor or "")
             trader = await resume.trader_at(self._venue, caller.owner, start, socket)
-        except HttpError as error:
-            code = TRY_AGAIN_LATER if error.retry_after_s else POLICY_VIOLATION
-            await socket.close(code, error.code)
-            return
-        except (WebSocketDisconnect, TimeoutError, ValueError, KeyError, TypeError):
-            await _close(socket, POLICY_VIOLATION, "no_key")
-            return
-        sender = asyncio.create_task(self._serve(socket, trader, start if socket.query_params else None))
-        try:
-            while (await socket.receive())["type"] != "websocket.disconnect":
-                pass  # messages from the client are ignored
-        finally:
-            sender.cancel()
-
-    async def _authorize(self, socket: WebSocket) -> KeyHolder:
-        """Authorize by header, or by the first message, because a browser cannot set WebSocket headers."""
-        if "authorization" in socket.headers:
-            return self._auth.authorize(socket, Scope.READ)
-        first_message = json.loads(await asyncio.wait_for(socket.receive_text(), KEY_TIMEOUT_S))
-        caller = self._auth.authorize_key(str(first_message["key"]), Scope.READ)
-        if len(first_message) > 1:
-            raise HttpError(422, "invalid_request", "the first message must contain only the key")
-        return caller
-
-    async def _serve(self, socket: WebSocket, trader: TradingSession, start: resume.Point | None) -> None:
-        """Send updates for as long as there is no gap in them, and then ask the client to reconnect."""
-        with suppress(SeriatimError):  # no recorder has supplied an instrument
-            await self._send_updates(socket, trader, start)
-        await _close(socket, TRY_AGAIN_LATER, "come_again")
+            updates = self._send_updates(socket, trader, None if after is None and cursor is None else start)
+            await serve(socket, caller, trader, updates, _ignore_messages(socket))
 
     async def _send_updates(self, socket: WebSocket, trader: TradingSession, start: resume.Point | None) -> None:
         """Send a snapshot, then updates. Order updates are conflated for a slow client; executions never are. Returns
@@ -94,9 +51,6 @@ class StreamRoutes:
                 await socket.send_text(message.decode())
 
 
-async def _close(socket: WebSocket, code: int, reason: str) -> None:
-    """Close a WebSocket that may be closed already."""
-    try:
-        await socket.close(code, reason)
-    except (RuntimeError, WebSocketDisconnect):
-        return
+async def _ignore_messages(socket: WebSocket) -> None:
+    while (await socket.receive())["type"] != "websocket.disconnect":
+        pass

@@ -1,4 +1,4 @@
-"""Trading routes: orders, executions, positions, outcomes and instruments.
+"""Trading routes: orders, executions, positions and outcomes.
 
 The native core parses the bodies (`src/trading/body.rs`); `schema.py` only describes them for OpenAPI.
 """
@@ -10,14 +10,15 @@ from fastapi import APIRouter, Path, Query, Request, Response
 from pydantic import Field
 
 from seriatim._common.log import Log
-from seriatim.engine import Instrument, MassCancel
+from seriatim.engine import MassCancel
 from seriatim.gateways.http import idempotency, resume, schema
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.errors import HttpError
-from seriatim.gateways.http.idempotency import Result, accepted, key_of, reject_reason
+from seriatim.gateways.http.idempotency import key_of
 from seriatim.gateways.http.keys import Scope
-from seriatim.gateways.http.native_orders import NUMBER_MAX, OrderHeaders, Received
+from seriatim.gateways.http.native_orders import NUMBER_MAX, OrderHeaders, Received, Result, accepted, reject_reason
+from seriatim.gateways.http.positions import positions_of
 from seriatim.gateways.http.responses import JsonResponse, documented, error_response, to_json
 from seriatim.gateways.http.trading_session import TradingSession
 from seriatim.gateways.http.venue_link import VenueLink
@@ -55,7 +56,6 @@ class TradingRoutes:
         router.delete(order_path, **documented(schema.Order, problems=(404, 409, 504), key=True))(self.cancel_order)
         change = documented(schema.Order, body=schema.Change, problems=(404, 408, 409, 413, 504), key=True)
         router.patch(order_path, **change)(self.change_order)
-        router.get("/instruments", **documented(list[schema.Instrument]))(self.instruments)
         router.get("/executions", **documented(list[schema.Execution], problems=(409, 410)))(self.executions)
         settled = documented(schema.Settled, problems=(404, 409, 410, 504))
         router.get("/outcomes/{number}", **settled)(self.settle)
@@ -134,18 +134,11 @@ class TradingRoutes:
         """Cancel all your orders, or those in one instrument. No rate limit applies."""
         trader = await self._venue.trader(self._auth.authorize_cancel(request).owner, request)
         key = key_of(idempotency_key(request))
-        instrument_id = None if instrument is None else (await self._instrument(instrument)).id
+        instrument_id = None if instrument is None else (await self._venue.instrument(instrument)).id
         result = await idempotency.change(
             trader, MassCancel(instrument=instrument_id), key, f"DELETE all {instrument_id}", is_cancel=True
         )
         return JsonResponse({"orders": result.cancelled})
-
-    async def instruments(self, request: Request) -> Response:
-        """List the venue's instruments."""
-        self._auth.authorize(request, Scope.READ)
-        listed = await self._venue.all_instruments()
-        sizes = [(listing.symbol, f"{listing.tick_size:f}", f"{listing.lot_size:f}") for listing in listed]
-        return JsonResponse([{"symbol": symbol, "tick_size": tick, "lot_size": lot} for symbol, tick, lot in sizes])
 
     async def executions(self, request: Request, after: int = 0, cursor: CursorText = "") -> Response:
         """List your executions, from the last 10,000: those after the one with this `cursor`, or with the number
@@ -157,7 +150,7 @@ class TradingRoutes:
         if text := await self._venue.with_instruments(lambda: trader.orders.executions(start)):
             return JsonResponse(text)
         raise HttpError(
-            410, "too_long_ago", "the gateway no longer has the history since then; omit `after` and `cursor`"
+            410, "too_long_ago", "this position is too old; omit `after` and `cursor`, or use GET /history/executions"
         )
 
     async def settle(self, request: Request, number: CommandNumber, logon: LogonNumber = 0) -> Response:
@@ -176,22 +169,14 @@ class TradingRoutes:
         return JsonResponse(settled)
 
     async def positions(self, request: Request) -> Response:
-        """List your net position in each instrument that you have traded."""
+        """List your net position, average price and realized profit in each instrument that you have traded."""
         trader = await self._trader(request, Scope.READ)
-        if text := await self._venue.with_instruments(trader.orders.positions):
-            return JsonResponse(text)
+        if not trader.orders.is_partial:
+            return JsonResponse(positions_of(await self._venue.with_instruments(trader.orders.positions)))
         raise HttpError(410, "too_long_ago", "the venue no longer has this key's first trades; keep your own positions")
 
     async def _trader(self, request: Request, scope: Scope) -> TradingSession:
         return await self._venue.trader(self._auth.authorize(request, scope).owner, request)
-
-    async def _instrument(self, symbol: str) -> Instrument:
-        by_symbol = self._venue.instruments
-        if symbol not in by_symbol:
-            await self._venue.refresh_instruments()
-        if symbol not in by_symbol:
-            raise HttpError(404, "unknown_instrument", f"the venue does not trade {symbol!r}")
-        return by_symbol[symbol]
 
     async def _change(
         self, request: Request, trader: TradingSession, order_id: int, body: bytes | None
@@ -243,5 +228,5 @@ class TradingRoutes:
 def unknown_order(order_id: int) -> HttpError:
     """Return the error for an order that does not exist or belongs to another owner."""
     return HttpError(
-        404, "unknown_order", f"you have no order {order_id}, or it ended long ago or was lost in a restore"
+        404, "unknown_order", f"you have no order {order_id}, or it ended long ago (see GET /history/orders)"
     )

@@ -1,17 +1,20 @@
 //! Order entry over HTTP. [`body`] is the only parser of request bodies, [`commands`] encodes the result for the venue,
 //! [`orders`] tracks the session's events, and [`account`] writes the responses. [`fast_path`] recognises a plain `POST
-//! /orders` in a connection's bytes.
+//! /orders` in a connection's bytes, [`batches`] serves the order entry WebSocket, and [`history`] searches past events.
 
 pub mod account;
 mod amount;
+pub mod batches;
 pub mod body;
 pub mod client_order_id;
 pub mod commands;
 pub mod fast_path;
 mod fields;
+pub mod history;
 pub mod listings;
 mod names;
 pub mod orders;
 pub mod problem;
+mod socket_request;
 pub mod timeline;
 mod timestamp;

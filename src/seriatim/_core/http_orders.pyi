@@ -1,9 +1,15 @@
-from typing import Any, Self, TypeAlias
+from typing import Any, Self, TypeAlias, final
 
 from numpy.typing import NDArray
 from typing_extensions import Buffer, disjoint_base
 
-__all__ = ["OrderCodec", "OrderTracker"]
+__all__ = ["COST_SCALE", "HistoryPage", "OrderCodec", "OrderTracker"]
+
+COST_SCALE: int
+"""Units of a position's cost per tick and lot."""
+
+_Problem: TypeAlias = tuple[int, str, str]
+_Size: TypeAlias = tuple[int, int]
 
 _Prepared: TypeAlias = bytes | tuple[int, str, str] | int
 """A command; or the HTTP status, code and message of a problem; or the `RejectReason` that the venue would give."""
@@ -21,6 +27,12 @@ class OrderCodec:
 
     def clear(self) -> None:
         """Forget all instruments."""
+
+    def set_rejects(self, problems: dict[int, _Problem]) -> None:
+        """Set the response to each `RejectReason` in a batch."""
+
+    def ids_named(self, symbol: str) -> list[int]:
+        """The ids that had this symbol, or whose instrument has it now."""
 
     def parse_request(self, data: bytes) -> tuple[bytes, bytes | None] | bool:
         """For a request with one valid order, its authorization and Idempotency-Key. Otherwise, whether the bytes may
@@ -56,6 +68,23 @@ class OrderTracker:
     def record_command(self, number: int, command: bytes) -> None:
         """Record the client order id of the command sent with this number."""
 
+    def open_batch(self, message: str, logic_version: int, is_final: bool) -> tuple[int, int] | None:
+        """Parse a WebSocket message. Return the id of its batch, and its number of new orders and changes. Unless
+        `is_final`, return None if it needs an instrument that the codec lacks.
+        """
+
+    def unsent(self, batch: int) -> tuple[list[bytes], list[tuple[int, bytes]]]:
+        """A batch's unsent commands, and the index and idempotency key of those that have one."""
+
+    def mark_sent(self, batch: int, first: int, count: int) -> None: ...
+    def refuse_unsent(self, batch: int, problem: _Problem, spares_cancels: bool) -> None: ...
+    def in_flight(self, end: int) -> list[int]:
+        """The numbers below `end` of the batches' commands that have no result."""
+
+    def fail_command(self, number: int, problem: _Problem) -> None: ...
+    def take_responses(self) -> list[tuple[int, bytes]]:
+        """The id and the response of each batch that has been completed since the last call."""
+
     def apply_events(self, events: NDArray[Any]) -> list[tuple[int, int, int, int, int, int]] | None: ...
     def live_orders(self) -> bytes | None: ...
     def order(self, order_id: int) -> bytes | None: ...
@@ -69,7 +98,13 @@ class OrderTracker:
         """Whether the session has an event at this point; None if it is too old to check."""
 
     def executions(self, after: _Point) -> bytes | None: ...
-    def positions(self) -> bytes | None: ...
+    def positions(self) -> list[tuple[int, bytes, _Size, _Size, int, tuple[int, int] | None]] | None: ...
+    @property
+    def is_partial(self) -> bool:
+        """True if the venue has lost the session's first trades."""
+
+    @property
+    def has_live_orders(self) -> bool: ...
     def snapshot(self, after: _Point | None) -> bytes | None:
         """The live orders, and the executions after `after` if given, as one message per line."""
 
@@ -80,3 +115,22 @@ class OrderTracker:
 
     @property
     def last_event(self) -> int: ...
+
+@final
+class HistoryPage:
+    """Collects what a `history.Search` wants from the events `first` to before `end`. It replays like a tracker."""
+
+    def __new__(cls, search: object, first: int, end: int) -> Self: ...
+    def start_at(self, checkpoint: bytes, restored_epoch: int) -> bool: ...
+    def replay(self, rows: Buffer, commands: Buffer) -> None: ...
+    def mark_restored(self) -> None: ...
+    def entries(self, codec: OrderCodec) -> bytes | None: ...
+    @property
+    def last_event(self) -> int: ...
+    @property
+    def time_ns(self) -> int:
+        """The time of `last_event`."""
+
+    @property
+    def overflow(self) -> int | None:
+        """The event number of the first matching entry that did not fit."""

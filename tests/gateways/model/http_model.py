@@ -95,6 +95,21 @@ class HttpModel:
             self._book.remove(order)
         return Expected(request.method, {200}, view(order), order)
 
+    def positions(self) -> dict[str, tuple[int, Decimal, Decimal]]:
+        """Return the quantity, the average price and the realized profit by symbol, computed lot by lot."""
+        positions = {}
+        for order, price, lots in self.executions:
+            held, average, realized = positions.get(order.terms.instrument, (0, Decimal(0), Decimal(0)))
+            sign = 1 if order.terms.side == "buy" else -1
+            for _ in range(lots):
+                if held * sign < 0:
+                    realized += (average - price) * sign
+                else:
+                    average += (price - average) / (abs(held) + 1)
+                held += sign
+            positions[order.terms.instrument] = held, average if held else Decimal(0), realized
+        return positions
+
     def _post(self, request: Request, terms: Terms) -> Expected:
         if request.key in self.keyed:
             first, order, response = self.keyed[request.key]

@@ -6,14 +6,19 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import asdict, replace
+from decimal import Decimal
 from http.client import parse_headers
 from typing import Any
+from urllib.parse import urlencode
+
+from websockets.exceptions import ConnectionClosed
 
 from tests.gateways.http_venue import KEYS
+from tests.gateways.market_venue import open_socket
 from tests.gateways.model.book import TICK_SIZES, Book, Order
 from tests.gateways.model.choices import MID_PRICE, RECENT, Choices
 from tests.gateways.model.history import RETRY_S, TIMEOUT_S, History, Mismatch, Stalled
-from tests.gateways.model.http_model import HttpModel, Request, contains, serial_order
+from tests.gateways.model.http_model import HttpModel, Request, contains, serial_order, view
 
 Response = tuple[int, Any]
 QUOTES = 60
@@ -33,13 +38,85 @@ class HttpTrader:
 
     def trade(self) -> None:
         """Send a chain of requests on one connection, mostly about one order."""
+        self._run(self._chain())
+
+    def trade_on_socket(self) -> None:
+        """Send a chain over the WebSocket, as a list and then one by one, without waiting for responses."""
+        self._catch_up()
+        chain = [request for request in self._chain() if request.method != "GET"]
+        requests = [socket_request(index, request) for index, request in enumerate(chain)]
+        split, cancels = self._choices.randint(0, len(chain)), self._choices.uses("cancel-on-disconnect", 0.15)
+        messages = list(filter(None, [requests[:split], *requests[split:]]))
+        try:
+            with open_socket(self._port, "/trade" + "?cancel_on_disconnect=0" * cancels, self._name) as client:
+                client.recv(TIMEOUT_S)
+                for message in messages:
+                    client.send(json.dumps(message, default=str))
+                responses = [json.loads(client.recv(TIMEOUT_S)) for _ in messages]
+        except ConnectionClosed as error:
+            raise Stalled(f"{self._name}'s WebSocket was closed: {error}") from error
+        responses = [*responses[0], *responses[1:]] if split else responses
+        if [response["id"] for response in responses] != list(range(len(chain))):
+            raise Mismatch(f"{self._name} sent {messages}\nand received {responses}")
+        for request, response in zip(chain, responses, strict=True):
+            self._check(request, (response["status"], response.get("order") or response.get("problem") or response))
+        self._history.checked["HTTP WebSocket request"] += len(chain)
+        if cancels:
+            self._await_cancel_on_disconnect()
+
+    def _await_cancel_on_disconnect(self) -> None:
+        self._history.add_context(f"{self._name} disconnects, which cancels its orders", self._model.orders)
+        self._history.checked["HTTP cancel on disconnect"] += self._model.send(Request("DELETE")).body["orders"]
+        deadline = time.monotonic() + TIMEOUT_S
+        while self._retry("/orders")[1] and time.monotonic() < deadline:
+            time.sleep(RETRY_S)
+        self._run([Request("GET")])
+
+    def look_back(self) -> None:
+        """Check the closed orders and the executions under random filters, and the positions."""
+        self._catch_up()
+        model, choices = self._model, self._choices
+        options = {"instrument": list(TICK_SIZES), "side": ["buy", "sell"], "client_order_id": "ABC"}
+        filters = {name: choices.choice(values) for name, values in options.items() if choices.random() < 0.3}
+        status = choices.choice(({}, {"status": "filled"}, {"status": "cancelled"}))
+        closed = [
+            view(order) for order in model.orders if not order.is_live and contains(view(order), filters | status)
+        ]
+        fills = [
+            {"order_id": order.order_id, "price": price, "quantity": str(lots)}
+            for order, price, lots in sorted(model.executions, key=lambda fill: fill[0].order_id)
+            if contains(view(order), filters)
+        ]
+        for kind, query, expected in (("orders", filters | status, closed), ("executions", filters, fills)):
+            actual = self._search(kind, query | {"limit": len(expected) // choices.randint(1, 3) % 1_000 + 1})
+            times = [entry.get("end_time", entry["time"]) for entry in actual]
+            actual.sort(key=lambda entry: entry.get("order_id") or entry["id"])
+            if times != sorted(times) or not contains(actual, expected):
+                raise Mismatch(f"{self._name} expected the {kind} {expected} for {query}\nand received {actual}")
+            self._history.checked["HTTP history"] += len(expected)
+        shown = {position["instrument"]: position for position in self._retry("/positions")[1]}
+        for symbol, position in model.positions().items():
+            for name, value in zip(("quantity", "average_price", "realized_profit"), position, strict=True):
+                if abs(Decimal(shown[symbol].get(name, 0)) - value) > Decimal("1e-6"):
+                    raise Mismatch(f"{self._name} expected the {name} {value} and received {shown[symbol]}")
+            self._history.checked["HTTP position"] += 1
+
+    def _search(self, kind: str, query: dict[str, Any]) -> list[dict[str, Any]]:
+        """Read all pages in either direction, and return their entries, oldest first."""
+        entries, sort = [], self._choices.choice(("newest", "oldest"))
+        while query.get("page", "") is not None:
+            _, page = self._retry(f"/history/{kind}?sort={sort}&{urlencode(query)}")
+            entries, query = entries + page[kind], query | {"page": page["next_page"]}
+        return entries if sort == "oldest" else entries[::-1]
+
+    def _chain(self) -> list[Request]:
         orders, choices = self._model.orders, self._choices
         chain, order = [], None
         for _ in range(choices.chain_length()):
             if orders and (order is None or choices.random() < 0.4):
                 order = choices.order(orders)
             chain.append(self._new_order() if order is None or choices.random() < 0.5 else self._request_about(order))
-        self._run(chain)
+        return chain
 
     def trade_across(self, interrupt: Callable[[], None]) -> None:
         """Send an order with an Idempotency-Key, call `interrupt`, and retry the order until it has a response."""
@@ -104,8 +181,10 @@ class HttpTrader:
         self._run([Request("DELETE", order)])
 
     def finish(self) -> None:
-        """Check the live orders and the executions."""
+        """Check the live orders, the executions and the history."""
         self._run([Request("GET")])
+        if self._choices.uses("history"):
+            self.look_back()
 
     def _new_order(self) -> Request:
         choices, terms = self._choices, self._choices.new_terms()
@@ -234,6 +313,17 @@ def parts(request: Request) -> tuple[str, str]:
     fields = fields | ({"client_order_id": request.client_order_id} if request.client_order_id else {})
     path = f"/orders/{request.order.order_id}" if request.order else "/orders"
     return f"{request.method} {path}", json.dumps(fields, default=str, separators=(",", ":")) if fields else ""
+
+
+def socket_request(index: int, request: Request) -> dict[str, Any]:
+    """The same request for the WebSocket."""
+    if request.terms:
+        key = {"idempotency_key": request.key} if request.key else {}
+        return {"id": index, "op": "place", "order": json.loads(parts(request)[1]), **key}
+    if request.order is None:
+        return {"id": index, "op": "cancel_all"}
+    fields = {"op": "change", "change": request.changes} if request.changes else {"op": "cancel"}
+    return {"id": index, "order_id": request.order.order_id, **fields}
 
 
 def responses_of(connection: socket.socket) -> Iterator[Response]:

@@ -5,6 +5,7 @@
 
 pub mod agent;
 pub mod market_source;
+pub mod public_clients;
 mod subscriber;
 mod websocket;
 

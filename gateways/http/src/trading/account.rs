@@ -1,4 +1,4 @@
-//! JSON responses and stream messages about an owner's orders, executions and positions.
+//! JSON responses and stream messages about an owner's orders and executions.
 
 use crate::json::{Object, list, write_time};
 use crate::trading::listings::Listings;
@@ -25,8 +25,6 @@ pub enum AccountQuery {
     Entered(u64),
     /// The executions after this point; all that are retained if it is the default.
     Executions(ResumePoint),
-    /// The net position in each instrument.
-    Positions,
 }
 
 /// The reason why a query has no result.
@@ -57,8 +55,6 @@ pub fn run_query(query: AccountQuery, orders: &OrderTracker, listings: &Listings
         AccountQuery::Executions(after) => {
             write_executions(&mut text, orders.executions(after.number, u64::MAX), listings)?;
         }
-        AccountQuery::Positions if orders.is_partial => return Err(QueryError::Gone),
-        AccountQuery::Positions => write_positions(&mut text, orders, listings)?,
     }
     Ok(text)
 }
@@ -119,7 +115,7 @@ fn write_cursor(fields: &mut Object, cursor: Cursor) {
     text.push(b'"');
 }
 
-fn write_orders<'a>(
+pub(super) fn write_orders<'a>(
     text: &mut Vec<u8>,
     orders: impl Iterator<Item = &'a TrackedOrder>,
     listings: &Listings,
@@ -161,6 +157,9 @@ fn write_order(text: &mut Vec<u8>, tracked: &TrackedOrder, order: &Order, terms:
     write_terms(&mut fields, order, terms);
     if order.traded > 0 {
         write_average(fields.name("average_price"), order, tick);
+    }
+    if order.state != State::Live {
+        write_time(tracked.end_ns, fields.name("end_time"));
     }
     if order.reason != CancelReason::NullVal {
         write_reason(fields.name("reason"), order.reason);
@@ -212,7 +211,7 @@ fn write_reason(text: &mut Vec<u8>, reason: CancelReason) {
     text.push(b'"');
 }
 
-fn write_executions<'a>(
+pub(super) fn write_executions<'a>(
     text: &mut Vec<u8>,
     executions: impl Iterator<Item = &'a Execution>,
     listings: &Listings,
@@ -238,20 +237,6 @@ fn write_executions<'a>(
         }
         fields.boolean("busted", execution.is_busted);
         write_time(execution.cursor.time_ns, fields.name("time"));
-        fields.end();
-    });
-    Ok(())
-}
-
-fn write_positions(text: &mut Vec<u8>, orders: &OrderTracker, listings: &Listings) -> Result<(), QueryError> {
-    let with_terms = |(instrument, lots): (&u32, &i64)| {
-        Ok((*lots, listings.terms(*instrument).ok_or(QueryError::UnknownInstrument)?))
-    };
-    let positions = orders.positions.iter().map(with_terms).collect::<Result<Vec<_>, _>>()?;
-    list(text, positions.into_iter(), |(lots, terms), text| {
-        let mut fields = Object::new(text);
-        fields.instrument(terms);
-        fields.amount("quantity", lots, terms.lot_size);
         fields.end();
     });
     Ok(())

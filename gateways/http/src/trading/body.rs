@@ -6,7 +6,7 @@ use crate::trading::amount::Amount;
 use crate::trading::fields::{self, Field, not_json};
 use crate::trading::listings::Listings;
 use crate::trading::names::{SELF_TRADE_PREVENTIONS, SIDES, TIMES_IN_FORCE, TYPES, name_of};
-use crate::trading::problem::{Problem, excerpt};
+use crate::trading::problem::Problem;
 use engine::command::{
     Attributes, Decimal as Size, ExtendedOrder, ExtendedReplace, NewOrder, OrdType, OrderRef, SelfTradePrevention,
     Side, TimeInForce,
@@ -82,7 +82,7 @@ pub struct OrderBody<'a> {
 }
 
 impl<'a> OrderBody<'a> {
-    fn parse(text: &'a str, index: Option<usize>) -> Result<Self, Problem> {
+    pub(super) fn parse(text: &'a str, index: Option<usize>) -> Result<Self, Problem> {
         let [
             instrument,
             side,
@@ -143,11 +143,8 @@ impl<'a> OrderBody<'a> {
     /// Converts the order to ticks and lots, leaving `cl_ord_id` unset. The venue decides whether its terms are
     /// acceptable.
     pub fn resolve(&self, listings: &Listings) -> Result<ExtendedOrder, Problem> {
-        let (instrument, terms) = listings.find(&self.symbol).ok_or_else(|| Problem {
-            status: 404,
-            code: "unknown_instrument".into(),
-            message: format!("the venue does not trade '{}'", excerpt(&self.symbol)),
-        })?;
+        let (instrument, terms) =
+            listings.find(&self.symbol).ok_or_else(|| Problem::unknown_instrument(&self.symbol))?;
         let order = NewOrder {
             cl_ord_id: 0,
             quantity: self.quantity.to_increments("quantity", terms.lot_size)?,

@@ -114,7 +114,7 @@ fn encode_for_order(
     for_logic_version(command, logic_version, view).map(|command| encode(&command)).map_err(NotSent::Rejected)
 }
 
-fn encode(command: &Command) -> Vec<u8> {
+pub(super) fn encode(command: &Command) -> Vec<u8> {
     let mut bytes = vec![0; COMMAND_BODY_BYTES_MAX];
     let length = encode_order_command(command, &mut bytes);
     bytes.truncate(length);

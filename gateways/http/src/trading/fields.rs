@@ -129,6 +129,16 @@ impl<'a> Field<'a> {
         Self { json: self.json.filter(|json| *json != "null"), ..self }
     }
 
+    /// Returns the value as the client wrote it.
+    pub fn json(&self) -> Option<&'a str> {
+        self.json
+    }
+
+    /// Parses an order id.
+    pub fn id(&self) -> Result<Option<u64>, Problem> {
+        self.value(|json| json.parse().ok(), || "the id of an order".into())
+    }
+
     /// Parses a string.
     pub fn text(&self) -> Result<Option<Cow<'a, str>>, Problem> {
         self.value(unquoted, || "a string".into())

@@ -13,6 +13,7 @@ use messages::{
     mass_cancel_response::MassCancelResponse, mass_cancelled_codec, outcome_codec, session_closed_codec, side::Side,
     trade_busted_codec,
 };
+use recorder::cost_basis::CostBasis;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
@@ -25,6 +26,7 @@ const ENDED_KEPT: usize = 50_000;
 const EVENTS_KEPT: usize = 10_000;
 
 /// An order's current state, and its state after entry, which is the response to a retry of that command.
+#[derive(Clone)]
 pub struct TrackedOrder {
     /// The current state.
     pub now: Order,
@@ -32,12 +34,15 @@ pub struct TrackedOrder {
     pub entered: Order,
     /// Time at which the venue accepted it.
     pub time_ns: i64,
+    /// Time at which it was filled or cancelled; 0 while it is live.
+    pub end_ns: i64,
     /// The client's own name for it.
     pub client_order_id: Option<Rc<str>>,
     seq: u64,
 }
 
 /// A fill of an order, or the bust of one.
+#[derive(Clone)]
 pub struct Execution {
     /// The event's number and time, which a client sends back to continue.
     pub cursor: Cursor,
@@ -90,6 +95,8 @@ pub struct OrderTracker {
     executions: VecDeque<Execution>,
     /// By instrument: lots bought less lots sold.
     pub positions: BTreeMap<u32, i64>,
+    /// By instrument: the cost of the position. It is valid only if it covers the same lots.
+    pub costs: BTreeMap<u32, CostBasis>,
     /// True if the venue has lost the session's first events, so that `positions` may lack trades.
     pub is_partial: bool,
     /// The last events.
@@ -130,6 +137,12 @@ impl OrderTracker {
 
     /// Replays the session's history: its events, and the recorder's copies of its commands, each with its seq.
     pub fn replay<'a>(&mut self, events: &[EventRow], commands: impl Iterator<Item = (u64, &'a [u8])>) {
+        self.record_commands(events, commands);
+        self.on_events(events, &mut Vec::new());
+    }
+
+    /// Records the client order ids in the recorder's copies of the commands that caused these events.
+    pub fn record_commands<'a>(&mut self, events: &[EventRow], commands: impl Iterator<Item = (u64, &'a [u8])>) {
         let mut solicited = events.iter().filter(|event| event.number != 0).peekable();
         for (seq, command) in commands {
             while solicited.next_if(|event| event.seq < seq).is_some() {}
@@ -137,7 +150,6 @@ impl OrderTracker {
                 self.record_command(event.number, command);
             }
         }
-        self.on_events(events, &mut Vec::new());
     }
 
     /// Records the client order id of the command sent with this number, because its events do not carry it.
@@ -217,13 +229,20 @@ impl OrderTracker {
         };
         if let Some(order) = accepted_order {
             let client_order_id = self.pending_client_order_ids.remove(&event.number);
-            let known =
-                TrackedOrder { now: order, entered: order, time_ns: event.time_ns, client_order_id, seq: event.seq };
+            let known = TrackedOrder {
+                now: order,
+                entered: order,
+                time_ns: event.time_ns,
+                end_ns: 0,
+                client_order_id,
+                seq: event.seq,
+            };
             self.known.insert(event.order_id, known);
             self.live.insert(event.order_id);
         } else if let Some(order) = self.known.get_mut(&event.order_id) {
             order.apply_event(event);
             if order.now.state != State::Live && self.live.remove(&event.order_id) {
+                order.end_ns = event.time_ns;
                 let evicted = push_bounded(&mut self.ended, event.order_id, ENDED_KEPT);
                 evicted.map(|id| self.known.remove(&id));
             }
@@ -235,6 +254,7 @@ impl OrderTracker {
         let is_buy = event.side == Side::Buy as u8;
         *self.positions.entry(event.instrument).or_default() +=
             if is_buy == is_busted { -event.quantity } else { event.quantity };
+        self.costs.entry(event.instrument).or_default().apply(event);
         self.push_execution(Execution {
             client_order_id: self.find(event.order_id).and_then(|known| known.client_order_id.clone()),
             liquidity: event.liquidity.into(),

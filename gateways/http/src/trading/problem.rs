@@ -12,6 +12,12 @@ pub struct Problem {
 }
 
 impl Problem {
+    /// Creates the error for a symbol that is not listed.
+    pub fn unknown_instrument(symbol: &str) -> Self {
+        let message = format!("the venue does not trade '{}'", excerpt(symbol));
+        Self { status: 404, code: "unknown_instrument".into(), message }
+    }
+
     /// Creates the error for a malformed body.
     pub fn invalid(message: impl Into<String>) -> Self {
         Self { status: 422, code: "invalid_request".into(), message: message.into() }

@@ -9,6 +9,7 @@ use client::link::Slot;
 use client::wait::Goal;
 use engine::rows::CommandRow;
 use pyo3::prelude::*;
+use pyo3::types::PyBytes;
 use sequencer::client::Logon;
 use sequencer::client::missed::LastEvent;
 use std::sync::Arc;
@@ -96,6 +97,28 @@ impl Session {
             true => Ok(Some(link.send_rows(*slot, &rows))),
             false if handle.waits() => Ok(None),
             false => Err(disconnected_error()),
+        })
+    }
+
+    fn send_encoded(&self, commands: Vec<Bound<'_, PyBytes>>) -> PyResult<(u64, usize)> {
+        let OwnedSlot { handle, slot } = &*self.0;
+        let commands: Vec<_> = commands.iter().map(|command| command.as_bytes()).collect();
+        handle.with(|link, now_ns| {
+            if !link.is_writable(*slot, now_ns)? {
+                return Err(disconnected_error());
+            }
+            let (first, mut count) = (link.session(*slot).next_number()?, 0);
+            for command in &commands {
+                if link.send_capacity(*slot) == 0 {
+                    link.flush();
+                }
+                if link.push_body(*slot, command)?.is_none() {
+                    break;
+                }
+                count += 1;
+            }
+            link.flush();
+            Ok((first, count))
         })
     }
 

@@ -17,6 +17,7 @@ impl OrderTracker {
             timeline: Timeline::after(checkpoint.last_event, last),
             last_cl_ord_id: checkpoint.last_cl_ord_id,
             is_partial: checkpoint.is_partial,
+            costs: checkpoint.costs.clone(),
             ..Self::default()
         };
         for order in &checkpoint.orders {
@@ -24,6 +25,7 @@ impl OrderTracker {
                 now: order.now,
                 entered: order.entered.as_deref().copied().unwrap_or(order.now),
                 time_ns: order.time_ns,
+                end_ns: 0,
                 client_order_id: from_trailer(&order.fields).map(Into::into),
                 seq: order.seq,
             };

@@ -1,0 +1,252 @@
+//! A session's requests from order entry WebSockets. A batch is one client message, from its text to its response.
+
+use crate::json::{Object, list};
+use crate::trading::account::{AccountQuery, run_query};
+use crate::trading::commands::NotSent;
+use crate::trading::listings::Listings;
+use crate::trading::orders::{CommandResult, OrderTracker};
+use crate::trading::problem::Problem;
+use crate::trading::socket_request::{self, Operation, SocketRequest};
+use messages::outcome_kind::OutcomeKind;
+use messages::{outcome_codec, rejected_codec};
+use std::collections::{BTreeMap, VecDeque};
+
+/// Identifies a batch within its session.
+pub type BatchId = u64;
+
+/// The response to each `RejectReason`.
+pub type Rejects = BTreeMap<u8, Problem>;
+
+enum Response {
+    /// The status, and the order as JSON.
+    Order(u16, Vec<u8>),
+    Cancelled(u64),
+    Problem(Problem),
+}
+
+struct Entry {
+    /// The client's id, as JSON.
+    id: Option<Box<str>>,
+    response: Option<Response>,
+}
+
+/// The requests of one message.
+#[derive(Default)]
+pub struct Batch {
+    /// True if a request was refused for an instrument that newer listings may have.
+    pub lacks_instrument: bool,
+    is_list: bool,
+    entries: Vec<Entry>,
+    /// Valid requests that the link has not taken yet, each with the index of its entry.
+    unsent: VecDeque<(usize, SocketRequest)>,
+    in_flight: usize,
+}
+
+impl Batch {
+    /// Parses a message. An invalid request gets its response now, and does not affect the others.
+    pub fn parse(
+        message: &str,
+        orders: &mut OrderTracker,
+        listings: &Listings,
+        rejects: &Rejects,
+        logic_version: u32,
+    ) -> Self {
+        let is_list = message.trim_start().starts_with('[');
+        let texts = match if is_list { socket_request::split(message) } else { Ok(vec![message]) } {
+            Ok(texts) => texts,
+            Err(problem) => {
+                let entry = Entry { id: None, response: Some(Response::Problem(problem)) };
+                return Self { entries: vec![entry], ..Self::default() };
+            }
+        };
+        let mut batch = Self { is_list, ..Self::default() };
+        for (index, text) in texts.into_iter().enumerate() {
+            let (id, request) = socket_request::parse(text, orders, listings, logic_version);
+            let problem = match request {
+                Ok(request) => {
+                    batch.unsent.push_back((index, request));
+                    None
+                }
+                Err(NotSent::Invalid(problem)) => {
+                    batch.lacks_instrument |= problem.code == "unknown_instrument";
+                    Some(problem)
+                }
+                Err(NotSent::Rejected(reason)) => Some(rejected(reason as u8, rejects)),
+                Err(NotSent::UnknownTerms) => {
+                    batch.lacks_instrument = true;
+                    let message = "the order's instrument cannot be looked up; nothing was done, try again".into();
+                    Some(Problem { status: 503, code: "venue_away".into(), message })
+                }
+            };
+            batch.entries.push(Entry { id: id.map(Into::into), response: problem.map(Response::Problem) });
+        }
+        batch
+    }
+
+    /// Returns the number of unsent new orders and changes, which rate limits count.
+    pub fn order_count(&self) -> usize {
+        self.unsent.iter().filter(|(_, request)| !is_cancel(request)).count()
+    }
+
+    fn response(&self) -> Vec<u8> {
+        let mut text = Vec::with_capacity(384 * self.entries.len());
+        if self.is_list {
+            list(&mut text, self.entries.iter(), write_entry);
+        } else {
+            write_entry(&self.entries[0], &mut text);
+        }
+        text
+    }
+}
+
+struct SentRequest {
+    batch: BatchId,
+    index: usize,
+    operation: Operation,
+    order_id: u64,
+}
+
+/// The batches of one session that have no response yet.
+#[derive(Default)]
+pub struct Batches {
+    /// The responses that are ready, for the caller to take.
+    pub completed: Vec<(BatchId, Vec<u8>)>,
+    open: BTreeMap<BatchId, Batch>,
+    /// By command number.
+    in_flight: BTreeMap<u64, SentRequest>,
+    last_id: BatchId,
+}
+
+impl Batches {
+    /// Adds a batch. It is complete at once if it has no valid request.
+    pub fn add(&mut self, batch: Batch) -> BatchId {
+        self.last_id += 1;
+        self.open.insert(self.last_id, batch);
+        self.update(self.last_id, |_| ());
+        self.last_id
+    }
+
+    /// Returns a batch's unsent commands, each with its idempotency key.
+    pub fn unsent(&self, id: BatchId) -> impl Iterator<Item = (&[u8], Option<&str>)> {
+        let requests = self.open.get(&id).into_iter().flat_map(|batch| &batch.unsent);
+        requests.map(|(_, request)| (&request.command[..], request.idempotency_key.as_deref()))
+    }
+
+    /// Records that the first `count` unsent commands have consecutive numbers from `first`.
+    pub fn mark_sent(&mut self, id: BatchId, first: u64, count: usize, orders: &mut OrderTracker) {
+        let Some(batch) = self.open.get_mut(&id) else { return };
+        batch.in_flight += count;
+        for ((index, request), number) in batch.unsent.drain(..count).zip(first..) {
+            orders.record_command(number, &request.command);
+            let SocketRequest { operation, order_id, .. } = request;
+            self.in_flight.insert(number, SentRequest { batch: id, index, operation, order_id });
+        }
+    }
+
+    /// Refuses the unsent requests of a batch.
+    pub fn refuse(&mut self, id: BatchId, problem: &Problem, spares_cancels: bool) {
+        self.update(id, |batch| {
+            batch.unsent.retain(|(index, request)| {
+                let is_spared = spares_cancels && is_cancel(request);
+                if !is_spared {
+                    batch.entries[*index].response = Some(Response::Problem(problem.clone()));
+                }
+                is_spared
+            });
+        });
+    }
+
+    /// Returns the command numbers below `end` that have no result yet.
+    pub fn in_flight(&self, end: u64) -> impl Iterator<Item = u64> {
+        self.in_flight.range(..end).map(|(number, _)| *number)
+    }
+
+    /// Gives up waiting for a command's result.
+    pub fn fail(&mut self, number: u64, problem: Problem) {
+        if let Some(request) = self.in_flight.remove(&number) {
+            self.respond(&request, Response::Problem(problem));
+        }
+    }
+
+    /// Takes a command's result, or returns false if it belongs to no batch. Call it before `orders` gets the next
+    /// event, so that the response shows the order as this command left it.
+    pub fn on_result(
+        &mut self,
+        result: &CommandResult,
+        orders: &OrderTracker,
+        listings: &Listings,
+        rejects: &Rejects,
+    ) -> bool {
+        let Some(request) = self.in_flight.remove(&result.number) else { return false };
+        let is_rejected = match u16::from(result.kind) {
+            outcome_codec::SBE_TEMPLATE_ID => result.outcome == OutcomeKind::Rejected as u8,
+            kind => kind == rejected_codec::SBE_TEMPLATE_ID,
+        };
+        let order = |status, query: fn(u64) -> AccountQuery, id| match run_query(query(id), orders, listings) {
+            Ok(text) => Response::Order(status, text),
+            Err(_) => {
+                let message = format!("this is order {id}, which ended long ago");
+                Response::Problem(Problem { status: 409, code: "done_before".into(), message })
+            }
+        };
+        let response = match request.operation {
+            _ if is_rejected => Response::Problem(rejected(result.reason, rejects)),
+            Operation::Place => order(201, AccountQuery::Entered, result.order_id),
+            Operation::Change | Operation::Cancel => order(200, AccountQuery::Order, request.order_id),
+            Operation::CancelAll => Response::Cancelled(result.cancelled),
+        };
+        self.respond(&request, response);
+        true
+    }
+
+    fn respond(&mut self, request: &SentRequest, response: Response) {
+        self.update(request.batch, |batch| {
+            batch.entries[request.index].response = Some(response);
+            batch.in_flight -= 1;
+        });
+    }
+
+    /// Changes a batch, and completes it if every request then has its response.
+    fn update(&mut self, id: BatchId, change: impl FnOnce(&mut Batch)) {
+        let Some(batch) = self.open.get_mut(&id) else { return };
+        change(batch);
+        if batch.in_flight == 0 && batch.unsent.is_empty() {
+            self.completed.push((id, batch.response()));
+            self.open.remove(&id);
+        }
+    }
+}
+
+fn is_cancel(request: &SocketRequest) -> bool {
+    matches!(request.operation, Operation::Cancel | Operation::CancelAll)
+}
+
+fn rejected(reason: u8, rejects: &Rejects) -> Problem {
+    let of_newer_node = || Problem { status: 409, code: "rejected".into(), message: format!("reject reason {reason}") };
+    rejects.get(&reason).cloned().unwrap_or_else(of_newer_node)
+}
+
+fn write_entry(entry: &Entry, text: &mut Vec<u8>) {
+    let mut fields = Object::new(text);
+    if let Some(id) = &entry.id {
+        fields.name("id").extend_from_slice(id.as_bytes());
+    }
+    match entry.response.as_ref().expect("the batch is complete") {
+        Response::Order(status, order) => {
+            fields.number("status", (*status).into());
+            fields.name("order").extend_from_slice(order);
+        }
+        Response::Cancelled(count) => {
+            fields.number("status", 200);
+            fields.number("orders", *count);
+        }
+        Response::Problem(problem) => {
+            fields.number("status", problem.status.into());
+            let mut details = Object::new(fields.name("problem"));
+            details.text("error", &problem.code);
+            details.text("message", &problem.message);
+            details.end();
+        }
+    }
+    fields.end();
+}

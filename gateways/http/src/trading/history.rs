@@ -1,0 +1,118 @@
+//! A page of closed orders or of executions, collected from replays of a session's past events.
+
+use crate::trading::account::{QueryError, write_executions, write_orders};
+use crate::trading::listings::Listings;
+use crate::trading::orders::{Execution, OrderTracker, TrackedOrder};
+use engine::order_state::State;
+use engine::rows::EventRow;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The conditions that an entry must meet. `None` accepts any value.
+pub struct Filter {
+    /// True for executions, false for closed orders.
+    pub wants_executions: bool,
+    /// The time of an execution, or of an order's end.
+    pub times_ns: Range<i64>,
+    /// Instrument ids.
+    pub instruments: Option<Vec<u32>>,
+    /// The order's side.
+    pub side: Option<u8>,
+    /// The order's id.
+    pub order_id: Option<u64>,
+    /// The client's own name for the order.
+    pub client_order_id: Option<String>,
+    /// True for filled orders, false for cancelled ones.
+    pub is_filled: Option<bool>,
+}
+
+impl Filter {
+    fn accepts(&self, instrument: u32, side: u8, client_order_id: Option<&str>) -> bool {
+        self.instruments.as_ref().is_none_or(|ids| ids.contains(&instrument))
+            && self.side.is_none_or(|wanted| wanted == side)
+            && self.client_order_id.as_deref().is_none_or(|wanted| Some(wanted) == client_order_id)
+    }
+}
+
+/// The newest or the oldest matching entries of all replays, which may come in any order.
+pub struct HistoryPage {
+    /// The state of the current replay. Replace it to start another.
+    pub tracker: OrderTracker,
+    filter: Filter,
+    /// The session event numbers to search.
+    events: Range<u64>,
+    limit: usize,
+    is_newest_first: bool,
+    /// The entries, by event number. The filter decides which of the two maps is used.
+    orders: BTreeMap<u64, TrackedOrder>,
+    executions: BTreeMap<u64, Execution>,
+    overflow: Option<u64>,
+}
+
+impl HistoryPage {
+    /// Creates a page for up to `limit` entries among these event numbers.
+    pub fn new(filter: Filter, events: Range<u64>, limit: usize, is_newest_first: bool) -> Self {
+        let (tracker, orders, executions) = Default::default();
+        Self { tracker, filter, events, limit, is_newest_first, orders, executions, overflow: None }
+    }
+
+    /// Continues the replay, like [`OrderTracker::replay`].
+    pub fn replay<'a>(&mut self, events: &[EventRow], commands: impl Iterator<Item = (u64, &'a [u8])>) {
+        self.tracker.record_commands(events, commands);
+        let mut results = Vec::new();
+        for event in events {
+            let was_live = self.tracker.find(event.order_id).is_some_and(|order| order.now.state == State::Live);
+            let previous = self.tracker.timeline.last().number;
+            self.tracker.on_events(std::slice::from_ref(event), &mut results);
+            let (filter, number) = (&self.filter, self.tracker.timeline.last_event());
+            let is_in_range = self.events.contains(&number) && filter.times_ns.contains(&event.time_ns);
+            if !is_in_range || filter.order_id.is_some_and(|id| id != event.order_id) {
+                continue;
+            }
+            if filter.wants_executions {
+                if let Some(execution) = self.tracker.executions(previous, u64::MAX).next()
+                    && filter.accepts(execution.instrument, execution.side, execution.client_order_id.as_deref())
+                {
+                    self.executions.insert(number, execution.clone());
+                }
+            } else if let Some(order) = self.tracker.find(event.order_id)
+                && was_live
+                && order.now.state != State::Live
+                && filter.is_filled.is_none_or(|wanted| wanted == (order.now.state == State::Filled))
+                && filter.accepts(order.now.instrument, order.now.side, order.client_order_id.as_deref())
+            {
+                self.orders.insert(number, order.clone());
+            }
+            self.trim();
+        }
+    }
+
+    fn trim(&mut self) {
+        fn pop<T>(entries: &mut BTreeMap<u64, T>, oldest: bool) -> Option<u64> {
+            if oldest { entries.pop_first() } else { entries.pop_last() }.map(|(number, _)| number)
+        }
+        if self.orders.len() + self.executions.len() > self.limit {
+            let oldest = self.is_newest_first;
+            let dropped = pop(&mut self.orders, oldest).or_else(|| pop(&mut self.executions, oldest));
+            let candidates = self.overflow.into_iter().chain(dropped);
+            self.overflow = if self.is_newest_first { candidates.max() } else { candidates.min() };
+        }
+    }
+
+    /// Returns the event number of the first matching entry that did not fit.
+    pub fn overflow(&self) -> Option<u64> {
+        self.overflow
+    }
+
+    /// Returns the entries as a JSON array.
+    pub fn entries(&self, listings: &Listings) -> Result<Vec<u8>, QueryError> {
+        let mut text = Vec::new();
+        match (self.filter.wants_executions, self.is_newest_first) {
+            (true, true) => write_executions(&mut text, self.executions.values().rev(), listings),
+            (true, false) => write_executions(&mut text, self.executions.values(), listings),
+            (false, true) => write_orders(&mut text, self.orders.values().rev(), listings),
+            (false, false) => write_orders(&mut text, self.orders.values(), listings),
+        }?;
+        Ok(text)
+    }
+}

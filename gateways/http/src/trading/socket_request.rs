@@ -1,0 +1,129 @@
+//! The parser of the order entry WebSocket's messages.
+
+use crate::limits::{ORDERS_MAX, REQUEST_ID_BYTES_MAX};
+use crate::trading::body::OrderBody;
+use crate::trading::commands::{self, NewOrderCommand, NotSent};
+use crate::trading::fields::{self, Field, not_json};
+use crate::trading::listings::Listings;
+use crate::trading::names::{Names, name_of};
+use crate::trading::orders::OrderTracker;
+use crate::trading::problem::Problem;
+use engine::command::{Command, MassCancel, OptionalSide};
+use serde_json::value::RawValue;
+use std::collections::BTreeMap;
+
+const FIELDS: [&str; 7] = ["id", "op", "order", "idempotency_key", "order_id", "change", "instrument"];
+const OPERATIONS: Names<Operation> = &[
+    ("place", Operation::Place),
+    ("change", Operation::Change),
+    ("cancel", Operation::Cancel),
+    ("cancel_all", Operation::CancelAll),
+];
+
+/// The field `op` of a request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Operation {
+    Place,
+    Change,
+    Cancel,
+    CancelAll,
+}
+
+/// A valid request.
+pub struct SocketRequest {
+    pub operation: Operation,
+    /// The order to change or cancel; otherwise 0.
+    pub order_id: u64,
+    pub command: Vec<u8>,
+    pub idempotency_key: Option<String>,
+}
+
+impl From<Problem> for NotSent {
+    fn from(problem: Problem) -> Self {
+        Self::Invalid(problem)
+    }
+}
+
+/// Splits a message that is a list into its requests.
+pub fn split(message: &str) -> Result<Vec<&str>, Problem> {
+    let items: Vec<&RawValue> = serde_json::from_str(message).map_err(not_json)?;
+    if !(1..=ORDERS_MAX).contains(&items.len()) {
+        return Err(Problem::invalid(format!("a list must have 1 to {ORDERS_MAX} requests, not {}", items.len())));
+    }
+    Ok(items.into_iter().map(RawValue::get).collect())
+}
+
+/// Parses one request. Also returns its `id` as JSON, even if the rest is invalid.
+pub fn parse<'a>(
+    text: &'a str,
+    orders: &mut OrderTracker,
+    listings: &Listings,
+    logic_version: u32,
+) -> (Option<&'a str>, Result<SocketRequest, NotSent>) {
+    match fields::read(text, &FIELDS, None) {
+        Ok([id, ..]) if id.json().is_some_and(|id| !is_valid_id(id)) => {
+            let expected = format!("must be a number, or a string of up to {REQUEST_ID_BYTES_MAX} bytes");
+            (None, Err(id.invalid(&expected).into()))
+        }
+        Ok(fields) => (fields[0].json(), prepare(&fields, orders, listings, logic_version)),
+        Err(problem) => {
+            let mut members: BTreeMap<String, &RawValue> = serde_json::from_str(text).unwrap_or_default();
+            (members.remove("id").map(RawValue::get).filter(|id| is_valid_id(id)), Err(problem.into()))
+        }
+    }
+}
+
+fn is_valid_id(json: &str) -> bool {
+    json.trim_matches('"').len() <= REQUEST_ID_BYTES_MAX
+        && matches!(json.bytes().next(), Some(b'"' | b'-' | b'0'..=b'9'))
+}
+
+fn prepare(
+    [_, op, order, key, target, change, instrument]: &[Field; FIELDS.len()],
+    orders: &mut OrderTracker,
+    listings: &Listings,
+    logic_version: u32,
+) -> Result<SocketRequest, NotSent> {
+    let operation = op.required(op.choice(OPERATIONS)?)?;
+    let has_target = matches!(operation, Operation::Change | Operation::Cancel);
+    for (field, is_allowed) in [
+        (order, operation == Operation::Place),
+        (key, operation == Operation::Place),
+        (target, has_target),
+        (change, operation == Operation::Change),
+        (instrument, operation == Operation::CancelAll),
+    ] {
+        if field.json().is_some() && !is_allowed {
+            return Err(field
+                .invalid(&format!("'{}' does not take this field", name_of(OPERATIONS, operation)))
+                .into());
+        }
+    }
+    let idempotency_key = key.text()?.map(String::from);
+    let key_bytes = idempotency_key.as_deref().map(str::as_bytes);
+    if key_bytes.is_some_and(|key| !(1..=REQUEST_ID_BYTES_MAX).contains(&key.len()) || key.contains(&0)) {
+        return Err(key.invalid(&format!("must have 1 to {REQUEST_ID_BYTES_MAX} bytes, and no NUL")).into());
+    }
+    let order_id = if has_target { target.required(target.id()?)? } else { 0 };
+    if has_target && orders.find(order_id).is_some_and(|known| listings.terms(known.now.instrument).is_none()) {
+        return Err(NotSent::UnknownTerms);
+    }
+    let command = match operation {
+        Operation::Place => {
+            let body = OrderBody::parse(order.required(order.json())?, None)?;
+            NewOrderCommand::new(&body, key_bytes, 0, listings)?.encode(orders)
+        }
+        Operation::Change => {
+            commands::replace(order_id, change.required(change.json())?.as_bytes(), orders, listings, logic_version)?
+        }
+        Operation::Cancel => commands::cancel(order_id, orders, logic_version)?,
+        Operation::CancelAll => {
+            let find = |symbol: &str| {
+                listings.find(symbol).map(|(id, _)| id).ok_or_else(|| Problem::unknown_instrument(symbol))
+            };
+            let instrument = instrument.text()?.as_deref().map(find).transpose()?;
+            commands::encode(&Command::MassCancel(MassCancel { instrument, side: OptionalSide::Both, account: None }))
+        }
+    };
+    Ok(SocketRequest { operation, order_id, command, idempotency_key })
+}
