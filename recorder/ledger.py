@@ -5,7 +5,10 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import Self
 
+import numpy as np
+
 from seriatim._core.ledger import Ledger
+from seriatim.client._named_sessions import FIX_SESSION
 from seriatim.journal import JournalError, JournalReader
 from seriatim.journal.storage.claims import WarningLogger
 from seriatim.recorder.event_log import EventLog
@@ -15,7 +18,7 @@ from seriatim.recorder.truncation.resend_holds import UnconfirmedSession
 from seriatim.sequencer.recovery.overrides import authenticated_skips
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
-from seriatim.sequencer.replica import NativeReplica, Skip
+from seriatim.sequencer.replica import NativeReplica, Skip, native_name
 
 
 class LedgerReplica(RecordingReplica):
@@ -69,8 +72,13 @@ class LedgerReplica(RecordingReplica):
         return ledger
 
     def unconfirmed(self) -> list[UnconfirmedSession]:
-        """The FIX sessions with reports that their clients have not confirmed."""
+        """The FIX sessions with reports that their clients have not confirmed, or that a drop copy lacks."""
         return [] if self.ledger is None else list(map(UnconfirmedSession._make, self.ledger.unconfirmed(self._native)))
+
+    def fix_sessions(self, user: str, *, is_gateway: bool) -> np.ndarray:
+        """The FIX sessions that the user may log on to, as a FIX_SESSION array."""
+        assert self.ledger is not None, "a recorder rebuilds a missing ledger before it serves"
+        return np.frombuffer(self.ledger.fix_sessions(self._native, native_name(user), is_gateway), FIX_SESSION)
 
     def encode_ledger(self) -> bytes:
         """All sessions' orders and positions, as the event log stores them."""

@@ -1,7 +1,8 @@
 """The FIX gateway, and a FIX client for tests and scripts.
 
 `gateway` runs the native loops (`native_gateway`), whose core is in `src/`. `settings`, `hours` and `admission` decide
-which clients may log on and when, and `status` reports their state. `client` and `message` are the initiator side.
+which clients may log on and when, and `status` reports their state. `drop_copies` and the operator's `operations`
+work from the venue's `session_list`. `client` and `message` are the initiator side.
 """
 
 from typing import TYPE_CHECKING

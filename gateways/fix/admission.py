@@ -1,9 +1,12 @@
 """Logon authentication: by the configuration, or by a callback that the application supplies."""
 
 import hmac
+import secrets
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from datetime import datetime
 
+from seriatim._transport.session_claim import Claim
 from seriatim.errors import SeriatimError
 from seriatim.gateways.fix.settings import FixConfig
 
@@ -72,6 +75,24 @@ class Logon:
         return f"FIX {self.comp_id}->{self.target}"
 
 
+@dataclass
+class AdmittedClient:
+    """An admitted connection."""
+
+    name: str
+    logon: Logon
+    user: str
+    is_drop_copy: bool
+    day: datetime | None
+    """Start of the trading day in which it was admitted; None without [hours]."""
+
+
+def claim_of(logon: Logon, user: str) -> Claim:
+    """Return the claim of a client's session, which is refused while another client holds it. Raises ConfigError."""
+    tenant = "" if user else logon.tenant
+    return Claim(secrets.randbits(63) | 1, name=logon.name, on_behalf_of=user, yields=True, tenant=tenant)
+
+
 Admit = Callable[[Logon], str]
 """Callback that returns the user who owns the session, or "" for a tenant of the gateway. Raises NotAdmitted."""
 
@@ -88,6 +109,8 @@ def admission(config: FixConfig) -> Admit:
         counterparty = counterparties.get(logon.comp_id)
         if counterparty is None:
             raise NotAdmitted(f"{logon.comp_id!r} is not a configured client")
+        if counterparty.disabled:
+            raise NotAdmitted(f"{logon.comp_id!r} is disabled")
         if counterparty.version not in ("", logon.version):
             raise NotAdmitted(f"BeginString (8) is {logon.version}, expected {counterparty.version}")
         expected = counterparty.password

@@ -50,6 +50,10 @@ class InstrumentLookup:
         """True while a request is being served."""
         return self._is_requested and not self._is_suspended
 
+    def set_config(self, config: ClientConfig) -> None:
+        """Use these settings for further queries."""
+        self._config = config
+
     def request(self) -> None:
         """Request the current instruments."""
         if not self._is_requested:

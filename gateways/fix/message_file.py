@@ -28,6 +28,11 @@ class MessageFile:
             self._dropped = rest.count(b"\n")
             log.error("the message log cannot be written and has a gap; trading goes on", error=error)
 
+    def continue_in(self, file: BinaryIO) -> None:
+        """Close the current file, and append to `file` from now on."""
+        self.close()
+        self._file = file
+
     def close(self) -> None:
         """Close the file."""
         if self._dropped and not self._mark_gap():

@@ -28,6 +28,10 @@ class SessionQueries:
         """The clients that have a pending request."""
         return self._requests.keys()
 
+    def set_config(self, config: ClientConfig) -> None:
+        """Use these settings for further queries."""
+        self._config = config
+
     def add(self, request: Request.Events | Request.Checkpoint) -> None:
         """Queue a request."""
         self._requests.setdefault(request.client, deque()).append(request)
@@ -65,7 +69,7 @@ class SessionQueries:
         client = request.client
 
         def deliver(first: int, rows: memoryview, commands: memoryview) -> None:
-            self._gateway.deliver_events(client, first, self._histories[client].epoch, rows, commands)
+            self._gateway.deliver_events(client, request.session, first, self._histories[client].epoch, rows, commands)
 
         if client not in self._histories:
             span = request.session, request.first, request.last
@@ -74,7 +78,7 @@ class SessionQueries:
             if not self._histories[client].poll():
                 return False
         except PositionGone:
-            self._gateway.report_events_gone(client, request.first)
+            self._gateway.report_events_gone(client, request.session, request.first)
         self._histories.pop(client).close()
         return True
 
@@ -85,5 +89,5 @@ class SessionQueries:
         if (checkpoint := self._checkpoints[client].poll()) is None:
             return False
         self._checkpoints.pop(client).close()
-        self._gateway.deliver_checkpoint(client, request.event, checkpoint.data)
+        self._gateway.deliver_checkpoint(client, request.session, request.event, checkpoint.data)
         return True

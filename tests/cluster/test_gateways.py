@@ -54,6 +54,12 @@ cancel-on-disconnect = "5min"
 [client.CUT]
 [client.TWICE]
 [client.WATCHER]
+[client.COPY-STAYS]
+drop-copy-of = ["STAYS"]
+[client.COPY-LEADER]
+drop-copy-of = ["LEADER"]
+[client.COPY-FOLLOWER]
+drop-copy-of = ["FOLLOWER"]
 """
 
 
@@ -84,6 +90,16 @@ def fix_client(site: Site, sender: str) -> FixClient:
 
 
 @contextmanager
+def drop_copy(venue: GatewayVenue, folder: Path, sender: str, buyer: FixBuyer) -> Iterator[None]:
+    """Run QuickFIX as a drop copy of `sender`, and check that it ends with exactly the buyer's reports."""
+    with FixBuyer(folder, [site.fix.port for site in venue.sites], f"COPY-{sender}").firm as copy:
+        yield
+        expected = [report[17] for report in buyer.firm.reports()]
+        wait_for(lambda: len(copy.reports()) >= len(expected), BOUND_S)
+    assert ([report[17] for report in copy.reports()], copy.rejects()) == (expected, [])
+
+
+@contextmanager
 def failed_leader(venue: GatewayVenue, fault: str) -> Iterator[None]:
     """Kill or pause the leader, run the block once it has a successor, and bring it back."""
     leader = venue.cluster.leader()
@@ -101,7 +117,7 @@ def failed_leader(venue: GatewayVenue, fault: str) -> Iterator[None]:
 
 def test_clients_notice_nothing_but_a_pause_when_the_leader_fails(venue: GatewayVenue, tmp_path: Path):
     fix, http = buyers(venue, tmp_path, "STAYS")
-    with trading(venue, fix, http) as state:
+    with drop_copy(venue, tmp_path, "STAYS", fix), trading(venue, fix, http) as state:
         for fault in ("kill", "pause"):
             with failed_leader(venue, fault):
                 state.await_new_orders()
@@ -277,7 +293,7 @@ def test_gateways_that_are_cut_off_send_their_clients_away(venue: GatewayVenue, 
 @pytest.mark.parametrize("role", ["LEADER", "FOLLOWER"])
 def test_clients_continue_at_another_gateway_when_a_machine_dies(venue: GatewayVenue, tmp_path: Path, role: str):
     fix, http = buyers(venue, tmp_path, role)
-    with trading(venue, fix, http):
+    with drop_copy(venue, tmp_path, role, fix), trading(venue, fix, http):
         venue.kill_machine(venue.cluster.leader() if role == "LEADER" else followers(venue.cluster)[0])
     # The logon waits until the venue has noticed the death of the first gateway.
     assert not has_logged(venue.sites[1].fix, "a logon was refused")

@@ -257,7 +257,7 @@ def limits(c: Chooser) -> SetLimits:
 
 def session_config(c: Chooser) -> ConfigureSession:
     """Draw a session configuration; half of those with cancel-on-disconnect have a grace period."""
-    cancel_on = mostly(c, [0, 1, 2, 3, 1, 5, 7], [4, 255])
+    cancel_on = mostly(c, [0, 1, 2, 3, 1, 5, 7, 9, 11], [4, 8, 255])
     has_grace = c.number(0, 1) if cancel_on & 1 else mostly(c, [0], [1])
     return ConfigureSession(
         cancel_on, mostly(c, [1, 5, MILLISECOND, SECOND, 20 * SECOND], EXTREMES) if has_grace else None

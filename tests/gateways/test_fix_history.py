@@ -110,6 +110,21 @@ def test_a_firm_that_stays_away_for_too_long_is_notified_that_its_reports_are_go
     deployment.recorder.start()
 
 
+def test_reports_are_kept_until_an_absent_drop_copy_has_them(tmp_path: Path):
+    (config := tmp_path / "fix.toml").write_text('[client.DESK]\n[client.AUDIT]\ndrop-copy-of = ["DESK"]')
+    with deployed(tmp_path, "--config", str(config), recorder_options=TRUNCATING) as deployment:
+        with deployment.client("AUDIT", timeout_s=BOUND_S) as audit:
+            audit.log_out(BOUND_S)
+        leave_with_order(deployment, "DESK", "50")
+        is_deleted, activity = age_history(deployment), Activity(deployment.aeron_dir)
+        wait_for(lambda: "AUDIT->SERIATIM/source-" in str(activity.sample()["retention"]), BOUND_S)
+        assert not is_deleted()
+        log_on(audit)
+        assert audit.receive(BOUND_S)[11] == "rests"
+        audit.log_out(BOUND_S)
+        wait_for(is_deleted, BOUND_S)
+
+
 @contextmanager
 def gateway_in_thread(aeron_dir: str) -> Iterator[int]:
     """Run a FIX gateway in this process, and yield its port."""

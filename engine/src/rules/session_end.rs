@@ -2,12 +2,14 @@
 //! survive a disconnect until the period ends, and stay if the session logs on again before that.
 
 use super::{CommandResult, check};
+use crate::collections::NONE;
 use crate::engine::Engine;
 use crate::logic::{GRACE_PERIODS, VENUE_CONTROLS};
-use crate::protocol::command::{CancelOn, ConfigureSession, SessionEnd};
+use crate::protocol::command::{CancelOn, ConfigureSession, SessionEnd, TimeInForce};
 use crate::protocol::event::{CancelReason, Event, RejectReason};
 use crate::protocol::optional::Optional;
 use crate::venue::risk::Scope;
+use crate::venue::tasks::{IntradaySweep, Task};
 use messages::configure_session_codec;
 
 impl Engine {
@@ -68,9 +70,42 @@ impl Engine {
             SessionEnd::NullVal => None,
         };
         if let Some(reason) = reason {
-            self.begin_cancel_session(session, reason);
+            self.begin_cancel_at_end(session, reason);
         }
         self.end_frame(events);
+    }
+
+    /// Starts cancelling the orders that do not survive the end of a logon.
+    fn begin_cancel_at_end(&mut self, session: u32, reason: CancelReason) {
+        if !self.risk.keeps_good_till(session, reason == CancelReason::LoggedOff) {
+            self.begin_cancel_session(session, reason);
+        } else if self.has_orders(session) {
+            let last_order_id = self.last_order_id;
+            self.tasks.begin(Task::CancelIntraday(IntradaySweep { session, last_order_id, reason, cursor: None }));
+        }
+    }
+
+    /// Continues a sweep within the frame's step budget. Returns true when finished.
+    pub(super) fn cancel_intraday(&mut self, sweep: &mut IntradaySweep, events: &mut Vec<Event>) -> bool {
+        let mut slot = match sweep.cursor.take() {
+            Some(cursor) => self.books.owners.close_cursor(cursor),
+            None => self.books.oldest_of(sweep.session),
+        };
+        while slot != NONE && self.books.orders[slot].order_id <= sweep.last_order_id {
+            if self.tasks.is_budget_spent() {
+                sweep.cursor = Some(self.books.owners.open_cursor(slot));
+                return false;
+            }
+            self.tasks.step();
+            let order = &self.books.orders[slot];
+            let next = order.owner_next;
+            let time_in_force = order.is_special().then(|| self.books.specials[order.special()].time_in_force);
+            if !matches!(time_in_force, None | Some(TimeInForce::GoodTillCancel | TimeInForce::GoodTillDate)) {
+                self.cancel_live(slot, sweep.reason, events);
+            }
+            slot = next;
+        }
+        true
     }
 
     /// Stops the grace period when a logon begins or ends, unless the session has asked that only `ConfigureSession`
@@ -97,7 +132,7 @@ impl Engine {
     pub(super) fn end_next_grace(&mut self) -> bool {
         let Some(session) = self.grace_periods.take_due(self.time_ns) else { return false };
         self.tasks.step();
-        self.begin_cancel_session(session, CancelReason::Disconnected);
+        self.begin_cancel_at_end(session, CancelReason::Disconnected);
         true
     }
 }

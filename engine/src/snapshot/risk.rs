@@ -172,7 +172,7 @@ impl Engine {
         let is_scope_valid = scope == RiskScope::Session || entry.own_cancel_on == 0;
         let mut cancel_flags = CancelOn(entry.own_cancel_on);
         if self.logic_version >= CONFIRMED_LOGONS {
-            cancel_flags.set_unconfirmed_logon(false); // checked with the grace period
+            cancel_flags.set_unconfirmed_logon(false).set_keep_good_till(false); // checked with the grace period
         }
         reader.check(is_scope_valid && check::has_only_known_bits(cancel_flags), "invalid cancel-on flags")?;
         Ok(())

@@ -113,6 +113,16 @@ impl Risk {
         CancelOn(entry.map_or(0, |entry| entry.own_cancel_on | entry.limits.cancel_on))
     }
 
+    /// Returns true if the session's good-till orders survive a logoff, or else a disconnect. They do not if its limits
+    /// demand that cancel.
+    pub(crate) fn keeps_good_till(&self, session: u32, is_logoff: bool) -> bool {
+        self.entries.find(Scope::Session, session).map(|entry| &self.entries[entry]).is_some_and(|entry| {
+            let imposed = CancelOn(entry.limits.cancel_on);
+            let is_imposed = if is_logoff { imposed.get_logoff() } else { imposed.get_disconnect() };
+            CancelOn(entry.own_cancel_on).get_keep_good_till() && !is_imposed
+        })
+    }
+
     /// Returns the grace period that the session asked for. There is none if its limits demand cancel on disconnect.
     pub(crate) fn grace_ns(&self, session: u32) -> Option<i64> {
         let entry = &self.entries[self.entries.find(Scope::Session, session)?];

@@ -157,6 +157,11 @@ impl Session {
         self.day_began_ns = began_ns;
     }
 
+    /// Corrects the outbound sequence number against which the coming logon is checked.
+    pub fn set_next_out(&mut self, next_out: u64) {
+        self.next_out = next_out;
+    }
+
     /// Makes the coming logon depend on a sequence reset, because the venue was restored from a backup.
     pub fn mark_stale(&mut self) {
         self.is_stale = true;

@@ -4,6 +4,7 @@ use super::buffer::{Buffer, Plain, row_bytes};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::Rows;
 use super::engine::order_state::OrderStateRow;
+use super::fix::sessions;
 use super::replica::ReplicaHandle;
 use crate::sequencer::replica::loaded_with_ledger;
 use engine::order_state::Order;
@@ -14,6 +15,7 @@ use recorder::checkpoint::LiveOrder;
 use recorder::ledger::{Ledger, Record};
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
+use sequencer::session::users::UserName;
 use sequencer_io::secret::secret;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -164,14 +166,18 @@ impl LedgerHandle {
     }
 
     fn unconfirmed(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<Vec<(u32, String, u64, i64)>> {
-        self.call_with(py, replica, |ledger, replica| {
-            let first_unconfirmed = |(session, state): (u32, &SessionState)| {
-                let name = String::from_utf8_lossy(&replica.sessions().get(session)?.name.as_ref()?[..]);
-                let name = name.trim_end_matches('\0').to_owned();
-                Some((session, name, state.first_unconfirmed()?, ledger.last_event_ns(session)))
-            };
-            ledger.gateway_states().filter_map(first_unconfirmed).collect()
-        })
+        self.call_with(py, replica, |ledger, replica| sessions::unconfirmed(ledger, replica))
+    }
+
+    fn fix_sessions<'py>(
+        &self,
+        py: Python<'py>,
+        replica: &ReplicaHandle,
+        user: UserName,
+        is_gateway: bool,
+    ) -> Rows<'py> {
+        let rows = self.call_with(py, replica, |ledger, replica| sessions::rows(ledger, replica, user, is_gateway))?;
+        Ok(row_bytes(py, &rows))
     }
 
     fn orders<'py>(&self, py: Python<'py>) -> Rows<'py> {

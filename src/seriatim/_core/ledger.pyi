@@ -63,6 +63,9 @@ class Ledger:
     def unconfirmed(self, replica: Replica) -> list[tuple[int, str, int, int]]:
         """The fields of `UnconfirmedSession`, for each FIX session with reports that its client has not confirmed."""
 
+    def fix_sessions(self, replica: Replica, user: bytes, is_gateway: bool) -> bytearray:
+        """The FIX sessions that the user may log on to, as `FIX_SESSION` rows."""
+
     def orders(self) -> bytearray:
         """All live orders as `VENUE_ORDER` rows."""
 

@@ -6,13 +6,22 @@ import hmac
 from seriatim.schemas import (
     CheckpointRequest,
     EventsRequest,
+    FixSessionsRequest,
     FollowRequest,
     InstrumentsRequest,
     NamedSessionsRequest,
     OrdersRequest,
 )
 
-Request = FollowRequest | EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest | CheckpointRequest
+Request = (
+    FollowRequest
+    | EventsRequest
+    | OrdersRequest
+    | InstrumentsRequest
+    | NamedSessionsRequest
+    | CheckpointRequest
+    | FixSessionsRequest
+)
 
 PROTOCOL_VERSION = 3
 """The version of the replay service's protocol."""

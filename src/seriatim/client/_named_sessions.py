@@ -10,6 +10,15 @@ from seriatim.schemas import NamedSessionsRequest
 
 NAMED_SESSION = np.dtype([("session", "<u4"), ("has_orders", "<u4"), ("name", "S64"), ("tag", "V16")])
 """A row of the recorder's reply."""
+FIX_SESSION = np.dtype(
+    [
+        *((name, "<u4") for name in ("session", "is_connected")),
+        *((name, "<u8") for name in ("last_event", "next_in", "next_out")),
+        ("name", "S64"),
+        ("owner", "S16"),
+    ]
+)
+"""A row of its reply to a `FixSessionsRequest`."""
 
 
 class NamedSession(NamedTuple):

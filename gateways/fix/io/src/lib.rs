@@ -12,5 +12,6 @@ mod market_connection;
 mod message_log;
 pub mod order_agent;
 mod order_connection;
+mod renumbering;
 pub mod timing;
 mod venue;

@@ -47,6 +47,8 @@ pub enum MarketMessage {
         /// The reason, for the log.
         reason: Box<str>,
     },
+    /// Appends a dictionary to the configured ones.
+    Dictionary(Box<Dictionary>),
     /// Stops the gateway.
     Stop,
 }
@@ -172,6 +174,7 @@ impl MarketAgent {
                     connection.admit(&admission, &self.dictionaries, now_ns);
                 }
             }
+            MarketMessage::Dictionary(dictionary) => self.dictionaries.push(dictionary.into()),
             MarketMessage::LogOut { client, reason } => self.logouts.push((client, reason)),
             MarketMessage::Refuse { client, reason } => {
                 if let Some(connection) = self.connections.get_mut(&client) {

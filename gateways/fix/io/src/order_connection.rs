@@ -1,6 +1,6 @@
 //! The connection of an order entry client, from its `Logon` until it closes.
 
-use crate::conductor::{Admission, ClientId, ConductorRequest, STOPPING};
+use crate::conductor::{Admission, ClientId, ConductorRequest, QueryResult, STOPPING};
 use crate::logon::{ClientLogon, parse_logon};
 use crate::lookups::Lookups;
 use crate::message_log::MessageLog;
@@ -31,7 +31,7 @@ use std::sync::mpsc::Sender;
 /// Time allowed for sending a `Logon`, and for reading the remaining output of a closing connection.
 const TIMEOUT_NS: i64 = 10_000_000_000;
 /// Interval at which a logon is repeated while its session is in use. Each refusal costs a cluster a commit.
-const TAKEOVER_RETRY_NS: i64 = 200_000_000;
+pub const TAKEOVER_RETRY_NS: i64 = 200_000_000;
 /// Events that are read for one client before the other clients are served.
 const EVENTS_PER_CYCLE: usize = 8 * EVENTS_PER_BATCH;
 /// Events that are read before they are converted to messages.
@@ -71,7 +71,7 @@ impl SharedState {
     }
 
     /// Takes a session's new logon, and the events that it has missed. An error is the reason for closing.
-    fn take_logon(&mut self, slot: Slot) -> Result<Option<(Logon, Option<Missed>)>, Box<str>> {
+    pub fn take_logon(&mut self, slot: Slot) -> Result<Option<(Logon, Option<Missed>)>, Box<str>> {
         match self.venue.is_usable().then(|| self.venue.link.take_logon(slot)).flatten() {
             Some((Logon { relaxed_epoch: 1.., .. }, _)) => {
                 Err("the node runs `relaxed`: a crash would reuse message sequence numbers".into())
@@ -161,6 +161,24 @@ impl OrderConnection {
     /// Returns the client, once it has a session.
     pub fn client(&mut self) -> Option<&mut Client> {
         if let Phase::Active(active) = &mut self.phase { Some(&mut active.client) } else { None }
+    }
+
+    /// Delivers the result of a recorder query about the client's own session, or about a source of its drop copies.
+    pub fn deliver(&mut self, session: u32, result: QueryResult, shared: &SharedState, now_ns: i64) {
+        let Phase::Active(active) = &mut self.phase else { return };
+        let (is_source, client, mut outcome) = (session != active.id, &mut active.client, Ok(()));
+        match (result, client.copier().filter(|_| is_source)) {
+            (QueryResult::Events(events), Some(copier)) => copier.on_recorded_events(session, events),
+            (QueryResult::Events(events), None) => client.on_recorded_events(events),
+            (QueryResult::EventsGone(first), Some(copier)) => outcome = copier.on_events_gone(session, first),
+            (QueryResult::EventsGone(first), None) => outcome = client.on_events_gone(first),
+            (QueryResult::Checkpoint(event, state), Some(copier)) => copier.on_checkpoint(session, event, *state),
+            (QueryResult::Checkpoint(event, state), None) => outcome = client.on_checkpoint(event, *state, now_ns),
+        }
+        match outcome {
+            Ok(()) => _ = client.poll(&shared.instruments, now_ns),
+            Err(reason) => self.close_with(reason),
+        }
     }
 
     /// Does the connection's pending work. Returns true if there may be more at once.
@@ -356,14 +374,12 @@ impl ActiveSession {
         if self.in_flight.has_acked() && self.client.is_caught_up() && self.client.output().is_empty() {
             self.in_flight.report(shared.clock.now_ns(), &mut shared.stages);
         }
-        while let Some(query) = self.client.take_query() {
+        while let Some((session, query)) = self.take_query() {
             match query {
                 Query::Events { first, last } => {
-                    shared.send(ConductorRequest::Events { client: id, session: self.id, first, last })
+                    shared.send(ConductorRequest::Events { client: id, session, first, last })
                 }
-                Query::Checkpoint { event } => {
-                    shared.send(ConductorRequest::Checkpoint { client: id, session: self.id, event })
-                }
+                Query::Checkpoint { event } => shared.send(ConductorRequest::Checkpoint { client: id, session, event }),
                 Query::Instruments if shared.lookups.add(id) => shared.send(ConductorRequest::Instruments),
                 Query::Instruments => {}
             }
@@ -375,6 +391,11 @@ impl ActiveSession {
         let has_more =
             is_deferred || has_backlog || consumed > 0 || has_command || self.client.can_resume_input(now_ns);
         Ok(ServeResult { has_progress, has_more })
+    }
+
+    /// Returns the client's next query, and the session that it is about.
+    fn take_query(&mut self) -> Option<(u32, Query)> {
+        self.client.take_query().map(|query| (self.id, query)).or_else(|| self.client.copier()?.take_query())
     }
 
     /// Reads the session's events and sends the client's commands. Returns true if some must wait for the next duty
@@ -435,7 +456,7 @@ impl ActiveSession {
 }
 
 /// Returns the reason for closing a connection, for the gateway's log.
-fn describe(error: Error) -> Box<str> {
+pub fn describe(error: Error) -> Box<str> {
     Box::from(match error {
         Error::LogonRefused(_) => format!("the venue refuses the session: {error}"),
         Error::TakenOver(_) => "the session was logged on elsewhere".into(),

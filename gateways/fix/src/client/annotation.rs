@@ -1,5 +1,5 @@
-//! Annotations: one private field in front of a message that the gateway logs. Clients never see it. It records the
-//! delivery state of the session's reports without taking a sequence number of its own.
+//! Annotations: private fields in front of a message that the gateway logs. Clients never see them. They record the
+//! delivery state of the session's reports without taking a sequence number of their own.
 
 use crate::session::OutboundMessage;
 use crate::trading::commands::{encode_message, fix_fields};
@@ -13,8 +13,12 @@ use messages::{administered_codec, set_numbers_codec};
 /// Journals store these tags, so they never change.
 const RECEIPT: Tag = 20_001;
 const COPY_OF: Tag = 20_002;
+const SOURCE: Tag = 20_003;
+const SOURCE_EVENT: Tag = 20_004;
+const NEWEST_SESSION: Tag = 20_005;
+const NEXT_OUT: Tag = 20_006;
 
-/// An annotation. Its value is a session event number.
+/// An annotation. Events are identified by their number in the session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Annotation {
     /// The reports up to this event are settled: they need not be sent again after a sequence reset. Replaces the
@@ -22,6 +26,17 @@ pub enum Annotation {
     Receipt(u64),
     /// The message is a copy of this event's report, which predates a reset.
     CopyOf(u64),
+    /// With this message, a drop copy has all reports of a source up to an event.
+    DropCopy {
+        /// The source.
+        session: u32,
+        /// The source's event.
+        event: u64,
+    },
+    /// See [`CopyPositions::newest_session`](super::drop_copy::CopyPositions::newest_session).
+    NewestSession(u32),
+    /// The message is an operator's reset, and the next one has this sequence number; 0 for no change.
+    NextOut(u64),
 }
 
 impl Annotation {
@@ -32,6 +47,12 @@ impl Annotation {
         match self {
             Self::Receipt(event) => Body::new(command).number(RECEIPT, event),
             Self::CopyOf(event) => Body::new(command).number(COPY_OF, event),
+            Self::DropCopy { session, event } => {
+                Body::new(command).number(SOURCE, session.into());
+                Body::new(command).number(SOURCE_EVENT, event);
+            }
+            Self::NewestSession(session) => Body::new(command).number(NEWEST_SESSION, session.into()),
+            Self::NextOut(number) => Body::new(command).number(NEXT_OUT, number),
         }
         command[start..].rotate_left(end - start);
     }
@@ -46,9 +67,17 @@ pub fn gateway_message<'a>(event: &EventRow, command: &'a [u8]) -> Option<(Optio
 }
 
 fn split(fields: &[u8]) -> (Option<Annotation>, &[u8]) {
+    let read_u32 = |value| u32::try_from(read_number(value)?).ok();
     match first_field(fields) {
         Some((RECEIPT, event, rest)) => (read_number(event).map(Annotation::Receipt), rest),
         Some((COPY_OF, event, rest)) => (read_number(event).map(Annotation::CopyOf), rest),
+        Some((SOURCE, session, rest)) => {
+            let Some((SOURCE_EVENT, event, rest)) = first_field(rest) else { return (None, fields) };
+            let position = read_u32(session).zip(read_number(event));
+            (position.map(|(session, event)| Annotation::DropCopy { session, event }), rest)
+        }
+        Some((NEWEST_SESSION, session, rest)) => (read_u32(session).map(Annotation::NewestSession), rest),
+        Some((NEXT_OUT, number, rest)) => (read_u32(number).map(|number| Annotation::NextOut(number.into())), rest),
         _ => (None, fields),
     }
 }

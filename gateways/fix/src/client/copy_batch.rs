@@ -13,7 +13,7 @@ use crate::wire::tags::NEWS;
 /// The encoded `PossResend` (97) field. It belongs to the header, so it precedes the report's fields.
 const POSS_RESEND: &[u8] = b"97=Y\x01";
 /// `ExecID` (17) of a status report, which is not copied because it would be out of date.
-const STATUS_EXEC_ID: &[u8] = b"0";
+pub(super) const STATUS_EXEC_ID: &[u8] = b"0";
 
 /// A range of events whose copies are being logged.
 #[derive(Default)]

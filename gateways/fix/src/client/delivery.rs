@@ -99,6 +99,11 @@ impl Delivery {
             && (is_resetting || self.last_restore_notice <= self.last_before_reset)
     }
 
+    /// Returns the last event that may be a report.
+    pub fn last_report(&self) -> u64 {
+        self.last_report
+    }
+
     /// Returns the last event whose message a resend may not gap-fill.
     pub fn last_resendable(&self) -> u64 {
         self.last_report.max(self.last_reject)
@@ -205,7 +210,7 @@ impl Delivery {
             None if kind == LOGON || (kind == LOGOUT && self.is_logout_response(number, fields)) => {
                 self.logged = number
             }
-            None => {}
+            _ => {}
         }
         match kind {
             LOGON => {

@@ -1,7 +1,9 @@
 //! Client state derived from the log: its orders, and the mapping from events to sequence numbers.
 
+use crate::client::annotation::{Annotation, gateway_message};
 use crate::client::cursor::LogCursor;
 use crate::client::delivery::Delivery;
+use crate::client::drop_copy::CopyPositions;
 use crate::client::resend_cache::ResendCache;
 use crate::session::resend::SentMessage;
 use crate::trading::commands::{decode_cancel_on_disconnect, fix_fields, resets_sequence};
@@ -18,6 +20,9 @@ use recorder::gateway_state::GatewayState;
 
 /// The first byte of a checkpoint. Snapshots and event logs store checkpoints, so every format must stay readable.
 const CHECKPOINT_FORMAT: u8 = 1;
+/// The first byte of an optional section in front of a checkpoint, for a drop copy or a session that an operator has
+/// renumbered.
+const POSITIONS_SECTION: u8 = 128;
 
 /// A client's state as of one session event. A gateway keeps it for the client's next connection. A recorder derives
 /// the same state with [`GatewayState`], and stores it in the session's checkpoints.
@@ -27,9 +32,13 @@ pub struct SessionState {
     pub resend_cache: ResendCache,
     /// The reports that the client is known to have.
     pub(super) delivery: Delivery,
-    /// Number of the event that became outbound message 1.
+    /// Its positions in its sources, if the session is a drop copy.
+    pub copies: CopyPositions,
+    /// Number of the event with which the outbound sequence began.
     pub counts_from: u64,
-    /// Sending time of message 1.
+    /// `MsgSeqNum` (34) of that event: 1, unless it is an operator's reset.
+    pub(super) first_number: u64,
+    /// Time of that event; 0 before it.
     pub began_ns: i64,
     /// The value of [`Profile::cancel_after_ns`](crate::client::Profile) last sent to the node.
     pub cancel_after_ns: i64,
@@ -54,7 +63,17 @@ impl SessionState {
     fn at(cursor: LogCursor, delivery: Delivery, secret: Secret) -> Self {
         let mut resend_cache = ResendCache::default();
         resend_cache.skip(cursor.next_event - 1);
-        Self { cursor, resend_cache, delivery, counts_from: 1, began_ns: 0, cancel_after_ns: 0, secret }
+        Self {
+            cursor,
+            resend_cache,
+            delivery,
+            copies: CopyPositions::default(),
+            counts_from: 1,
+            first_number: 1,
+            began_ns: 0,
+            cancel_after_ns: 0,
+            secret,
+        }
     }
 
     /// Returns the first event that a resend or a sequence reset may still need; None if every report is confirmed.
@@ -74,7 +93,17 @@ impl SessionState {
 
     /// Returns the `MsgSeqNum` (34) of the next outbound message.
     pub fn next_number(&self) -> u64 {
-        self.cursor.next_event + 1 - self.counts_from
+        self.number_of(self.cursor.next_event)
+    }
+
+    /// Returns the `MsgSeqNum` (34) of an event of the current sequence.
+    pub(super) fn number_of(&self, event: u64) -> u64 {
+        (event + self.first_number).saturating_sub(self.counts_from)
+    }
+
+    /// Returns the last event that may be a report.
+    pub fn last_report(&self) -> u64 {
+        self.delivery.last_report()
     }
 
     /// Returns the position before the session's first event.
@@ -115,17 +144,25 @@ impl SessionState {
         let event_number = self.cursor.next_event - 1;
         self.delivery.apply(event_number, event, command);
         if u16::from(event.kind) == administered_codec::SBE_TEMPLATE_ID {
+            let annotation = gateway_message(event, command).and_then(|(annotation, _)| annotation);
+            if let Some(annotation) = annotation {
+                self.copies.apply(annotation);
+            }
             if resets_sequence(command) {
+                self.first_number = match annotation {
+                    Some(Annotation::NextOut(0)) => self.number_of(event_number).saturating_sub(1),
+                    Some(Annotation::NextOut(next)) => next - 1,
+                    _ => 1,
+                };
                 self.counts_from = event_number;
                 self.delivery.reset(event_number);
             }
             self.cancel_after_ns = decode_cancel_on_disconnect(command).unwrap_or(self.cancel_after_ns);
         }
-        let number = event_number + 1 - self.counts_from;
-        if number == 1 {
+        if event_number == self.counts_from {
             self.began_ns = event.time_ns;
         }
-        number
+        self.number_of(event_number)
     }
 }
 
@@ -144,6 +181,11 @@ impl GatewayState for SessionState {
     }
 
     fn write(&self, out: &mut Vec<u8>) {
+        if self.first_number != 1 || !self.copies.is_empty() {
+            out.push(POSITIONS_SECTION);
+            Encoder(out).unsigned(self.first_number);
+            self.copies.write(&mut Encoder(out));
+        }
         out.push(CHECKPOINT_FORMAT);
         let out = &mut Encoder(out);
         [self.cursor.next_event, self.counts_from].into_iter().for_each(|event| out.unsigned(event));
@@ -153,11 +195,22 @@ impl GatewayState for SessionState {
     }
 
     fn read(bytes: &[u8], secret: Secret) -> Option<Self> {
+        let (first_number, copies, bytes) = match bytes.strip_prefix(&[POSITIONS_SECTION]).map(Decoder) {
+            Some(mut input) => (input.unsigned()?, CopyPositions::read(&mut input)?, input.0),
+            None => (1, CopyPositions::default(), bytes),
+        };
         let input = &mut Decoder(bytes.strip_prefix(&[CHECKPOINT_FORMAT])?);
         let (next_event, counts_from) = (input.unsigned()?, input.unsigned()?);
         let (began_ns, cancel_after_ns, delivery) = (input.signed()?, input.signed()?, Delivery::read(input)?);
         let cursor = LogCursor { orders: Orders::read(input, secret)?, next_event };
         let is_valid = input.0.is_empty() && (1..=next_event).contains(&counts_from);
-        is_valid.then(|| Self { counts_from, began_ns, cancel_after_ns, ..Self::at(cursor, delivery, secret) })
+        is_valid.then(|| Self {
+            copies,
+            counts_from,
+            first_number,
+            began_ns,
+            cancel_after_ns,
+            ..Self::at(cursor, delivery, secret)
+        })
     }
 }

@@ -77,7 +77,8 @@ pub fn write_keep_alive(expected: Option<u64>, comp_ids: &CompIds, now_ns: i64, 
     writer.message(comp_ids, &header, |body| body.number(tags::NEW_SEQ_NO, next));
 }
 
-fn is_gap_filled(kind: &[u8]) -> bool {
+/// Returns true if a resend replaces a message of this type by a gap fill.
+pub fn is_gap_filled(kind: &[u8]) -> bool {
     [tags::HEARTBEAT, tags::TEST_REQUEST, tags::RESEND_REQUEST, tags::SEQUENCE_RESET, tags::LOGOUT, tags::LOGON]
         .contains(&kind)
 }

@@ -37,13 +37,12 @@ pub fn encode_message(outbound: &OutboundMessage, next_in: u64, command: &mut Ve
     body.fields(outbound.fields);
 }
 
-/// Encodes the command that sets the session's cancel-on-disconnect grace period; 0 disables it. With `confirms_logons`
-/// only this command stops the timer, and not a logon of the session.
-pub fn encode_cancel_on_disconnect(cancel_after_ns: i64, confirms_logons: bool, next_in: u64, command: &mut Vec<u8>) {
+/// Encodes the command that sets the session's cancel-on-disconnect grace period; 0 disables it. `flags` are those other
+/// than `Disconnect`.
+pub fn encode_cancel_on_disconnect(cancel_after_ns: i64, mut flags: CancelOn, next_in: u64, command: &mut Vec<u8>) {
     let mut buffer = ENCODE_BUFFER;
     let length = message!(configure_session_codec::ConfigureSessionEncoder, buffer, |configure| {
-        configure
-            .cancel_on(*CancelOn::default().set_unconfirmed_logon(confirms_logons).set_disconnect(cancel_after_ns > 0));
+        configure.cancel_on(*flags.set_disconnect(cancel_after_ns > 0));
         configure.grace_opt((cancel_after_ns > 0).then_some(cancel_after_ns))
     });
     command.clear();

@@ -61,6 +61,7 @@ impl Firm {
             market_port: 0,
             cancel_after_ns: 0,
             day_began_ns: 0,
+            options: Default::default(),
         };
         let mut node = Node::new();
         let client = Client::new(&profile, node.open(), SessionState::new(0), node.now_ns);

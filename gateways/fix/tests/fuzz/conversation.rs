@@ -27,7 +27,16 @@ fn profile(version: Version, name: &str, dictionary: &str) -> Profile {
     let dictionary = Rc::new(Dictionary::read(dictionary).expect("a dictionary"));
     let [name, sender, target] = [name, "VENUE", "CLIENT"].map(|text| text.as_bytes().into());
     let comp_ids = CompIds { version: name, sender, target, ..CompIds::default() };
-    Profile { comp_ids, version, dictionary, messages_per_s: 0, market_port: 0, cancel_after_ns: 0, day_began_ns: 0 }
+    Profile {
+        comp_ids,
+        version,
+        dictionary,
+        messages_per_s: 0,
+        market_port: 0,
+        cancel_after_ns: 0,
+        day_began_ns: 0,
+        options: Default::default(),
+    }
 }
 
 /// The time at which the node responds.

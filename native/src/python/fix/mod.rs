@@ -3,6 +3,7 @@
 mod gateway;
 mod load;
 mod request;
+pub mod sessions;
 
 use pyo3::prelude::*;
 

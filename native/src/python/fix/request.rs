@@ -16,6 +16,7 @@ pub enum Request {
     Instruments {},
     LogLines { lines: Vec<u8> },
     SessionOpen { client: ClientId, session: u32, is_accepted: bool },
+    Renumbered { error: Option<String> },
     Closed { client: ClientId, reason: String, unauthenticated: Option<String> },
 }
 
@@ -35,6 +36,7 @@ impl From<ConductorRequest> for Request {
             Instruments => Self::Instruments {},
             LogLines(lines) => Self::LogLines { lines },
             SessionOpen { client, session, is_accepted } => Self::SessionOpen { client, session, is_accepted },
+            Renumbered { error } => Self::Renumbered { error: error.map(String::from) },
             Closed { client, reason, unauthenticated } => {
                 let unauthenticated = unauthenticated.map(|address| address.to_string());
                 Self::Closed { client, reason: reason.into(), unauthenticated }

@@ -2,6 +2,7 @@
 //! needs, it gets a `News` (B) instead.
 
 use super::OrderEntryHandler;
+use crate::client::history::NO_CHECKPOINT;
 use crate::client::replay::Purpose;
 use crate::client::state::SessionState;
 use crate::session::news;
@@ -9,7 +10,6 @@ use crate::session::resend::SentMessage;
 use crate::wire::tags::NEWS;
 use crate::wire::write::Body;
 
-const NO_CHECKPOINT: &str = "the recorder has neither the session's events nor a checkpoint; upgrade the recorder";
 /// The error for a connection that has fallen behind the recorder's retention. The client's next logon starts from the
 /// checkpoint.
 const OVERTAKEN: &str = "the recorder has deleted events that this connection has missed";
@@ -56,7 +56,7 @@ impl OrderEntryHandler {
             match &mut replay.purpose {
                 Purpose::Resend(resender) => {
                     let events = [first, last.min(replay.last_event)];
-                    let [first, last] = events.map(|event| (event + 1).saturating_sub(self.state.counts_from));
+                    let [first, last] = events.map(|event| self.state.number_of(event));
                     resender.skip(first, last, now_ns);
                     if is_loss && self.is_logged_on {
                         self.push_news(|body| news::write_unavailable(&format!("Messages {first} to {last}"), body));

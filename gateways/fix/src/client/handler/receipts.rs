@@ -108,6 +108,6 @@ impl OrderEntryHandler {
         let outbound = OutboundMessage { kind: HEARTBEAT, route: &[], fields: &[], resets_sequence: false };
         Annotation::Receipt(logout.settled_before).write(&outbound, self.next_in, &mut self.command);
         self.push();
-        self.unsent_command = Some(self.last_command());
+        self.first_unsent_command = self.first_unsent_command.min(self.last_command());
     }
 }

@@ -21,9 +21,17 @@ impl OrderEntryHandler {
         if first > last {
             return true;
         }
-        let [first_event, last_event] = [first, last].map(|number| number + self.state.counts_from - 1);
+        let (mut resender, start) = (Resender::default(), self.state.first_number);
+        if first < start {
+            resender.skip(first, last.min(start - 1), now_ns); // an operator has made the sequence begin later
+        }
+        if last < start {
+            resender.end(&self.comp_ids, now_ns, &mut self.outbox.writer);
+            return true;
+        }
+        let first = first.max(start);
+        let [first_event, last_event] = [first, last].map(|number| number - start + self.state.counts_from);
         self.state.delivery.resend(first_event, last_event);
-        let mut resender = Resender::default();
         if first_event >= self.state.resend_cache.first() {
             let (comp_ids, writer) = (&self.comp_ids, &mut self.outbox.writer);
             for (event, number) in (first_event..=last_event).zip(first..) {
@@ -47,7 +55,7 @@ impl OrderEntryHandler {
         let RecordedEvent { number, epoch, event, command } = recorded;
         self.reporter.epoch = epoch;
         if let Some(report) = replay.apply(number, event, command, &mut self.reporter, instruments)? {
-            let sent = report.sent((number + 1).saturating_sub(self.state.counts_from), event.time_ns);
+            let sent = report.sent(self.state.number_of(number), event.time_ns);
             if let Purpose::Resend(resender) = &mut replay.purpose {
                 resender.write(&sent, &self.comp_ids, now_ns, &mut self.outbox.writer);
             } else if let Some(batch) = &mut self.batch {
@@ -80,6 +88,9 @@ impl OrderEntryHandler {
         }
         let is_resending = self.replay.as_ref().is_some_and(|replay| matches!(replay.purpose, Purpose::Resend(_)));
         let may_have_gap = is_resending || !self.resends.is_empty() || self.state.delivery.may_have_gap();
+        if may_have_gap && self.state.first_number == 0 {
+            return false; // after an operator's reset, message 1 may be a report, which a gap fill would replace
+        }
         let expected = (!may_have_gap).then(|| self.state.next_number());
         write_keep_alive(expected, &self.comp_ids, now_ns, &mut self.outbox.writer);
         true

@@ -1,0 +1,93 @@
+"""Supplies the connected drop copy sessions with their sources. `src/client/drop_copy.rs` makes the copies."""
+
+import time
+from collections.abc import Callable, Iterable, Iterator
+from typing import NamedTuple
+
+from seriatim._core.fix import Gateway
+from seriatim.errors import SeriatimError
+from seriatim.gateways.fix.session_list import FixSession, SessionListQuery, logon_of
+from seriatim.gateways.fix.settings import FixConfig
+
+POLL_INTERVAL_S = 0.04
+"""Pause between two queries for new events. One query serves all drop copies of a gateway."""
+ON_BEHALF_OF = {115: 49, 116: 50, 144: 142}
+"""The `OnBehalfOf` CompID, SubID and LocationID of a copy, and the `Sender` field of the source that each repeats."""
+
+
+class Source(NamedTuple):
+    """A session whose reports are copied."""
+
+    session: int
+    name: str
+    version: str
+    route: list[tuple[int, bytes]]
+    last_event: int
+
+
+def sources_of(comp_id: str, sessions: Iterable[FixSession], config: FixConfig) -> Iterator[Source]:
+    """Yield the sources of a drop copy client. The owner must match too: any user can give a session any name."""
+    watched = {source for party in config.counterparties if party.comp_id == comp_id for source in party.drop_copy_of}
+    owners = {party.comp_id: config.owner_of(party) for party in config.counterparties if party.comp_id in watched}
+    for session in sessions:
+        logon = logon_of(session.name, config.comp_id)
+        if logon is not None and owners.get(logon.comp_id) == session.owner:
+            ids = ((tag, logon.fields.get(sender_tag)) for tag, sender_tag in ON_BEHALF_OF.items())
+            route = [(tag, value.encode("latin-1", "replace")) for tag, value in ids if value]
+            yield Source(session.session, session.name, logon.version, route, session.last_event)
+
+
+class DropCopies:
+    """Polls a recorder while a drop copy session is connected."""
+
+    def __init__(self, gateway: Gateway, new_query: Callable[[], SessionListQuery]) -> None:
+        self._gateway, self._new_query = gateway, new_query
+        self._comp_ids: dict[int, str] = {}
+        self._query: SessionListQuery | None = None
+        self._next_query_at = 0.0
+        self._delivered: tuple[list[FixSession], FixConfig] | None = None
+
+    @property
+    def is_pending(self) -> bool:
+        """True while a query is in progress."""
+        return self._query is not None
+
+    def add(self, client: int, comp_id: str) -> None:
+        """Serve a connection whose session is open."""
+        self._comp_ids[client] = comp_id
+        self._delivered, self._next_query_at = None, 0.0
+
+    def remove(self, client: int) -> None:
+        """Stop serving a connection."""
+        self._comp_ids.pop(client, None)
+        if not self._comp_ids:
+            self.close()
+
+    def poll(self, config: FixConfig) -> None:
+        """Advance without blocking. If no recorder responds the clients are disconnected, or they would take the
+        silence for a quiet market.
+        """
+        if not self._comp_ids or time.monotonic() < self._next_query_at:
+            return
+        self._query = self._query or self._new_query()
+        try:
+            sessions = self._query.poll()
+        except SeriatimError as error:
+            for client in list(self._comp_ids):
+                self._gateway.refuse(client, f"the reports to copy cannot be read: {error}")
+                self.remove(client)
+            return
+        if sessions is None:
+            return
+        self.close()
+        self._next_query_at = time.monotonic() + POLL_INTERVAL_S
+        if sessions and self._delivered != (sessions, config):
+            self._delivered = sessions, config
+            for client, comp_id in self._comp_ids.items():
+                self._gateway.deliver_sources(client, list(sources_of(comp_id, sessions, config)), sessions[-1].session)
+
+    def close(self) -> None:
+        """Drop the query in progress."""
+        if self._query is not None:
+            self._query.close()
+        self._query = None

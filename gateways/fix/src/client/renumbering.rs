@@ -1,0 +1,38 @@
+//! An operator's change of a session's sequence numbers: a sequence reset after which the numbers begin at chosen
+//! values. As after any reset, no unconfirmed report is lost and no earlier order is executed again.
+
+use crate::client::annotation::Annotation;
+use crate::session::{OutboundMessage, news};
+use crate::trading::commands::encode_message;
+use crate::wire::tags::{LOGOUT, NEWS, TEXT};
+use crate::wire::write::Body;
+
+/// The new sequence numbers. None keeps the current one.
+#[derive(Clone, Copy, Debug)]
+pub struct Renumbering {
+    /// `MsgSeqNum` (34) of the client's next message.
+    pub next_in: Option<u64>,
+    /// `MsgSeqNum` (34) of the venue's next message.
+    pub next_out: Option<u64>,
+}
+
+impl Renumbering {
+    /// Returns the commands to send while no client is connected. Their messages are only logged. The arguments are as
+    /// in [`NodeLogon`](super::NodeLogon).
+    pub fn commands(self, next_in: u64, is_stale: bool) -> Vec<Vec<u8>> {
+        let (mut commands, mut command, mut fields) = (Vec::new(), Vec::new(), Vec::new());
+        if is_stale {
+            // The reset clears the mark of the restore. An unconfirmed notice is rewritten at the next logon.
+            news::write_restored(0, &mut Body::new(&mut fields));
+            let notice = OutboundMessage { kind: NEWS, route: &[], fields: &fields, resets_sequence: false };
+            encode_message(&notice, next_in, &mut command);
+            commands.push(command.clone());
+            fields.clear();
+        }
+        Body::new(&mut fields).field(TEXT, b"The operator has set the sequence numbers");
+        let reset = OutboundMessage { kind: LOGOUT, route: &[], fields: &fields, resets_sequence: true };
+        Annotation::NextOut(self.next_out.unwrap_or(0)).write(&reset, self.next_in.unwrap_or(next_in), &mut command);
+        commands.push(command);
+        commands
+    }
+}

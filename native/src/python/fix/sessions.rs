@@ -1,0 +1,65 @@
+//! A recorder's view of the FIX sessions.
+
+use crate::python::buffer::Plain;
+use crate::python::ledger::FixLedger;
+use crate::python::replica::may_log_on;
+use sequencer::replica::Replica;
+use sequencer::session::names::SessionName;
+use sequencer::session::users::UserName;
+use std::collections::BTreeMap;
+
+/// A `FIX_SESSION` row.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct FixSessionRow {
+    session: u32,
+    is_connected: u32,
+    last_event: u64,
+    next_in: u64,
+    next_out: u64,
+    name: SessionName,
+    owner: UserName,
+}
+
+// SAFETY: a `repr(C)` struct of integers without padding.
+unsafe impl Plain for FixSessionRow {}
+
+/// Returns the sessions with a FIX name that the user may log on to, including those that have no event yet.
+pub fn rows(ledger: &FixLedger, replica: &Replica, user: UserName, is_gateway: bool) -> Vec<FixSessionRow> {
+    let states = BTreeMap::from_iter(ledger.gateway_states());
+    let rows = replica.sessions().iter().filter_map(|(id, session)| {
+        let name = **session.name.as_ref().filter(|name| name.starts_with(b"FIX"))?;
+        let counted = session.event_count + 2 - session.numbers.counts_from;
+        let state = states.get(&id).filter(|state| state.counts_from == session.numbers.counts_from);
+        may_log_on(user, is_gateway, session.owner).then(|| FixSessionRow {
+            session: id,
+            is_connected: session.open.into(),
+            last_event: session.event_count,
+            next_in: session.numbers.next_in,
+            next_out: state.map_or(counted, |state| state.next_number()),
+            name,
+            owner: session.owner,
+        })
+    });
+    rows.collect()
+}
+
+/// Returns the fields of `UnconfirmedSession`: for each session whose client has not confirmed all reports, and for
+/// each source of which a drop copy lacks some.
+pub fn unconfirmed(ledger: &FixLedger, replica: &Replica) -> Vec<(u32, String, u64, i64)> {
+    let mut holds = Vec::new();
+    for (session, state) in ledger.gateway_states() {
+        let Some(name) = replica.sessions().get(session).and_then(|session| session.name.as_ref()) else { continue };
+        let (name, time_ns) = (String::from_utf8_lossy(&name[..]), ledger.last_event_ns(session));
+        let name = name.trim_end_matches('\0');
+        holds.extend(state.first_unconfirmed().map(|event| (session, name.to_owned(), event, time_ns)));
+        if state.copies.is_empty() {
+            continue;
+        }
+        holds.extend(ledger.gateway_states().filter_map(|(source, reports)| {
+            let event = state.copies.first_needed(source).filter(|event| *event <= reports.last_report())?;
+            Some((source, format!("{name}/source-{source}"), event, time_ns))
+        }));
+    }
+    holds
+}

@@ -1,0 +1,230 @@
+"""Drop copies, an operator's commands, reloads, and the exemptions from cancel on disconnect, on one running venue."""
+
+import json
+import signal
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from seriatim.auth.keys import write_key
+from seriatim.client import administer
+from seriatim.errors import Disconnected, FixLogonRefused, SeriatimError
+from seriatim.gateways.fix.client import FixClient
+from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.tools.testing import NodeProcess
+from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen, wait_for
+from tests.gateways.deployment import BUY, SELL, Deployment, log_on, order, request
+from tests.gateways.fix_operator import fix_session
+
+BOUND_S = 60
+VERSIONS = "FIX.4.2", "FIX.4.4", "FIXT.1.1"
+HEAD = 'messages = "messages.log"\nvenue = {user = "gateway", key-file = "gateway.key"}\n'
+CLIENTS = """
+[client]
+BUYER = {}
+DESK = {user = "alice"}
+MOVED = {}
+SET = {}
+MIXED = {}
+AUDIT = {drop-copy-of = ["DESK"]}
+STOCK = {drop-copy-of = ["MIXED"]}
+KEEPS = {cancel-on-disconnect = "0s", keep-good-till = true, keep-on-logout = true}
+"""
+SETTINGS = HEAD + CLIENTS
+
+
+@pytest.fixture(scope="module")
+def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
+    folder = tmp_path_factory.mktemp("sessions")
+    (folder / "fix.toml").write_text(SETTINGS)
+    (folder / "users.toml").write_text('[gateway]\nkey-file = "gateway.key"\nroles = ["gateway", "trade"]')
+    for name in ("venue", "gateway"):
+        write_key(folder / f"{name}.key")
+    keys = "--key-file", str(folder / "venue.key"), "--users", str(folder / "users.toml")
+    with NodeProcess(folder, options=(*SMALL_SEGMENTS, *keys)) as node:
+        assert node.venue is not None
+        with node.client(key_file=folder / "venue.key", timeout_s=BOUND_S) as operator:
+            administer(operator, instrument())
+        with (
+            RecorderProcess(node.journal, folder / "log", aeron_dir=node.venue.aeron_dir, options=keys) as recorder,
+            GatewayProcess(node.venue.aeron_dir, "--config", str(folder / "fix.toml")) as gateway,
+        ):
+            yield Deployment(node, gateway, recorder)
+
+
+def connect(stack: ExitStack, deployment: Deployment, name: str, **settings: object) -> FixClient:
+    client = deployment.client(name, timeout_s=BOUND_S, heartbeat_s=0, **settings)
+    log_on(client)
+    stack.callback(client.log_out, BOUND_S)
+    return client
+
+
+@pytest.fixture
+def stack() -> Iterator[ExitStack]:
+    with ExitStack() as stack:
+        yield stack
+
+
+def hang_up(deployment: Deployment, *expected: str) -> None:
+    deployment.gateway.log.clear()
+    popen(deployment.gateway).send_signal(signal.SIGHUP)
+    wait_for(lambda: has_logged(deployment.gateway, *expected or ["settings reloaded"]), BOUND_S)
+
+
+def reload(deployment: Deployment, text: str, *expected: str) -> None:
+    (deployment.node.folder / "fix.toml").write_text(text)
+    hang_up(deployment, *expected)
+
+
+def status(client: FixClient, cl_ord_id: str = "unknown") -> str:
+    """Return an order's OrdStatus (39), skipping other reports."""
+    client.send("H", {11: cl_ord_id, 55: "OAK", 54: BUY})
+    while (report := client.receive(BOUND_S))[17] != "0":
+        pass
+    return report[39]
+
+
+def listed(deployment: Deployment, name: str) -> dict[str, Any]:
+    sessions = map(json.loads, fix_session(deployment.aeron_dir, "list", "--json").splitlines())
+    return next(session for session in sessions if session["name"] == name)
+
+
+def test_a_drop_copy_misses_nothing_of_its_sources_and_gets_nothing_else(deployment: Deployment, stack: ExitStack):
+    audit = connect(stack, deployment, "AUDIT")
+    assert request(audit, "D", order("forbidden", SELL, 1, "49"))[58] == "A drop copy session is read-only"
+    audit.log_out(BOUND_S)
+    reload(deployment, SETTINGS.replace("alice", "bob"))
+    request(connect(stack, deployment, "DESK"), "D", order("of another user", SELL, 1, "90"))
+    reload(deployment, SETTINGS)
+    desk = connect(stack, deployment, "DESK", header={50: "a/b"})
+    accepted = request(desk, "D", order("rests", SELL, 2, "50"))
+    desk.log_out(BOUND_S)
+    fix_session(deployment.aeron_dir, "reset", "FIX.4.4:DESK->SERIATIM/50=a//b")
+    popen(deployment.gateway).terminate()
+    assert popen(deployment.gateway).wait(BOUND_S) == 0
+    deployment.gateway.start()
+    log_on(audit)
+    deployment.buy("50")
+    copies = [audit.receive(BOUND_S) for _ in range(2)]
+    assert [(copy[115], copy[116], copy[11], copy[150]) for copy in copies] == [
+        ("DESK", "a/b", "rests", exec_type) for exec_type in "0F"
+    ]
+    assert copies[0][17] == accepted[17]
+
+    reload(deployment, SETTINGS.replace('["DESK"]', '["BUYER"]'))
+    assert audit.log_out(BOUND_S) == []
+    log_on(audit)
+    deployment.buy("50")
+    added = [audit.receive(BOUND_S) for _ in range(2)]
+    assert [copy[115] for copy in added] == ["BUYER", "BUYER"]
+    assert added[0][60] > copies[1][60], "the history of an added client is not disclosed"
+
+
+@pytest.mark.parametrize("engine", ["QuickFix", "QuickFixJ", "QuickFixGo"], indirect=True)
+def test_stock_engines_accept_the_copies_of_every_version(
+    engine: Any, deployment: Deployment, stack: ExitStack, tmp_path: Path
+):
+    port, originals = deployment.gateway.port, []
+    firms = [stack.enter_context(engine(tmp_path, port, "STOCK", version, ResetOnLogon="Y")) for version in VERSIONS]
+    for version in ("FIX.4.2", "FIX.4.4", "FIX.5.0SP2"):
+        trader = connect(stack, deployment, "MIXED", version=version, header={50: engine.__name__, 115: "END CLIENT"})
+        details = {47: "A"} if version == "FIX.4.2" else {526: "two", 528: "A", 453: 1, 448: "T", 447: "D", 452: 11}
+        for number, (side, quantity, price) in enumerate(
+            [(BUY, 1, "9"), (5, 1, "9"), (BUY, 1, "9.001"), (BUY, 0, "9")]
+        ):
+            trader.send("D", order(str(number), side, quantity, price) | {1: "text", 21: 1} | details)
+        originals += [trader.receive(BOUND_S)[17] for _ in range(6)]
+    for firm in firms:
+
+        def copied(firm: Any = firm) -> list[str]:
+            assert firm.rejects() == []
+            return sorted(report[17] for report in firm.reports() if report[116] == engine.__name__)
+
+        wait_for(lambda: len(copied()) >= len(originals), BOUND_S)
+        assert copied() == sorted(originals)
+
+
+def test_an_operator_lists_disconnects_and_renumbers_a_session(deployment: Deployment, stack: ExitStack):
+    name, aeron_dir = "FIX.4.4:SET->SERIATIM", deployment.aeron_dir
+    client, bystander = connect(stack, deployment, "SET"), connect(stack, deployment, "SET", version="FIX.4.2")
+    report = request(client, "D", order("unconfirmed", BUY, 1, "1"))
+    session = listed(deployment, name)
+    assert (session["connected"], session["next_in"], session["next_out"]) == (True, 3, 3)
+    assert "SET" in fix_session(aeron_dir, "list")
+    for arguments, error in [
+        (("reset", "SET"), "several sessions"),
+        (("disconnect", "NOBODY"), "no FIX session"),
+        (("set", name, "--next-in", 0), "between 1 and"),
+    ]:
+        with pytest.raises(SeriatimError, match=error):
+            fix_session(aeron_dir, *arguments)
+    fix_session(aeron_dir, "set", session["session"], "--next-in", 40, "--next-out", 900)
+    with pytest.raises(Disconnected):
+        client.receive(BOUND_S)
+    assert [listed(deployment, name)[key] for key in ("next_in", "next_out")] == [40, 900]
+    client = connect(stack, deployment, "SET", reset=False, next_out=40, next_in=900)
+    again = client.receive(BOUND_S)
+    assert (again.number, again[97], again[17]) == (901, "Y", report[17])
+    assert status(bystander) == "8"
+    assert fix_session(aeron_dir, "disconnect", "SET").count(": disconnected") == 2
+    with pytest.raises(Disconnected):
+        bystander.receive(BOUND_S)
+
+
+def test_a_session_that_is_connected_elsewhere_is_left_alone(deployment: Deployment, stack: ExitStack):
+    connect(stack, deployment, "MOVED").log_out(BOUND_S)
+    session = listed(deployment, "FIX.4.4:MOVED->SERIATIM")
+    with deployment.node.client(session=session["session"], key_file=deployment.node.folder / "venue.key"):
+        for command in ("reset", "disconnect"):
+            with pytest.raises(SeriatimError, match="another gateway"):
+                fix_session(deployment.aeron_dir, command, "MOVED")
+    assert listed(deployment, session["name"])["next_in"] == 3
+
+
+def test_good_till_orders_and_orderly_logouts_are_exempt_from_the_cancel(deployment: Deployment, stack: ExitStack):
+    client = connect(stack, deployment, "KEEPS")
+    for time_in_force in "01":
+        request(client, "D", order(f"tif {time_in_force}", BUY, 1, "1") | {59: time_in_force})
+    client.log_out(BOUND_S)
+    wait_for(lambda: not listed(deployment, "FIX.4.4:KEEPS->SERIATIM")["connected"], BOUND_S)
+    log_on(client)
+    assert status(client, "tif 0") == "0"
+    client.send("5", {58: "gives up"})
+    with suppress(Disconnected):
+        client.receive(BOUND_S)
+    wait_for(lambda: listed(deployment, "FIX.4.4:KEEPS->SERIATIM")["next_out"] > client.next_in, BOUND_S)
+    log_on(client)
+    assert [status(client, cl_ord_id) for cl_ord_id in ("tif 0", "tif 1")] == ["4", "0"]
+
+
+def test_clients_are_added_rotated_and_revoked_without_disturbing_others(deployment: Deployment, stack: ExitStack):
+    bystander, names = connect(stack, deployment, "BUYER"), ("ROTATED", "REMOVED", "DISABLED", "DEMOTED")
+    reload(deployment, SETTINGS + "".join(f'{name} = {{password = "old"}}\n' for name in names))
+    clients = [connect(stack, deployment, name, password="old") for name in names]
+    for text, reason in [
+        (SETTINGS + "[broken", "TOML"),
+        (HEAD, "anyone could log on"),
+        ('comp-id = "OTHER"\n' + SETTINGS, "comp-id needs a restart"),
+        (SETTINGS + 'NEW = {dictionary = "missing.xml"}', "missing.xml"),
+        (SETTINGS + 'NEW = {drop-copy-of = ["TYPO"]}', "not a trading client"),
+        (SETTINGS + "NEW = {drop-copy-of = []}", "is empty"),
+        (SETTINGS + "NEW = {keep-on-logout = true}", "need cancel-on-disconnect"),
+    ]:
+        reload(deployment, text, "reload refused", reason)
+    assert [status(client) for client in clients] == ["8"] * len(names)
+    messages = deployment.node.folder / "messages.log"
+    messages.rename(messages.with_suffix(".1"))
+    changed = 'ROTATED = {password = "new"}\nDISABLED = {disabled = true}\nDEMOTED = {drop-copy-of = ["DESK"]}'
+    reload(deployment, SETTINGS + changed)
+    for client in clients:
+        with pytest.raises(Disconnected):
+            client.receive(BOUND_S)
+    for client in clients[:3]:
+        with pytest.raises(FixLogonRefused):
+            client.log_on()
+    connect(stack, deployment, "ROTATED", password="new")
+    assert status(bystander, "after the rotation") == "8"
+    wait_for(lambda: "after the rotation" in messages.read_text(), BOUND_S)
