@@ -8,7 +8,7 @@ use fix::wire::tags::Tag;
 use recorder::gateway_state::GatewayState;
 
 const SOURCE: u32 = 7;
-const ENVELOPE: [i32; 9] = [9, 10, 34, 43, 52, 97, 115, 122, 797];
+const ENVELOPE: [Tag; 9] = [9, 10, 34, 43, 52, 97, 115, 122, 797];
 
 /// A trader, and a drop copy that reads its events.
 struct Pair {
