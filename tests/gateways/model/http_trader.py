@@ -274,6 +274,10 @@ class HttpTrader:
             raise Mismatch(text, [order for order, _, _ in fills])
         for order, price, lots in fills:
             self._history.add(f"{self._name} has an execution of order {order.order_id}: {lots} at {price}", [order])
+        # The two sides of a self-trade may come in either order, which affects the average price.
+        by_id = {order.order_id: order for order, _, _ in fills}
+        in_order = [(by_id[each["order_id"]], Decimal(each["price"]), int(each["quantity"])) for each in actual]
+        self._model.executions[self._executions_read :] = in_order
         self._history.checked["HTTP execution"] += len(fills)
         self._executions_read += len(fills)
         self._last_execution = max((execution["number"] for execution in actual), default=self._last_execution)
