@@ -15,7 +15,9 @@ from typing import Any
 import pytest
 from websockets.sync.client import connect
 
+from seriatim import Client, ClientConfig
 from seriatim._common.ports import free_ports
+from seriatim.auth.keys import write_key
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.gateways.fix.client import FixClient
 from seriatim.metrics._activity import Activity
@@ -60,7 +62,11 @@ def children(pid: int) -> dict[str, int]:
 def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_path: Path):
     folder, aeron_dir, ports = tmp_path / "venue", Path(f"/dev/shm/seriatim-up-{os.getpid()}"), free_ports(4)
     retention = "--keep", "20", "--keep-days", "30", "--archive", str(tmp_path / "my-archive")
-    with up(folder, aeron_dir, ports, flags=retention) as (process, printed_info):
+    write_key(key_file := tmp_path / "alice.key")
+    (users := tmp_path / "users.toml").write_text('[alice]\nkey-file = "alice.key"\nroles = ["trade"]\n')
+    with up(folder, aeron_dir, ports, flags=(*retention, "--users", str(users))) as (process, printed_info):
+        with Client(ClientConfig(aeron_dir=str(aeron_dir), user="alice", key_file=key_file, timeout_s=60)) as alice:
+            assert alice.session
         KEYS["first"] = printed_info["key"]
         web = HttpClient(ports[0])
         assert web.order("buy", 3, "50.25", who="first").status == 201

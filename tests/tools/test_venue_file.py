@@ -10,6 +10,7 @@ from decimal import Decimal
 from pathlib import Path
 
 import pytest
+from structlog.testing import capture_logs
 
 from seriatim import Client, ClientConfig, administer
 from seriatim._transport.control import local_processes
@@ -108,6 +109,13 @@ def test_settings_that_would_be_ignored_are_refused(folder: Path):
     (folder / "fix.toml").touch()
     with pytest.raises(ConfigError, match=r"both .*fix\.toml and \[fix\]"):
         read(folder, EXAMPLE)
+
+
+def test_a_misspelt_user_is_reported(folder: Path):
+    with capture_logs() as logs:
+        read(folder, EXAMPLE)
+        read(folder, EXAMPLE.replace('"alice"', '"Alice"'))
+    assert [entry["user"] for entry in logs] == ["Alice"]
 
 
 def test_an_outdated_table_undoes_no_amendment_or_delisting_but_an_edited_one_amends():

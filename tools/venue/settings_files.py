@@ -12,6 +12,7 @@ from typing import Any
 
 import tomli_w
 
+from seriatim._common.log import Log
 from seriatim.auth.keys import read_key, write_key
 from seriatim.auth.users import check_users, read_users
 from seriatim.cluster.admin.init import CLUSTER_FILE, OPERATOR_KEY_FILE
@@ -22,6 +23,8 @@ from seriatim.gateways.http import settings as http_settings
 from seriatim.gateways.http.keys import Scope, hash_of, new_secret
 from seriatim.gateways.tls import LoadedTls
 from seriatim.tools.venue.file import VENUE_FILE, VenueFile
+
+log = Log("seriatim.up")
 
 KEY_FILE, CONFIG_FILE, FIX_FILE = "http.key", "http.toml", "fix.toml"
 GATEWAYS = {"http": http_settings, "fix": fix_settings, "grpc": grpc_settings}
@@ -127,7 +130,17 @@ def settings_files(directory: Path, venue: VenueFile, users_file: Path | None, a
         if name in venue.embedded or (venue.exists and name in files.paths and not has_own_file):
             table = _gateway_table(directory, name, venue.embedded.get(name, {}))
             generate(name, name, table, lambda path, name=name: _read_gateway(name, path, aeron_dir))
+    _warn_of_unlisted_users(venue)
     return files
+
+
+def _warn_of_unlisted_users(venue: VenueFile) -> None:
+    """A gateway may act for a user who is not listed, but a misspelt one would escape that user's limits."""
+    users = venue.embedded.get("user")
+    for gateway, kind in (("http", "key"), ("fix", "client")):
+        for name, table in venue.embedded.get(gateway, {}).get(kind, {}).items():
+            if users and (user := table.get("user")) and user not in users:
+                log.warning("a user has no table; check the spelling", user=user, named_in=f"[{gateway}.{kind}.{name}]")
 
 
 def _gateway_table(directory: Path, name: str, given: Mapping[str, Any]) -> dict[str, Any]:
