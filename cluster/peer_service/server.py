@@ -179,7 +179,7 @@ class PeerServer:
             case {"do": str(operation), "member": int(member)} if operation in OPERATIONS and 0 <= member < 1 << 63:
                 return self._requests.forward(operation, member), b""
             case {"do": "change", "change": dict(fields)}:
-                return {"outcomes": apply_for_member(fields, os.getppid())}, b""
+                return self._change(fields), b""
             case {"get": "inventory"}:
                 return self._inventory() | {"publisher_snapshots": sorted(publisher_snapshots(self._journal))}, b""
             case {"get": "end"}:
@@ -201,6 +201,12 @@ class PeerServer:
                     return {}, os.pread(file.fileno(), BATCH_BYTES, offset)
             case _:
                 return {"error": "unknown request"}, b""
+
+    def _change(self, fields: Fields) -> Fields:
+        outcomes = apply_for_member(fields, os.getppid())
+        if any(each.subject.startswith("node") and each.result == "reloaded" for each in outcomes):
+            self._reload_tls()  # the operator's next command may come before the member's next status
+        return {"outcomes": outcomes}
 
     def _inventory(self) -> Fields:
         with Meta(self._journal) as meta:

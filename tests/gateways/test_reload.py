@@ -252,7 +252,7 @@ def test_a_rotation_ends_a_logon_over_grpc(venue: Venue):
     with venue.client("remote", "chained") as client:
         venue.admin("user", "rotate", "remote", venue.folder / "remote-2.key")
         with pytest.raises(LogonRefused, match="key"):
-            wait_for(lambda: client.poll() and None, BOUND_S)
+            wait_for(lambda: client.poll() is None, BOUND_S)  # polls until it raises
 
 
 def test_sighup_refuses_a_bad_file_and_then_takes_a_role_from_an_open_logon(venue: Venue):

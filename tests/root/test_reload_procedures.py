@@ -18,6 +18,7 @@ from seriatim import Client, ClientConfig
 from seriatim.auth.keys import read_key
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.clients import client_config
+from seriatim.cluster.status import cluster_status
 from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.errors import Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.fix.client import FixClient
@@ -39,7 +40,9 @@ class Venue:
 
     def __init__(self, folder: Path, stack: ExitStack) -> None:
         self.followed: set[tuple[tuple[str, str], str]] = set()
-        self.cluster = cluster = new_cluster(folder, election_timeout_ms=2_000, stall_timeout_ms=30_000)
+        self.cluster = cluster = new_cluster(
+            folder, with_recorders=True, election_timeout_ms=2_000, stall_timeout_ms=30_000
+        )
         for member in cluster.members:
             Path(f"machine-{member.id}").mkdir()
             Path(f"machine-{member.id}/users.toml").write_text("# Our users.\n")
@@ -90,13 +93,13 @@ class Venue:
     @contextmanager
     def revoking(self, user: str, key_file: Path | str) -> Iterator[Client]:
         """The block must end a logon and a follower with this key."""
-        target = {"aeron_dir": self.cluster.members[0].aeron_dir, "user": user, "key_file": key_file}
-        with Client(self.config(user, key_file)) as client, seriatim.follow(1, "commands", **target) as follower:
+        target = {"aeron_dir": self.driver, "channel": self.channel, "user": user, "key_file": key_file}
+        with Client(self.config(user, key_file)) as client, seriatim.follow(1, "events", **target) as follower:
             wait_for(follower.poll, BOUND_S)
             yield client
             for connection, error in ((client, LogonRefused), (follower, FollowRefused)):
                 with pytest.raises(error):
-                    wait_for(lambda connection=connection: connection.poll() and None, BOUND_S)
+                    wait_for(lambda connection=connection: (connection.poll(), False)[1], BOUND_S)
 
     def fix(self, sender: str, password_file: str | None = None) -> FixClient:
         password = read_key(password_file).decode() if password_file else ""
@@ -202,6 +205,7 @@ def miss_a_member(venue: Venue) -> None:
     assert (result.returncode, failed) == (1, [absent.id])
     assert f"not applied by member {absent.id};" in result.stderr
     absent.start()
+    wait_for(lambda: all(member["responds"] for member in cluster_status(venue.cluster.config)["members"]), BOUND_S)
     venue.admin("user add late late.key")
     venue.cluster.await_caught_up()
     output_of("cluster", "transfer", venue.cluster.file, "--to", absent.id)

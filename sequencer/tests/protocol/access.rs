@@ -145,7 +145,7 @@ fn a_reload_without_capacity_is_stamped_once_the_journal_catches_up() {
     let stamped = node.sequencer.positions().stamped;
     node.sequencer.replace_users(&[name(b'a'), name(b'b'), name(b'c')], &[], |_, user, _| *user == name(b'a'));
     assert_eq!(node.sequencer.positions().stamped, stamped);
-    node.settle();
+    node.advance_and_settle();
     node.advance_and_settle();
     assert_eq!(session_ends(&node), [(revoked.session, SessionEnd::UserDisabled)]);
     assert!(node.replayed().engine().user_status(&name(b'c')).listed);
