@@ -1,6 +1,7 @@
 //! Order entry over HTTP. [`body`] is the only parser of request bodies, [`commands`] encodes the result for the venue,
 //! [`orders`] tracks the session's events, and [`account`] writes the responses. [`fast_path`] recognises a plain `POST
-//! /orders` in a connection's bytes, [`batches`] serves the order entry WebSocket, and [`history`] searches past events.
+//! /orders` in a connection's bytes, [`batches`] serves the order entry WebSocket, and [`history`] searches past
+//! events.
 
 pub mod account;
 mod amount;
