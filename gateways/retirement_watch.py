@@ -20,6 +20,8 @@ INTERVAL_S = 1.0
 ROWS_PER_S = 20_000
 """A venue with more instruments is queried less often, which bounds the load on its recorder."""
 POLL_INTERVAL_S = 0.02
+RETRY_S = 5.0
+"""Pause after a failed query. Each new connection allocates log buffers, which a struggling machine cannot spare."""
 
 
 class RetirementWatch:
@@ -46,7 +48,8 @@ class RetirementWatch:
                 try:
                     terms = self._fetch(pool)
                 except SeriatimError:
-                    continue  # the gateway reports a missing recorder when a client needs one
+                    terms = None  # the gateway reports a missing recorder when a client needs one
+                pause_s = RETRY_S
                 if terms is not None:
                     pause_s = max(INTERVAL_S, len(terms) / ROWS_PER_S)
                     if (retired := retirements(terms)) != known:

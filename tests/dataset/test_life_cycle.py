@@ -10,6 +10,7 @@ from click.testing import CliRunner
 
 from seriatim import open_journal
 from seriatim.cluster.admin.generation import replayed_instruments
+from seriatim.dataset import tables
 from seriatim.dataset.day_report import day_report
 from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, Instrument, NewOrder, Side, TradingPhase
 from seriatim.engine.calendar_commands import AssignCalendar
@@ -68,6 +69,18 @@ def test_the_default_day_is_the_last_and_an_earlier_one_has_the_symbols_of_its_t
     assert report(folder, "--day", "2026-10-31")[-1].split()[2:] == ["1", "OAK", "5", "5", "5", "5", "1", "1"]
     with pytest.raises(InvalidMoment, match="from 2026-10-31 to 2026-11-02"):
         day_report(open_journal(folder).source, date(2026, 11, 3))
+
+
+def test_a_batch_is_held_back_for_as_long_as_its_trades_can_be_busted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(tables, "BATCH_BYTES", 1)
+    monkeypatch.setattr("seriatim.dataset.day_report.TRADES_RETAINED", 2)
+    monday, tuesday = ns("2026-01-05T12:00Z"), ns("2026-01-06T12:00Z")
+    entries, later = opening(monday), trade(tuesday, 1, 1, 700)
+    trades = [trade(monday, 1, 1, ticks) for ticks in (200, 100, 900)]
+    for segment in (*trades, later, [entry(tuesday, 1, BustTrade(3))], later, later):
+        entries += segment
+        write(tmp_path / "journal", entries)
+    assert report(tmp_path / "journal", "--day", "2026-01-05", "--csv")[-1] == "2026-01-05,UTC,1,OAK,2,2,1,1,2,2"
 
 
 def test_history_keeps_its_prices_and_positions_add_up(folder: Path):
