@@ -132,9 +132,8 @@ def key_of(users: Sequence[User], key: bytes, name: str) -> tuple[bytes, Roles] 
 
 def accepted_keys(users: Sequence[User], key: bytes, retiring_key: bytes) -> list[tuple[str, bytes, Roles]]:
     """Each key that may log on, with its user's name and roles. The operator's name is empty."""
-    current = [("", key, ALL_ROLES), *((user.name, user.key, user.roles) for user in users)]
-    retiring = [("", retiring_key, ALL_ROLES), *((user.name, user.retiring_key, user.roles) for user in users)]
-    return sorted([*current, *(entry for entry in retiring if entry[1])])
+    operator = [("", key, ALL_ROLES), *([("", retiring_key, ALL_ROLES)] if retiring_key else [])]
+    return operator + [(user.name, own, user.roles) for user in users for own in (user.key, user.retiring_key) if own]
 
 
 def read_credentials(key_file: Path | None, users_file: Path | None) -> dict[str, Any]:
