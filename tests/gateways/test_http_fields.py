@@ -57,3 +57,13 @@ def test_an_execution_names_its_order_and_its_liquidity(http: Deployment, web: H
             for execution in web.request("GET", "/executions").body
         ]
         assert executions == [("rests", "maker"), ("takes", "taker"), ("uncrosses", "auction")]
+
+
+def test_an_order_for_an_auction_is_accepted_only_during_it(http: Deployment, web: HttpClient):
+    with http.node.client() as operator:
+        for name, phase in (("opg", TradingPhase.OPENING_AUCTION), ("cls", TradingPhase.CLOSING_AUCTION)):
+            body = {**ORDER, "time_in_force": name}
+            assert "wrong_phase" in str(web.request("POST", "/orders", body).body)
+            administer(operator, SetPhase(phase))
+            assert web.request("POST", "/orders", body).body["time_in_force"] == name
+            administer(operator, SetPhase(TradingPhase.CONTINUOUS))

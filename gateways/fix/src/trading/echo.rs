@@ -109,8 +109,8 @@ impl<'a> Echo<'a> {
         }
     }
 
-    /// Writes the fields that an execution report has in this version, except `Account` (1) and `Side` (54). A drop copy
-    /// in an older version than the order's gets no component with a value that its version lacks.
+    /// Writes the fields that an execution report has in this version, except `Account` (1) and `Side` (54). A drop
+    /// copy in an older version than the order's gets no component with a value that its version lacks.
     pub fn write(self, version: Version, body: &mut Body) {
         let is_newer = self.get(START).and_then(read_number) > Some(version as u64);
         let is_valid = |component| {
