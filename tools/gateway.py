@@ -25,7 +25,7 @@ from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.gateways.settings import certificate_files, cluster_file_of
 from seriatim.marketdata import publishers_of
 from seriatim.tools.options.gateway_settings import SettingsFile
-from seriatim.tools.options.shared import FILE, client_options, driver_option, option
+from seriatim.tools.options.shared import FILE, client_options, driver_option, option, tls_ca_option
 from seriatim.tools.runtime.gateway_reload import serve_reloading
 from seriatim.tools.runtime.reload import Reloader
 from seriatim.tools.runtime.service import service
@@ -38,9 +38,7 @@ log = Log("seriatim.gateway")
 node_driver_option = driver_option("Directory of the node's media driver")
 
 
-def refuse_venue_options(
-    cluster_file: Path | None, key_file: Path | None, user: str, tls_ca_file: Path | None = None
-) -> None:
+def refuse_venue_options(cluster_file: Path | None, key_file: Path | None, user: str, tls_ca_file: Path | None) -> None:
     """Raise UsageError for options that cannot be combined with --config."""
     options = {"cluster": cluster_file, "user": user, "key-file": key_file, "tls-ca-file": tls_ca_file}
     if given := [name for name, value in options.items() if value]:
@@ -208,6 +206,7 @@ def http(
 @option("--config", "config_file", type=FILE, help="TOML file with TLS and other settings.")
 @option("--listen", metavar="HOST:PORT", help=f"gRPC address. [default: {GRPC_LISTEN}]")
 @option("--cluster", "cluster_file", type=FILE, help="Cluster file: relay to its leader instead of a single node.")
+@tls_ca_option
 @node_driver_option
 @service()
 def grpc(
@@ -215,6 +214,7 @@ def grpc(
     config_file: Path | None,
     listen: str | None,
     cluster_file: Path | None,
+    tls_ca_file: Path | None,
     aeron_dir: str,
     parent_exited: Callable[[], bool],
 ) -> None:
@@ -233,10 +233,10 @@ def grpc(
     except ImportError as error:
         raise ConfigError(f"this command needs grpcio: pip install 'seriatim[grpc]' ({error})") from None
     if config_file is not None:
-        refuse_venue_options(cluster_file, None, "")
+        refuse_venue_options(cluster_file, None, "", tls_ca_file)
         config = read_grpc_config(config_file, aeron_dir)
     else:
-        config = GrpcConfig(venue=venue_config(cluster_file, aeron_dir=aeron_dir))
+        config = GrpcConfig(venue=venue_config(cluster_file, aeron_dir=aeron_dir, tls_ca_file=tls_ca_file))
     warn(*checked_settings_file(config_file, config.venue, aeron_dir).overrides("listen", "--listen", listen))
     if config.venue.key or config.venue.user:
         warn(f"user and key-file in {config_file} have no effect: each client logs on with its own key")

@@ -1,13 +1,14 @@
 """`seriatim keygen`: generate a logon key, a key pair for seals, or the certificates for encrypted UDP."""
 
 import tempfile
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
 import click
 
 from seriatim._core import tls
-from seriatim._transport.tunnel import PACKET_BYTES_MAX
+from seriatim.auth._tls import handshake_error
 from seriatim.auth.certificates import read_pem
 from seriatim.auth.keys import write_key
 from seriatim.errors import ConfigError
@@ -48,16 +49,11 @@ def write_tls_files(folder: Path, *, renew: bool = False) -> TlsFiles:
 def _issue(files: TlsFiles) -> tuple[str, str]:
     """A new certificate and key, which a trial handshake has checked against the authority."""
     ca, ca_key = read_pem(files.ca), read_pem(files.ca_key)
-    try:
+    with suppress(ValueError):
         certificate, key = tls.issue(ca_key.decode())
-        client = tls.Tunnel.connect(ca, "", 0)
-        client.offer(b"", PACKET_BYTES_MAX)
-        identity = tls.ServerCertificate(certificate.encode(), key.encode())
-        server = tls.Tunnel.accept(identity, client.packet(PACKET_BYTES_MAX) or b"")
-        client.receive(server.packet(PACKET_BYTES_MAX) or b"")
-    except ValueError:
-        raise ConfigError(f"{files.ca_key} is not the key of {files.ca}; use the pair that keygen wrote") from None
-    return certificate, key
+        if not handshake_error(ca, tls.ServerCertificate(certificate.encode(), key.encode())):
+            return certificate, key
+    raise ConfigError(f"{files.ca_key} is not the key of {files.ca}; use the pair that keygen wrote")
 
 
 def _write_identity(certificate_file: Path, key_file: Path, pems: tuple[str, str]) -> None:

@@ -5,6 +5,7 @@ import json
 import shutil
 import signal
 import struct
+import subprocess
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import replace
@@ -27,6 +28,8 @@ from seriatim.tools.keygen import write_tls_files
 from seriatim.tools.supervisor.cluster import SupervisedCluster
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.tools.venue.file import read_venue_file
+from seriatim.tools.venue.settings_files import create_keys, settings_files
 from tests.bus.bus_help import (
     counters,
     flow,
@@ -196,6 +199,20 @@ def test_a_gateway_encrypts_its_connections_to_the_venue(strict: Venue):
             assert [bid(client)["cl_ord_id"]] == client.orders().orders["cl_ord_id"].tolist()
 
 
+def test_the_grpc_gateway_encrypts_without_a_settings_file(strict: Venue, tmp_path: Path):
+    pytest.importorskip("grpc")
+    file = init_cluster(tmp_path, segment_bytes=2 << 20)
+    options = "--cluster", str(file), "--tls-ca-file", str(strict.tls.ca)
+    with (
+        SupervisedCluster(file, (*strict.tls.server_options, "--require-tls")) as cluster,
+        GatewayProcess(strict.node.aeron_dir, *options, protocol="grpc") as gateway,
+    ):
+        route = {"ingress": udp(free_port()), "fallback": f"127.0.0.1:{gateway.port}"}
+        with Client(strict.config(key=cluster.key, tls_ca_file=None, recorder="", **route)) as client:
+            client.call(instrument(QUIET))
+            bid(client)
+
+
 def test_a_plain_client_is_told_that_encryption_is_required(strict: Venue):
     with pytest.raises(Disconnected, match="requires encryption"):
         Client(strict.config(tls_ca_file=None)).connect()
@@ -286,3 +303,45 @@ def test_unusable_files_and_settings_are_refused_with_the_cause(tmp_path: Path):
     }.items():
         with pytest.raises(ConfigError, match=cause):
             attempt()
+
+
+@pytest.mark.skipif(shutil.which("openssl") is None, reason="needs openssl")
+def test_a_server_refuses_a_certificate_that_every_client_would_refuse(tmp_path: Path):
+    def load(extension: str, first_year: int = 2020) -> object:
+        (tmp_path / "index").write_text("")
+        for command in (
+            "req -newkey ed25519 -nodes -keyout own.key -out own.csr -subj /CN=own "
+            f"-addext subjectAltName=DNS:venue.seriatim.invalid -addext {extension}",
+            "ca -config ca.cnf -name ca -batch -create_serial -md sha256 -outdir . -cert ca.pem -keyfile ca.key "
+            f"-in own.csr -out own.pem -startdate {first_year}0101000000Z -enddate 22000101000000Z",
+        ):
+            subprocess.run(["openssl", *command.split()], cwd=tmp_path, check=True, timeout=TIMEOUT_S)
+        return read_server_certificate(tmp_path / "own.pem", tmp_path / "own.key")
+
+    write_tls_files(tmp_path)
+    settings = "[ca] database=index serial=serial copy_extensions=copy policy=policy [policy] commonName=supplied"
+    (tmp_path / "ca.cnf").write_text(settings.replace(" ", "\n"))
+    assert load("extendedKeyUsage=serverAuth")
+    with pytest.raises(ConfigError, match="CA:FALSE"):
+        load("basicConstraints=CA:TRUE")
+    with pytest.raises(ConfigError, match="not for servers"):
+        load("extendedKeyUsage=clientAuth")
+    with pytest.raises(ConfigError, match="not valid yet"):
+        load("extendedKeyUsage=serverAuth", 2199)
+
+
+def test_a_venue_file_is_refused_if_its_cluster_would_refuse_its_own_gateways_and_sinks(tmp_path: Path):
+    def read(setting: str) -> None:
+        tables = "[http.venue]", "[fix.venue]", '[sink.parquet]\nto = "tables"'
+        text = '[recorder]\ntls-certificate = "tls/server.pem"\ntls-key = "tls/server.key"\nrequire-tls = true\n'
+        (tmp_path / "venue.toml").write_text(text + "".join(f"{table}\n{setting}\n" for table in tables))
+        venue = read_venue_file(tmp_path)
+        create_keys(tmp_path, venue, None)
+        settings_files(tmp_path, venue, None, "driver")
+
+    write_tls_files(tmp_path / "tls")
+    read("")  # a single node's use IPC
+    init_cluster(tmp_path, with_recorders=True, segment_bytes=2 << 20)
+    with pytest.raises(ConfigError, match=r"add tls-ca-file to \[fix.venue], \[http.venue], \[sink.parquet]"):
+        read("")
+    read('tls-ca-file = "tls/ca.pem"')

@@ -130,8 +130,29 @@ def settings_files(directory: Path, venue: VenueFile, users_file: Path | None, a
         if name in venue.embedded or (venue.exists and name in files.paths and not has_own_file):
             table = _gateway_table(directory, name, venue.embedded.get(name, {}))
             generate(name, name, table, lambda path, name=name: _read_gateway(name, path, aeron_dir))
+    _check_encryption(source, venue, files, aeron_dir)
     _warn_of_unlisted_users(venue)
     return files
+
+
+def _check_encryption(source: Path, venue: VenueFile, files: SettingsFiles, aeron_dir: str) -> None:
+    """Raise ConfigError if a cluster would refuse its own gateways or sinks, which reach it over UDP."""
+    strict = {name for name, options in venue.options.items() if "--require-tls" in options}
+    if not strict or not source.with_name(CLUSTER_FILE).exists():
+        return
+    plain: list[str] = []
+    for name in sorted(GATEWAYS.keys() & files.paths.keys()):
+        config = files.configs.get(name) or GATEWAYS[name].read_config(files.paths[name], aeron_dir)
+        if config.venue.tls_ca is None:
+            plain.append(f"[{name}.venue]" if name in files.generated else f"[venue] in {files.paths[name]}")
+    for name, options in venue.sinks.items():
+        if "recorder" in strict and not any(option.startswith("--tls-ca-file=") for option in options):
+            plain.append(f"[sink.{name}]")
+    if plain:
+        raise ConfigError(
+            f"{source}: require-tls also applies to a cluster's own gateways and sinks; add tls-ca-file to "
+            + ", ".join(plain)
+        )
 
 
 def _warn_of_unlisted_users(venue: VenueFile) -> None:

@@ -4,11 +4,18 @@ import os
 from datetime import UTC, datetime
 from pathlib import Path
 
-from seriatim._core.tls import ServerCertificate, Tunnel
+from seriatim._core.tls import ServerCertificate, Tunnel, generate_authority
 from seriatim.auth.certificates import first_expiry, read_pem
 from seriatim.errors import ConfigError
 
 KEYGEN = "`seriatim keygen --tls DIR`"
+HANDSHAKE_BYTES_MAX = 256 << 10
+DEFECTS = {
+    "CaUsedAsEndEntity": "it is an authority's certificate; issue it with basicConstraints=CA:FALSE",
+    "extended key usage": "it is not for servers; issue it with extendedKeyUsage=serverAuth",
+    "not valid yet": "it is not valid yet; wait until it is, or correct this machine's clock",
+}
+"""Reasons for which every client refuses a certificate, by the words in the error of rustls."""
 
 
 def one_ca(ca: bytes | None, ca_file: Path | str | None) -> bytes | None:
@@ -51,7 +58,24 @@ def read_server_certificate(certificate: Path | None, key: Path | None) -> Serve
         ) from None
     if (expiry := first_expiry(certificate)) and expiry.not_after < datetime.now(UTC):
         raise ConfigError(f"{certificate} expired on {expiry.not_after:%Y-%m-%d}, so clients would refuse it; renew it")
+    # The clients' authority is unknown here. Any will do, because rustls checks for these defects before the issuer.
+    refusal = handshake_error(generate_authority()[0].encode(), loaded)
+    for words, defect in DEFECTS.items():
+        if words in refusal:
+            raise ConfigError(f"clients would refuse {certificate}: {defect}")
     return loaded
+
+
+def handshake_error(ca: bytes, certificate: ServerCertificate) -> str:
+    """The reason for which a client that trusts `ca` refuses a certificate; empty if it accepts it."""
+    try:
+        client = Tunnel.connect(ca, "", 0)
+        client.offer(b"", HANDSHAKE_BYTES_MAX)
+        server = Tunnel.accept(certificate, client.packet(HANDSHAKE_BYTES_MAX) or b"")
+        client.receive(server.packet(HANDSHAKE_BYTES_MAX) or b"")
+    except ValueError as error:
+        return str(error)
+    return ""
 
 
 def reload_server_certificate(current: ServerCertificate | None, certificate: Path | None, key: Path | None) -> None:
