@@ -4,8 +4,11 @@ import os
 import resource
 import signal
 import subprocess
+from collections.abc import Container
 from pathlib import Path
 from typing import Any
+
+import numpy as np
 
 from seriatim.client import Client
 from seriatim.cluster.admin.init import init_cluster
@@ -13,11 +16,13 @@ from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.status import query_members
 from seriatim.config import ClientConfig
 from seriatim.journal import JournalReader
+from seriatim.recorder.follow import follow
+from seriatim.schemas import OpenSession, decode
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.process import SupervisedProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, popen, wait_for
+from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, flow, instrument, order, popen, wait_for
 from tests.command_line import output_of, run_main, run_process
 
 WAL_BYTES = 20 << 20
@@ -99,6 +104,28 @@ def trade(cluster: SupervisedCluster, first_id: int, count: int = 2_000) -> int:
         client.send(flow(first_id, count, first_id))
         client.wait_all()
         return int(client.call(order(first_id + count))["seq"][0])
+
+
+def logons(journal: Path, sessions: Container[int]) -> list[int]:
+    """The session of each logon to one of `sessions`."""
+    with JournalReader(journal) as reader:
+        commands = [decode(bytes(frame.body[COMMAND_HEADER.size :])) for block in reader for frame in block.frames()]
+    return [each.session for each in commands if isinstance(each, OpenSession) and each.session in sessions]
+
+
+def journal_events(cluster: SupervisedCluster, first_seq: int, last_seq: int) -> np.ndarray:
+    """Replay the leader's journal, and return the events of these commands."""
+    batches = []
+    with follow(first_seq, "events", journal=cluster.leader().journal, key=cluster.key) as follower:
+
+        def has_all() -> bool:
+            while (events := follower.poll()) is not None:
+                batches.append(events.rows.copy())
+            return follower.next_seq > last_seq
+
+        wait_for(has_all, BOUND_S)
+    rows = np.concatenate(batches)
+    return rows[rows["seq"] <= last_seq]
 
 
 def header_hashes(journal: Path) -> list[bytes]:

@@ -11,14 +11,13 @@ import numpy as np
 from seriatim.client import Client, administer
 from seriatim.cluster.clients import client_config
 from seriatim.config import ClientConfig
-from seriatim.recorder.follow import follow
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.driver import fresh_aeron_dir
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.process import SupervisedProcess, start_together
 from seriatim.tools.supervisor.services import GatewayProcess
 from tests.bus.bus_help import instrument, wait_for
-from tests.cluster.cluster_help import BOUND_S, new_cluster
+from tests.cluster.cluster_help import BOUND_S, journal_events, new_cluster
 from tests.gateways.http_venue import HttpClient, write_http_config
 
 VENUE = '[venue]\ncluster = "cluster/cluster.toml"\nkey-file = "cluster/operator.key"\n'
@@ -73,17 +72,7 @@ class GatewayVenue:
 
     def journal_events(self, first_seq: int, last_seq: int) -> np.ndarray:
         """Replay a member's journal, and return the events of these commands."""
-        batches = []
-        with follow(first_seq, "events", journal=self.cluster.leader().journal, key=self.cluster.key) as follower:
-
-            def has_all() -> bool:
-                while (events := follower.poll()) is not None:
-                    batches.append(events.rows.copy())
-                return follower.next_seq > last_seq
-
-            wait_for(has_all, BOUND_S)
-        rows = np.concatenate(batches)
-        return rows[rows["seq"] <= last_seq]
+        return journal_events(self.cluster, first_seq, last_seq)
 
 
 @contextmanager

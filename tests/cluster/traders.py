@@ -1,11 +1,13 @@
 """Traders that keep orders in flight through each kind of client, and record when each order is accepted."""
 
 import itertools
+import ssl
 import time
 from abc import ABC, abstractmethod
 from collections import Counter
 from contextlib import suppress
 from threading import Event
+from typing import Any
 
 import numpy as np
 
@@ -33,9 +35,9 @@ class Trader(ABC):
         self.longest_gap_s = 0.0
         self._accepted_at = 0.0
 
-    def run(self, stopped: Event, aborted: Event) -> None:
-        """Trade until `stopped` is set and every order is accepted."""
-        while not aborted.is_set() and not (stopped.is_set() and self.accepted.total() >= len(self.sent)):
+    def run(self, stopped: Event, aborted: Event, pause_s: float = 0.0) -> None:
+        """Trade until `stopped` is set and every order is accepted. `pause_s` limits the rate."""
+        while not aborted.wait(pause_s) and not (stopped.is_set() and self.accepted.total() >= len(self.sent)):
             while not stopped.is_set() and len(self.sent) - self.accepted.total() < IN_FLIGHT:
                 self.sent.append(next(_quantities))
                 self._send(self.sent[-1])
@@ -104,9 +106,9 @@ class LinkTrader(Trader):
 
 
 class FixTrader(Trader):
-    def __init__(self, port: int, sender: str) -> None:
+    def __init__(self, port: int, sender: str, **options: Any) -> None:
         super().__init__()
-        self._client = FixClient("127.0.0.1", port, sender=sender, target="SERIATIM", timeout_s=60)
+        self._client = FixClient("127.0.0.1", port, sender=sender, target="SERIATIM", timeout_s=60, **options)
         self._client.log_on()
 
     def _send(self, quantity: int) -> None:
@@ -126,9 +128,9 @@ class FixTrader(Trader):
 class HttpTrader(Trader):
     """Sends one request at a time, and retries it with the same idempotency key after a 429, 503 or 504."""
 
-    def __init__(self, port: int) -> None:
+    def __init__(self, port: int, tls: ssl.SSLContext | None = None) -> None:
         super().__init__()
-        self._client = HttpClient(port)
+        self._client = HttpClient(port, tls=tls, timeout_s=60)
 
     def _send(self, quantity: int) -> None:
         pass

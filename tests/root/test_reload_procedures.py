@@ -23,13 +23,11 @@ from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.errors import Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
-from seriatim.journal import JournalReader
-from seriatim.schemas import OpenSession, decode
 from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.process import start_together
 from seriatim.tools.supervisor.services import GatewayProcess
-from tests.bus.bus_help import COMMAND_HEADER, instrument, popen, wait_for
-from tests.cluster.cluster_help import BOUND_S, followers, new_cluster
+from tests.bus.bus_help import instrument, popen, wait_for
+from tests.cluster.cluster_help import BOUND_S, followers, logons, new_cluster
 from tests.command_line import output_of, run_main
 from tests.gateways.deployment import order
 from tests.gateways.http_venue import KEYS, HttpClient
@@ -116,13 +114,6 @@ class Venue:
 
 def wait_logged(text: str) -> None:
     wait_for(lambda: Path("recorder.log").exists() and text in Path("recorder.log").read_text(), BOUND_S)
-
-
-def logons(journal: Path, sessions: range) -> list[int]:
-    """The session of each logon to one of `sessions`."""
-    with JournalReader(journal) as reader:
-        commands = [decode(bytes(frame.body[COMMAND_HEADER.size :])) for block in reader for frame in block.frames()]
-    return [each.session for each in commands if isinstance(each, OpenSession) and each.session in sessions]
 
 
 def bearer(key_file: str) -> dict[str, str]:

@@ -1,0 +1,286 @@
+"""Each routine change is made on three members while bus, FIX and HTTP clients trade.
+
+The journal shows that none of them logs on again, and that each of their orders is accepted once and stays live.
+"""
+
+import json
+import signal
+import ssl
+import subprocess
+from collections import Counter
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from threading import Event
+
+import numpy as np
+import pytest
+from websockets.exceptions import ConnectionClosed
+from websockets.sync.client import ClientConnection, connect
+
+from seriatim import Client, ClientConfig
+from seriatim.auth.keys import read_key
+from seriatim.cluster.clients import client_config
+from seriatim.engine import EventKind
+from seriatim.errors import Disconnected, LogonRefused
+from seriatim.gateways.fix.client import FixClient
+from seriatim.schemas import Side
+from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.tools.supervisor.process import start_together
+from seriatim.tools.supervisor.services import GatewayProcess
+from tests.bus.bus_help import instrument, order, popen, wait_for
+from tests.cluster.cluster_help import BOUND_S, check_journals_agree, journal_events, logons, new_cluster
+from tests.cluster.gateway_venue import VENUE
+from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, Trader
+from tests.command_line import output_of, run_main
+from tests.gateways.http_venue import KEYS, HttpClient, write_http_config
+
+PAUSE_S = 0.05
+TLS = '[tls]\ncertificate = "server.pem"\nkey = "server.key"\nauthorities = "firms.pem"\n'
+
+
+def create_certificate(name: str) -> None:
+    """Create a self-signed certificate and its key."""
+    line = f"req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -keyout {name}.key -out {name}.pem"
+    options = f"-subj /CN={name} -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE"
+    subprocess.run(["openssl", *line.split(), *options.split()], check=True, capture_output=True)
+
+
+def trust(*firms: str) -> None:
+    Path("firms.pem").write_text("".join(Path(f"{firm}.pem").read_text() for firm in firms))
+
+
+def tls(firm: str = "firm") -> ssl.SSLContext:
+    """A firm's context, which trusts only the server's current certificate."""
+    context = ssl.create_default_context(cafile="server.pem")
+    context.load_cert_chain(f"{firm}.pem", f"{firm}.key")
+    return context
+
+
+class Venue:
+    """Three members with their own users files, a recorder, and two gateways with mutual TLS."""
+
+    def __init__(self, folder: Path, stack: ExitStack) -> None:
+        timeouts = {"election_timeout_ms": 10_000, "stall_timeout_ms": 60_000}  # a new leader would mean new logons
+        self.cluster = cluster = new_cluster(folder, with_recorders=True, **timeouts)
+        for member in cluster.members:
+            Path(f"machine-{member.id}").mkdir()
+            Path(f"machine-{member.id}/users.toml").write_text("# Our users.\n")
+            member.command += ["--users", f"machine-{member.id}/users.toml"]
+        stack.callback(cluster.close)
+        cluster.start()
+        self.driver, self.channel = stack.enter_context(supervised_driver()), cluster.config.member(1).recorder
+        self.recorder = cluster.recorders("--users", "machine-1/users.toml", "--log-file", "recorder.log")[1]
+        stack.enter_context(closing(self.recorder)).spawn()
+        for name in ("server", "renewed", "firm", "guest", "guest-2"):
+            create_certificate(name)
+        trust("firm")
+        head = f'outage-timeout-s = 600\n{VENUE}recorder = "{self.channel}"\n{TLS}'
+        write_http_config(folder, head)
+        Path("fix.toml").write_text(f'messages = "fix.log"\n{head}[client.STEADY]\n[client.GUEST]\n')
+        gateways = [GatewayProcess(self.driver, "--config", f"{kind}.toml", protocol=kind) for kind in ("http", "fix")]
+        cluster.administer(instrument())
+        wait_written("recorder.log", "found the media driver")
+        start_together(stack.enter_context(closing(gateway)) for gateway in gateways)
+        self.http, self.fix = gateways
+        self.tls = tls()
+        self.tls.load_verify_locations("renewed.pem")
+        self.web = HttpClient(self.http.port, tls=self.tls, timeout_s=BOUND_S)
+        wait_for(lambda: self.web.request("GET", "/ready").status == 200, BOUND_S)
+
+    def admin(self, line: str, *options: object) -> None:
+        output_of("admin", *line.split(), "--cluster", self.cluster.file, *options)
+
+    def operate(self, line: str) -> None:
+        """Run an `admin` command that goes through the log."""
+        self.admin(line, "--key-file", self.cluster.key_file, "--aeron-dir", self.driver, "--timeout", BOUND_S)
+
+    def config(self, user: str, key_file: str) -> ClientConfig:
+        settings = {"aeron_dir": self.driver, "recorder": self.channel, "timeout_s": BOUND_S}
+        return client_config(self.cluster.config, user=user, key_file=key_file, **settings)
+
+    @contextmanager
+    def stream(self, key: str, firm: str = "firm") -> Iterator[ClientConnection]:
+        url, headers = f"wss://127.0.0.1:{self.http.port}/stream", {"Authorization": f"Bearer {key}"}
+        options = {"proxy": None, "open_timeout": BOUND_S, "ping_interval": None, "max_queue": None}
+        with connect(url, ssl=tls(firm), additional_headers=headers, **options) as stream:
+            stream.recv(BOUND_S)
+            yield stream
+
+    def wait_tradable(self, symbol: str, price: str, quantity: int = 10, *, expected: bool = True) -> None:
+        def is_as_expected() -> bool:
+            status = self.web.order("sell", quantity, price, who="bob", instrument=symbol).status
+            return status == 201 if expected else 400 <= status < 500
+
+        wait_for(is_as_expected, BOUND_S)
+
+
+def wait_written(file: str, text: str) -> None:
+    wait_for(lambda: Path(file).exists() and text in Path(file).read_text(), BOUND_S)
+
+
+@contextmanager
+def revoking_logon(venue: Venue, user: str, key_file: str) -> Iterator[None]:
+    with Client(venue.config(user, key_file)) as client:
+        yield
+        with pytest.raises(LogonRefused):
+            wait_for(lambda: client.poll() is None, BOUND_S)  # polls until it raises
+
+
+@contextmanager
+def revoking_stream(venue: Venue, key: str, firm: str = "firm") -> Iterator[None]:
+    with venue.stream(key, firm) as stream:
+        yield
+        with pytest.raises(ConnectionClosed):
+            stream.recv(BOUND_S)
+
+
+@contextmanager
+def revoking_fix(venue: Venue, sender: str, password: str = "", firm: str = "firm") -> Iterator[None]:
+    options = {"password": password, "tls": tls(firm), "timeout_s": BOUND_S, "heartbeat_s": 600}
+    with FixClient("127.0.0.1", venue.fix.port, sender=sender, target="SERIATIM", **options) as client:
+        yield
+        with pytest.raises(Disconnected):
+            client.receive(BOUND_S)
+        with pytest.raises(Disconnected):
+            client.log_on()
+
+
+def change_user(venue: Venue) -> None:
+    venue.admin("user add desk desk.key")
+    for file, change in (("desk.key", "rotate desk desk-2.key"), ("desk-2.key", "remove desk")):
+        with revoking_logon(venue, "desk", file):
+            venue.admin(f"user {change}")
+
+
+def change_operator_key(venue: Venue) -> None:
+    venue.admin("operator-key rotate venue-2.key --keep-old")
+    with revoking_logon(venue, "", f"{venue.cluster.key_file}.retiring"):
+        venue.admin("operator-key revoke-old")
+    venue.cluster.key = read_key("venue-2.key")
+
+
+def change_api_key(venue: Venue) -> None:
+    venue.admin("api-key add bot bot.key")
+    for file, change in (("bot.key", "rotate bot bot-2.key"), ("bot-2.key", "remove bot")):
+        with revoking_stream(venue, key := read_key(file).decode()):
+            venue.admin(f"api-key {change}")
+        assert venue.web.request("GET", "/orders", headers={"Authorization": f"Bearer {key}"}).status == 401
+
+
+def change_fix_client(venue: Venue) -> None:
+    venue.admin("fix-client add ACME acme.key")
+    for file, change in (("acme.key", "rotate ACME acme-2.key"), ("acme-2.key", "remove ACME")):
+        with revoking_fix(venue, "ACME", read_key(file).decode()):
+            venue.admin(f"fix-client {change}")
+
+
+def change_certificates(venue: Venue) -> None:
+    for suffix in ("pem", "key"):
+        Path(f"renewed.{suffix}").replace(f"server.{suffix}")
+    trust("firm", "guest")
+    venue.admin("reload")
+    for firm, successors in (("guest", ["guest-2"]), ("guest-2", [])):
+        with revoking_fix(venue, "GUEST", firm=firm), revoking_stream(venue, KEYS["bob"], firm):
+            trust("firm", *successors)
+            venue.admin("reload")
+
+
+def refuse_bad_files(venue: Venue) -> None:
+    texts = {file: file.read_text() for pattern in ("*.toml", "machine-*/*.toml") for file in Path().glob(pattern)}
+    for file in texts:
+        file.write_text("[unfinished")
+    result = run_main("admin", "reload", "--cluster", venue.cluster.file, "--json")
+    refusing = {each["subject"] for each in json.loads(result.stdout)["outcomes"] if "not valid TOML" in each["reason"]}
+    assert (result.returncode, len(refusing)) == (1, 6)  # all processes
+    with Client(venue.config("steady", "steady.key")), venue.stream(KEYS["bob"]):
+        for file, text in texts.items():
+            file.write_text(text)
+
+
+def rotate_logs(venue: Venue) -> None:
+    for file in ("recorder.log", "fix.log"):
+        Path(file).rename(f"{file}.1")
+    for process in (*venue.cluster.members, venue.recorder, venue.http, venue.fix):
+        popen(process).send_signal(signal.SIGHUP)
+    wait_written("recorder.log", "settings reloaded")
+    wait_written("fix.log", "STEADY")
+
+
+def change_instruments(venue: Venue) -> None:
+    Path("listing.csv").write_text("Symbol;Tick size;Lot size\r\nFIR;0,01;1\r\nELM;0,5;1\r\n", "utf-8-sig")
+    venue.operate("instrument import listing.csv")
+    venue.wait_tradable("FIR", "1.01", 1)
+    venue.operate("instrument amend FIR --tick-size 0.005 --lot-size 10")
+    venue.wait_tradable("FIR", "1.005")
+    venue.wait_tradable("FIR", "1.005", 1, expected=False)
+    venue.operate("instrument rename FIR FIRS")
+    venue.wait_tradable("FIRS", "1.005")
+    venue.operate("instrument delist FIRS --yes")
+    venue.wait_tradable("FIRS", "1.005", expected=False)
+
+
+def change_calendar(venue: Venue) -> None:
+    today = datetime.now(UTC).date()
+    table = f'timezone = "UTC"\nhours = {{ "00:00" = "continuous" }}\nholidays = [{today}, {today + timedelta(1)}]\n'
+    Path("calendars.toml").write_text(f"[calendar.trees]\n{table}")
+    venue.operate("calendar set calendars.toml")
+    venue.wait_tradable("ELM", "1.5")
+    venue.operate("calendar assign trees ELM")
+    venue.wait_tradable("ELM", "1.5", expected=False)
+
+
+CHANGES = (
+    *(change_user, change_operator_key, change_api_key, change_fix_client, change_certificates),
+    *(refuse_bad_files, rotate_logs, change_instruments, change_calendar),
+)
+
+
+def trade_during_changes(venue: Venue, traders: list[Trader]) -> None:
+    stopped, aborted = Event(), Event()
+    with ThreadPoolExecutor(len(traders)) as pool, ExitStack() as stack:
+        stack.callback(aborted.set)
+        runs = [pool.submit(trader.run, stopped, aborted, PAUSE_S) for trader in traders]
+
+        def await_acks() -> None:
+            """Wait for another ack to each trader, and raise the error of any."""
+            counts = [(trader.accepted, len(trader.accepted)) for trader in traders]
+            wait_for(
+                lambda: any(run.done() and run.result() for run in runs) or all(len(acks) > n for acks, n in counts),
+                BOUND_S,
+            )
+
+        for change in CHANGES:
+            await_acks()
+            change(venue)
+        await_acks()
+        stopped.set()
+        for run in runs:
+            run.result(BOUND_S)
+
+
+@pytest.mark.timeout(900)
+def test_no_change_disconnects_another_client_or_loses_an_order(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.chdir(tmp_path)
+    with ExitStack() as stack:
+        venue = Venue(tmp_path, stack)
+        venue.admin("user add steady steady.key")
+        bus = ClientTrader(config := venue.config("steady", "steady.key"))
+        fix = FixTrader(venue.fix.port, "STEADY", tls=venue.tls, heartbeat_s=600)
+        traders = [bus, fix, HttpTrader(venue.http.port, venue.tls)]
+        with venue.stream(KEYS["alice"]) as stream:
+            trade_during_changes(venue, traders)
+            assert stream.ping().wait(BOUND_S)
+        with Client(config) as client:
+            last_seq = int(client.call(order(1, Side.SELL, 10**6))["seq"][0])
+        events = journal_events(venue.cluster, 1, last_seq)
+        check_journals_agree(venue.cluster, last_seq)
+    accepted = events[(events["kind"] == EventKind.ACCEPTED) & (events["side"] == Side.BUY)]
+    assert all(trader.accepted == Counter(trader.sent) for trader in traders)
+    assert sorted(accepted["quantity"].tolist()) == sorted(quantity for each in traders for quantity in each.sent)
+    assert not np.isin(events[events["kind"] == EventKind.CANCELLED]["order_id"], accepted["order_id"]).any()
+    sessions = set(accepted["session"].tolist())
+    assert len(logons(venue.cluster.members[0].journal, sessions)) == len(sessions) == len(traders)
+    print("orders:", {type(trader).__name__: len(trader.sent) for trader in traders})
