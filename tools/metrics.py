@@ -149,9 +149,9 @@ def serve(listen: str, aeron_dir: str, should_stop: Callable[[], bool]) -> None:
         raise ConfigError(f"cannot listen on {listen}: {error.strerror}; choose another address") from error
     thread = Thread(target=server.serve_forever, name="seriatim-metrics", daemon=True)
     thread.start()
-    log.info("metrics started", address=f"http://{host}:{server.server_port}/metrics")
-    notify_ready()
     with stop_signals() as stopped:
+        log.info("metrics started", address=f"http://{host}:{server.server_port}/metrics")
+        notify_ready()
         while not (stopped.wait(POLL_S) or should_stop()):
             pass
     server.shutdown()

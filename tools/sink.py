@@ -204,6 +204,6 @@ def _run(kind: str, open_store: "Callable[[str], Store]", *, parent_exited: Call
     from seriatim.sinks.runner import run_sink  # noqa: PLC0415 - --help should not import numpy
 
     source = _source(options.pop("log"), options.pop("cluster"), options.pop("key_file"), options.pop("user"), options)
-    notify_ready()
     with stop_signals() as stopped:
+        notify_ready()
         run_sink(source, kind, open_store, lambda: stopped.is_set() or parent_exited(), **options)

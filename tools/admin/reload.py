@@ -75,14 +75,20 @@ def deliver(*changes: Change, cluster_file: Path | None, aeron_dir: str, as_json
             f"no {READERS.get(changes[0].target, 'node')} of this system account runs {place}; start it, or run this "
             "on its machine, as its account and with its --aeron-dir"
         )
+    if changes[0].action == "rotate" and "changed" not in results:
+        click.echo("That secret was already in use, and stays valid. To replace it, name a new file.", err=True)
 
 
 def _locally(changes: Sequence[Change], aeron_dir: str) -> Iterator[tuple[int | None, Outcome]]:
     processes = venue_processes(aeron_dir)
     for process in processes:
-        if process.kind == "node" and "cluster" in process.files and changes[0].target in ("users", "key"):
+        if process.kind in ("node", "up") and "cluster" in process.files and changes[0].target in ("users", "key"):
             raise ConfigError(f"all members need the same keys; add --cluster {process.files['cluster']}")
-    return ((None, outcome) for change in changes for outcome in apply(change, processes))
+    for change in changes:
+        outcomes = apply(change, processes)
+        if not outcomes and change.action != "reload":
+            return  # no process reads that file, and the gateways' reloads would look like success
+        yield from ((None, outcome) for outcome in outcomes)
 
 
 def _on_members(changes: Sequence[Change], cluster_file: Path) -> Iterator[tuple[int | None, Outcome]]:

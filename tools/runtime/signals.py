@@ -11,6 +11,8 @@ INTERRUPTED = 130
 """The exit code after Ctrl-C."""
 
 _hangup_callbacks: list[Callable[[], None]] = []
+_received: set[int] = set()
+"""Holds SIGHUP once it has arrived inside `stop_signals`."""
 
 
 class Terminated(BaseException):
@@ -60,6 +62,7 @@ def stop_signals() -> Iterator[threading.Event]:
         if had_terminal and not has_terminal():
             stop()
             return
+        _received.add(signal.SIGHUP)
         for callback in _hangup_callbacks:
             callback()
 
@@ -71,13 +74,18 @@ def stop_signals() -> Iterator[threading.Event]:
     finally:
         for number, handler in previous.items():
             signal.signal(number, handler)
+        _received.clear()
 
 
 @contextmanager
 def on_hangup(callback: Callable[[], None]) -> Iterator[None]:
-    """Call `callback` for each SIGHUP inside `stop_signals`. It runs in a signal handler, so it must take no lock."""
+    """Call `callback` for each SIGHUP inside `stop_signals`, and at once if one has already arrived. It runs in a
+    signal handler, so it must take no lock.
+    """
     _hangup_callbacks.append(callback)
     try:
+        if signal.SIGHUP in _received:
+            callback()
         yield
     finally:
         _hangup_callbacks.remove(callback)
