@@ -115,6 +115,7 @@ groups:
         expr: >-
           (max_over_time(seriatim_fix_connected[1d]) unless seriatim_fix_connected
           or max_over_time(seriatim_http_connected[1d]) unless seriatim_http_connected
+          or max_over_time(seriatim_grpc_connections[1d]) unless seriatim_grpc_connections
           or max_over_time(seriatim_sink_connected[1d]) unless seriatim_sink_connected)
           and on (job, instance) up == 1
         for: 1m

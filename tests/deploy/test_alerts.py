@@ -46,6 +46,7 @@ def trading(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Cal
         for process in (
             publisher,
             fix,
+            GatewayProcess(aeron_dir, protocol="grpc"),
             SupervisedProcess(
                 ("sink", "postgres", str(folder / "log"), "--to", server.address, "--aeron-dir", aeron_dir),
                 "sink started",
