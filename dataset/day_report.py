@@ -2,8 +2,8 @@
 
 from collections import deque
 from collections.abc import Iterator
-from contextlib import closing
-from datetime import UTC, date, datetime, time, timedelta, tzinfo
+from contextlib import closing, suppress
+from datetime import UTC, date, datetime, time, timedelta, timezone, tzinfo
 from decimal import Context, Decimal
 from typing import Any, NamedTuple
 
@@ -18,12 +18,15 @@ from seriatim.dataset.times import SECOND_NS, parse_zone
 from seriatim.engine import InstrumentTable
 from seriatim.engine.settings import Settings
 from seriatim.engine.state.limits import TRADES_RETAINED
-from seriatim.errors import InvalidMoment
+from seriatim.errors import InvalidMoment, PositionGone
 
 pc: Any = pyarrow.compute
 """Its functions are generated at import, so a type checker does not know them."""
 
 _EXACT = Context(prec=100)
+_LAST_ZONE = timezone(timedelta(hours=-12))
+_DAY_IN_ALL_ZONES_S = 50 * 3_600
+"""A date begins at UTC+14 and ends at UTC-12."""
 _AGGREGATES = [
     ("row", "min"),
     ("row", "max"),
@@ -57,7 +60,8 @@ def day_report(source: JournalRange, day: date | None = None, zone: tzinfo | Non
     sizes = (size for each in settings.instruments for size in (each.terms.tick_size, each.terms.lot_size))
     decimals = max([0, *(-int(size.as_tuple().exponent) for size in sizes)])
     rows: list[dict[str, Any]] = []
-    by_zone, outside = _ids_by_zone(settings, zone), list[str]()
+    outside: list[str] = []
+    by_zone = {zone: {each.terms.id for each in settings.instruments}} if zone else _ids_by_zone(source, day, settings)
     for own_zone, ids in by_zone.items():
         first, last = (
             datetime.fromtimestamp(ns // SECOND_NS, own_zone).date() for ns in (source.start_ns, source.end.time_ns)
@@ -74,16 +78,35 @@ def day_report(source: JournalRange, day: date | None = None, zone: tzinfo | Non
     return pa.Table.from_pylist(rows, pa.schema([*names, *amounts, ("trades", pa.uint64())]))
 
 
-def _ids_by_zone(settings: Settings, zone: tzinfo | None) -> dict[tzinfo, set[int]]:
-    """Group all ids. A delisted instrument has left its calendar, so it takes the zone that all calendars share."""
-    table, names = settings.instrument_table(), {each.terms.id: each.zone for each in settings.instruments}
-    if len(shared := {str(calendar.zone) for calendar in settings.calendars}) == 1:
-        names |= dict.fromkeys(table.retired, shared.pop())
-    zones = {name: zone or parse_zone(name) for name in set(names.values())}
+def _ids_by_zone(source: JournalRange, day: date | None, latest: Settings) -> dict[tzinfo, set[int]]:
+    """Group all ids by the zone that their instrument had on `day`, so that later changes do not alter its report."""
+    table = latest.instrument_table()
+    names = {each.terms.id: each.zone for each in latest.instruments}
+    if len(shared := {calendar.zone for calendar in latest.calendars}) == 1:
+        names |= dict.fromkeys(table.retired, shared.pop())  # for those that are listed in none of the states below
+    for settings in _settings_around(source, day, latest):
+        listed = (each for each in settings.instruments if each.terms.id not in settings.retired)
+        names |= {table.current(each.terms.id).id: each.zone for each in listed}
+    zones = {name: parse_zone(name) for name in set(names.values())}
     groups: dict[tzinfo, set[int]] = {}
     for instrument in names:
         groups.setdefault(zones[names[table.current(instrument).id]], set()).add(instrument)
     return groups
+
+
+def _settings_around(source: JournalRange, day: date | None, latest: Settings) -> Iterator[Settings]:
+    """The settings before `day` has begun in any zone, if a delisting may have ended an assignment since, and then
+    those after it has ended in all zones. A moment that the journal lacks is omitted.
+    """
+    last_s = source.end.time_ns // SECOND_NS
+    end_s = last_s if day is None else min(last_s, int(datetime.combine(day, time.max, _LAST_ZONE).timestamp()))
+    has_delisting = None in latest.retired.values()
+    for time_s in (end_s - _DAY_IN_ALL_ZONES_S, end_s) if has_delisting else (end_s,):
+        if time_s == last_s:
+            yield latest
+        elif time_s * SECOND_NS >= source.start_ns:
+            with suppress(PositionGone):
+                yield JournalState(source, source.seq_at(datetime.fromtimestamp(time_s, UTC))).engine.settings()
 
 
 def _rows(source: JournalRange, day: date, zone: tzinfo, decimals: int) -> Iterator[dict[str, Any]]:

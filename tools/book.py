@@ -29,6 +29,7 @@ from seriatim.tools.options.market_source import (
     IDLE_S,
     MarketView,
     check_one_source,
+    current_instruments,
     is_named,
     market_source_options,
     market_view,
@@ -87,7 +88,7 @@ def command(
         books, moment = journal_books(source["journal"], source["key_file"], at)
         instruments = resolve_instruments(books, instruments)
         if as_json:
-            print_books(books, instruments or books.instruments, depth, moment)
+            print_books(books, instruments or current_instruments(books), depth, moment)
         else:
             print_line(f"after seq {moment.seq:,}, {utc(moment.time_ns)} UTC" if moment and moment.seq else "")
             console.print(render_books(books, instruments, depth, moment))
@@ -99,7 +100,7 @@ def command(
             return
         names, instruments = instruments, resolve_instruments(market.books, instruments)
         if as_json:
-            print_books(market.books, instruments or market.books.instruments, depth)
+            print_books(market.books, instruments or current_instruments(market.books), depth)
             while not once and not stopped.is_set():
                 changed = np.unique(market.poll()["instrument"]).tolist()
                 print_books(
@@ -155,11 +156,12 @@ def render_books(
     books: Books, instruments: tuple[int, ...], depth: int, moment: PastMoment | None = None
 ) -> RenderableType:
     """A table per instrument; the first few instruments if none is named."""
-    selected = list(instruments) or books.instruments[:BOOKS_SHOWN]
+    current = current_instruments(books)
+    selected = list(instruments) or current[:BOOKS_SHOWN]
     parts = [part for instrument in selected for part in book_table(books, instrument, depth, moment)]
     if not parts:
         return Text("no instrument is listed yet")
-    if hidden_count := len(books.instruments) - len(selected):
+    if hidden_count := len(set(current) - set(selected)):
         parts.append(Text(f"{hidden_count:,} more; select them with --instrument"))
     return Group(*parts)
 

@@ -226,13 +226,17 @@ class Playback:
 
 
 def _playable(source: JournalRange, table: InstrumentTable, symbols: Sequence[str]) -> InstrumentTable:
-    """The instruments that are listed at any time in the range. Raises ConfigError if a wanted one is amended in it."""
+    """The instruments that are listed at any time in the range. Raises ConfigError if a wanted one changes its id."""
     if not table.retired:
         return table
     with source.replica_at(source.first_seq - 1) as replica:
         earlier = InstrumentTable.from_terms(replica.instruments()).retired
     retired = [table[each] for each in table.retired if each not in earlier]
+    ids_per_symbol = Counter(terms.symbol for terms in (*table, *retired))
     for terms in retired:
-        if table.retired[terms.id] is not None and (not symbols or terms.symbol in symbols):
-            raise ConfigError(f"{terms.symbol} is amended in this range: play each part, with --until and --since")
+        current = table.current(terms.id)
+        is_wanted = not symbols or terms.symbol in symbols or current.symbol in symbols
+        if is_wanted and (current != terms or ids_per_symbol[terms.symbol] > 1):
+            change = "listed again" if current == terms else "amended"
+            raise ConfigError(f"{terms.symbol} is {change} in this range: play each part, with --until and --since")
     return InstrumentTable([*table, *retired])

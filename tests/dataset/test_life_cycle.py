@@ -1,6 +1,7 @@
 """The end-of-day report and the other readers of a journal in which instruments are amended."""
 
 import json
+from dataclasses import replace
 from datetime import date, time
 from decimal import Decimal
 from pathlib import Path
@@ -12,14 +13,16 @@ from seriatim import open_journal
 from seriatim.cluster.admin.generation import replayed_instruments
 from seriatim.dataset import tables
 from seriatim.dataset.day_report import day_report
+from seriatim.dataset.playing.playback import _playable
 from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, Instrument, NewOrder, Side, TradingPhase
 from seriatim.engine.calendar_commands import AssignCalendar
 from seriatim.engine.calendars import Calendar
-from seriatim.errors import InvalidMoment
+from seriatim.errors import ConfigError, InvalidMoment
 from seriatim.schemas import OpenSession, Roles
+from seriatim.tools import book
 from seriatim.tools.book import journal_books
 from seriatim.tools.journal.report import report_command
-from tests.dataset.timed_journals import Entry, entry, ns, opening, scripted, write
+from tests.dataset.timed_journals import ELM, Entry, entry, ns, opening, scripted, write
 
 ALWAYS_OPEN = Calendar("us", "America/New_York", {1: {time(): TradingPhase.CONTINUOUS}})
 
@@ -107,3 +110,47 @@ def test_a_trader_can_neither_amend_nor_delist(tmp_path: Path):
     amend = AmendInstrument(1, Instrument(3, "OAK", Decimal(1), Decimal(1)))
     journal = open_journal(write(tmp_path / "journal", scripted((0, logon), (5, amend), (5, DelistInstrument(1)))))
     assert journal.commands.to_arrow()["reject_reason"].to_pylist()[-2:] == ["not_allowed"] * 2
+
+
+@pytest.mark.parametrize("when", ["2026-01-06T03:00Z", "2026-01-20T12:00Z"])
+def test_a_days_report_outlasts_a_delisting_and_a_change_of_calendar(tmp_path: Path, when: str):
+    start, evening = ns("2026-01-01T12:00Z"), ns("2026-01-06T02:00Z")
+    calendars = *ALWAYS_OPEN.commands(), *replace(ALWAYS_OPEN, name="jp", zone="Asia/Tokyo").commands()
+    entries = [
+        *opening(start),
+        *(entry(start, 1, each) for each in (*calendars, AssignCalendar(1, "us"), AssignCalendar(2, "us"))),
+        *trade(evening, 1, 1, 500),
+        *trade(evening, 2, 10, 4),
+        entry(ns(when), 1, DelistInstrument(2)),
+        entry(ns("2026-01-21T12:00Z"), 1, AssignCalendar(1, "jp")),
+    ]
+    assert report(write(tmp_path / "journal", entries), "--day", "2026-01-05", "--csv")[1:] == [
+        "2026-01-05,America/New_York,2,ELM,2,2,2,2,1,1",
+        "2026-01-05,America/New_York,1,OAK,5,5,5,5,1,1",
+    ]
+
+
+@pytest.fixture(scope="module")
+def relisted(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """ELM is delisted, and another instrument takes its symbol under a lower id."""
+    entries = scripted((1, DelistInstrument(2)), (1, replace(ELM, id=0)))
+    return write(tmp_path_factory.mktemp("relisted") / "journal", entries)
+
+
+def books_shown(folder: Path, *options: str) -> list[int]:
+    result = CliRunner().invoke(book.command, [str(folder), "--once", "--json", *options], catch_exceptions=False)
+    return [json.loads(line)["instrument"] for line in result.stdout.splitlines()]
+
+
+def test_the_book_of_a_retired_id_is_shown_only_on_request(folder: Path, relisted: Path):
+    assert books_shown(folder) == [3]
+    assert "ELM" not in CliRunner().invoke(book.command, [str(folder)], catch_exceptions=False).stdout
+    assert books_shown(folder, "--instrument", "ELM") == [2]
+    assert books_shown(relisted, "--instrument", "ELM") == [0]
+
+
+def test_a_playback_refuses_a_symbol_that_does_not_cover_its_range(folder: Path, relisted: Path):
+    for path, symbols in ((folder, ["OAK"]), (folder, ["=OAK"]), (relisted, [])):
+        journal = open_journal(path)
+        with pytest.raises(ConfigError, match="play each part"):
+            _playable(journal.source, journal.at().engine.settings().instrument_table(), symbols)

@@ -91,3 +91,12 @@ def test_a_file_is_listed_once_and_its_symbols_name_the_instruments(venue: Marke
     assert "is ELM" in admin(venue, "add ELM --tick-size 0.01 --lot-size 1")
     shown = CliRunner().invoke(admin_commands.command, ["show", str(venue.deployment.node.journal)]).output
     assert "delisted" in shown
+
+
+def test_digits_that_are_a_symbol_never_retire_the_instrument_with_that_id(venue: MarketVenue):
+    for line in ("define 700 FIR", "define 701 0700"):
+        admin(venue, f"{line} --tick-size 1 --lot-size 1")
+    for line in ("delist 0700 --yes", "amend 0700 --lot-size 100", "rename 700 YEW"):
+        assert "write symbol:FIR or symbol:0700" in admin(venue, line)
+    assert "701 is delisted" in admin(venue, "delist symbol:0700 --yes")
+    assert "write symbol:FIR" in admin(venue, "delist 0700 --yes")

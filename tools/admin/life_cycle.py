@@ -1,6 +1,7 @@
 """`seriatim admin instrument add`, `import`, `amend`, `rename` and `delist`."""
 
 import json
+from contextlib import suppress
 from dataclasses import asdict, replace
 from decimal import Decimal
 from functools import partial
@@ -135,11 +136,8 @@ def rename_command(instrument: int, symbol: str, new_id: int | None) -> Action:
 
 def _amend(instrument: int, changes: dict[str, Any], new_id: int | None, config: ClientConfig, as_json: bool) -> None:
     table = fetch_instruments(config)
+    _check_unambiguous(instrument, table)
     terms = resolve_terms(instrument, table)
-    if not isinstance(instrument, BySymbol) and str(instrument) in table and terms.symbol != str(instrument):
-        raise click.UsageError(
-            f"{instrument} is an ID and a symbol; write symbol:{terms.symbol} or symbol:{instrument}."
-        )
     successor = replace(terms, id=table.next_id if new_id is None else new_id, **changes)
     # A repeated command only confirms the definition, and cancels nothing.
     execute(config, terms if replace(terms, **changes) == terms else AmendInstrument(terms.id, successor), as_json)
@@ -149,7 +147,7 @@ def _amend(instrument: int, changes: dict[str, Any], new_id: int | None, config:
 @INSTRUMENT
 @option("--yes", is_flag=True, help="Confirm the delisting, which cannot be undone.")
 @sends_command
-def delist_command(instrument: int, yes: bool) -> DelistInstrument:
+def delist_command(instrument: int, yes: bool) -> Action:
     """Close INSTRUMENT permanently, cancel all of its orders and free its symbol. Trades and positions stay.
 
     \b
@@ -158,7 +156,26 @@ def delist_command(instrument: int, yes: bool) -> DelistInstrument:
     """
     if not yes:
         raise click.UsageError("a delisting cannot be undone; confirm it with --yes, or use `seriatim admin halt`.")
-    return DelistInstrument(instrument)
+    return partial(_delist, instrument)
+
+
+def _delist(instrument: int, config: ClientConfig, as_json: bool) -> None:
+    if not isinstance(instrument, BySymbol):
+        with suppress(NoRecorder):  # an ID works without one
+            _check_unambiguous(instrument, fetch_instruments(config))
+    execute(config, DelistInstrument(instrument), as_json)
+
+
+def _check_unambiguous(instrument: int, table: InstrumentTable) -> None:
+    """Refuse an ID whose digits are or were another instrument's symbol, because retiring it cannot be undone."""
+    if isinstance(instrument, BySymbol) or instrument not in table:
+        return
+    meant = table.current(instrument)
+    for other in (*table, *(table[each] for each in table.retired)):
+        if other.symbol.isdecimal() and int(other.symbol) == instrument and table.current(other.id) != meant:
+            raise click.UsageError(
+                f"{other.symbol} is an ID and a symbol; write symbol:{meant.symbol} or symbol:{other.symbol}."
+            )
 
 
 COMMANDS = add_command, import_command, amend_command, rename_command, delist_command

@@ -16,6 +16,7 @@ from seriatim.errors import ConfigError, NoAnswer
 from seriatim.marketdata import Books, JournalBooks, Receiver
 from seriatim.marketdata.journal_books import FEED, books_of, take
 from seriatim.marketdata.replica import MarketReplica
+from seriatim.schemas import TradingPhase
 from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, resolve_instrument
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked
@@ -118,12 +119,23 @@ def _receiver(channel: str, aeron_dir: str, cluster: Path | None) -> Iterator[Re
         yield receiver
 
 
+def current_instruments(books: Books) -> list[int]:
+    """The IDs that are not retired. A retired ID is closed, and its symbol no longer leads to it."""
+
+    def is_closed(instrument: int) -> bool:
+        statistics = books.statistics(instrument)
+        return statistics is not None and statistics.phase == TradingPhase.CLOSED
+
+    return [each for each in books.instruments if books.find(symbol_of(books, each)) == each or not is_closed(each)]
+
+
 def resolve_instruments(books: Books, names: tuple[int, ...]) -> tuple[int, ...]:
     """Resolve instrument names to IDs. Raises ConfigError for an instrument that is not listed."""
-    listed = [(instrument, symbol_of(books, instrument)) for instrument in books.instruments]
-    latest = {symbol: instrument for instrument, symbol in listed}
-    latest |= {symbol: found for symbol in latest if (found := books.find(symbol)) is not None}
-    listed = [(instrument, symbol) for instrument, symbol in listed if instrument >= latest[symbol]]  # not amended
+    if not names:
+        return ()
+    listed = [(instrument, symbol_of(books, instrument)) for instrument in current_instruments(books)]
+    latest = {symbol_of(books, instrument): instrument for instrument in books.instruments}
+    listed += [(instrument, symbol) for symbol, instrument in latest.items() if books.find(symbol) is None]
     ids = tuple(resolve_instrument(name, listed) for name in names)
     if missing := sorted(set(ids) - set(books.instruments)):
         raise ConfigError(
