@@ -15,7 +15,7 @@ from tests.bus.raw_connection import prove
 
 ROOT = Path(__file__).parents[2]
 TEXTS = [path.read_text() for path in pages().values()]
-COMMAND_MENTION = r"seriatim ((?:node|driver|demo|(?:flow|journal|bench) [a-z][a-z-]*|admin [a-z]+(?: [a-z]+)?))"
+COMMAND_MENTION = r"seriatim ((?:node|driver|demo|(?:flow|journal|bench) [a-z][a-z-]*|admin(?: [a-z][a-z-]*){1,2}))"
 
 
 @pytest.mark.parametrize("page", ["README", "guides/python-client"])

@@ -92,11 +92,7 @@ MUTANTS = (
     ),
     Mutant(
         "two-instruments-get-one-symbol",
-        (
-            Edit(
-                "engine/src/rules/instruments.rs", "has_symbol(&terms.symbol)", "has_symbol(&terms.symbol) && !PLANTED"
-            ),
-        ),
+        (Edit("engine/src/rules/instruments.rs", ">= UNIQUE_SYMBOLS &&", ">= UNIQUE_SYMBOLS && !PLANTED &&"),),
     ),
     Mutant(
         "fix-routes-a-duplicate-symbol-to-the-other-book",
@@ -108,6 +104,6 @@ MUTANTS = (
     ),
     Mutant(
         "http-routes-a-duplicate-symbol-to-the-other-book",
-        (Edit(f"{HTTP}/listings.rs", "id.min(*lowest)", "if PLANTED { id } else { id.min(*lowest) }"),),
+        (Edit(f"{HTTP}/listings.rs", ".next()?.1", ".reduce(|first, next| if PLANTED { next } else { first })?.1"),),
     ),
 )
