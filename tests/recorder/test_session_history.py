@@ -3,14 +3,16 @@
 import struct
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
+from dataclasses import replace
+from itertools import repeat
 from pathlib import Path
 
 import numpy as np
 import pytest
 
 from seriatim._common.log import Log
-from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim._transport.recorder_connection import RecorderConnection, RecorderConnectionPool
 from seriatim.auth.users import User
 from seriatim.client import Client
 from seriatim.client.history import SessionHistory
@@ -152,6 +154,38 @@ def test_queries_reuse_one_connection_while_the_recorder_lives(tmp_path: Path, a
                 "a query that fails over must reach the other recorder"
             )
     pool.close()
+
+
+def test_a_query_that_cannot_connect_in_time_takes_a_connection_that_has_become_idle(
+    tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr("seriatim._transport.recorder_connection.IDLE_TIMEOUT_S", 600)
+    with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
+        config, other = venue.client_config(recorder=IPC), f"{IPC}?alias=other"
+        with (
+            Client(config) as client,
+            RecorderProcess(venue.journal, tmp_path / "log", aeron_dir),
+            closing(RecorderConnectionPool()) as pool,
+        ):
+            client.call(order(1))
+            wait_for(SessionHistory(config, client.session, 1, 1, Collected(), lines=pool).poll)
+            assert pool.acquire(other) is None
+            busy = pool.acquire(IPC)
+            assert busy is not None, "asking for another recorder must not close it"
+            attempts: list[str] = []
+
+            def stall(connection: RecorderConnection, message: str) -> Iterator[str]:
+                attempts.append(connection.channel)
+                return repeat(message)
+
+            monkeypatch.setattr(RecorderConnection, "_open", stall)
+            both = replace(config, recorder=None, recorders=(IPC, other))
+            query = SessionHistory(both, client.session, 1, 1, Collected(), lines=pool)
+            wait_for(lambda: query.poll() or other in attempts)
+            pool.release(busy)
+            query.poll()
+            assert pool.acquire(IPC) is None
+            wait_for(query.poll)
 
 
 def test_rows_of_another_size_end_a_query(tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch):

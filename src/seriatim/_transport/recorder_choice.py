@@ -54,6 +54,10 @@ class RecorderChoice:
         self._lacking.add(channel)
         return is_new and len(self._channels) > 1
 
+    def return_to(self, channel: str) -> None:
+        """Ask the recorder on `channel` again, out of turn."""
+        self.channel, self._waited_s = channel, 0.0
+
     def on_failure(self, channel: str) -> None:
         """The connection to the recorder on `channel` was lost or given up."""
         self._waited_s = 0.0

@@ -152,12 +152,14 @@ class RecorderConnectionPool:
         """Return an idle connection to the recorder on `channel`, or None. Closes the unusable ones that it finds."""
         while True:
             with self._lock:
-                if not self._idle:
-                    return None
-                since, connection = self._idle.pop()
-            is_fresh = time.monotonic() - since < IDLE_TIMEOUT_S
+                expired_at = time.monotonic() - IDLE_TIMEOUT_S
+                candidates = [(at, idle) for at, idle in self._idle if idle.channel == channel or at <= expired_at]
+                if not candidates:
+                    return None  # other queries may still use the connections to other recorders
+                since, connection = candidates[-1]
+                self._idle.remove(candidates[-1])
             with suppress(AeronError):
-                if is_fresh and connection.channel == channel and connection.is_connected:
+                if since > expired_at and connection.is_connected:
                     return connection
             connection.close()
 

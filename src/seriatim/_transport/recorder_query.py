@@ -53,6 +53,8 @@ class RecorderQuery:
         self._failure = "no connection was attempted yet"
         self._retry_at = self._received_at = 0.0
         self._choice = RecorderChoice(config)
+        self._slow_channels: set[str] = set()
+        """The recorders to which a new connection did not open in time."""
         self.start_timeout()
 
     def start_timeout(self) -> None:
@@ -86,6 +88,8 @@ class RecorderQuery:
             elif now - self._received_at > NODE_SILENCE_S or not self._connection.is_connected:
                 self.retry("the connection was lost")
             if self._connection is not None and self._choice.is_overdue(now, is_reached=self._connection.is_reached):
+                if not self.is_in_flight:
+                    self._slow_channels.add(self._connection.channel)
                 self.retry(f"the recorder on {self._connection.channel} lags" if self.is_in_flight else self._failure)
         except (AeronError, Disconnected) as error:
             self.retry(str(error))
@@ -94,8 +98,28 @@ class RecorderQuery:
         responses, self._responses = self._responses, []
         return responses
 
+    def _take_idle_connection(self, pool: RecorderConnectionPool) -> None:
+        """Stop connecting if another query has released a connection to a slow recorder. On a busy machine, open
+        connections still work when new ones time out.
+        """
+        for channel in self._slow_channels:
+            if (connection := pool.acquire(channel)) is not None:
+                self.close()
+                self._slow_channels.remove(channel)
+                self._choice.return_to(channel)
+                self._use(connection)
+                return
+
+    def _use(self, connection: RecorderConnection) -> Iterator[str]:
+        """Begin to send the request over `connection`, and return the steps."""
+        connection.on_message = self._on_message
+        self._connection, self._connecting = connection, connection.connecting(self._config.key, self._request)
+        return self._connecting
+
     def _connect(self, now: float) -> None:
-        if self._connecting is None:
+        if self._pool is not None:
+            self._take_idle_connection(self._pool)
+        if (steps := self._connecting) is None:
             channel = self._choice.channel
             if not channel:
                 setting = (
@@ -103,13 +127,9 @@ class RecorderQuery:
                 )
                 self._failure = f"this client has none ({setting})"
                 raise self.timeout_error()
-            self._connection = self._pool.acquire(channel) if self._pool is not None else None
-            if self._connection is not None:
-                self._connection.on_message = self._on_message
-            else:
-                self._connection = RecorderConnection.for_client(self._config, channel, self._on_message)
-            self._connecting = self._connection.connecting(self._config.key, self._request)
-        timeout_message = next(self._connecting, None)
+            idle = self._pool.acquire(channel) if self._pool is not None else None
+            steps = self._use(idle or RecorderConnection.for_client(self._config, channel, self._on_message))
+        timeout_message = next(steps, None)
         if timeout_message is None:
             self._connecting, self._received_at = None, now
             self._deadline = max(self._deadline, self._started_at + self._timeout_s)
