@@ -262,15 +262,23 @@ def message_json(message: Message) -> str:
     )
 
 
-@command.command("account", short_help="Print the number of an Account (1) name.")
-@click.argument("name")
-def account(name: str) -> None:
-    """Print the account number of an Account (1) name. Limits, kill switches, tables and sinks use that number.
+@command.command("account", short_help="Print the numbers of Account (1) names.")
+@click.argument("names", nargs=-1, required=True)
+@option("--json", "as_json", is_flag=True, help="Print one JSON line per name.")
+def account(*, names: tuple[str, ...], as_json: bool) -> None:
+    """Print the account number of each Account (1) name. Limits, kill switches, tables and sinks use that number.
+
+    The command fails if two of the names have the same number.
 
     \b
     Example:
-      seriatim fix account FUND-A
+      seriatim fix account FUND-A FUND-B
     """
-    if not 0 < len(text := os.fsencode(name)) <= ACCOUNT_BYTES_MAX:
-        raise click.BadParameter(f"an Account (1) has 1 to {ACCOUNT_BYTES_MAX} bytes.", param_hint="NAME")
-    click.echo(account_number(text))
+    names_by_number: dict[int, str] = {}
+    for name in names:
+        if not 0 < len(text := os.fsencode(name)) <= ACCOUNT_BYTES_MAX:
+            raise click.BadParameter(f"an Account (1) has 1 to {ACCOUNT_BYTES_MAX} bytes.", param_hint="NAMES")
+        number = account_number(text)
+        if (other := names_by_number.setdefault(number, name)) != name:
+            raise ConfigError(f"{other!r} and {name!r} are both account {number}, and would share limits; rename one")
+        click.echo(json.dumps({"name": name, "account": number}) if as_json else number)

@@ -169,9 +169,11 @@ def test_an_operator_lists_disconnects_and_renumbers_a_session(deployment: Deplo
     again = client.receive(BOUND_S)
     assert (again.number, again[97], again[17]) == (901, "Y", report[17])
     assert status(bystander) == "8"
-    assert fix_session(aeron_dir, "disconnect", "SET").count(": disconnected") == 2
+    lines = fix_session(aeron_dir, "disconnect", "SET", "--json").splitlines()
+    assert [json.loads(line)["result"] for line in lines] == ["disconnected"] * 2
     with pytest.raises(Disconnected):
         bystander.receive(BOUND_S)
+    assert json.loads(fix_session(aeron_dir, "reset", name, "--json")) == {"name": name, "next_in": 1, "next_out": 1}
 
 
 def test_a_session_that_is_connected_elsewhere_is_left_alone(deployment: Deployment, stack: ExitStack):

@@ -15,6 +15,7 @@ SET_TIMEOUT_S = 60.0
 
 gateway_driver_option = driver_option("Directory of the FIX gateway's media driver")
 session_argument = click.argument("session")
+json_option = option("--json", "as_json", is_flag=True, help="Print one JSON line per session.")
 
 
 class _Listed(NamedTuple):
@@ -55,14 +56,15 @@ def _matching(name: str, aeron_dir: str) -> list[_Listed]:
     raise ConfigError(f"there is no FIX session {name!r}; see `seriatim admin fix-session list`")
 
 
-def _set_numbers(name: str, next_in: int | None, next_out: int | None, aeron_dir: str) -> None:
+def _set_numbers(name: str, next_in: int | None, next_out: int | None, aeron_dir: str, *, as_json: bool) -> None:
     matches = _matching(name, aeron_dir)
     if len(matches) > 1:
         choices = ", ".join(f"{fields['session']} ({fields['name']})" for fields, _ in matches)
         raise ConfigError(f"{name!r} has several sessions; choose one of {choices}")
     fields, gateway = matches[0]
     gateway.request("set-numbers", SET_TIMEOUT_S, session=fields["session"], next_in=next_in, next_out=next_out)
-    click.echo(f"{fields['name']}: next in {next_in or 'unchanged'}, next out {next_out or 'unchanged'}")
+    text = f"{fields['name']}: next in {next_in or 'unchanged'}, next out {next_out or 'unchanged'}"
+    click.echo(json.dumps({"name": fields["name"], "next_in": next_in, "next_out": next_out}) if as_json else text)
 
 
 @click.group("fix-session")
@@ -75,7 +77,7 @@ def command() -> None:
 
 
 @command.command("list")
-@option("--json", "as_json", is_flag=True, help="Print one JSON line per session.")
+@json_option
 @gateway_driver_option
 def list_sessions(*, as_json: bool, aeron_dir: str) -> None:
     """List the venue's FIX sessions with their sequence numbers.
@@ -105,8 +107,9 @@ def list_sessions(*, as_json: bool, aeron_dir: str) -> None:
 
 @command.command("disconnect")
 @session_argument
+@json_option
 @gateway_driver_option
-def disconnect(*, session: str, aeron_dir: str) -> None:
+def disconnect(*, session: str, as_json: bool, aeron_dir: str) -> None:
     """Log out a session, or all sessions of a SenderCompID.
 
     The client may log on again. To keep it out, set `disabled = true` in its settings and reload them.
@@ -116,10 +119,13 @@ def disconnect(*, session: str, aeron_dir: str) -> None:
       seriatim admin fix-session disconnect DESK
     """
 
+    def report(name: str, result: str) -> None:
+        click.echo(json.dumps({"name": name, "result": result}) if as_json else f"{name}: {result}")
+
     def close(name: str) -> list[str]:
         names = [closed for gateway in _gateways(aeron_dir) for closed in gateway.request("disconnect", name=name)]
         for closed in names:
-            click.echo(f"{closed}: disconnected")
+            report(closed, "disconnected")
         return names
 
     closed = close(session)  # first, because it needs no recorder
@@ -132,7 +138,7 @@ def disconnect(*, session: str, aeron_dir: str) -> None:
     elsewhere = []
     for fields in others:
         if not fields["connected"]:
-            click.echo(f"{fields['name']}: not connected")
+            report(fields["name"], "not connected")
         elif not close(fields["name"]):
             elsewhere.append(fields["name"])
     if elsewhere:
@@ -143,8 +149,9 @@ def disconnect(*, session: str, aeron_dir: str) -> None:
 @session_argument
 @option("--next-in", type=int, metavar="N", help="MsgSeqNum of the client's next message.")
 @option("--next-out", type=int, metavar="N", help="MsgSeqNum of the venue's next message.")
+@json_option
 @gateway_driver_option
-def set_numbers(*, session: str, next_in: int | None, next_out: int | None, aeron_dir: str) -> None:
+def set_numbers(*, session: str, next_in: int | None, next_out: int | None, as_json: bool, aeron_dir: str) -> None:
     """Log a session out, and set its sequence numbers.
 
     Earlier messages can no longer be resent. Unconfirmed reports follow the next logon, with PossResend (97).
@@ -155,17 +162,18 @@ def set_numbers(*, session: str, next_in: int | None, next_out: int | None, aero
     """
     if next_in is None and next_out is None:
         raise click.UsageError("give --next-in, --next-out or both")
-    _set_numbers(session, next_in, next_out, aeron_dir)
+    _set_numbers(session, next_in, next_out, aeron_dir, as_json=as_json)
 
 
 @command.command("reset")
 @session_argument
+@json_option
 @gateway_driver_option
-def reset(*, session: str, aeron_dir: str) -> None:
+def reset(*, session: str, as_json: bool, aeron_dir: str) -> None:
     """Log a session out, and set both of its sequence numbers to 1.
 
     \b
     Example:
       seriatim admin fix-session reset DESK
     """
-    _set_numbers(session, 1, 1, aeron_dir)
+    _set_numbers(session, 1, 1, aeron_dir, as_json=as_json)

@@ -3,6 +3,7 @@
 
 pub mod annotation;
 mod copy_batch;
+mod copy_positions;
 mod cursor;
 mod delivery;
 pub mod drop_copy;
@@ -17,6 +18,7 @@ mod resend_cache;
 mod state;
 pub(crate) mod throttle;
 
+pub use copy_positions::CopyPositions;
 pub use profile::{NodeLogon, Profile, SessionOptions};
 pub use query::Query;
 pub use recorded_events::{RecordedEvent, RecordedEvents};

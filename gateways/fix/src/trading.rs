@@ -18,3 +18,4 @@ pub mod report;
 pub mod report_format;
 pub mod responses;
 pub mod security_status;
+mod version;

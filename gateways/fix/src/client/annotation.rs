@@ -33,7 +33,7 @@ pub enum Annotation {
         /// The source's event.
         event: u64,
     },
-    /// See [`CopyPositions::newest_session`](super::drop_copy::CopyPositions::newest_session).
+    /// See [`CopyPositions::newest_session`](super::CopyPositions::newest_session).
     NewestSession(u32),
     /// The message is an operator's reset, and the next one has this sequence number; 0 for no change.
     NextOut(u64),

@@ -4,15 +4,14 @@
 //! copy session. They thereby get sequence numbers, resends and receipts like any other message. The log names the
 //! original of each copy, so any gateway continues where another one stopped.
 
-mod positions;
 mod report_copy;
-
-pub use positions::CopyPositions;
 
 use crate::client::annotation::{Annotation, gateway_message};
 use crate::client::cursor::LogCursor;
 use crate::client::history::{HistoryRead, NO_CHECKPOINT};
-use crate::client::{Query, RecordedEvent, RecordedEvents, SessionState};
+use crate::client::query::Query;
+use crate::client::recorded_events::{RecordedEvent, RecordedEvents};
+use crate::client::state::SessionState;
 use crate::session::resend::is_gap_filled;
 use crate::session::{OutboundMessage, news};
 use crate::trading::execution::Version;
@@ -74,7 +73,7 @@ pub struct Copier {
     /// Lists that have yet to be adopted: the oldest, which decides where copying begins, and the newest.
     lists: VecDeque<SourceList>,
     sources: BTreeMap<u32, Source>,
-    /// See [`CopyPositions::newest_session`]; None before the first list is adopted.
+    /// See [`super::CopyPositions::newest_session`]; None before the first list is adopted.
     newest_session: Option<u32>,
     progress: BTreeMap<u32, Progress>,
     /// The sources that have yet to take their turn in this round.

@@ -1,9 +1,9 @@
 //! Client state derived from the log: its orders, and the mapping from events to sequence numbers.
 
 use crate::client::annotation::{Annotation, gateway_message};
+use crate::client::copy_positions::CopyPositions;
 use crate::client::cursor::LogCursor;
 use crate::client::delivery::Delivery;
-use crate::client::drop_copy::CopyPositions;
 use crate::client::resend_cache::ResendCache;
 use crate::session::resend::SentMessage;
 use crate::trading::commands::{decode_cancel_on_disconnect, fix_fields, resets_sequence};

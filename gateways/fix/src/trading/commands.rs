@@ -37,8 +37,8 @@ pub fn encode_message(outbound: &OutboundMessage, next_in: u64, command: &mut Ve
     body.fields(outbound.fields);
 }
 
-/// Encodes the command that sets the session's cancel-on-disconnect grace period; 0 disables it. `flags` are those other
-/// than `Disconnect`.
+/// Encodes the command that sets the session's cancel-on-disconnect grace period; 0 disables it. `flags` are those
+/// other than `Disconnect`.
 pub fn encode_cancel_on_disconnect(cancel_after_ns: i64, mut flags: CancelOn, next_in: u64, command: &mut Vec<u8>) {
     let mut buffer = ENCODE_BUFFER;
     let length = message!(configure_session_codec::ConfigureSessionEncoder, buffer, |configure| {

@@ -1,14 +1,13 @@
 //! The fields of an order that the engine does not keep and that its reports return. They end the order's command in
 //! the log, and are stored with the order, so every gateway returns the same ones.
 
-use crate::trading::execution::Version;
-use crate::trading::order_fields::{RequestError, is_account_text};
+use crate::trading::order_fields::is_account_text;
 use crate::trading::order_tags::*;
+use crate::trading::version::Version;
 use crate::wire::fields::{all_fields, field, first_field};
 use crate::wire::message::{Message, read_number};
 use crate::wire::tags::Tag;
 use crate::wire::write::Body;
-use engine::event::RejectReason;
 
 /// A private field that precedes the echoed ones. Its value is the request's [`Version`]. Journals store the tag, so it
 /// never changes.
@@ -16,7 +15,10 @@ const START: Tag = 20_011;
 
 /// Maximum encoded length per request, which is enough for dozens of parties and bounds the memory per order.
 const BYTES_MAX: usize = 2_048;
-const TOO_LONG: &str = "Parties and the other fields that reports return must not exceed 2048 bytes in total";
+/// Maximum length of a value in an abridged echo.
+const ABRIDGED_VALUE_BYTES_MAX: usize = 64;
+/// More than the number of components. Only a custom dictionary lets a request repeat one.
+const ABRIDGED_FIELDS_MAX: usize = 16;
 
 /// Encoded fields from [`START`] on; usually empty.
 #[derive(Clone, Copy, Debug, Default)]
@@ -36,8 +38,9 @@ fn component_of(tag: Tag) -> Option<Tag> {
     }
 }
 
-/// Replaces the content of `out` with a request's echo. After an error it is empty.
-pub fn encode(message: &Message, version: Version, out: &mut Vec<u8>) -> Result<(), RequestError> {
+/// Replaces the content of `out` with a request's echo. One above `BYTES_MAX` is abridged: it has no parties
+/// and no long values. The request stays valid, because these fields do not affect its execution.
+pub fn encode(message: &Message, version: Version, out: &mut Vec<u8>) {
     out.clear();
     let kind = message.kind();
     let has_terms = matches!(kind, NEW_ORDER | REPLACE_REQUEST);
@@ -48,13 +51,22 @@ pub fn encode(message: &Message, version: Version, out: &mut Vec<u8>) -> Result<
         _ => has_terms && component_of(tag).is_some(),
     };
     let echoed = || message.fields().filter(is_echoed);
-    match echoed().map(|(tag, value)| tag.ilog10() as usize + 3 + value.len()).sum::<usize>() {
-        0 => return Ok(()),
-        1..=BYTES_MAX => {}
-        _ => return Err(RequestError::Invalid(RejectReason::InvalidInstructions, TOO_LONG)),
+    let length: usize = echoed().map(|(tag, value)| tag.ilog10() as usize + 3 + value.len()).sum();
+    if length == 0 {
+        return;
     }
     let mut body = Body::new(out);
     body.number(START, version as u64);
+    if length > BYTES_MAX {
+        if has_terms && message.get(NO_PARTY_IDS).is_some() {
+            body.number(NO_PARTY_IDS, 0); // or a replace would keep the order's previous parties
+        }
+        echoed()
+            .filter(|(tag, value)| component_of(*tag) != Some(NO_PARTY_IDS) && value.len() <= ABRIDGED_VALUE_BYTES_MAX)
+            .take(ABRIDGED_FIELDS_MAX)
+            .for_each(|(tag, value)| body.field(tag, value));
+        return;
+    }
     for (tag, value) in echoed() {
         if tag == NO_PARTY_IDS {
             body.field(tag, value);
@@ -63,7 +75,6 @@ pub fn encode(message: &Message, version: Version, out: &mut Vec<u8>) -> Result<
             body.field(tag, value);
         }
     }
-    Ok(())
 }
 
 /// Writes each party's fields in the standard's order, which FIX engines require and the gateway does not.

@@ -76,11 +76,8 @@ impl CommandEncoder {
         if message.kind() == TRADING_SESSION_STATUS_REQUEST {
             return send(self.responder.session_status(message, next_in, instruments));
         }
-        if let Some(error) = ECHOED_IDS
-            .iter()
-            .find_map(|tag| optional_id(message, *tag).err())
-            .or(self.responder.read_echo(message).err())
-        {
+        self.responder.read_echo(message);
+        if let Some(error) = ECHOED_IDS.iter().find_map(|tag| optional_id(message, *tag).err()) {
             return send(self.responder.reject_request(message, &error, next_in));
         }
         if message.is_set(POSS_RESEND)

@@ -56,8 +56,8 @@ impl Responder {
     }
 
     /// Collects the fields of `message` that its reports return.
-    pub fn read_echo(&mut self, message: &Message) -> Result<(), RequestError> {
-        echo::encode(message, self.version, &mut self.echo)
+    pub fn read_echo(&mut self, message: &Message) {
+        echo::encode(message, self.version, &mut self.echo);
     }
 
     /// Returns those fields, encoded.

@@ -1,12 +1,12 @@
 //! A session continues from a checkpoint, even when the recorder has deleted the events before it.
 
 use crate::firm::{Firm, GATEWAYS, Gateway, RESET, RESUME, kinds, values};
-use fix::client::{Client, SessionState};
+use fix::client::annotation::Annotation;
+use fix::client::{Client, Renumbering, SessionState};
+use fix::session::OutboundMessage;
 use fix::trading::execution::Version;
 use recorder::gateway_state::GatewayState;
 
-/// The checkpoint of [`varied_orders`] in format 1, in hex. Never record it again.
-const FORMAT_1: &str = include_str!("checkpoint_1.txt");
 const TIME: &str = "60=20270115-08:00:00";
 
 /// A firm with a partly filled and replaced order, a filled one, a cancelled one and a rejected one.
@@ -23,15 +23,44 @@ fn varied_orders() -> Firm {
     firm
 }
 
+/// Checks that the firm's checkpoint is the one in a golden file, which is in hex. Never record one again.
+fn check_golden(firm: &Firm, file: &str) -> SessionState {
+    let golden = std::fs::read_to_string(format!("{}/tests/client/{file}", env!("CARGO_MANIFEST_DIR"))).expect(file);
+    let stored = firm.node.checkpoint(firm.node.last_event());
+    let hex: Vec<_> = stored.iter().map(|byte| format!("{byte:02x}")).collect();
+    assert_eq!(hex.concat(), golden.split_whitespace().collect::<String>());
+    assert!((0..stored.len()).all(|length| SessionState::read(&stored[..length], 0).is_none()));
+    (0..=firm.node.last_event()).for_each(|last| firm.node.check_checkpoint(last, Version::Fix44));
+    SessionState::read(&stored, 0).expect("a checkpoint")
+}
+
 #[test]
 fn a_stored_checkpoint_stays_readable() {
-    let hex: String = FORMAT_1.split_whitespace().collect();
-    let byte = |offset| u8::from_str_radix(&hex[offset..offset + 2], 16).expect("hex");
-    let stored: Vec<_> = (0..hex.len()).step_by(2).map(byte).collect();
-    let node = varied_orders().node;
-    assert_eq!(node.checkpoint(node.last_event()), stored);
-    assert!((0..stored.len()).all(|length| SessionState::read(&stored[..length], 0).is_none()));
-    (0..=node.last_event()).for_each(|last| node.check_checkpoint(last, Version::Fix44));
+    check_golden(&varied_orders(), "checkpoint_1.txt");
+}
+
+#[test]
+fn a_stored_checkpoint_with_every_optional_section_stays_readable() {
+    let mut firm = Firm::logged_on();
+    firm.profile.options.has_microseconds = true;
+    firm.reconnect(Gateway::Restarted);
+    firm.request("A", RESUME);
+    firm.request("D", &format!("11=a|1=FUND|38=9|40=2|44=1|54=5|55=OAK|{TIME}|526=b|453=1|448=X|452=3"));
+    firm.close();
+    let heartbeat = OutboundMessage { kind: b"0", route: &[], fields: &[], resets_sequence: false };
+    for annotation in [Annotation::DropCopy { session: 7, event: 300 }, Annotation::NewestSession(9)] {
+        let mut command = Vec::new();
+        annotation.write(&heartbeat, firm.node.next_in(), &mut command);
+        firm.node.execute(&command);
+    }
+    for command in (Renumbering { next_in: None, next_out: Some(500) }).commands(firm.node.next_in(), false) {
+        firm.node.execute(&command);
+    }
+    let state = check_golden(&firm, "checkpoint_sections.txt");
+    assert_eq!(
+        (state.next_number(), state.copies.position(7), state.copies.newest_session()),
+        (500, Some(300), Some(9))
+    );
 }
 
 #[test]

@@ -130,13 +130,3 @@ fn deleted_events_cause_one_notice_if_a_report_among_them_was_not_copied() {
         assert_eq!(kinds(&pair.request("A", RESUME)), "");
     }
 }
-
-/// Snapshots and event logs store these bytes, so every later release must read them.
-#[test]
-fn the_stored_form_of_the_positions_does_not_change() {
-    let mut pair = Pair::new();
-    pair.request("A", RESUME);
-    pair.desk.buy("second event");
-    pair.read();
-    assert_eq!(pair.copy.node.checkpoint(pair.copy.node.last_event())[..6], [128, 1, 7, 1, 7, 2]);
-}

@@ -1,6 +1,6 @@
 //! The client's fields that reports return, and account names.
 
-use crate::harness::{OrderFixture, field};
+use crate::harness::OrderFixture;
 use fix::trading::execution::Version::{Fix42, Fix44, Fix50};
 
 const TERMS: &str = "55=OAK 38=10 40=2 44=50";
@@ -42,11 +42,17 @@ fn parties_return_in_the_standards_order_and_only_in_a_version_that_has_their_va
 }
 
 #[test]
-fn too_many_parties_are_rejected() {
+fn a_request_with_too_much_to_return_is_executed() {
     let mut fixture = OrderFixture::new(&[Fix44]);
-    fixture.send(1, &[&format!("35=D 11=A 54=1 {TERMS} 453=400{}", " 448=X".repeat(400))]);
-    assert!(field(&fixture.clients[0].reports[0], 58).contains("2048 bytes"));
-    assert_eq!(fixture.engine.live_orders(), 0);
+    let (parties, long_id) = (format!("453=400{}", " 448=X".repeat(400)), "x".repeat(20_000));
+    for (request, expected) in [
+        (format!("35=D 11=A 54=5 1=FUND 526=a {parties}"), "0|5|FUND|a|"),
+        ("35=G 11=B 41=A 54=5 453=1 448=Y".to_owned(), "5|5|FUND|a|Y"),
+        (format!("35=G 11=C 41=B 54=5 526=c {parties}"), "5|5|FUND|c|"),
+        (format!("35=D 11=D 54=5 1=FUND 526={long_id}"), "0|5|FUND||"),
+    ] {
+        assert_eq!(fixture.exchange(&[&format!("{request} {TERMS}")], &[150, 54, 1, 526, 448]), [expected]);
+    }
 }
 
 /// F25155 and F35683 have the same account number.
