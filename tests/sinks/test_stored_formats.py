@@ -2,7 +2,8 @@
 
 Each `golden/format-*` archive has the events before seq 400 of the golden journal `owned`: a Parquet directory, and the
 commands that recreate a Redis database. `golden/names` has an event log with attribution, of both days in
-`test_parquet_names.py`, and a Parquet directory of the first.
+`test_parquet_names.py`, and a Parquet directory of the first. `golden/retirements` has an event log with an amendment
+and a delisting, the Redis hashes that it gave, and a dump of its PostgreSQL database.
 """
 
 import json
@@ -15,8 +16,9 @@ import pytest
 from seriatim.errors import ConfigError
 from tests.golden.test_golden import KEY, unpacked
 from tests.recorder.recorder_help import record_once
+from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
-from tests.sinks.store_readers import ParquetReader, RedisReader, write
+from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, write
 from tests.sinks.test_take_back import hashes_of
 
 TABLES = "orders", "executions", "trades"
@@ -97,3 +99,19 @@ def test_a_redis_database_continues(golden_log: Path, stored: Path):
         old.redis.hset("{seriatim}:place", "format", "3")
         with pytest.raises(ConfigError, match="later release"):
             write(golden_log, old)
+
+
+def test_stores_with_retired_instruments_open_and_equal_new_ones(tmp_path: Path):
+    log = unpack("retirements", tmp_path) / "log"
+    with RedisServer() as redis, PostgresServer() as postgres:
+        old, new = RedisReader(redis, 0), RedisReader(redis, 1)
+        databases = PostgresReader(postgres, "earlier"), PostgresReader(postgres, "later")
+        for key, fields in json.loads((tmp_path / "redis.json").read_text()).items():
+            old.redis.hset(key, mapping=fields)
+        postgres.execute((tmp_path / "postgres.sql").read_text(), "earlier")
+        for reader in (old, new, *databases):
+            write(log, reader)
+        assert hashes_of(old.redis) == hashes_of(new.redis)
+        assert databases[0].contents() == databases[1].contents()
+        query = "SELECT * FROM seriatim.retirements ORDER BY 1"
+        assert postgres.fetch_all(query, "earlier") == postgres.fetch_all(query, "later") != []
