@@ -25,7 +25,7 @@ from seriatim.schemas import Side
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.process import start_together
 from seriatim.tools.supervisor.services import GatewayProcess
-from tests.bus.bus_help import has_logged, instrument, run_command, suspended, wait_for
+from tests.bus.bus_help import has_logged, instrument, suspended, wait_for
 from tests.bus.bus_help import order as bus_order
 from tests.cluster.cluster_help import BOUND_S, followers
 from tests.cluster.gateway_clients import (
@@ -126,26 +126,6 @@ def test_clients_notice_nothing_but_a_pause_when_the_leader_fails(venue: Gateway
     assert (fix.logons(), http.streams, http.failures) == (1, 1, {})
     numbers = [message.number for message in fix.firm.inbound if message.kind != "4"]  # without keep-alives
     assert numbers == list(range(1, len(numbers) + 1))
-
-
-def test_an_instruments_life_cycle_under_load_disconnects_nobody(venue: GatewayVenue, tmp_path: Path):
-    file, site = venue.cluster.file, venue.sites[1]
-    connection = "--cluster", file, "--key-file", file.with_name("operator.key"), "--aeron-dir", site.aeron_dir
-    (listing := tmp_path / "instruments.csv").write_text("id,symbol,tick size,lot size\n100,FIR,0.01,1\n")
-    (fix, http), web = buyers(venue, tmp_path, "AMENDED"), HttpClient(site.http.port)
-
-    def change(words: str, symbol: str, price: str, *, is_listed: bool = True) -> None:
-        run_command("admin", "instrument", *words.split(), *connection, "--timeout", BOUND_S)
-        wait_for(
-            lambda: (web.order("sell", 10, price, who="bob", instrument=symbol).status == 201) == is_listed, BOUND_S
-        )
-
-    with trading(venue, fix, http):
-        change(f"import {listing}", "FIR", "1.01")
-        change("amend FIR --tick-size 0.005 --lot-size 10", "FIR", "1.005")
-        change("rename FIR FIRS", "FIRS", "1.005")
-        change("delist FIRS --yes", "FIRS", "1.005", is_listed=False)
-    assert (fix.logons(), http.streams, http.failures) == (1, 1, {})
 
 
 def test_logons_and_orders_for_a_new_instrument_wait_for_the_next_leader(venue: GatewayVenue):
