@@ -1,10 +1,11 @@
 """Cancel-on-disconnect. The gateway watches an owner's WebSockets, and the venue watches the gateway."""
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager
 
 from seriatim._common.log import Log
+from seriatim.client import LinkSession
 from seriatim.client._origin import KEY_LIFE_S, encode
 from seriatim.engine import CancelOn, ConfigureSession, MassCancel
 from seriatim.gateways.http.errors import HttpError
@@ -13,6 +14,8 @@ log = Log("seriatim.http")
 
 GRACE_MAX_S = 3_600
 RETRY_S = 0.2
+CONFIRMED_LOGONS = 7
+"""From this logic version on, the venue's grace period can continue through a logon whose session fails to load."""
 DISARMED, ARMED = 1, 2
 """Values of `next_in`, the number that the venue stores for a session's gateway. `ARMED` plus the grace period in
 seconds lets the gateway of the next logon continue the protection.
@@ -25,66 +28,94 @@ class CancelOnDisconnect:
     `execute` sends a command, and raises HttpError unless it was accepted.
     """
 
-    def __init__(self, session: int, execute: Callable[[object], Awaitable[object]]) -> None:
+    def __init__(self, session: LinkSession, execute: Callable[[object], Awaitable[object]]) -> None:
         self._session, self._execute = session, execute
-        self._sockets, self._grace_s, self._is_stopped = 0, 0, False
-        self._timer: asyncio.TimerHandle | None = None
-        self._ending: asyncio.Task[None] | None = None
+        self._id, self._epoch, self._logic_version = session.session, session.epoch, session.logic_version
+        self._sockets, self._is_stopped = 0, False
+        self._grace_s: int | None = None
+        """None while the orders are not protected."""
+        self._lock = asyncio.Lock()
+        """Held while a command is in flight, so that the venue's setting follows `_grace_s`."""
+        self._countdown: asyncio.Task[None] | None = None
+        self._tasks: set[asyncio.Task[None]] = set()
 
     def resume(self, next_in: int, *, has_live_orders: bool) -> None:
-        """Continue after a logon, which has stopped the venue's own grace period."""
-        if next_in >= ARMED and has_live_orders:
+        """Take the protection over from the venue, once the session is loaded."""
+        if next_in < ARMED:
+            return
+        if has_live_orders:
             self._grace_s = min(next_in - ARMED, GRACE_MAX_S)
-            self._begin_grace()
-        elif next_in >= ARMED:
-            self._end(_configure(None))
+            self._countdown = self._start(self._cancel_after_grace())
+        self._start(self._store_setting())
+
+    def confirm_logon(self) -> None:
+        """Stop the venue's grace period if the link has logged on again by itself."""
+        if self._grace_s is not None and self._session.epoch != self._epoch:
+            self._epoch, self._logic_version = self._session.epoch, self._session.logic_version
+            self._start(self._store_setting())
 
     @asynccontextmanager
     async def protecting(self, grace_s: int) -> AsyncIterator[None]:
-        """Protect the orders while a WebSocket is served. Raises HttpError if the venue has not confirmed that."""
-        while self._ending is not None and not self._ending.done():
-            await asyncio.wait([self._ending])
-        if self._timer is not None:
-            self._timer.cancel()
-        self._sockets, self._grace_s = self._sockets + 1, grace_s
+        """Protect the orders while a WebSocket is served. Raises HttpError, and changes nothing, unless the venue
+        confirms that.
+        """
+        async with self._lock:
+            try:
+                await self._execute(self._setting(grace_s))
+            except HttpError as error:
+                if error.code == "outcome_unknown":
+                    self._start(self._store_setting())
+                raise
+            if self._countdown is not None:
+                self._countdown.cancel()
+            self._sockets, self._grace_s = self._sockets + 1, grace_s
         try:
-            await self._execute(_configure(grace_s))
             yield
         finally:
             self._sockets -= 1
-            if not self._sockets:
-                self._begin_grace()
+            if not self._sockets and not self._is_stopped:
+                self._countdown = self._start(self._cancel_after_grace())
 
     def stop(self) -> None:
         """Leave the orders to the venue, or to the next logon."""
         self._is_stopped = True
+        for task in self._tasks:
+            task.cancel()
 
-    def _begin_grace(self) -> None:
+    def _start(self, job: Coroutine[object, None, None]) -> asyncio.Task[None]:
+        self._tasks.add(task := asyncio.create_task(job))
+        task.add_done_callback(self._tasks.discard)
+        return task
+
+    async def _cancel_after_grace(self) -> None:
         if self._grace_s:
-            self._timer = asyncio.get_running_loop().call_later(self._grace_s, self._cancel_orders)
-        else:
-            self._cancel_orders()
+            await asyncio.sleep(self._grace_s)
+        async with self._lock:
+            log.info("orders are cancelled on disconnect", session=self._id)
+            await self._execute_with_retries(MassCancel())
+            self._grace_s = None
+            await self._execute_with_retries(self._setting(None))
 
-    def _cancel_orders(self) -> None:
-        if not self._is_stopped:
-            log.info("orders are cancelled on disconnect", session=self._session)
-            self._end(MassCancel(), _configure(None))
+    async def _store_setting(self) -> None:
+        async with self._lock:
+            await self._execute_with_retries(self._setting(self._grace_s))
 
-    def _end(self, *commands: object) -> None:
-        self._ending = asyncio.create_task(self._execute_all(list(commands)))
-
-    async def _execute_all(self, commands: list[object]) -> None:
-        while commands and not self._is_stopped:
+    async def _execute_with_retries(self, command: object) -> None:
+        while not self._is_stopped:
             try:
-                await self._execute(commands[0])
-                del commands[0]
-            except HttpError:
-                await asyncio.sleep(RETRY_S)
+                await self._execute(command)
+                return
+            except HttpError as error:
+                if error.code == "not_allowed":
+                    log.warning("cancel-on-disconnect is left to the venue", session=self._id, why=error.message)
+                    return
+            await asyncio.sleep(RETRY_S)
 
-
-def _configure(grace_s: int | None) -> bytes:
-    """Encode the command that turns the venue's cancel-on-disconnect on, or with None off."""
-    if grace_s is None:
-        return encode(ConfigureSession(), None, KEY_LIFE_S, DISARMED)
-    command = ConfigureSession(CancelOn.DISCONNECT, grace_s * 10**9 or None)
-    return encode(command, None, KEY_LIFE_S, ARMED + grace_s)
+    def _setting(self, grace_s: int | None) -> bytes:
+        """Encode the command that turns the venue's cancel-on-disconnect on, or with None off."""
+        if grace_s is None:
+            return encode(ConfigureSession(), None, KEY_LIFE_S, DISARMED)
+        flags = CancelOn.DISCONNECT
+        if grace_s and self._logic_version >= CONFIRMED_LOGONS:
+            flags |= CancelOn.UNCONFIRMED_LOGON
+        return encode(ConfigureSession(flags, grace_s * 10**9 or None), None, KEY_LIFE_S, ARMED + grace_s)

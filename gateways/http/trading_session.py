@@ -72,7 +72,7 @@ class TradingSession:
         """The link's connection on which the session first logged on."""
         self.orders = OrderTracker(codec)
         self.batches = Batches(session, self.orders)
-        self.cancel_on_disconnect = CancelOnDisconnect(session.session, self._execute)
+        self.cancel_on_disconnect = CancelOnDisconnect(session, self._execute)
         self.id, self.generation, self._next_in = session.session, session.generation, session.next_in
         self._outcome_base = 0 if self.generation == FIRST_GENERATION else self.generation * IDS_PER_GENERATION
         """Added to a command number for GET /outcomes, because a restore makes the venue use the same numbers again."""
@@ -109,6 +109,7 @@ class TradingSession:
             elif result.number in self._timed_out:
                 self._timed_out[result.number] = result
         self.batches.deliver()
+        self.cancel_on_disconnect.confirm_logon()
         self._wake()
         return True
 

@@ -3,6 +3,7 @@
 import os
 import signal
 from collections.abc import Iterator
+from decimal import Decimal
 from email.message import Message
 from pathlib import Path
 from urllib.request import urlopen
@@ -11,7 +12,7 @@ import pytest
 
 from seriatim.client import administer
 from seriatim.cluster.config import load_cluster
-from seriatim.engine import BustTrade
+from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, Instrument
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.page import PAGE_DIR
 from seriatim.gateways.http.schema import Interval
@@ -231,6 +232,24 @@ def test_the_page_shows_markets_profit_and_history(browser: Browser, venue: Mark
     )
     await_text(browser, "#history", "YEW Buy 10.00 5 maker")
     await_text(browser, "#history", "<b>mine</b>")
+
+
+def test_the_page_reports_that_its_instrument_was_renamed_or_delisted(browser: Browser, venue: MarketVenue):
+    def select_and_quote(symbol: str, price: str) -> None:
+        browser.click(f"#markets [title={symbol}] button")
+        wait_for(lambda: venue.web.order("buy", 1, price, instrument=symbol, who="bob").status == 201, 60)
+        await_text(browser, "#book", price)
+
+    venue.deployment.define(20, "PINE")
+    log_in(browser, venue.web.port, KEYS["alice"])
+    select_and_quote("PINE", "7.01")
+    with venue.deployment.node.client() as operator:
+        administer(operator, AmendInstrument(20, Instrument(21, "PINES", Decimal("0.01"), Decimal(1))))
+        await_text(browser, "#entry", "PINE was renamed or delisted. This order is for OAK.")
+        select_and_quote("PINES", "7.02")
+        administer(operator, DelistInstrument(21))
+    await_text(browser, "#entry", "PINES was renamed or delisted.")
+    assert "7.02" not in browser.run("document.querySelector('#book').innerText")
 
 
 def test_the_operator_halts_resumes_disables_and_enables(browser: Browser, venue: MarketVenue):

@@ -14,7 +14,10 @@ import pytest
 from websockets.exceptions import ConnectionClosed
 from websockets.sync.client import ClientConnection
 
-from tests.bus.bus_help import wait_for
+from seriatim.client import Client
+from seriatim.config import ClientConfig
+from seriatim.engine import CancelOrder
+from tests.bus.bus_help import run_command, wait_for
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import open_socket
@@ -188,3 +191,36 @@ def test_a_request_is_answered_without_a_node_and_its_retry_is_executed_once(htt
         http.node.start()
         wait_for(lambda: call(client, request)["status"] == 201, 60)
     assert live_prices(web) == ["50.00"]
+
+
+def test_a_refused_connection_cancels_nothing(http: Deployment, web: HttpClient):
+    web.order("buy", 1, "49.00")
+    http.node.stop()
+    wait_for(lambda: web.request("GET", "/ready").status == 503, 60)
+    with pytest.raises(ConnectionClosed, match="1013"), trading(web, 0):
+        pass
+    http.node.start()
+    wait_for(lambda: web.request("GET", "/ready").status == 200, 60)
+    with trading(web, 0):
+        assert live_prices(web) == ["49.00"]
+    wait_for(lambda: not live_prices(web), 60)
+
+
+def test_only_a_gateway_that_serves_the_session_stops_the_venues_grace_period(http: Deployment, web: HttpClient):
+    def is_counting_down() -> bool:
+        settings = json.loads(run_command("admin", "show", http.node.journal, "--json"))
+        return any(each.get("grace_until_ns") for each in settings["limits"])
+
+    with trading(web, 3_600) as client:
+        call(client, PLACE)
+        http.node.stop(), http.node.start()
+        wait_for(lambda: call(client, PLACE)["status"] == 201, 60)
+        wait_for(lambda: not is_counting_down(), 60)
+        assert http.gateway.terminate(60)
+    http.gateway.start()
+    wait_for(is_counting_down, 60)
+    with Client(ClientConfig(aeron_dir=http.aeron_dir), name="http alice", tenant="http alice") as unconfirmed:
+        unconfirmed.call(CancelOrder(2**40))
+        assert is_counting_down()
+    assert live_prices(web)
+    wait_for(lambda: not is_counting_down(), 60)

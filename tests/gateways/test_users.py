@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from websockets.exceptions import ConnectionClosed
 
 import seriatim
 from seriatim.auth.keys import write_key
@@ -25,8 +26,14 @@ from seriatim.tools.testing import NodeProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, run_command, wait_for
 from tests.gateways.deployment import log_on, order
 from tests.gateways.http_venue import KEYS, HttpClient
+from tests.gateways.test_http_trade_socket import PLACE, call, live_prices, trading
 
-ROLES = {"gateway": '["gateway", "trade"]', "firm": '["trade", "observe"]', "gone": '["trade"]'}
+ROLES = {
+    "gateway": '["gateway", "trade", "administer"]',
+    "firm": '["trade", "observe"]',
+    "gone": '["trade"]',
+    "supervisor": '["administer"]',
+}
 GATEWAY_VENUE = '[venue]\nuser = "gateway"\nkey-file = "gateway.key"\n'
 FIX_CLIENTS = '[client.FIRM]\nuser = "firm"\n[client.GONE]\nuser = "gone"\n[client.ANN]\n[client.BOB]\n'
 
@@ -64,6 +71,10 @@ class Exchange:
         assert self.node.venue is not None
         target = (str(self.node.journal),) if arguments[0] == "show" else ("--aeron-dir", self.node.venue.aeron_dir)
         return run_command("admin", *arguments, *target, "--key-file", self.folder / "venue.key")
+
+    def reload(self) -> None:
+        assert self.node.venue is not None
+        run_command("admin", "reload", "--aeron-dir", self.node.venue.aeron_dir)
 
     def restart_http(self, *keys: str) -> None:
         (self.folder / "http.toml").write_text(GATEWAY_VENUE + "".join(keys))
@@ -111,6 +122,8 @@ def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Exchange]:
         key("bob", "bob"),
         key("firm", "viewer", "firm"),
         key("admin", "admin", "firm") + 'scopes = ["administer"]\n',
+        key("supervisor", "slow", "supervisor") + 'scopes = ["administer"]\n',
+        key("operator", "few") + 'scopes = ["administer"]\n',
     )
     with running_exchange(tmp_path_factory.mktemp("venue"), *keys) as exchange:
         yield exchange
@@ -128,6 +141,58 @@ def exchange(shared: Exchange) -> Iterator[Exchange]:
 def test_an_http_key_cannot_administer_without_the_role(exchange: Exchange):
     assert exchange.web.request("POST", "/admin/halt", {"all": True}, who="admin").status == 409
     assert exchange.web.order("buy", 1, "1.00").status == 201
+
+
+@pytest.mark.parametrize("who", ["slow", "few"], ids=["with a user", "without a user"])
+def test_an_http_key_administers_with_the_role(exchange: Exchange, who: str):
+    web = exchange.web
+    assert web.request("POST", "/admin/disable", {"user": "gateway"}, who=who).body["error"] == "own_user"
+    for action, target, trader, status in (
+        ("halt", {"instrument": "OAK"}, "alice", 409),
+        ("resume", {"instrument": "OAK"}, "alice", 201),
+        ("disable", {"user": "firm"}, "viewer", 403),
+        ("enable", {"key": "firm"}, "viewer", 201),
+        ("disable", {"key": "alice"}, "alice", 403),
+        ("enable", {"key": "alice"}, "alice", 201),
+    ):
+        response = web.request("POST", f"/admin/{action}", target, who=who)
+        assert response.status == 200, response.body
+        wait_for(lambda trader=trader, status=status: web.order("buy", 1, "1.00", who=trader).status == status, 60)
+
+
+def test_a_revoked_key_loses_its_order_entry_websocket_and_its_protected_orders(exchange: Exchange):
+    def reload(text: str, status: int) -> None:
+        file.write_text(text)
+        exchange.reload()
+        assert exchange.web.request("GET", "/key", who="viewer").status == status
+
+    original = (file := exchange.folder / "http.toml").read_text()
+    with trading(exchange.web, 0, "viewer") as revoked, trading(exchange.web) as kept:
+        assert call(revoked, PLACE)["status"] == 201
+        reload(original.replace(key("firm", "viewer", "firm"), ""), 401)
+        with pytest.raises(ConnectionClosed, match=r"1008.*wrong_key"):
+            revoked.recv(60)
+        assert call(kept, PLACE)["status"] == 201
+    reload(original, 200)
+    wait_for(lambda: not live_prices(exchange.web, "viewer"), 60)
+
+
+@pytest.mark.parametrize("grace_s", [0, 1])
+def test_a_user_that_may_no_longer_trade_loses_its_protected_orders(exchange: Exchange, grace_s: int):
+    users = (file := exchange.folder / "users.toml").read_text()
+    with ExitStack() as stack:
+        stack.callback(exchange.reload)
+        stack.callback(file.write_text, users)
+        with trading(exchange.web, grace_s, "viewer") as client:
+            assert call(client, PLACE)["status"] == 201
+            file.write_text(users.replace(ROLES["firm"], ROLES["supervisor"]))
+            exchange.reload()
+        wait_for(lambda: not live_prices(exchange.web, "viewer"), 60)
+        with pytest.raises(ConnectionClosed, match="not_allowed"), trading(exchange.web, 1, "viewer"):
+            pass
+    with trading(exchange.web, 0, "viewer") as client:
+        call(client, PLACE)
+    wait_for(lambda: not live_prices(exchange.web, "viewer"), 60)
 
 
 def fix_status(client: FixClient, fields: dict[int, object]) -> str:
@@ -199,7 +264,8 @@ def test_the_limits_of_an_account_are_counted_for_each_key(exchange: Exchange):
     placed = [exchange.web.order("buy", 1, "1.00", who=who, account=2).status for who in ("alice", "bob", "bob")]
     assert placed == [201, 201, 409]
     limits = json.loads(exchange.admin("show", "--json"))["limits"]
-    assert {(row["user"], row["tenant"]) for row in limits} == {("gateway", "http alice"), ("gateway", "http bob")}
+    owners = {(row["user"], row["tenant"]) for row in limits if "tenant" in row}
+    assert owners == {("gateway", "http alice"), ("gateway", "http bob")}
 
 
 def test_fix_firms_without_a_user_are_separate_tenants_and_the_desks_of_one_firm_are_not(exchange: Exchange):

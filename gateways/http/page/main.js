@@ -89,7 +89,11 @@ function createPanels(gateway, tickers, listed) {
     requestRedraw(markets);
   };
   pollInstruments(gateway, listed, (current) => {
+    const symbol = selector.value;
     setOptions(selector, current);
+    if (symbol && symbol !== selector.value) {
+      ticket.warn(`${symbol} was renamed or delisted. This order is for ${selector.value}.`);
+    }
     account.loadPositions();
     requestRedraw(markets);
   });

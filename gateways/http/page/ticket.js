@@ -53,6 +53,11 @@ export class Ticket {
     this.draw();
   }
 
+  /** Shows a warning in place of the last result. */
+  warn(text) {
+    this.#showResult(text, true);
+  }
+
   /** Fills in a price that was clicked in the book. */
   choose(price) {
     this.fields.kind.value = "limit";
