@@ -16,7 +16,6 @@ key is `KEY`.
 - `wal`: version 7; journal format 4, as a killed node leaves it: with blocks only in its write-ahead log.
 - `addressed`: version 6, then 7, see `addressed.py`; with a snapshot of tenants and statuses.
 
-`wal.meta.xz` is the `meta.lmdb` of `wal` after one more write, which has added its checksum.
 """
 
 import io

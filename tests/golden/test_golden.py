@@ -79,15 +79,13 @@ def test_the_newest_blocks_of_the_wal_journal_are_only_in_its_write_ahead_log(tm
 
 
 def test_the_checksum_of_meta_is_reproduced_and_checked(tmp_path: Path):
-    journal, stored = unpacked("wal", tmp_path), lzma.decompress((HERE / "wal.meta.xz").read_bytes())
+    journal = unpacked("wal", tmp_path)
+    stored = (journal / "meta.lmdb").read_bytes()
     with Meta(journal) as meta:
-        assert b"checksum" not in meta.entries()
+        entries = meta.entries()
         meta.set_vote(meta.vote)
-        rewritten = meta.entries()
-    (journal / "meta.lmdb").write_bytes(stored)
-    with Meta(journal) as meta:
-        assert meta.entries() == rewritten
-    (journal / "meta.lmdb").write_bytes(stored.replace(rewritten[b"cluster"], bytes(16)))
+        assert meta.entries()[b"checksum"] == entries[b"checksum"]
+    (journal / "meta.lmdb").write_bytes(stored.replace(entries[b"cluster"], bytes(16)))
     with pytest.raises(JournalDamaged, match="checksum"):
         Meta(journal)
 

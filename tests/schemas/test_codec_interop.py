@@ -16,7 +16,9 @@ from sbe_java_script import encode_script, normal, printed
 import seriatim.schemas as bus
 from seriatim.schemas import TEMPLATES, Message, decode
 
-pytestmark = pytest.mark.slow
+TIMEOUT_S = 1_200
+"""Cargo may first wait for the build of another test."""
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(TIMEOUT_S)]
 
 ROOT = Path(__file__).parents[2]
 VECTORS = ROOT / "tests" / "vectors"
@@ -26,7 +28,7 @@ Java = Callable[[str, str], list[str]]
 def rust(*arguments: str, text: str = "") -> list[str]:
     command = ["cargo", "run", "--quiet", "--locked", "--package", "seriatim", "--example", "vectors", "--", *arguments]
     result = subprocess.run(
-        command, cwd=ROOT, input=text, capture_output=True, encoding="utf-8", check=False, timeout=110
+        command, cwd=ROOT, input=text, capture_output=True, encoding="utf-8", check=False, timeout=TIMEOUT_S
     )
     assert result.returncode == 0, result.stderr
     return result.stdout.splitlines()
