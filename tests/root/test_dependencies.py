@@ -29,7 +29,8 @@ def test_every_pinned_package_is_named():
 
 def test_every_crate_has_a_line_with_its_version():
     declared = tomllib.loads((ROOT / "Cargo.toml").read_text())["workspace"]["dependencies"]
-    pins = {name: value if isinstance(value, str) else value.get("version") for name, value in declared.items()}
+    tables = {name: {"version": value} if isinstance(value, str) else value for name, value in declared.items()}
+    pins = {table.get("package", name): table.get("version") for name, table in tables.items()}
     for name, version in pins.items():
         if version is not None:
             line = next((line for line in PAGE.splitlines() if re.match(rf"\| [^|]*`{name}`", line)), "")
