@@ -42,6 +42,14 @@ def pytest_configure() -> None:
             signal.signal(number, handler)
 
 
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """Give each worker its own session. Linux divides the processors between sessions (autogroup, see sched(7)), and
+    each supervised child has one, so a dozen children would starve all workers and their compilers together.
+    """
+    if hasattr(session.config, "workerinput"):
+        os.setsid()
+
+
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     if hasattr(config, "workerinput"):  # set by pytest-xdist in a worker
         ranks = {path: rank for rank, path in enumerate(LONGEST)}

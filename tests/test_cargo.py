@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).parents[1]
-TIMEOUT_S = 2_400
+TIMEOUT_S = 3_600
 
 
 @pytest.mark.timeout(TIMEOUT_S)
