@@ -18,13 +18,14 @@ PROGRESS := sed -un -e 's/.*Compiling seriatim-native.*/  optimizing and linking
 
 # Tests spend more than half of their time waiting for processes, disks and timeouts.
 WORKERS ?= $(shell expr 2 \* $$(nproc))
+PARALLEL := $(BIN)/pytest --dist loadfile --no-loadscope-reorder --max-worker-restart 0
 # Only these files are collected for the second pass.
 SERIAL = $(sort $(shell grep -rl --include='test_*.py' 'mark\.serial' tests))
 STEPS ?= 1000000
 SEED ?= 1
 MINUTES ?= 10
 
-.PHONY: demo check test style lint docs setup soak fuzz
+.PHONY: demo check test proofs style lint docs setup soak fuzz
 demo: .venv/installed
 	$(BIN)/seriatim demo --page --nodes $(NODES) --seconds $(SECONDS)
 
@@ -35,8 +36,12 @@ check: style
 # Tests that measure time run last and alone, also if others have failed (exit code 1). A crashed worker ends the run:
 # pytest-xdist 3.8 would hand its finished files to the others, which then wait forever.
 test: setup
-	@$(BIN)/pytest -n $(WORKERS) --dist loadfile --no-loadscope-reorder --max-worker-restart 0 -m 'not serial'; shared=$$?; \
+	@$(PARALLEL) -n $(WORKERS) -m 'not serial$(if $(filter no,$(PROOFS)), and not proof)'; shared=$$?; \
 	[ $$shared -le 1 ] && $(BIN)/pytest -m serial $(SERIAL) && exit $$shared
+
+# The tests that `make test PROOFS=no` leaves out. Each keeps a core busy.
+proofs: setup
+	@$(PARALLEL) -n $$(nproc) -m 'proof and not serial'
 
 docs: setup
 	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict --site-dir build/site

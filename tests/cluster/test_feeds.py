@@ -170,6 +170,7 @@ def check_rows(rows: dict[str, list[np.ndarray]], journal: Path, seq: int) -> No
 
 
 @pytest.mark.timeout(900)
+@pytest.mark.proof
 def test_every_consumer_has_everything_once_although_each_machine_fails_in_turn(tmp_path: Path):
     """Followers and sinks begin at member 1's recorder, so each fault hits the one that they have failed over to. They
     must catch up while it lasts.

@@ -262,6 +262,7 @@ def trade_during_changes(venue: Venue, traders: list[Trader]) -> None:
 
 
 @pytest.mark.timeout(900)
+@pytest.mark.proof
 def test_no_change_disconnects_another_client_or_loses_an_order(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
     with ExitStack() as stack:

@@ -80,6 +80,7 @@ def http(port: int, path: str, key: str = "", body: object = None) -> Any:
 
 
 @pytest.mark.timeout(400)
+@pytest.mark.proof
 def test_the_commands_of_the_cluster_s_containers_trade_through_the_loss_of_the_leader_s(tmp_path: Path):
     """There is no Docker engine here. The containers share a directory, the network and the shared memory anyway."""
     path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"

@@ -66,6 +66,7 @@ def enter(browser: Browser, price: str, quantity: str) -> None:
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.proof
 def test_the_operator_sees_the_members_and_a_change_of_leader(tmp_path: Path, browser: Browser):
     def rows() -> dict[str, list[str]]:
         texts = "[...row.cells].map((cell) => cell.textContent)"

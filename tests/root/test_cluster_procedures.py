@@ -244,6 +244,7 @@ def lose(venue: ClusterVenue, member: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
+@pytest.mark.proof
 def test_every_client_and_sink_continues_after_a_procedure_on_a_cluster(tmp_path: Path):
     with Operator(tmp_path) as operator:
         venue = create(operator)

@@ -4,12 +4,14 @@ import re
 import subprocess
 from pathlib import Path
 
+import pytest
 from page_reader import Reader, blocks, pages
 
 OPTIONS = re.compile(r"--seriatim-seed \d+ --seriatim-faults [\d,]+")
 TIMELINE_LINE = re.compile(r"^ +[\d.]+ ms  .*", re.MULTILINE)
 
 
+@pytest.mark.proof
 def test_the_tutorial_finds_repeats_and_fixes_its_bug(tmp_path: Path):
     page = list(blocks(pages()["start/failover-tutorial"].read_text()))
     outputs: list[str] = []

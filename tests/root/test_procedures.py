@@ -215,6 +215,7 @@ def operator(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Operator]:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
+@pytest.mark.proof
 def test_every_client_and_sink_continues_after_a_procedure(operator: Operator):
     for procedure in PROCEDURES:
         procedure(operator)
@@ -240,6 +241,7 @@ def test_the_exempted_instructions_and_their_tests_exist():
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(("part", "clients", "stores"), [("positions", 8, 3), ("trades", 0, 3), ("orders", 6, 3)])
+@pytest.mark.proof
 def test_the_drill_detects_a_client_or_store_that_differs_from_the_journal(
     operator: Operator, part: str, clients: int, stores: int
 ):
@@ -267,6 +269,7 @@ def test_the_drill_detects_a_client_or_store_that_differs_from_the_journal(
 
 @pytest.mark.slow
 @pytest.mark.timeout(600)
+@pytest.mark.proof
 def test_the_drill_detects_a_notice_without_a_cause(operator: Operator):
     """The gateway refuses another key's cursor as it does one that a restore has lost."""
     drill = operator.drill

@@ -233,6 +233,7 @@ def lose_the_site(operator: Operator, venue: GrowingVenue) -> None:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
+@pytest.mark.proof
 def test_every_client_and_sink_continues_when_a_node_grows_and_after_a_lost_majority_and_site(tmp_path: Path):
     with Operator(tmp_path) as operator:
         operator.lock_ports()

@@ -204,6 +204,7 @@ def miss_a_member(venue: Venue) -> None:
 
 
 @pytest.mark.timeout(600)
+@pytest.mark.proof
 def test_each_change_is_made_on_three_members_and_disturbs_nobody_else(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
     with ExitStack() as stack:

@@ -106,6 +106,7 @@ def test_every_mutant_applies_to_its_source():
 
 
 @pytest.mark.timeout(2_400)
+@pytest.mark.proof
 def test_every_mutant_is_detected():
     if shutil.which("cargo") is None:
         pytest.skip("cargo is not installed")

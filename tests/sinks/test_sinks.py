@@ -104,6 +104,7 @@ def test_each_sink_publishes_its_own_metrics(tmp_path: Path, log: Path, postgres
 
 
 @pytest.mark.timeout(400)
+@pytest.mark.proof
 def test_nothing_is_lost_or_duplicated_when_every_component_crashes(tmp_path: Path):
     result = run_crash_test(tmp_path, seed=17, seconds=20)
     assert not result["faults"], result

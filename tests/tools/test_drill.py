@@ -86,6 +86,7 @@ def test_no_power_cut_loses_an_acknowledged_command(tmp_path: Path):
 
 
 @pytest.mark.timeout(600)
+@pytest.mark.proof
 def test_a_node_that_does_not_sync_is_detected(tmp_path: Path):
     """Only a cut soon after a checkpoint loses anything, and the timing decides where the 25 cuts fall."""
     options = "--mutant", "nosync", "--images", 120, "--flushes", 0, "--seed", 7, "--json"
@@ -108,6 +109,7 @@ def test_no_failed_flush_loses_an_acknowledged_command(tmp_path: Path):
 
 
 @pytest.mark.timeout(600)
+@pytest.mark.proof
 def test_a_node_that_trusts_the_page_cache_after_a_failed_flush_is_detected(tmp_path: Path):
     options = "--mutant", "nowriteback", "--images", 0, "--flushes", 1, "--seed", 7, "--json"
     completed = run_process("drill", "power", *options, cwd=tmp_path, timeout=590)

@@ -24,6 +24,7 @@ S = 1_000_000_000
 @pytest.mark.serial  # thirty processes
 @pytest.mark.timeout(600)
 @pytest.mark.skipif(find_spec("quickfix") is None, reason="needs QuickFIX")
+@pytest.mark.proof
 def test_every_reader_has_each_execution_once_after_a_kill_and_a_lost_machine(tmp_path: Path):
     faults = "--faults", "machine_loss,leader_kill", "--kills", 1, "--seed", 0, "--clients", 1, "--rate", 100
     files = "--report", "drill.html", "--plot", "drill.svg", "--json"

@@ -28,6 +28,7 @@ SEED, INCIDENTS = 1125, ["node_restart", "backup", "restore", "backup", "lost_di
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
+@pytest.mark.proof
 def test_clients_and_stores_equal_the_journal_after_a_restore_and_a_lost_disk(tmp_path: Path):
     with PostgresServer() as postgres, RedisServer() as redis:
         stores = "--postgres", postgres.address, "--redis", redis.address
