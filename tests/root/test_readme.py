@@ -46,7 +46,7 @@ def test_every_command_that_a_document_names_exists():
 
 
 def test_every_make_target_that_a_document_names_exists():
-    targets = set(re.findall(r"^([a-z]+):", (ROOT / "Makefile").read_text(), re.MULTILINE))
+    targets = set(" ".join(re.findall(r"^([a-z ]+):", (ROOT / "Makefile").read_text(), re.MULTILINE)).split())
     mentioned = {target for text in TEXTS for target in re.findall(r"`make ([a-z]+)", text)}
     assert {"demo", "test"} <= mentioned <= targets
 

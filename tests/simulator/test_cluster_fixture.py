@@ -64,6 +64,8 @@ def reported_paths(folder: Path) -> list[list[Path]]:
     return [list(map(Path, json.loads(file.read_text()))) for file in folder.glob("*.json")]
 
 
+@pytest.mark.proof
+@pytest.mark.serial  # eight members
 def test_parallel_tests_get_their_own_clusters_and_a_failure_shows_the_logs(tmp_path: Path):
     source = """
 def test_fix(cluster):
