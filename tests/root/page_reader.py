@@ -199,7 +199,13 @@ class Reader:
         self.lock_ports()
         with (self.folder / "server-output").open("w") as output:
             server = subprocess.Popen(
-                words, cwd=self.folder, env=self.environment, stdout=output, stderr=subprocess.PIPE, text=True
+                words,
+                cwd=self.folder,
+                env=self.environment,
+                stdout=output,
+                stderr=subprocess.PIPE,
+                text=True,
+                start_new_session=True,  # for its own share of the processors
             )
         self.servers.append(server)
         if words[1] in SILENT_SERVERS:
