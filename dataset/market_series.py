@@ -68,7 +68,7 @@ def market_series(journal: "Journal", symbol: str | None = None) -> MarketSeries
             f"no book changed in {journal.source.folder} from seq {journal.first_seq} to {journal.last_seq}"
         )
     with journal.source.replica_at(journal.last_seq) as replica:
-        instruments = InstrumentTable.from_terms(replica.instruments())
+        instruments = InstrumentTable.from_listings(replica.listings())
     active = list(activity) if symbol is None else [it.id for it in instruments.history(symbol) if it.id in activity]
     instrument = instruments[max(active, key=activity.__getitem__) if active else str(symbol)]
     if instrument.id not in activity:

@@ -74,7 +74,7 @@ from seriatim.engine.events import (
 from seriatim.engine.instrument_table import InstrumentTable
 from seriatim.engine.live_orders import LIVE_ORDER
 from seriatim.engine.queue import QUEUED, QueuePosition
-from seriatim.engine.terms import TERMS, ListingStatus, instrument_of
+from seriatim.engine.terms import LISTING, TERMS, ListingStatus, instrument_of
 from seriatim.schemas import (
     CancelOn,
     CancelReason,
@@ -100,6 +100,7 @@ __all__ = [
     "COMMAND",
     "EVENT",
     "LEVEL",
+    "LISTING",
     "LIVE_ORDER",
     "LOGIC_VERSION",
     "NO_PRICE",

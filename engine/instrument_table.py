@@ -32,12 +32,12 @@ class InstrumentTable:
                 self._by_key.setdefault(instrument.symbol, []).append(instrument)
 
     @classmethod
-    def from_terms(cls, terms: np.ndarray) -> Self:
-        """Build a table from a `TERMS` array."""
+    def from_listings(cls, terms: np.ndarray) -> Self:
+        """Build a table from a `LISTING` array."""
         return cls(map(instrument_of, terms), retirements(terms))
 
-    def with_terms(self, terms: np.ndarray) -> Self:
-        """Return the table after the definitions and retirements of a `TERMS` array."""
+    def with_listings(self, terms: np.ndarray) -> Self:
+        """Return the table after the definitions and retirements of a `LISTING` array."""
         if not len(terms):
             return self
         known = (*self, *(self[each] for each in self.retired), *map(instrument_of, terms))

@@ -18,12 +18,14 @@ TERMS = np.dtype(
         ("lot_exponent", "i1"),
         ("symbol", "S16"),
         ("phase", "u1"),
-        ("status", "u1"),
     ],
     align=True,
 )
-"""Instrument definition row, 40 bytes. `status` is a `ListingStatus`. The row of an amended id is followed by that of
-its successor.
+"""Instrument definition row, 40 bytes."""
+
+LISTING = np.dtype([*((name, TERMS[name]) for name in TERMS.names or ()), ("status", "u1")], align=True)
+"""A `TERMS` row with a `ListingStatus` in its spare byte. The row of an amended id is followed by that of its
+successor.
 """
 
 
@@ -36,8 +38,15 @@ class ListingStatus(IntEnum):
     """The instrument continues with other terms under another id."""
 
 
+def as_listings(terms: np.ndarray) -> np.ndarray:
+    """Return a `LISTING` array as it is, and a `TERMS` array as listed instruments: its spare byte is arbitrary."""
+    if terms.dtype == LISTING:
+        return terms
+    return np.array([(*row, ListingStatus.LISTED) for row in terms.tolist()], LISTING)
+
+
 def retirements(terms: np.ndarray) -> dict[int, int | None]:
-    """Return the retired ids of a `TERMS` array, each with its successor, or None if it was delisted."""
+    """Return the retired ids of a `LISTING` array, each with its successor, or None if it was delisted."""
     ids, statuses = terms["id"], terms["status"]
     return {
         int(ids[row]): int(ids[row + 1]) if statuses[row] == ListingStatus.AMENDED else None
@@ -59,7 +68,7 @@ def own_terms(events: np.ndarray, terms: np.ndarray) -> np.ndarray:
         if template in (AmendInstrument.TEMPLATE_ID, DelistInstrument.TEMPLATE_ID):
             row = last_rows[instrument]
             retired += (row, row + 1) if template == AmendInstrument.TEMPLATE_ID else (row,)
-    return np.concatenate((defined, terms[retired]), dtype=TERMS)
+    return np.concatenate((defined, terms[retired]), dtype=LISTING)
 
 
 def latest_rows(terms: np.ndarray) -> np.ndarray:
@@ -72,6 +81,6 @@ def latest_rows(terms: np.ndarray) -> np.ndarray:
 
 
 def instrument_of(terms: np.void) -> Instrument:
-    """Convert a `TERMS` row to an `Instrument`."""
+    """Convert a `TERMS` or `LISTING` row to an `Instrument`."""
     tick, lot = (Decimal(f"{terms[size + '_mantissa']}E{terms[size + '_exponent']}") for size in ("tick", "lot"))
     return Instrument(int(terms["id"]), terms["symbol"].decode(), tick, lot)

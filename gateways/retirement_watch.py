@@ -12,7 +12,7 @@ import numpy as np
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import RecorderQuery
 from seriatim.config import ClientConfig
-from seriatim.engine.terms import TERMS, retirements
+from seriatim.engine.terms import LISTING, retirements
 from seriatim.errors import SeriatimError
 from seriatim.schemas import FollowEnd, FollowEnded, InstrumentsRequest
 
@@ -67,8 +67,8 @@ class RetirementWatch:
             while not self._stopping.wait(POLL_INTERVAL_S):
                 for header, data in query.poll():
                     if isinstance(header, FollowEnded):
-                        return np.frombuffer(rows, TERMS) if header.reason is FollowEnd.COMPLETE else None
-                    if header.row_bytes != TERMS.itemsize:
+                        return np.frombuffer(rows, LISTING) if header.reason is FollowEnd.COMPLETE else None
+                    if header.row_bytes != LISTING.itemsize:
                         return None
                     rows.extend(data)
         return None

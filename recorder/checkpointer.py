@@ -52,7 +52,7 @@ class Checkpointer:
     def take_all(self) -> list[Entry]:
         """The checkpoints of the venue and of every named session."""
         replica, state = self._replica, self._replica.state
-        venue = VenueCheckpoint(state.seq, state.time_ns, state.epoch, replica.instruments(), replica.encode_ledger())
+        venue = VenueCheckpoint(state.seq, state.time_ns, state.epoch, replica.listings(), replica.encode_ledger())
         return [*session_entries(state.seq, self._ledger.take_checkpoints(of_all=True)), venue.entry()]
 
     def take_due(self, seq: int) -> list[Entry]:

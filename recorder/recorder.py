@@ -96,7 +96,7 @@ class Recorder(LogBuilder):
         self._note(run)
         if not recorded.commands:
             return
-        rows, terms = recorded.events.rows, recorded.events.terms
+        rows, terms = recorded.events.rows, recorded.events.listings
         self._append(
             run,
             rows,

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 import numpy as np
 
 from seriatim._core.recording import Recording
-from seriatim.engine import EVENT
-from seriatim.recorder.event_log import TERMS, Events
+from seriatim.engine import EVENT, LISTING
+from seriatim.recorder.event_log import Events
 from seriatim.sequencer.replica import NativeReplica, Replica, Skip
 
 
@@ -42,7 +42,7 @@ class RecordingReplica(Replica):
         self._update_skips(self)
         recorded = self._recording.record(self._native, block)
         commands, rows, terms = recorded[:3]
-        events = Events(np.frombuffer(rows, EVENT), np.frombuffer(terms, TERMS))
+        events = Events(np.frombuffer(rows, EVENT), np.frombuffer(terms, LISTING))
         return Recorded(commands, events, *recorded[3:])
 
     def hash_at(self, seq: int) -> int | None:

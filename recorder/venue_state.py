@@ -5,7 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 
 from seriatim._core.ledger import Ledger
-from seriatim.engine import TERMS
+from seriatim.engine import LISTING
 from seriatim.engine.order_state import ORDER_STATE
 from seriatim.engine.terms import latest_rows, own_terms
 from seriatim.errors import PositionGone
@@ -25,7 +25,7 @@ VENUE_ORDER = np.dtype(
     align=True,
 )
 """The layout of `VenueOrderRow` in `native/src/python/ledger.rs`. Seq and time are those of the order's acceptance."""
-_BEFORE_FIRST_SEQ = VenueCheckpoint(0, 0, 0, np.zeros(0, TERMS), b"")
+_BEFORE_FIRST_SEQ = VenueCheckpoint(0, 0, 0, np.zeros(0, LISTING), b"")
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,7 +38,7 @@ class VenueState:
     time_ns: int
     """The timestamp of that command. If it caused no event, it may be that of an earlier one."""
     terms: np.ndarray
-    """The instruments as a TERMS array, by ascending first id and without phases."""
+    """The instruments as a LISTING array, by ascending first id and without phases."""
     orders: np.ndarray
     """The live orders as a VENUE_ORDER array, by ascending id."""
     positions: dict[tuple[int, int, int], int]
@@ -63,12 +63,12 @@ def venue_state(log: EventLog, at_seq: int | None = None) -> VenueState:
     last_seq = start.seq if at_seq is None else at_seq
     seq, epoch, time_ns, terms = start.seq, start.epoch, start.time_ns, [start.terms]
     for record in apply_records(ledger, log, start.seq + 1, last_seq):
-        rows, defined = record.events.rows, record.events.terms
+        rows, defined = record.events.rows, record.events.listings
         seq, epoch = min(record.next_seq - 1, last_seq), record.epoch
         time_ns = record.time_ns if seq == record.next_seq - 1 else int(rows["time_ns"].max(initial=time_ns))
         if len(defined):
             terms.append(own_terms(rows, defined))
-    instruments, orders = np.concatenate(terms, dtype=TERMS), np.frombuffer(ledger.orders(), VENUE_ORDER)
+    instruments, orders = np.concatenate(terms, dtype=LISTING), np.frombuffer(ledger.orders(), VENUE_ORDER)
     instruments["phase"] = 0
     instruments = latest_rows(instruments)
     orders = orders[np.argsort(orders["state"]["order_id"])]

@@ -166,7 +166,13 @@ class Replica(Closeable):
         """The definitions and phases of all instruments, as a TERMS array by ascending id."""
         from seriatim.engine import TERMS  # noqa: PLC0415 - as in `levels`
 
-        return np.frombuffer(self._native.instruments(), TERMS)
+        return np.sort(self.listings(), order="id").view(TERMS)
+
+    def listings(self) -> "np.ndarray":
+        """All instruments with their phases and statuses, as a LISTING array by ascending first id."""
+        from seriatim.engine import LISTING  # noqa: PLC0415 - as in `levels`
+
+        return np.frombuffer(self._native.instruments(), LISTING)
 
     def levels(self, instrument: int, side: int, depth: int = 10) -> "np.ndarray":
         """Up to `depth` levels of a book as a LEVEL array, best first; `side` is 1 for bids, 2 for asks."""

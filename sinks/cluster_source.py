@@ -144,7 +144,7 @@ class RemoteCursor:
             pieces.append(self._pieces.popleft())
             count += len(pieces[-1].events)
         rows = np.concatenate([piece.events.rows for piece in pieces])
-        terms = np.concatenate([piece.events.terms for piece in pieces])
+        terms = np.concatenate([piece.events.listings for piece in pieces])
         # All pieces of a record have the same attribution.
         attribution = b"".join(dict.fromkeys(piece.events.attribution for piece in pieces))
         events, next_seq = with_own_terms(rows[:events_max], terms, attribution), pieces[-1].next_seq

@@ -104,7 +104,7 @@ class Cursor:
         if not records or not self.verify() or position != (self.next_seq, self._next_event):
             return None
         last, rows = records[-1], np.concatenate([record.events.rows for record in records])
-        terms = np.concatenate([record.events.terms for record in records])
+        terms = np.concatenate([record.events.listings for record in records])
         events = with_own_terms(rows[:events_max], terms, b"".join(record.events.attribution for record in records))
         is_cut = len(rows) > events_max
         self.next_seq, self._next_event = Checkpoint.after(events)[:2] if is_cut else (last.next_seq, 0)

@@ -112,7 +112,7 @@ class ParquetStore(Closeable):
             self._merge()
 
     def _new_files(self, events: Events) -> Iterator[File]:
-        defined = {one.id: one for one in map(instrument_of, events.terms) if one.id not in self._instruments}
+        defined = {one.id: one for one in map(instrument_of, events.listings) if one.id not in self._instruments}
         self._instruments |= defined
         yield from self._instruments_file(defined.values())
         tables = {name: columns_of(events.rows) for name, columns_of in history.TABLES.items()}

@@ -85,7 +85,7 @@ REOPEN_ORDERS = f"""
 
 def write_events(connection: Connection, events: Events) -> None:
     """Apply a batch."""
-    _add_instruments(connection, map(instrument_of, events.terms), retirements(events.terms))
+    _add_instruments(connection, map(instrument_of, events.listings), retirements(events.listings))
     _write_orders(connection, events.rows)
     trades = events.rows[np.isin(events.rows["kind"], (EventKind.FILLED, EventKind.TRADE_BUSTED))]
     if len(trades):

@@ -148,7 +148,7 @@ class RedisStore(Closeable):
 
     def write(self, events: Events, checkpoint: Checkpoint) -> None:
         """Write a batch and advance the checkpoint, atomically. Raises StoreUnavailable."""
-        defined, instruments = list(map(instrument_of, events.terms)), self._instruments.with_terms(events.terms)
+        defined, instruments = list(map(instrument_of, events.terms)), self._instruments.with_listings(events.listings)
         streams = {
             name: list(values.entries_of(columns_of(events.rows), instruments)) for name, columns_of in STREAMS.items()
         }
@@ -188,7 +188,7 @@ class RedisStore(Closeable):
         pipe.watch(CHECKPOINT, POSITIONS, INSTRUMENTS, *(streams_to_write if watches_streams else ()))
         self._check_checkpoint(pipe)
         last_ids = {name: _last_id(pipe, name) for name in streams_to_write}
-        if len(events.terms):
+        if len(events.listings):
             pipe.hget(INSTRUMENTS, 0)  # fails if the key has another type
         positions, moved = self._read_positions(pipe, events, instruments)
         stored = self._read_orders(earlier_orders(events.rows))
@@ -215,7 +215,7 @@ class RedisStore(Closeable):
     ) -> tuple[dict[str, str], set[str]]:
         """Return the positions that a batch changes, and the fields to delete because their instrument was renamed."""
         changes = values.position_changes(events.rows, instruments)
-        listed = self._instruments if len(events.terms) else ()
+        listed = self._instruments if len(events.listings) else ()
         renames = {old.symbol: new for old in listed if (new := instruments.current(old.id).symbol) != old.symbol}
         moved = values.move_positions(pipe.hgetall(POSITIONS) if renames else {}, renames, changes)
         stored = zip(changes, pipe.hmget(POSITIONS, list(changes)) if changes else (), strict=True)

@@ -9,7 +9,7 @@ import numpy as np
 
 from seriatim.client import Client, administer
 from seriatim.client._instruments import instruments
-from seriatim.engine import TERMS, Instrument, ListingStatus, instrument_of
+from seriatim.engine import LISTING, Instrument, ListingStatus, instrument_of
 from seriatim.errors import CommandRejected, ConfigError, NoRecorder
 from seriatim.schemas import RejectReason
 
@@ -41,7 +41,7 @@ def find_targets(client: Client, recorded: list[Instrument]) -> dict[int, Target
     try:
         rows = instruments(client.config)
     except NoRecorder:
-        rows = np.zeros(0, TERMS)
+        rows = np.zeros(0, LISTING)
     existing = {row["symbol"].decode(): row for row in rows[::-1] if row["status"] == ListingStatus.LISTED}
     taken, targets = set(rows["id"].tolist()), {}
     for terms in recorded:

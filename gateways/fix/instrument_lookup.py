@@ -10,7 +10,7 @@ from seriatim._common.log import Log
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import RecorderQuery
 from seriatim.config import ClientConfig
-from seriatim.engine import TERMS
+from seriatim.engine import LISTING
 from seriatim.errors import SeriatimError
 from seriatim.schemas import FollowEnd, FollowEnded, InstrumentsRequest
 
@@ -23,11 +23,11 @@ TIMEOUT_S = 2.0
 have the client's timeout, because a query waits this long before it asks the second.
 """
 RETRY_S = 1.0
-NO_INSTRUMENTS = np.empty(0, TERMS)
+NO_INSTRUMENTS = np.empty(0, LISTING)
 
 
 class InstrumentLookup:
-    """Completes each `request` by calling `deliver` with a TERMS array of all instruments.
+    """Completes each `request` by calling `deliver` with a LISTING array of all instruments.
 
     The array is empty if the recorder is unavailable. `deliver` is also called when the recorder is back. `pool` is a
     pool of recorder connections.
@@ -112,10 +112,10 @@ class InstrumentLookup:
                     return self._rows
                 if head.reason is not FollowEnd.STOPPING:
                     raise query.refusal_error(head.reason)
-            elif head.row_bytes != TERMS.itemsize:
+            elif head.row_bytes != LISTING.itemsize:
                 raise query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
             else:
-                self._chunks.append(np.frombuffer(data, TERMS))
+                self._chunks.append(np.frombuffer(data, LISTING))
                 self._rows = None if head.rows_left else np.concatenate(self._chunks)
         return None
 

@@ -260,7 +260,7 @@ class VenueLink:
 
     def _add_instruments(self, terms: np.ndarray) -> None:
         """Merge a recorder's response, which may be older than another recorder's before it."""
-        self._instrument_table = table = self._instrument_table.with_terms(terms)
+        self._instrument_table = table = self._instrument_table.with_listings(terms)
         self.instruments.clear()
         self.instruments.update({each.symbol: each for each in sorted(table, key=lambda each: -each.id)})
         self.codec.add(terms)

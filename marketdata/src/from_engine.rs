@@ -7,7 +7,20 @@ use crate::history::PriceHistory;
 use crate::message::{EventPosition, Message, Side, Statistics, TradingPhase};
 use engine::command::Instrument;
 use engine::{Engine, ListingStatus};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The successors of amended ids that did not trade before the engine's recent trades. The engine carries a last price
+/// over to them, which is not public. An old trade at exactly that price cannot be told from it.
+fn untraded_successors(engine: &Engine, has_recent_trade: impl Fn(u32) -> bool) -> BTreeSet<u32> {
+    let untraded = |terms: &Instrument| match engine.listing_status(terms.id)? {
+        ListingStatus::Amended { successor } => {
+            let is_carried = engine.carried_price(terms.id) == engine.last_price(successor);
+            (is_carried || has_recent_trade(terms.id)).then_some(successor)
+        }
+        _ => None,
+    };
+    engine.instruments().filter_map(untraded).collect()
+}
 
 impl Builder {
     /// Creates a builder that continues after frame `seq`, with the books and phases of `engine`. The engine knows
@@ -25,8 +38,10 @@ impl Builder {
             }
         }
         builder.history = PriceHistory::without_bars(trades);
+        let untraded = untraded_successors(engine, |instrument| last_prices.contains_key(&instrument));
         for terms in engine.instruments() {
-            let last = last_prices.get(&terms.id).copied().unwrap_or_else(|| engine.last_price(terms.id));
+            let earlier = engine.last_price(terms.id).filter(|_| !untraded.contains(&terms.id));
+            let last = last_prices.get(&terms.id).copied().unwrap_or(earlier);
             let statistics = Statistics { last, ..Statistics::default() };
             if !last_prices.contains_key(&terms.id) {
                 builder.days.settled.insert(terms.id, statistics);

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from seriatim.engine import TERMS
+from seriatim.engine import LISTING
 from seriatim.recorder.event_log.layout import (
     CHECKPOINTS,
     SEQ,
@@ -105,7 +105,7 @@ def venue_checkpoint(log: EventLog, seq: int | None) -> VenueCheckpoint | None:
         return None
     payload = payload_of(found.value)
     time_ns, epoch, count = _VENUE_HEADER.unpack_from(payload)
-    terms = np.frombuffer(payload, TERMS, count, _VENUE_HEADER.size).copy()
+    terms = np.frombuffer(payload, LISTING, count, _VENUE_HEADER.size).copy()
     ledger = payload[_VENUE_HEADER.size + terms.nbytes :]
     return VenueCheckpoint(seq_of(found.key), time_ns, epoch, terms, ledger)
 

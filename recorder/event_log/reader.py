@@ -8,7 +8,6 @@ import warnings
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, ClassVar, NamedTuple, SupportsIndex
 
@@ -208,7 +207,7 @@ class EventLog(Closeable):
             with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor, self._adding_rebuild_hint():
                 entries = _entries(cursor, attribution_key(record.first_seq), attribution_key(record.next_seq))
                 attribution = b"".join(unseal(value, "the attribution of a record") for _, value in entries)
-                return record.with_events(replace(record.events, attribution=attribution))
+                return record.with_events(record.events.with_attribution(attribution))
         return None
 
     def first_entry(self, first_key: bytes, last_key: bytes) -> IndexEntry | None:

@@ -1,16 +1,17 @@
 """A record: the events of consecutive journal blocks. It consists of an `EventRecord` message (schemas/), EVENT rows
-and TERMS rows.
+and LISTING rows.
 
 A record is sent to followers in pieces, which have the same format with fewer rows.
 """
 
 import struct
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 import numpy as np
 
-from seriatim.engine import EVENT, TERMS, Event, EventArray, Instrument, events_of, instrument_of
+from seriatim.engine import EVENT, LISTING, TERMS, Event, EventArray, Instrument, events_of, instrument_of
+from seriatim.engine.terms import as_listings
 from seriatim.journal.errors import EventLogDamaged
 from seriatim.journal.format.block import crc32c
 from seriatim.schemas import SCHEMA, EventRecord
@@ -44,16 +45,26 @@ class Events:
 
     rows: np.ndarray
     terms: np.ndarray
-    """TERMS of the instruments that are defined in `rows`."""
+    """TERMS of the instruments that are defined in `rows`. The constructor also takes a LISTING array."""
     attribution: bytes = b""
     """The encoded users, session names and client order ids of these events' records. Only sinks request it."""
+    listings: np.ndarray = field(init=False, compare=False)
+    """`terms` as a LISTING array, which also says which ids are retired."""
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "listings", as_listings(self.terms))
+        object.__setattr__(self, "terms", self.listings.view(TERMS))
 
     def __len__(self) -> int:
         return len(self.rows)
 
     def where(self, mask: np.ndarray) -> "Events":
         """The events whose rows `mask` selects."""
-        return Events(self.rows[mask].view(EventArray), self.terms, self.attribution)
+        return Events(self.rows[mask].view(EventArray), self.listings, self.attribution)
+
+    def with_attribution(self, attribution: bytes) -> "Events":
+        """The same events with another `attribution`."""
+        return Events(self.rows, self.listings, attribution)
 
     def __repr__(self) -> str:
         return repr(self.rows)
@@ -68,7 +79,7 @@ class Events:
         return instrument_of(self.terms[self.terms["id"] == number][0])
 
 
-NO_EVENTS = Events(np.zeros(0, EVENT).view(EventArray), np.zeros(0, TERMS))
+NO_EVENTS = Events(np.zeros(0, EVENT).view(EventArray), np.zeros(0, LISTING))
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,7 +119,7 @@ class Record:
             rows.append(data[_HEADER_BYTES:rows_end])
             terms.append(data[rows_end:])
             last = header
-        events = Events(np.frombuffer(bytearray().join(rows), row), np.frombuffer(bytearray().join(terms), TERMS))
+        events = Events(np.frombuffer(bytearray().join(rows), row), np.frombuffer(bytearray().join(terms), LISTING))
         position = last.block, first.first_seq, last.next_seq, last.time_ns, last.state_hash, last.epoch
         return cls(*position, last.rows_left, events)
 
@@ -122,12 +133,12 @@ class Record:
         for start in range(0, max(len(rows), 1), rows_max):
             part = rows[start : start + rows_max]
             rows_left = len(rows) - start - len(part)
-            messages.append(encode_record(self, part, self.events.terms, rows_left=rows_left))
+            messages.append(encode_record(self, part, self.events.listings, rows_left=rows_left))
         return messages
 
 
 def encode_record(place: Any, rows: np.ndarray, terms: np.ndarray, *, rows_left: int = 0) -> bytes:
-    """Encode a record of EVENT rows and TERMS. `place` supplies `index`, `first_seq`, `next_seq`, `time_ns`,
+    """Encode a record of EVENT rows and LISTING. `place` supplies `index`, `first_seq`, `next_seq`, `time_ns`,
     `state_hash` and `epoch`.
     """
     header = EventRecord(
@@ -171,7 +182,7 @@ def check_record(data: Any, row_bytes: int = EVENT.itemsize) -> RecordHeader:
     if len(data) < _HEADER_BYTES or data[:_SBE_PREFIX_BYTES] != _SBE_PREFIX:
         raise EventLogDamaged(f"{len(data)} bytes are not a record of the event log")
     header = RecordHeader._make(_HEADER.unpack_from(data))
-    length = _HEADER_BYTES + header.rows * row_bytes + header.terms * TERMS.itemsize
+    length = _HEADER_BYTES + header.rows * row_bytes + header.terms * LISTING.itemsize
     if header.row_bytes != row_bytes or len(data) != length:
         raise EventLogDamaged(
             f"a record has {len(data)} bytes, its header says {length}, in rows of {header.row_bytes}"

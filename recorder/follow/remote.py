@@ -5,7 +5,6 @@ several recorders when one makes no progress.
 import time
 from collections import deque
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from itertools import count
 from typing import Any
 
@@ -235,7 +234,7 @@ class RemoteSource:
             return
         events = record.events.where(at_or_after(record.events.rows, self._seq, self._index))
         if attribution := self._attribution or attribution_of(self._attribution_messages):
-            events = replace(events, attribution=attribution)
+            events = events.with_attribution(attribution)
             self._attribution_messages, self._attribution = [], attribution if record.rows_left else b""
         if not record.rows_left and record.next_seq > self._seq:
             self._seq, self._index, self._epoch, self._time_ns = record.next_seq, 0, record.epoch, record.time_ns

@@ -353,7 +353,7 @@ class ReplicaSource:
         recorded = self._replica.record(run.data).events
         rows = recorded.rows[at_or_after(recorded.rows, self.next_seq, self.next_index)]  # a copy
         self.next_seq, self.next_index = run.end.next_seq, 0
-        return Events(rows.view(EventArray), recorded.terms.copy())
+        return Events(rows.view(EventArray), recorded.listings.copy())
 
     def pause(self) -> None:
         self._commands.pause()

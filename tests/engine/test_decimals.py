@@ -75,7 +75,7 @@ def test_an_invalid_size_is_refused(size):
 
 
 def test_the_sizes_of_a_row_are_exact_in_any_decimal_context():
-    (row,) = np.array([(125, 1, 1, -3, 2, b"OAK", 1, 0)], TERMS)
+    (row,) = np.array([(125, 1, 1, -3, 2, b"OAK", 1)], TERMS)
     with localcontext(prec=2):
         assert instrument_of(row) == Instrument(1, "OAK", Decimal("0.125"), Decimal(100))
 

@@ -1,5 +1,6 @@
 """A follower of several recorders leaves one that responds, but cannot supply what it needs."""
 
+import itertools
 import shutil
 import time
 from contextlib import ExitStack
@@ -63,14 +64,15 @@ def test_a_follower_that_is_polled_seldom_reaches_the_next_recorder(
         clock = SimpleNamespace(now_s=time.monotonic(), monotonic=lambda: clock.now_s)
         monkeypatch.setattr(remote, "time", clock)
         wait_for(lambda: follower.poll() is None and follower._source.is_reconnecting, 60)
+        pauses_s = itertools.count(0.05, 0.01)  # a busy machine needs more real time for each step
 
         def has_reconnected() -> bool:
             clock.now_s += 2
-            time.sleep(0.05)
+            time.sleep(next(pauses_s))
             follower.poll()
             return not follower._source.is_reconnecting
 
-        wait_for(has_reconnected)
+        wait_for(has_reconnected, 60)
 
 
 def test_a_position_is_gone_only_if_no_recorder_has_it(venue_folder: Path, aeron_dir: str):

@@ -9,7 +9,7 @@ from seriatim.auth.users import User
 from seriatim.client import Client, fetch_instruments
 from seriatim.client._instruments import instruments
 from seriatim.config import IPC, ClientConfig
-from seriatim.engine import TERMS, Instrument
+from seriatim.engine import LISTING, Instrument, ListingStatus
 from seriatim.errors import FollowRefused, NoRecorder
 from seriatim.schemas import FollowEnd, Roles, TradingPhase
 from tests.bus.bus_help import instrument
@@ -28,9 +28,9 @@ def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path
             operator.call(instrument(number, f"TREE{number}"))
             assert number in instruments(trader_config)["id"]
         terms = instruments(trader_config)
-        assert terms.dtype == TERMS
+        assert terms.dtype == LISTING
         assert terms["id"].tolist() == [3, 7, 12]
-        assert terms[0].tolist() == (1, 1, 3, -2, 0, b"TREE3", TradingPhase.CONTINUOUS)
+        assert terms[0].tolist() == (1, 1, 3, -2, 0, b"TREE3", TradingPhase.CONTINUOUS, ListingStatus.LISTED)
         assert list(fetch_instruments(trader_config)) == [
             Instrument(number, f"TREE{number}", Decimal("0.01"), Decimal(1)) for number in (3, 7, 12)
         ]

@@ -111,12 +111,13 @@ def test_every_journal_command_works_on_a_truncated_journal(venue_folder: Path):
     last = run("sql", journal, "SELECT max(order_id) AS id, max(seq) AS seq FROM order_events WHERE kind = 'accepted'")
     assert run("order", journal, last["id"], "--by", "order-id")["events"][0]["seq"] == last["seq"]
     assert run("plot", journal, venue_folder / "plot.png")["intervals"]
+    assert "what was truncated" in error_of("journal", "report", journal)  # a part of a day would look like all of it
     run("diff", journal, copy)
     output_of("keygen", "--seal", key := venue_folder / "seal.key")
     run("seal", journal, seal := venue_folder / "day.seal", "--signing-key", key)
     assert run("verify", journal, "--seal", seal, "--public-key", f"{key}.pub")["seal_holds"]
     assert "nothing to skip" in error_of("journal", "skip", first_seq, journal)
-    assert {*names, "skip", "import", "play"} == set(journal_commands.commands)  # those need a file, or a venue
+    assert set(journal_commands.commands) - names == {"report", "skip", "import", "play"}  # refused, or need input
     for arguments in (("snapshot", journal, snapshot, "--at", 1), ("dump", journal, "--from-seq", 1)):
         assert str(first_seq) in error_of("journal", *arguments)
 

@@ -1,15 +1,15 @@
 """The examples and commands of the README and the manual run as shown, in page order."""
 
 import re
-import tarfile
 from contextlib import suppress
 from pathlib import Path
 
 import click
 import pytest
-from page_reader import ROOT, Reader, blocks, pages, parse
+from page_reader import Reader, blocks, pages, parse
 
 from tests.dataset.scripted_day import trading_day
+from tests.golden.test_golden import unpacked
 
 PAGES_NEEDING_A_JOURNAL = {
     "guides/moments",
@@ -28,8 +28,7 @@ INLINE_COMMAND = re.compile(r"`seriatim ([^`…|]+)`")
 @pytest.mark.parametrize("page", [name for name, path in pages().items() if any(blocks(path.read_text()))])
 def test_the_examples_of_a_page_run_as_shown(page: str, tmp_path: Path):
     if page in PAGES_NEEDING_A_JOURNAL:
-        with tarfile.open(ROOT / "tests/golden/numbered.tar.xz") as archive:
-            archive.extractall(tmp_path / "my-journal", filter="data")
+        unpacked("numbered", tmp_path).rename(tmp_path / "my-journal")
     if page == "guides/journal-questions":
         for name, commands in (("monday", 1500), ("tuesday", 300)):
             trading_day(commands).write(tmp_path / name)

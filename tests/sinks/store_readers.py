@@ -164,7 +164,9 @@ def events_of(log: Path) -> Events:
     """Return all events of the log."""
     with EventLog(log) as events:
         batches = list(events.range(events.first_seq, events.next_seq))
-    return Events(np.concatenate([batch.rows for batch in batches]), np.concatenate([batch.terms for batch in batches]))
+    return Events(
+        np.concatenate([batch.rows for batch in batches]), np.concatenate([batch.listings for batch in batches])
+    )
 
 
 def expected_contents(log: Path, *later_logs: Path) -> Contents:

@@ -8,7 +8,7 @@ import pytest
 
 from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, Instrument, NewOrder, Side, instrument_of
 from seriatim.engine.terms import retirements
-from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log import EventLog, Events
 from seriatim.recorder.venue_state import venue_state
 from seriatim.sinks import redis
 from seriatim.sinks.cursor import with_own_terms
@@ -50,7 +50,7 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def export(store: Store, log: Path, size: int) -> None:
     events = events_of(log)
     for start in range(0, len(events), size):
-        write_batch(store, with_own_terms(events.rows[start : start + size], events.terms))
+        write_batch(store, with_own_terms(events.rows[start : start + size], events.listings))
 
 
 def after_first_rename(log: Path) -> Baseline:
@@ -58,6 +58,13 @@ def after_first_rename(log: Path) -> Baseline:
         state = venue_state(events, FIRST_RENAME_SEQ)
     instruments = list(map(instrument_of, state.terms))
     return Baseline(Checkpoint(state.seq + 1, 0), instruments, [], state.positions, retirements(state.terms))
+
+
+def test_terms_have_their_released_fields_and_only_listings_have_a_status(log: Path):
+    events = events_of(log)
+    assert {len(row) for row in events.terms.tolist()} == {7}
+    assert retirements(events.where(events.rows["seq"] > 0).with_attribution(b"").listings) == {1: 3, 2: 4, 4: None}
+    assert not retirements(Events(events.rows, events.terms.copy()).listings)
 
 
 def test_redis_moves_positions_to_the_new_symbols(log: Path):

@@ -32,7 +32,7 @@ def split_batches(events: Events, count: int, checkpoint: Checkpoint = BEGINNING
     """Split the events from a checkpoint onwards into `count` batches."""
     seqs, indices = events.rows["seq"], events.rows["index"]
     rows = events.rows[(seqs > checkpoint.seq) | ((seqs == checkpoint.seq) & (indices >= checkpoint.event))]
-    return (Events(part, events.terms) for part in np.array_split(rows, count) if len(part))
+    return (Events(part, events.listings) for part in np.array_split(rows, count) if len(part))
 
 
 def test_symbols_stay_text_and_are_escaped_in_paths(log: Path, tmp_path: Path):
@@ -65,7 +65,7 @@ def over_days(events: Events, days: int) -> Events:
     rows = events.rows.copy()
     rows["time_ns"] = FIRST_DAY.astype("datetime64[ns]").astype(np.int64)
     rows["time_ns"] += (np.arange(len(rows)) * days // len(rows) * DAY_NS).astype(rows["time_ns"].dtype)
-    return Events(rows, events.terms)
+    return Events(rows, events.listings)
 
 
 def test_files_never_change_or_disappear(log: Path, tmp_path: Path):
@@ -74,10 +74,10 @@ def test_files_never_change_or_disappear(log: Path, tmp_path: Path):
     defined_early = np.isin(events.rows["instrument"], (1, 2))
     first, rest = events.rows[defined_early], events.rows[~defined_early]
     with ParquetStore(tmp_path, "a journal") as store:
-        write_batch(store, Events(first[: len(first) // 2], events.terms[:2]))
+        write_batch(store, Events(first[: len(first) // 2], events.listings[:2]))
         dataset = pyarrow.dataset.dataset(tmp_path / "trades", partitioning="hive")
         table = dataset.to_table()
-        for part in (Events(first[len(first) // 2 :], events.terms[:3]), Events(rest, events.terms)):
+        for part in (Events(first[len(first) // 2 :], events.listings[:3]), Events(rest, events.listings)):
             before = files_in(tmp_path)
             write_batch(store, part)
             assert before.items() < files_in(tmp_path).items()
@@ -89,7 +89,7 @@ def test_files_never_change_or_disappear(log: Path, tmp_path: Path):
 def test_the_pause_grows_to_the_interval(log: Path, tmp_path: Path):
     events, pauses = events_of(log), list[float]()
     with ParquetStore(tmp_path, "a journal", interval_s=2) as store:
-        for part in split_batches(Events(events.rows[:100], events.terms), 5):
+        for part in split_batches(Events(events.rows[:100], events.listings), 5):
             write_batch(store, part)
             pauses.append(store.pause_s)
     assert pauses == [1, 1.25, 1.25**2, 1.25**3, 2]
@@ -144,9 +144,9 @@ def test_a_bust_corrects_the_day_of_its_trade(log: Path, tmp_path: Path, batches
     fills = events.rows[events.rows["kind"] == EventKind.FILLED]
     busts = fills.copy()
     busts["kind"], busts["seq"] = EventKind.TRADE_BUSTED, busts["seq"] + fills["seq"][-1]
-    rows = over_days(Events(np.concatenate((fills, busts)), events.terms), 4).rows
+    rows = over_days(Events(np.concatenate((fills, busts)), events.listings), 4).rows
     with ParquetStore(tmp_path, "a journal") as store:
-        for part in split_batches(Events(rows, events.terms), batches):
+        for part in split_batches(Events(rows, events.listings), batches):
             write_batch(store, part)
     for table in ("trades", "executions"):
         query = f"SELECT day::text, sum(quantity) FROM {table} GROUP BY 1 ORDER BY 1"

@@ -191,7 +191,7 @@ def test_positions_and_ids_are_exact_at_their_limits(log: Path, server: RedisSer
     open_store(server.address).close()
     client.hset("{seriatim}:instruments", "1", terms)
     with open_store(server.address) as store:
-        for part in split_batches(Events(rows, events.terms[:0]), 2):
+        for part in split_batches(Events(rows, events.listings[:0]), 2):
             write_batch(store, part)
     units, fraction = divmod(3 * lots * 123456789012345678, 10**17)
     total = f"{units}.{fraction:017}"

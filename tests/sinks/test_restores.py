@@ -200,7 +200,7 @@ def test_a_batch_has_only_the_instruments_that_it_defines(histories: Histories):
     with EventLog(histories.log("later")) as log:
         cursor = Cursor(log, journal_id_of(log.folder), START)
         batches = [events for events, _ in iter(partial(cursor.read, 50), None)]
-    assert [number for events in batches for number in events.terms["id"]] == [1, 2]
+    assert [number for events in batches for number in events.listings["id"]] == [1, 2]
 
 
 def test_a_sink_pauses_although_the_log_grew_while_it_wrote(histories: Histories, tmp_path: Path):

@@ -26,7 +26,7 @@ TRADES = "{seriatim}:trades"
 
 
 def between(events: Events, first_seq: int, end_seq: int = 2**63) -> Events:
-    return Events(events.rows[(events.rows["seq"] >= first_seq) & (events.rows["seq"] < end_seq)], events.terms)
+    return Events(events.rows[(events.rows["seq"] >= first_seq) & (events.rows["seq"] < end_seq)], events.listings)
 
 
 def baseline_at(events: Events, seq: int) -> Baseline:
@@ -39,7 +39,7 @@ def baseline_at(events: Events, seq: int) -> Baseline:
     columns = (executions[name].tolist() for name in ("session", "instrument", "side", "quantity"))
     for session, instrument, side, lots in zip(*columns, strict=True):
         positions[session, 0, instrument] += lots if side == "buy" else -lots
-    return Baseline(Checkpoint(seq, 0, "a proof"), list(map(instrument_of, events.terms)), orders, dict(positions))
+    return Baseline(Checkpoint(seq, 0, "a proof"), list(map(instrument_of, events.listings)), orders, dict(positions))
 
 
 def hashes_of(client: Redis) -> dict[str, Any]:
@@ -163,7 +163,7 @@ def test_a_parquet_take_back_survives_crashes_and_reuses_no_name(
 def one_symbol(log: Path) -> Events:
     """Events of two instruments with the same symbol, which logic versions before 7 allowed."""
     events = over_days(events_of(log), 3)
-    terms = events.terms[:2].copy()
+    terms = events.listings[:2].copy()
     terms["symbol"] = terms["symbol"][0]
     return Events(events.rows[events.rows["instrument"] <= 2], terms)
 
@@ -179,5 +179,5 @@ def test_parquet_takes_back_instruments_that_share_a_symbol(one_symbol: Events, 
 
 
 def test_redis_adds_the_positions_of_instruments_that_share_a_symbol(one_symbol: Events):
-    instruments = InstrumentTable.from_terms(one_symbol.terms)
+    instruments = InstrumentTable.from_listings(one_symbol.terms)
     assert redis_values.position_fields({(9, 0, 1): 5, (9, 0, 2): -7}, instruments) == {"9/OAK": "-2"}

@@ -24,6 +24,15 @@ impl Engine {
         self.books.find(instrument).map(|book| self.life_cycles.status(book))
     }
 
+    /// Returns the last price of an amended id, in the ticks of its successor, which starts with that price.
+    pub fn carried_price(&self, instrument: u32) -> Option<i64> {
+        let book = self.books.find(instrument)?;
+        let ListingStatus::Amended { successor } = self.life_cycles.status(book) else { return None };
+        let books = [book, self.books.find(successor)?].map(|book| (book, self.books.terms(book)));
+        let revisions = Revision::of_books(&books)?;
+        Some(nearest_price(self.trades.last_price(book)?, &revisions[0], &revisions[1]))
+    }
+
     /// Returns the book of an instrument, unless its id is unknown or retired.
     pub(crate) fn listed_book(&self, instrument: u32) -> Result<u32, RejectReason> {
         let book = self.books.find(instrument).ok_or(RejectReason::UnknownInstrument)?;

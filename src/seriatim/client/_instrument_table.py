@@ -10,4 +10,4 @@ def fetch_instruments(config: ClientConfig) -> InstrumentTable:
 
     Raises NoRecorder, NoAnswer or FollowRefused.
     """
-    return InstrumentTable.from_terms(instruments(config))
+    return InstrumentTable.from_listings(instruments(config))
