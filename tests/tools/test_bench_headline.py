@@ -47,6 +47,9 @@ def test_three_real_members_echo_and_fail_over_with_the_given_timeout(tmp_path: 
     with echo_cluster(cluster.build(tmp_path), tmp_path, 3, "backoff", timeout_ns) as peer:
         per_second, latencies_ns = peer.load(4, 0.5)
         assert per_second > 0 < min(latencies_ns)
+        per_second, latencies_ns = peer.load(64, 0.5, rate=200)
+        assert len(latencies_ns) == 100
+        assert per_second < 203
         assert timeout_ns / 2 < peer.fail_over() < 15 * timeout_ns, "its default timeouts take 20 s"
     assert not list(tmp_path.glob("members-*"))
 

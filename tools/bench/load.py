@@ -37,7 +37,7 @@ class LoadResult:
     fills: int
     seconds: float
     latencies_ns: np.ndarray
-    """Latencies of up to the last 4 million commands, from submission to the command's last event."""
+    """Latencies until each command's last event. Without a rate, only those of the last 4 million commands."""
 
     @property
     def per_second(self) -> float:
@@ -102,11 +102,26 @@ def turnover(resting: np.ndarray) -> CyclicFlow:
     return CyclicFlow(rows, len(resting))
 
 
-def load(client: Client, window: int, seconds: float, flow: CyclicFlow) -> LoadResult:
-    """Send the flow for `seconds`, with up to `window` commands in flight."""
-    rows = flow.next_cycle()
-    latencies_ns = np.ones(LATENCIES_MAX, np.uint32)  # ones: keeps page faults out of the timing
-    commands, fills, elapsed_ns = load_session(client._session, rows, flow.id_stride, window, seconds, latencies_ns)
+def load(
+    client: Client,
+    window: int,
+    seconds: float,
+    flow: CyclicFlow,
+    *,
+    rate: int | None = None,
+    is_hot: bool | None = None,
+) -> LoadResult:
+    """Send the flow for `seconds`, with up to `window` commands in flight.
+
+    With a `rate` per second the loop is open, and latency counts from the time at which a command was due. A hot client
+    never parks; by default that is one with a single command in flight.
+    """
+    rows, is_hot = flow.next_cycle(), window == 1 if is_hot is None else is_hot
+    samples = LATENCIES_MAX if rate is None else round(rate * seconds) + 1
+    latencies_ns = np.ones(samples, np.uint32)  # ones: keeps page faults out of the timing
+    commands, fills, elapsed_ns = load_session(
+        client._session, rows, flow.id_stride, window, seconds, latencies_ns, rate, is_hot
+    )
     flow.sent += commands
     return LoadResult(commands, fills, elapsed_ns / 1e9, latencies_ns[:commands])
 

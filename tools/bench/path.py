@@ -28,11 +28,12 @@ from seriatim.tools.bench.disk import PageWriter
 from seriatim.tools.bench.journal import measure_sustained
 from seriatim.tools.bench.load import CyclicFlow, fill_book, load, terms, trading, turnover, wait_prepared
 from seriatim.tools.bench.machine import machine
+from seriatim.tools.bench.open_loop import MESSAGES_MAX
 from seriatim.tools.bench.options import RESTING_MAX, WINDOW_MAX, benchmark, core_option
 from seriatim.tools.bench.peers import cluster
 from seriatim.tools.bench.percentiles import percentiles_us
-from seriatim.tools.bench.udp_path import measure_udp
-from seriatim.tools.options.param_types import Duration, Integer, Number
+from seriatim.tools.bench.udp_path import REPORT_SUFFIXES, UdpPathSettings, measure_udp
+from seriatim.tools.options.param_types import Duration, Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import durability_option, nodes_option, option
 from seriatim.tools.output import progress
 from seriatim.tools.supervisor.node import SupervisedNode
@@ -148,14 +149,36 @@ def measure_ipc() -> dict[str, Any]:
     return {"rtt_us": {name: rtt_us[name] for name in ("p50", "p99", "p999")}, **rate}
 
 
+def check_open_loop(transport: str, rates: tuple[int, ...], seconds: float, report: Path | None) -> None:
+    """Raise UsageError if --rate or --report cannot be honoured."""
+    if rates and transport == "ipc":
+        raise click.UsageError("--rate needs --transport udp or udp-tls")
+    if rates and max(rates) > MESSAGES_MAX / seconds:
+        raise click.UsageError(f"--rate times --seconds must be at most {MESSAGES_MAX:,}; lower one of them")
+    if report is not None and not rates:
+        raise click.UsageError("--report plots the latency at fixed rates; add --rate")
+    if report is not None and report.suffix.lower() not in REPORT_SUFFIXES:
+        raise click.UsageError(f"--report must end in .png or .svg, unlike {report}")
+
+
 @click.command("path", short_help="Measure order throughput and round trips through a node.")
-@nodes_option("Measure a cluster of this size, and then a single node for comparison.")
+@nodes_option("Measure a cluster of this size; over IPC also a single node, for comparison.")
 @durability_option(show_default="fsync; with --pause both")
 @option(
     "--transport",
     type=click.Choice(["ipc", "udp", "udp-tls"]),
     default="ipc",
     help="The client's channel. udp and the encrypted udp-tls use loopback, a driver on each side, and no baselines.",
+)
+@option(
+    "--rate",
+    "rates",
+    type=Integer(10),
+    multiple=True,
+    help="With UDP: also send this many orders per second, and count latency from when each was due. Repeatable.",
+)
+@option(
+    "--report", type=NonEmptyPath(dir_okay=False), help="Plot the latency at each --rate in this .png or .svg file."
 )
 @option("--seconds", type=Number(0.5), default=10, help="Duration of the load, in seconds.")
 @option("--window", type=Integer(1, WINDOW_MAX), default=WINDOW_MAX, help="Maximum orders in flight under load.")
@@ -189,6 +212,8 @@ def command(
     *,
     nodes: int,
     transport: str,
+    rates: tuple[int, ...],
+    report: Path | None,
     durability: str | None,
     idle_mode: str | None,
     seconds: float,
@@ -211,6 +236,9 @@ def command(
     With --peer too, both clusters' clients use UDP, and their failover times are compared as well. That
     takes some minutes.
 
+    Over UDP, throughput is the best of three periods. With --peer both sides get socket buffers of up to 2 MiB, and the
+    peer, which never encrypts, gets the best of three idle strategies for each figure.
+
     \b
     Examples:
       seriatim bench path --durability relaxed
@@ -218,20 +246,21 @@ def command(
       seriatim bench path --window 8192 --core 0 --peer
       seriatim bench path --resting 1000000
       seriatim bench path --pause 10ms
-      seriatim bench path --transport udp-tls
+      seriatim bench path --transport udp-tls --nodes 3
+      seriatim bench path --transport udp --rate 10000 --rate 100000 --peer
       seriatim bench path --nodes 3 --json
       seriatim bench path --nodes 3 --peer --json
     """
+    check_open_loop(transport, rates, seconds, report)
+    if nodes > 1 and (durability or pause_s is not None or core is not None):
+        raise click.UsageError("--nodes cannot be combined with --durability, --pause or --core")
     if transport != "ipc":
-        if nodes > 1 or pause_s is not None or core is not None or with_peer:
-            raise click.UsageError(
-                f"--transport {transport} cannot be combined with --nodes, --pause, --core or --peer"
-            )
-        single = ClusterPathSettings(nodes, idle_mode or "parked", seconds, window, resting)
-        return measure_udp(single, transport, durability or "fsync", folder)
+        if pause_s is not None or core is not None:
+            raise click.UsageError(f"--transport {transport} cannot be combined with --pause or --core")
+        durability = durability or ("fsync" if nodes == 1 else "quorum")
+        common = nodes, idle_mode or "parked", seconds, window, resting
+        return measure_udp(UdpPathSettings(*common, transport, durability, rates, with_peer), folder, report)
     if nodes > 1:
-        if durability or pause_s is not None or core is not None:
-            raise click.UsageError("--nodes cannot be combined with --durability, --pause or --core")
         if with_peer and resting:
             raise click.UsageError("--nodes with --peer sends orders that trade; omit --resting")
         run = compare_clusters if with_peer else measure_cluster

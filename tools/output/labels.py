@@ -230,6 +230,18 @@ LABELS = {
     "core": Label("core of the node's agent"),
     "cluster.messages_per_second": Label("Aeron Cluster: echoes under load", "messages/s"),
     "cluster.rtt_us": Label("Aeron Cluster: round trip, {}", "µs"),
+    **{
+        f"{prefix}open_loop.{field}": Label(f"{system}at {{}}/s: {what}", unit)
+        for prefix, system in (("", ""), ("cluster.", "Aeron Cluster "))
+        for field, what, unit in (
+            ("per_second", "achieved", "messages/s"),
+            ("sustained", "sustained", ""),
+            *(
+                (f"{name}_us", f"latency, {LEAF_LABELS.get(name, name)}", "µs")
+                for name in ("p50", "p99", "p999", "max")
+            ),
+        )
+    },
     "cluster.not_measured": Label("Aeron Cluster: not measured"),
     "cluster.version": Label("Aeron Cluster: version"),
     "cluster.idle_under_load": Label("Aeron Cluster: best idle strategy under load"),

@@ -117,7 +117,14 @@ def encode_order(order: object, key: object, key_life_s: object, next_in: object
     """Encode a `NewOrder` as `Session.command` does. Returns None if the order needs the Python encoder."""
 
 def load_session(
-    session: Session, rows: NDArray[Any], id_stride: int, window: int, seconds: float, latencies_ns: NDArray[Any]
+    session: Session,
+    rows: NDArray[Any],
+    id_stride: int,
+    window: int,
+    seconds: float,
+    latencies_ns: NDArray[Any],
+    rate: int | None,
+    is_hot: bool,
 ) -> tuple[int, int, int]:
     """Send the rows repeatedly, and time each response. Returns commands, fills and nanoseconds."""
 

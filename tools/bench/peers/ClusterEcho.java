@@ -3,7 +3,7 @@
 //   single SYNC_LEVEL FOLDER AERON_DIR MEMBERS WINDOW SECONDS   One member and its client over IPC. Prints one line.
 //   member SYNC_LEVEL FOLDER AERON_DIR MEMBERS ID               A member, until its standard input closes.
 //   client AERON_DIR INGRESS_ENDPOINTS                          A client over UDP. It prints a line when it is connected,
-//                                                               and for each request: `load WINDOW SECONDS`, or
+//                                                               and for each request: `load WINDOW SECONDS RATE`, or
 //                                                               `kill PID...` with the members' process ids.
 //
 // MEMBERS is Aeron's list of members and endpoints. The property `idle` selects the idle strategy of all threads, and
@@ -45,7 +45,7 @@ public class ClusterEcho {
     final long[] latenciesNs = new long[1 << 16];
     final UnsafeBuffer message = new UnsafeBuffer(new byte[MESSAGE_BYTES]);
     final IdleStrategy idle = idleStrategy();
-    long echoed, lastEchoSentNs;
+    long echoed, lastEchoSentNs, samples, echoesPerSample = 1;
 
     public static void main(String[] arguments) throws IOException {
         var requests = new BufferedReader(new InputStreamReader(System.in));
@@ -100,9 +100,9 @@ public class ClusterEcho {
 
     void measure(String aeronDir, int window, double seconds) {
         try (var client = AeronCluster.connect(toCluster(aeronDir).ingressChannel(IPC).egressChannel(IPC))) {
-            run(client, window, 3); // JIT warm-up: after one second the rate is still only a third
-            long perSecond = run(client, window, seconds);
-            run(client, 1, seconds / 2);
+            run(client, window, 3, 0); // JIT warm-up: after one second the rate is still only a third
+            long perSecond = run(client, window, seconds, 0);
+            run(client, 1, seconds / 2, 0);
             report(perSecond);
         }
     }
@@ -114,7 +114,7 @@ public class ClusterEcho {
             for (String request; (request = requests.readLine()) != null; ) {
                 String[] words = request.split(" ");
                 if (words[0].equals("load")) {
-                    report(run(client, Integer.parseInt(words[1]), Double.parseDouble(words[2])));
+                    report(run(client, Integer.parseInt(words[1]), Double.parseDouble(words[2]), Long.parseLong(words[3])));
                 } else {
                     var leader = ProcessHandle.of(Long.parseLong(words[1 + client.leaderMemberId()])).orElseThrow();
                     System.out.println("{\"failover_ns\": " + failOver(client, leader) + "}");
@@ -143,14 +143,21 @@ public class ClusterEcho {
         return System.nanoTime() - startNs;
     }
 
-    /** Sends for the given time with up to window messages in flight; returns the echoes per second. */
-    long run(AeronCluster client, int window, double seconds) {
-        long term = client.leadershipTermId();
-        long sent = echoed = 0, startNs = System.nanoTime(), endNs = startNs + (long) (seconds * 1e9), nowNs;
-        while ((nowNs = System.nanoTime()) < endNs || echoed < sent) {
+    /** Sends for the given time with up to window messages in flight; returns the echoes per second. With a rate above
+     *  0, each message carries the time at which it was due, and a backlog gets the time once more. */
+    long run(AeronCluster client, int window, double seconds, long rate) {
+        long term = client.leadershipTermId(), total = rate > 0 ? Math.round(rate * seconds) : Long.MAX_VALUE;
+        echoesPerSample = rate > 0 ? total / latenciesNs.length + 1 : 1;
+        long sent = echoed = samples = 0, startNs = System.nanoTime(), nowNs;
+        long endNs = startNs + (long) (seconds * (rate > 0 ? 2e9 : 1e9));
+        while (((nowNs = System.nanoTime()) < endNs && sent < total) || echoed < sent) {
             int work = 0;
-            message.putLong(0, nowNs);
-            while (nowNs < endNs && work < BATCH && sent - echoed < window && client.offer(message, 0, MESSAGE_BYTES) > 0) {
+            while (nowNs < endNs && work < BATCH && sent - echoed < window && sent < total) {
+                long dueNs = rate > 0 ? startNs + sent * 1_000_000_000L / rate : nowNs;
+                message.putLong(0, dueNs);
+                if (dueNs > nowNs || client.offer(message, 0, MESSAGE_BYTES) < 0) {
+                    break;
+                }
                 sent++;
                 work++;
             }
@@ -167,12 +174,14 @@ public class ClusterEcho {
 
     void onEcho(long session, long time, DirectBuffer buffer, int offset, int length, Header header) {
         lastEchoSentNs = buffer.getLong(offset);
-        latenciesNs[(int) echoed++ & latenciesNs.length - 1] = System.nanoTime() - lastEchoSentNs;
+        if (echoed++ == samples * echoesPerSample) {
+            latenciesNs[(int) samples++ & latenciesNs.length - 1] = System.nanoTime() - lastEchoSentNs;
+        }
     }
 
     /** Prints a rate, and the latest latencies of the last run. */
     void report(long perSecond) {
-        var latest = Arrays.copyOf(latenciesNs, (int) Math.min(echoed, latenciesNs.length));
+        var latest = Arrays.copyOf(latenciesNs, (int) Math.min(samples, latenciesNs.length));
         System.out.println("{\"messages_per_second\": " + perSecond + ", \"rtt_ns\": " + Arrays.toString(latest) + "}");
     }
 

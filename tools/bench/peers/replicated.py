@@ -1,4 +1,4 @@
-"""An Aeron Cluster echo service of several members on this machine: one JVM each, and one for a client over UDP."""
+"""An Aeron Cluster echo service on this machine: one JVM for each member, and one for a client over UDP."""
 
 import json
 import subprocess
@@ -30,9 +30,9 @@ class EchoCluster:
         self._members, self._client, self._errors = members, client, errors
         self._response()
 
-    def load(self, window: int, seconds: float) -> tuple[float, list[int]]:
-        """Keep `window` messages in flight. Return the echoes per second, and the latest latencies in nanoseconds."""
-        result = self._request("load", window, seconds)
+    def load(self, window: int, seconds: float, rate: int | None = None) -> tuple[float, list[int]]:
+        """Return the echoes per second, and latencies in nanoseconds: the latest, or with a `rate` an even sample."""
+        result = self._request("load", window, seconds, rate or 0)
         return result["messages_per_second"], result["rtt_ns"]
 
     def fail_over(self) -> int:
@@ -72,7 +72,7 @@ def timeout_properties(timeout_ns: int) -> dict[str, int]:
 
 @contextmanager
 def echo_cluster(
-    program: Sequence[str], folder: Path, nodes: int, idle: str, timeout_ns: int | None = None
+    program: Sequence[str], folder: Path, nodes: int, idle: str, timeout_ns: int | None = None, *, flushes: bool = True
 ) -> Iterator[EchoCluster]:
     """Run the `program` of `cluster.build` with this idle strategy, and with Aeron's default timeouts or that one."""
     properties = {"idle": idle, **buffer_properties(), **(timeout_properties(timeout_ns) if timeout_ns else {})}
@@ -88,8 +88,9 @@ def echo_cluster(
             stack.callback(process.kill)
             return process
 
+        sync_level = DATA_SYNC_LEVEL if flushes else 0
         processes = [
-            start("member", DATA_SYNC_LEVEL, scratch / str(index), driver_folder(stack), members, index)
+            start("member", sync_level, scratch / str(index), driver_folder(stack), members, index)
             for index in range(nodes)
         ]
         ingress = ",".join("=".join(member.split(",")[:2]) for member in members.split("|"))

@@ -1,4 +1,4 @@
-//! A load on one session: it repeats a list of commands, keeps a window of them in flight, and times each
+//! A load on one session: it repeats a list of commands, with a full window or at a fixed rate, and times each
 //! acknowledgement.
 
 use aeron_io::idle::IdleStrategy;
@@ -8,6 +8,7 @@ use client::link::Slot;
 use client_io::shared::{Guard, SharedLink};
 use engine::rows::{CommandRow, EventRow};
 use messages::filled_codec;
+use std::num::NonZeroU32;
 use std::ptr;
 use std::time::{Duration, Instant};
 
@@ -21,6 +22,16 @@ pub struct Load<'a> {
     pub window: u64,
     /// Time for which commands are sent.
     pub duration: Duration,
+}
+
+/// When a session's load sends, and how it waits.
+#[derive(Clone, Copy, Debug)]
+pub struct Pacing {
+    /// Commands per second of an open loop. Latency then counts from the time at which a command was due, so a stall
+    /// shows in every command that it delays. Without a rate the window is kept full.
+    pub rate: Option<NonZeroU32>,
+    /// Spin and yield while idle. Parking instead frees a core for the journal and driver threads.
+    pub is_hot: bool,
 }
 
 /// The result of a load.
@@ -44,16 +55,26 @@ const BATCH: usize = 512;
 const EVENTS_MAX: usize = 3072;
 const PARK_MAX: Duration = Duration::from_micros(50);
 
-/// Runs `load` on the session. The latency of command n is written to `latencies_ns[n % len]`.
-pub fn run(link: &SharedLink, slot: Slot, load: &Load, latencies_ns: &mut [u32]) -> Result<LoadResult, Error> {
+/// Runs `load` on the session. The latency of command n is written to `latencies_ns[n % len]`. An open loop that has
+/// fallen behind gets its duration once more to send the rest.
+pub fn run(
+    link: &SharedLink,
+    slot: Slot,
+    load: &Load,
+    pacing: Pacing,
+    latencies_ns: &mut [u32],
+) -> Result<LoadResult, Error> {
     let mut generator = Generator::new(link, slot, load)?;
-    let deadline = generator.start + load.duration;
-    // A window of one measures latency, so the client spins. A larger one measures throughput, so an idle client parks.
-    // That frees a core for the journal and driver threads, which would otherwise compete with the node.
-    let mut idle = IdleStrategy::new(load.window == 1, PARK_MAX, Parker::new(ptr::null()));
+    let interval_ns = pacing.rate.map(|rate| 1e9 / f64::from(rate.get()));
+    let total =
+        interval_ns.map_or(u64::MAX, |interval_ns| (load.duration.as_nanos() as f64 / interval_ns).round() as u64);
+    let deadline = generator.start + load.duration * if pacing.rate.is_some() { 2 } else { 1 };
+    let mut idle = IdleStrategy::new(pacing.is_hot, PARK_MAX, Parker::new(ptr::null()));
     let mut now = generator.start;
-    while now < deadline {
-        let work = generator.send() + generator.receive(now, latencies_ns)?;
+    while now < deadline && generator.acked < total {
+        let elapsed_ns = now.duration_since(generator.start).as_nanos() as f64;
+        let due = interval_ns.map_or(total, |interval_ns| total.min((elapsed_ns / interval_ns) as u64 + 1));
+        let work = generator.send(due, interval_ns) + generator.receive(now, latencies_ns)?;
         idle.after(work);
         now = Instant::now();
     }
@@ -90,9 +111,10 @@ impl<'a, 'b> Generator<'a, 'b> {
         Ok(Self { link, slot, start_ns, load, start, index, shift, sent, acked, sent_ns, batch, result })
     }
 
+    /// Sends a batch of the first `due` commands. With `interval_ns`, command n counts as sent after n intervals.
     #[inline]
-    fn send(&mut self) -> usize {
-        let capacity = self.load.window - (self.sent - self.acked);
+    fn send(&mut self, due: u64, interval_ns: Option<f64>) -> usize {
+        let capacity = (self.load.window - (self.sent - self.acked)).min(due - self.sent);
         let count = (capacity as usize).min(BATCH).min(self.link.send_capacity(self.slot));
         if count == 0 || !self.link.flush() {
             return 0;
@@ -112,7 +134,7 @@ impl<'a, 'b> Generator<'a, 'b> {
         debug_assert_eq!(accepted, count);
         let mask = self.sent_ns.len() as u64 - 1;
         for number in self.sent..self.sent + accepted as u64 {
-            self.sent_ns[(number & mask) as usize] = now_ns;
+            self.sent_ns[(number & mask) as usize] = interval_ns.map_or(now_ns, |each| (number as f64 * each) as u64);
         }
         self.sent += accepted as u64;
         accepted

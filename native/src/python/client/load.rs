@@ -4,9 +4,10 @@ use super::session::Session;
 use super::{nanoseconds, raise};
 use crate::python::buffer::{Buffer, BufferMut};
 use engine::rows::CommandRow;
-use load::session::{Load, LoadResult};
+use load::session::{Load, LoadResult, Pacing};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
+use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +26,7 @@ fn checked_load(rows: &[CommandRow], id_stride: u64, window: u32, seconds: f64) 
 }
 
 #[pyfunction]
+#[expect(clippy::too_many_arguments, reason = "they are those of the Python function")]
 pub(super) fn load_session(
     py: Python,
     session: &Session,
@@ -33,10 +35,15 @@ pub(super) fn load_session(
     window: u32,
     seconds: f64,
     mut latencies_ns: BufferMut<u32>,
+    rate: Option<NonZeroU32>,
+    is_hot: bool,
 ) -> PyResult<Totals> {
+    let pacing = Pacing { rate, is_hot };
     let (load, latencies_ns, session) =
         (checked_load(&rows, id_stride, window, seconds)?, &mut *latencies_ns, &session.0);
-    py.detach(|| load::session::run(&session.handle.link, session.slot, &load, latencies_ns)).map(totals).map_err(raise)
+    py.detach(|| load::session::run(&session.handle.link, session.slot, &load, pacing, latencies_ns))
+        .map(totals)
+        .map_err(raise)
 }
 
 #[pyfunction]

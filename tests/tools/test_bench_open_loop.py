@@ -1,0 +1,78 @@
+"""`seriatim bench path` over UDP, and at fixed rates."""
+
+import json
+import signal
+import threading
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from seriatim import Client
+from seriatim.tools.bench.latency_chart import draw
+from seriatim.tools.bench.load import load, terms, trading
+from seriatim.tools.bench.open_loop import RateResult, best_at_each_rate
+from seriatim.tools.output.labels import field_rows
+from tests.bus.bus_help import popen, run_command, small_node
+from tests.command_line import error_of
+
+
+@pytest.mark.serial
+def test_a_stall_counts_in_every_order_that_was_due_meanwhile(tmp_path: Path):
+    with small_node(tmp_path / "journal") as node, Client(node.client_config(timeout_s=60)) as client:
+        client.call(terms())
+        flow = trading()
+        popen(node).send_signal(signal.SIGSTOP)
+        threading.Timer(2, popen(node).send_signal, [signal.SIGCONT]).start()
+        result = load(client, 16, 4, flow, rate=100)
+    assert result.commands == len(result.latencies_ns) == 400
+    assert result.seconds >= 3.99, "an order was sent before it was due"
+    assert (result.latencies_ns > 0.3e9).sum() > 50, "a closed loop would show the stall in only 16"
+
+
+@pytest.mark.serial
+@pytest.mark.parametrize(("transport", "nodes"), [("udp", 1), ("udp-tls", 3)])
+def test_the_benchmark_measures_and_plots_each_rate(transport: str, nodes: int, tmp_path: Path):
+    report = tmp_path / "latency.svg"
+    options = "--transport", transport, "--nodes", nodes, "--seconds", 0.5, "--window", 256, "--folder", tmp_path
+    rates = "--rate", 20_000_000, "--rate", 100, "--report", report
+    result = json.loads(run_command("bench", "path", *options, *rates, "--json"))
+    assert (result["client_transport"], result["nodes"]) == (transport, nodes)
+    assert min(result["orders_per_second"], result["rtt_us"]["p50"]) > 0
+    assert list(result["open_loop"]["p999_us"]) == ["100", "20000000"]
+    assert not result["open_loop"]["sustained"]["20000000"]
+    assert [label for label, *_ in field_rows(result) if "_" in label] == [], "fields without a label"
+    assert "Seriatim, 100/s" in report.read_text()
+    assert list(tmp_path.iterdir()) == [report]
+
+
+def test_the_chart_shows_the_percentiles_of_the_best_runs():
+    fast = np.arange(1, 1002) * 1e6
+    runs = (
+        [RateResult(10, 10, fast), RateResult(20, 20, 3 * fast)],
+        [RateResult(10, 9, 5 * fast), RateResult(20, 5, 2 * fast)],
+    )
+    by_percentile, by_load = draw({"peer": best_at_each_rate(runs)}, "").axes
+    assert {line.get_label(): line.get_ydata().round().tolist() for line in by_load.lines} == {
+        "peer, p50": [501, 1002],
+        "peer, p99": [991, 1982],
+        "peer, p99.9": [1000, 2000],
+    }
+    assert np.interp(10, *by_percentile.lines[0].get_data()) == pytest.approx(901, abs=1)
+
+
+@pytest.mark.parametrize(
+    ("options", "cause"),
+    [
+        ("--rate 100", "needs --transport"),
+        ("--transport udp --report a.png", "add --rate"),
+        ("--transport udp --rate 100 --report a.pdf", ".png or .svg"),
+        ("--transport udp --rate 100 --report missing/a.png", "missing/a.png"),
+        ("--transport udp --rate 9000000", "at most 50,000,000"),
+        ("--transport udp --nodes 3 --durability relaxed", "cannot be combined"),
+    ],
+)
+def test_options_that_cannot_be_honoured_are_refused(options: str, cause: str, tmp_path: Path):
+    assert cause in error_of(
+        "bench", "path", "--folder", tmp_path, *options.split(), code=1 if "missing" in cause else 2
+    )
