@@ -89,13 +89,13 @@ pub fn seal(bytes: &mut [u8]) {
     }
 }
 
-/// A xorshift generator, and the last client order id used.
-pub struct Random(u64, u64);
+/// A xorshift generator, the last client order id used, and the current id of the third instrument.
+pub struct Random(u64, u64, u32);
 
 impl Random {
     pub fn new(seed: u64) -> Self {
         // Xorshift would be stuck at a state of 0.
-        Self((seed ^ 0x9e37_79b9_7f4a_7c15).max(1), 1)
+        Self((seed ^ 0x9e37_79b9_7f4a_7c15).max(1), 1, 3)
     }
 
     /// Returns a number in `0..end`.
@@ -125,12 +125,26 @@ impl Random {
                 let ends = [SessionEnd::Logoff, SessionEnd::Disconnected, SessionEnd::Replaced, SessionEnd::Expired];
                 return steps.push(Step::Closed(session, self.choose(&ends)));
             }
-            7..=34 => Command::New(self.order()),
+            7 => return self.retire(session, steps),
+            8..=34 => Command::New(self.order()),
             35..=64 => self.extended_order(),
             65..=89 => self.change(),
             _ => self.control(),
         };
         steps.push(Step::Command(session, command));
+    }
+
+    /// Amends or delists the third instrument, and continues with a new id in either case.
+    fn retire(&mut self, session: u32, steps: &mut Vec<Step>) {
+        let instrument = self.2;
+        self.2 += 2;
+        let [tick_size, lot_size] = [(); 2].map(|()| Decimal { mantissa: self.choose(&[1, 2, 5]), exponent: -2 });
+        let successor = Instrument { id: self.2, symbol: [b'R'; 16], tick_size, lot_size };
+        if self.below(4) > 0 {
+            steps.push(Step::Command(session, Command::AmendInstrument(AmendInstrument { instrument, successor })));
+        }
+        steps.push(Step::Command(session, Command::DelistInstrument(DelistInstrument { instrument })));
+        steps.push(Step::Command(session, Command::DefineInstrument(successor)));
     }
 
     /// Returns a tick, usually after a short pause. Some pauses span several schedule intervals.
@@ -183,7 +197,7 @@ impl Random {
             cl_ord_id: self.1,
             price: (ord_type == OrdType::Limit).then_some(95 + self.below(10) as i64),
             quantity: 1 + self.below(20) as i64,
-            instrument: 1 + self.below(3) as u32,
+            instrument: self.choose(&[1, 2, self.2]),
             account: self.below(3) as u32,
             side: self.choose(&[Side::Buy, Side::Sell]),
             ord_type,
@@ -252,7 +266,7 @@ impl Random {
     }
 
     fn control(&mut self) -> Command {
-        let instrument = 1 + self.below(3) as u32;
+        let instrument = self.choose(&[1, 2, self.2]);
         let phase = self.choose(&[
             TradingPhase::Continuous,
             TradingPhase::Continuous,

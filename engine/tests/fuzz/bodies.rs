@@ -19,6 +19,12 @@ pub fn body(command: &Command) -> Vec<u8> {
         | Command::MassCancel(_) => engine::encode_order_command(command, &mut buffer),
         Command::SetLimits(limits) => set_limits(limits, &mut buffer),
         Command::DefineInstrument(terms) => define_instrument(terms, &mut buffer),
+        Command::AmendInstrument(amend) => amend_instrument(amend, &mut buffer),
+        Command::DelistInstrument(delist) => {
+            message!(delist_instrument_codec::DelistInstrumentEncoder, &mut buffer, |message| {
+                message.instrument(delist.instrument)
+            })
+        }
         Command::SetInstrumentRules(rules) => set_instrument_rules(rules, &mut buffer),
         Command::SetPhase(_) | Command::SetHalt(_) | Command::SchedulePhase(_) | Command::ClearSchedule(_) => {
             phase(command, &mut buffer)
@@ -39,6 +45,17 @@ fn define_instrument(terms: &Instrument, buffer: &mut [u8]) -> usize {
         tick.mantissa(terms.tick_size.mantissa).exponent(terms.tick_size.exponent);
         let mut lot = tick.parent().expect("a composite is inside a message").lot_size_encoder();
         lot.mantissa(terms.lot_size.mantissa).exponent(terms.lot_size.exponent)
+    })
+}
+
+fn amend_instrument(amend: &AmendInstrument, buffer: &mut [u8]) -> usize {
+    let Instrument { id, symbol, tick_size, lot_size } = amend.successor;
+    message!(amend_instrument_codec::AmendInstrumentEncoder, buffer, |message| {
+        message.instrument(amend.instrument).successor(id).symbol(&symbol);
+        let mut tick = message.tick_size_encoder();
+        tick.mantissa(tick_size.mantissa).exponent(tick_size.exponent);
+        let mut lot = tick.parent().expect("a composite is inside a message").lot_size_encoder();
+        lot.mantissa(lot_size.mantissa).exponent(lot_size.exponent)
     })
 }
 

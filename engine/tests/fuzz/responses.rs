@@ -34,6 +34,8 @@ pub fn are_valid(session: u32, command: &Command, events: &[Event]) -> bool {
             events.first().is_some_and(is_administered)
                 && events[1..].iter().all(|event| is_cancelled(event, CancelReason::KillSwitch))
         }
+        Command::AmendInstrument(_) => are_retirement(events, CancelReason::InstrumentAmended),
+        Command::DelistInstrument(_) => are_retirement(events, CancelReason::InstrumentDelisted),
         Command::DropCopy(_) => false,
         _ => only(is_administered),
     }
@@ -52,6 +54,12 @@ fn expected_reject(session: u32, command: &Command) -> Rejected {
         _ => 0,
     };
     Rejected { cl_ord_id, session, template: command.template(), reason: RejectReason::NullVal }
+}
+
+fn are_retirement(events: &[Event], reason: CancelReason) -> bool {
+    let follows =
+        |event| is_cancelled(event, reason) || is_phase_change(event) || matches!(event, Event::InstrumentDefined(_));
+    events.first().is_some_and(is_administered) && events[1..].iter().all(follows)
 }
 
 fn follows_an_order(event: &Event) -> bool {
