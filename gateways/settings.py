@@ -177,10 +177,12 @@ def cluster_file_of(venue: ClientConfig) -> Path | None:
 
 
 def check_gateway_reload(old: Any, new: Any, reloadable: Collection[str]) -> None:
-    """Raise ConfigError if a gateway's settings differ in more than `reloadable` and the venue's key."""
+    """Raise ConfigError if a gateway's settings differ in more than `reloadable`, the venue's key and its CA."""
     file = cluster_file_of(old.venue)
     watched = {"members", "recorders", "publishers"} if file and file == cluster_file_of(new.venue) else set[str]()
     check_reloadable(old, new, {"venue", *watched, *reloadable})
-    check_reloadable(old.venue, new.venue, {"key", *watched})
+    check_reloadable(old.venue, new.venue, {"key", "tls_ca", *watched})
+    if (old.venue.tls_ca is None) != (new.venue.tls_ca is None):
+        raise ConfigError("adding or removing tls-ca-file needs a restart")
     if (old.tls is None) != (new.tls is None):
         raise ConfigError("adding or removing [tls] needs a restart")

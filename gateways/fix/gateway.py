@@ -173,8 +173,8 @@ class FixGateway:
         self.config, self._dictionaries = config, dictionaries
         self._admit = self._custom_admit or admission(config)
         self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
-        if config.venue.key != self._venue.key:
-            self._venue = replace(self._venue, key=config.venue.key)
+        if (config.venue.key, config.venue.tls_ca) != (self._venue.key, self._venue.tls_ca):
+            self._venue = replace(self._venue, key=config.venue.key, tls_ca=config.venue.tls_ca)
             self._update_routes()
             self._lookup.set_config(self._recorder_config)
             self._queries.set_config(self._recorder_config)

@@ -1,5 +1,7 @@
 """Chooses the node and the recorder that a new call is relayed to."""
 
+from dataclasses import replace
+
 from seriatim._transport.recorder_connection import recorder_channel
 from seriatim.client._native_link import NativeLink
 from seriatim.config import ClientConfig
@@ -47,6 +49,12 @@ class VenueRoutes:
         """Use the next recorder from now on, because this one is unreachable."""
         if channel == self.recorder:
             self._recorder_index = (self._recorder_index + 1) % len(self._recorders)
+
+    def set_tls_ca(self, tls_ca: bytes | None) -> None:
+        """Trust these certificate authorities on new connections."""
+        self._venue = replace(self._venue, tls_ca=tls_ca)
+        if self._link is not None and tls_ca != self._link.config.tls_ca:
+            self._link.set_credentials(self._venue.key, tls_ca)
 
     def close(self) -> None:
         """Disconnect from the cluster."""

@@ -83,12 +83,13 @@ async def _serve(
         check_gateway_reload(config, new, RELOADABLE)
         if credentials is not None and new.tls is not None:
             credentials.reload(new.tls)
+        routes.set_tls_ca(new.venue.tls_ca)
 
     credentials = None if config.tls is None else ServerCredentials(config.tls)
     server = grpc.aio.server(options=server_options())
     address = listen(server, config, credentials)
-    on_reloadable(reload)
     with Counts("grpc", address, config.venue.aeron_dir) as counts, closing(VenueRoutes(config.venue)) as routes:
+        on_reloadable(reload)
         relay = RelayService(config, routes, counts, credentials)
         service, method = METHOD.removeprefix("/").split("/")
         handlers = {method: grpc.stream_stream_rpc_method_handler(relay.carry)}

@@ -37,7 +37,7 @@ class GatewayReload:
         tls = None if config.tls is None else LoadedTls(config.tls, self._context.current)
         self._market_data.reload(config, tls)  # first, because it is the last check
         self._auth.replace_keys(config.keys)
-        self._venue.reload(config.keys, config.venue.key)
+        self._venue.reload(config.keys, config.venue)
         if tls is not None:
             self._context.switch_to(tls)
             for transport in [connection.transport for connection in self._server.server_state.connections]:

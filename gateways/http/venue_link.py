@@ -116,13 +116,15 @@ class VenueLink:
         self._keys = keys
         await self._assign_sessions()
 
-    def reload(self, keys: tuple[ApiKey, ...], venue_key: bytes) -> None:
-        """Adopt new API keys, and the gateway's own. The logons of changed keys without a user end, and their next
-        requests wait until a recorder has named their sessions.
+    def reload(self, keys: tuple[ApiKey, ...], venue: ClientConfig) -> None:
+        """Adopt new API keys, and the key and CA of `venue`. The logons of changed keys without a user end, and their
+        next requests wait until a recorder has named their sessions.
         """
-        if venue_key != self._config.key:
-            self._config = replace(self._config, key=venue_key)
-            self._link.set_key(venue_key)
+        if venue.key != self._config.key:
+            self._link.set_key(venue.key)
+        if venue.tls_ca is not None and venue.tls_ca != self._config.tls_ca:
+            self._link.set_tls_ca(venue.tls_ca)
+        self._config = replace(self._config, key=venue.key, tls_ca=venue.tls_ca)
         old, new = ({(default_name(key), key.hash) for key in each if not key.user} for each in (self._keys, keys))
         self._keys = keys
         if names := {name for name, _ in old ^ new}:

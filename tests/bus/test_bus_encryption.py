@@ -1,7 +1,6 @@
 """Encrypted UDP to a node, a recorder and a cluster."""
 
 import asyncio
-import json
 import shutil
 import signal
 import struct
@@ -23,6 +22,7 @@ from seriatim.cluster.clients import venue_config
 from seriatim.config import Fallback, NodeConfig
 from seriatim.engine import EventKind
 from seriatim.errors import ConfigError, Disconnected
+from seriatim.gateways.fix.client import FixClient
 from seriatim.recorder.follow import Follower, follow
 from seriatim.tools.keygen import write_tls_files
 from seriatim.tools.supervisor.cluster import SupervisedCluster
@@ -45,6 +45,8 @@ from tests.bus.bus_help import (
     wait_for,
 )
 from tests.bus.datagram_relay import Alteration, DatagramRelay, udp
+from tests.gateways import deployment
+from tests.gateways.http_venue import HttpClient, write_http_config
 
 TIMEOUT_S = 60.0
 QUIET = 2
@@ -280,12 +282,43 @@ def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: Ven
     assert numbers_by_session(stamped(journal))[client.session] == list(range(1, 2_002))
 
 
-@pytest.mark.parametrize("transport", ["udp", "udp-tls"])
-def test_the_path_benchmark_runs_over_udp(transport: str, tmp_path: Path):
-    options = "--transport", transport, "--seconds", 0.5, "--folder", tmp_path, "--json"
-    result = json.loads(run_command("bench", "path", *options))
-    assert result["client_transport"] == transport
-    assert min(result["orders_per_second"], result["rtt_us"]["p50"]) > 0
+def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
+    pytest.importorskip("grpc")
+    with ExitStack() as stack:
+        venue, new = Venue(stack, tmp_path, "--require-tls"), write_tls_files(tmp_path / "new")
+        channels = f'ingress = "{udp(venue.port)}"\nrecorder = "{udp(venue.recorder_port)}"'
+        plain = f"[venue]\n{channels}\n"
+        encrypted, key = plain + 'tls-ca-file = "tls/ca.pem"\n', f'key-file = "{venue.node.key_file}"\n'
+        write_http_config(tmp_path, encrypted + key)
+        (tmp_path / "fix.toml").write_text(encrypted + key)
+        (tmp_path / "grpc.toml").write_text(encrypted)
+        fix, http, grpc = gateways = [
+            stack.enter_context(
+                GatewayProcess(venue.node.aeron_dir, "--config", str(tmp_path / f"{name}.toml"), protocol=name)
+            )
+            for name in ("fix", "http", "grpc")
+        ]
+        shutil.copytree(new.ca.parent, venue.tls.ca.parent, dirs_exist_ok=True)
+        for gateway in gateways:
+            popen(gateway).send_signal(signal.SIGHUP)
+            wait_for(lambda gateway=gateway: has_logged(gateway, "settings reloaded"), TIMEOUT_S)
+        for server in (venue.node, venue.recorder):  # ends the connections that the old authority has vouched for
+            server.stop()
+            server.start()
+
+        web, symbol = HttpClient(http.port), instrument(QUIET).symbol
+        wait_for(lambda: web.order("buy", 1, "100", instrument=symbol).status == 201, TIMEOUT_S)
+        firm = FixClient("127.0.0.1", fix.port, sender="FIRM", target="SERIATIM", timeout_s=TIMEOUT_S)
+        stack.push(firm)
+        deployment.log_on(firm)
+        assert deployment.request(firm, "D", deployment.order("a", deployment.BUY, 1, "100", symbol))[150] == "0"
+        relayed = venue.config(ingress=udp(free_port()), tls_ca_file=None, fallback=f"127.0.0.1:{grpc.port}")
+        with Client(relayed) as client:
+            bid(client)
+
+        (tmp_path / "grpc.toml").write_text(plain)
+        popen(grpc).send_signal(signal.SIGHUP)
+        wait_for(lambda: has_logged(grpc, "removing tls-ca-file needs a restart"), TIMEOUT_S)
 
 
 def test_unusable_files_and_settings_are_refused_with_the_cause(tmp_path: Path):

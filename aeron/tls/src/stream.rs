@@ -18,12 +18,22 @@ pub enum Error {
 impl fmt::Display for Error {
     fn fmt(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
         match self {
-            Self::Tls(error @ rustls::Error::InvalidCertificate(_)) => {
-                write!(formatter, "TLS: {error}. The client's CA file must hold this venue's ca.pem")
+            Self::Tls(error @ rustls::Error::InvalidCertificate(cause)) => {
+                write!(formatter, "TLS: {error}. {}", remedy(cause))
             }
             Self::Tls(error) => write!(formatter, "TLS: {error}"),
             Self::Malformed(text) => write!(formatter, "TLS: {text}"),
         }
+    }
+}
+
+fn remedy(cause: &rustls::CertificateError) -> &'static str {
+    use rustls::CertificateError::{Expired, ExpiredContext, NotValidYet, NotValidYetContext};
+    match cause {
+        Expired | ExpiredContext { .. } | NotValidYet | NotValidYetContext { .. } => {
+            "Check this machine's clock, or else renew the server's certificate"
+        }
+        _ => "The client's CA file must hold this venue's ca.pem",
     }
 }
 

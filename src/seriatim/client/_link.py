@@ -150,7 +150,14 @@ class Link:
 
     def set_key(self, key: bytes) -> None:
         """Change to the user's new key, which the node must accept already. Open logons then outlast the old key."""
-        self._link.set_key(key)
+        self._link.set_credentials(key, self.config.tls_ca)
+        self.config = self._link.config
+
+    def set_tls_ca(self, tls_ca: bytes) -> None:
+        """Trust these certificate authorities, as PEM, from the next connection on. Raises ConfigError."""
+        if self.config.tls_ca is None or not tls_ca:
+            raise ConfigError("turning encryption on or off needs a new link")
+        self._link.set_credentials(self.config.key, tls_ca)
         self.config = self._link.config
 
     def come_back(self, patience_s: float | None = None) -> "list[LinkSession]":

@@ -95,9 +95,9 @@ class NativeLink:
             self.config = config  # first, because the link may change to a new member at once
             self.core.add_members(link_settings(config, is_shared=False))
 
-    def set_key(self, key: bytes) -> None:
-        """Adopt a new key. It may block, like `add_members`."""
-        self.config = config = replace(self.config.current(), key=key)
+    def set_credentials(self, key: bytes, tls_ca: bytes | None) -> None:
+        """Adopt a new key and new certificate authorities. It may block, like `add_members`."""
+        self.config = config = replace(self.config.current(), key=key, tls_ca=tls_ca)
         self.core.add_members(link_settings(config, is_shared=False))
 
     def close(self, *, waits: bool = True) -> None:
