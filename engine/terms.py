@@ -30,7 +30,7 @@ successor.
 
 
 class ListingStatus(IntEnum):
-    """The status of an instrument id. An id that is not listed is retired, which is final."""
+    """The status of an instrument id. A delisted or amended id is retired permanently."""
 
     LISTED = 0
     DELISTED = 1
@@ -39,7 +39,7 @@ class ListingStatus(IntEnum):
 
 
 def as_listings(terms: np.ndarray) -> np.ndarray:
-    """Return a `LISTING` array as it is, and a `TERMS` array as listed instruments: its spare byte is arbitrary."""
+    """Convert to a `LISTING` array. `TERMS` rows get the status `LISTED`, because their spare byte is arbitrary."""
     if terms.dtype == LISTING:
         return terms
     return np.array([(*row, ListingStatus.LISTED) for row in terms.tolist()], LISTING)
@@ -55,9 +55,10 @@ def retirements(terms: np.ndarray) -> dict[int, int | None]:
 
 
 def own_terms(events: np.ndarray, terms: np.ndarray) -> np.ndarray:
-    """Reduce the `terms` of whole commands to those that `events`, any part of their `EVENT` rows, define or retire.
+    """Return the rows of `terms` for the instruments that `events` define or retire.
 
-    A retirement belongs to the event that acknowledges it, and comes with its successor's row.
+    `terms` covers whole commands, and `events` is any subset of those commands' `EVENT` rows. A retirement belongs to
+    the event that acknowledges it, and comes with its successor's row.
     """
     if not len(terms):
         return terms

@@ -58,10 +58,10 @@ SEGMENT_BYTES_MIN = 256 << 10
 SEGMENT_ALIGN_BYTES = 64 << 10
 SPARES = 2
 BATCHES_PER_SEGMENT = 8
-"""A commit of several blocks takes at most this part of the smallest segment."""
+"""A commit of several blocks takes at most 1/BATCHES_PER_SEGMENT of the smallest segment."""
 WAL_BYTES, WALS_PER_SEGMENT = 4 << 20, 4
-"""Size of a single node's WAL, which is small because each start fills it with zeros, and at most this part of a
-segment.
+"""Size of a single node's WAL, capped at 1/WALS_PER_SEGMENT of a segment. It is small because each start fills it
+with zeros.
 """
 _FIRST_SPARE_TIMEOUT_S = 10.0
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)
@@ -129,8 +129,8 @@ class JournalWriter(Closeable):
         self._is_member = False
         self._wal: Wal | None = None
         self.appender: Appender | None = None
-        """Appends to a single node's WAL. A node uses it directly, and calls `append` only for a block that it
-        refuses.
+        """Appends to a single node's WAL. A node uses it directly, and calls `append` only for a block that the
+        appender refuses.
         """
         self._wants_wal = False
         self._batch_bytes = grown_bytes(0, segment_bytes) // BATCHES_PER_SEGMENT
@@ -206,7 +206,7 @@ class JournalWriter(Closeable):
             self._create_wal()
 
     def _create_wal(self) -> None:
-        """Without space for a WAL, every block goes to its segment. Raises `JournalFailed`."""
+        """Create the WAL. If there is no space for it, every block goes to its segment. Raises `JournalFailed`."""
         self._wants_wal = False
         size_bytes = min(WAL_BYTES, self._segment_bytes // WALS_PER_SEGMENT)
         try:
@@ -217,7 +217,7 @@ class JournalWriter(Closeable):
                 raise self._mark_failed(str(error)) from error
             remove_wal(self.folder)
             return
-        with contextlib.suppress(JournalFull):  # the files then stay, unused: the entry may have reached the disk
+        with contextlib.suppress(JournalFull):  # keep the unused files: the meta entry may have reached the disk
             self.meta.set_wal_bytes(size_bytes)
             self.appender = appender
 
@@ -399,7 +399,7 @@ class JournalWriter(Closeable):
             self.appender.checkpointed(self._synced_index)
 
     def _commit(self, values: Sequence[bytes | memoryview]) -> None:
-        """Commit the blocks after the end of the segments in one transaction."""
+        """Append the blocks to the current segment in one transaction, rolling if it is full."""
         if self._segment is None:
             self._roll()
         first_index = self._segments_end.index + 1

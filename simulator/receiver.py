@@ -42,7 +42,7 @@ class SimulatedReceiver(Receiver):
         return False
 
     def wait_until_current(self, timeout_s: float = 10.0) -> None:  # noqa: ARG002
-        """Poll once, which makes it current, and discard the updates."""
+        """Poll once, which brings the books up to date, and discard the updates."""
         self.poll()
 
     def fileno(self) -> int:

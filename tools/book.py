@@ -55,7 +55,7 @@ class PastMoment:
     seq: int
     time_ns: int
     day_volumes: dict[int, tuple[int, int]] | None
-    """Lots and trades by instrument, which the books lack. None if they were truncated."""
+    """Lots and trades by instrument, which the books lack. None if that history was truncated."""
 
 
 @click.command("book")
@@ -193,12 +193,12 @@ def level_cells(books: Books, terms: Instrument, side: Side, depth: int) -> list
 def print_books(books: Books, instruments: Iterable[int], depth: int, moment: PastMoment | None = None) -> None:
     """Print one JSON line per instrument."""
     for instrument in instruments:
-        terms, stats, feed = books.terms(instrument), books.statistics(instrument), moment or books.standing
+        terms, stats, position = books.terms(instrument), books.statistics(instrument), moment or books.standing
         if terms is None or stats is None:
             continue
         sides = (books.levels(instrument, side, depth).tolist() for side in (Side.BUY, Side.SELL))
         bids, asks = ([dict(zip(LEVEL.names or (), level, strict=True)) for level in levels] for levels in sides)
-        header = {"seq": feed.seq, "time_ns": feed.time_ns, "instrument": instrument, "symbol": terms.symbol}
+        header = {"seq": position.seq, "time_ns": position.time_ns, "instrument": instrument, "symbol": terms.symbol}
         volume, trades = day_volume(books, instrument, moment)
         statistics = {"phase": stats.phase, "last": stats.last, "volume": volume, "trades": trades}
         print(json.dumps(plain({**header, **statistics, "bids": bids, "asks": asks})), flush=True)

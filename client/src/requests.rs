@@ -1,4 +1,4 @@
-//! Encodes the requests that are not commands, with their proofs of the key.
+//! Encodes the requests that are not commands, with the HMACs that authenticate them.
 
 use crate::config::{Claim, Config};
 use engine::message;
@@ -11,7 +11,7 @@ use sha2::Sha256;
 /// A server's challenge.
 pub type Nonce = [u8; 32];
 
-/// More than the root block of any of these messages.
+/// Buffer size, larger than the root block of any of these messages.
 const BYTES_MAX: usize = 256;
 
 fn encoded(write: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
@@ -41,7 +41,7 @@ pub fn connect(correlation_id: u64, protocol_version: u16, (channel, stream_id):
     [&root, &(channel.len() as u16).to_le_bytes()[..], channel.as_bytes()].concat()
 }
 
-/// `copies` asks a new leader to resend what the session has missed.
+/// Encodes a `Logon`. `copies` asks a new leader to resend what the session has missed.
 pub fn logon(
     correlation_id: u64,
     claim: &Claim,

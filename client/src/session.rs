@@ -36,7 +36,7 @@ pub(crate) enum State {
         until_ns: i64,
     },
     LoggedOn,
-    /// The node has refused to take it back. The program's next call tries again.
+    /// The node has refused to resume the session. The program's next call tries again.
     Refused,
     /// Another client has taken the session over. With a retry, the two would keep taking it from each other.
     TakenOver,
@@ -64,23 +64,23 @@ pub struct Session<C> {
     pub(crate) inbox: Inbox,
     pub(crate) queue: EventQueue,
     pub(crate) catch_up: Option<Box<CatchUp<C>>>,
-    /// False if its owner recovers missed events itself.
+    /// False if the session's owner, such as a gateway, recovers missed events itself.
     pub(crate) catches_up: bool,
-    /// True from a logon until that owner has taken it.
+    /// True from a logon until the owner calls `take_logon`. Set only if `catches_up` is false.
     has_new_logon: bool,
     pub(crate) resend: Resend,
-    /// The last frame of the log that the leader had announced on a lost connection, or 0. It dates the position of a
-    /// subscriber whose last drop copy is older than the new leader's memory.
+    /// The last seq that the leader had announced on a lost connection, or 0. It advances the position of a subscriber
+    /// whose last drop copy is older than the frames that the new leader keeps for resending.
     announced_seq: u64,
-    /// Reported once, by the program's next call.
+    /// A pending error. It is reported once, by the program's next call.
     pub(crate) error: Option<Box<Error>>,
-    /// The last error that was reported while it was not logged on, and the time. It ends the other waits too.
+    /// The last error reported while not logged on, with its time. The session's other waits fail with it too.
     pub(crate) last_failure: Option<(i64, Box<Error>)>,
-    /// As of the program's last read, so that it never runs ahead of the events.
+    /// The last acknowledged command number as of the program's last read, so that it never runs ahead of the events.
     pub(crate) acked_through: u64,
     /// The program has been given an error about the commands up to this number.
     pub(crate) reported_through: u64,
-    /// Time of the program's first call since it was last logged on.
+    /// Time of the program's first call during the current outage.
     pub(crate) outage_start_ns: Option<i64>,
     /// True from the loss of the connection until it has logged on again.
     pub(crate) is_resuming: bool,
@@ -89,7 +89,7 @@ pub struct Session<C> {
     pub(crate) logged_on_ns: i64,
     /// Commands first sent over the primary path and over the fallback, before this logon.
     commands_by_path: [u64; 2],
-    /// This logon's index into those, and its first new command number.
+    /// This logon's index into `commands_by_path`, and its first new command number.
     path: (usize, u64),
 }
 
@@ -97,7 +97,7 @@ impl<C: Connection> Session<C> {
     pub(crate) fn new(claim: Claim, last_event: Option<LastEvent>) -> Self {
         let mut queue = EventQueue::default();
         let last = last_event.unwrap_or_default();
-        // A missed-events row counts in an `i64`.
+        // A missed-events row stores its count in an `i64`.
         queue.set_last_received(LastEvent { number: last.number.min(i64::MAX as u64), ..last });
         Self {
             claim: Box::new(claim),
@@ -153,8 +153,8 @@ impl<C: Connection> Session<C> {
         self.protocol.as_ref().map_or(self.queue.last_received(), ClientSession::last_event)
     }
 
-    /// Returns the last event for a logon to name, so that the node can detect whether a restore has lost it. A node
-    /// that does not number events may not know that field's message.
+    /// Returns the last event number to send with a logon, so that the node can detect whether a restore has lost that
+    /// event. `None` for a node that does not number events: it may not know `Claim`, the message with this field.
     pub(crate) fn position(&self) -> Option<u64> {
         let last_event = self.last_known_event().number;
         (self.has_history && self.logon.map_or(last_event != 0, |logon| logon.next_event != 0)).then_some(last_event)
@@ -252,8 +252,8 @@ impl<C: Connection> Session<C> {
         self.catch_up.is_some() || self.has_new_logon
     }
 
-    /// Saves the unread frames of the last logon, which the next would report as missed. An owner that recovers missed
-    /// events gets those frames in its range, so that nothing lies between its last poll and that range.
+    /// Decodes the unread frames of the last logon, which the next logon would otherwise report as missed. If the owner
+    /// recovers missed events itself, they are left to its missed range, which then starts right after its last poll.
     pub(crate) fn decode_before_logon(&mut self, now_ns: i64) {
         if self.catches_up {
             self.decode_inbox(usize::MAX, now_ns);
@@ -267,8 +267,8 @@ impl<C: Connection> Session<C> {
         }
     }
 
-    /// Prepares a logon. Returns the position in its drop copies if a new leader may resend what it has missed, which
-    /// requires that it lacks nothing before that.
+    /// Prepares a logon. Returns the session's drop copy position if a new leader may resend the missed frames, which
+    /// requires that the session has no earlier gap.
     pub(crate) fn request_resend(&mut self) -> Option<CopyPosition> {
         self.resend = Resend::Nothing;
         let announced_seq = std::mem::take(&mut self.announced_seq);
@@ -302,9 +302,9 @@ impl<C: Connection> Session<C> {
         if self.catches_up || resend != Resend::Nothing {
             self.decode_inbox(usize::MAX, now_ns);
         }
-        self.inbox.clear(); // behind a catch-up, which now covers these frames too
+        self.inbox.clear(); // any frames left were waiting for a catch-up, which now covers them too
         if opened.takes_copies {
-            self.queue.shed(logon.session); // no catch-up holds copies back, so each logon would add to them
+            self.queue.shed(logon.session); // no catch-up holds drop copies back, so each logon would grow the queue
         }
         self.commands_by_path = self.commands_by_path().unwrap_or_default();
         if self.protocol.is_none() {
@@ -339,7 +339,7 @@ impl<C: Connection> Session<C> {
         self.queue.set_last_received(self.last_known_event());
     }
 
-    /// Discards all but its decoded events. What else it had received, the next logon reports as missed.
+    /// Discards all but its decoded events. The next logon reports the undecoded ones as missed.
     pub(crate) fn close(&mut self) {
         (self.state, self.protocol, self.catch_up, self.error) = (State::Closed, None, None, None);
         (self.outage_start_ns, self.is_resuming) = (None, false);
@@ -361,7 +361,7 @@ impl<C: Connection> Session<C> {
     }
 }
 
-/// Returns the program's error for one of the protocol.
+/// Converts a protocol error to the error that the program sees.
 pub(crate) fn session_error(session: u32, error: SessionError) -> Error {
     match error {
         SessionError::LoggedOff => Error::Disconnected(format!("the node has ended the logon of session {session}")),

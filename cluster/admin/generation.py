@@ -18,7 +18,7 @@ TIMEOUT_S = 60.0
 
 
 class _NodeWithoutTimers(Node):
-    """Leaves the scheduled phases that have become due to the cluster. An auction would trade before the halt."""
+    """A node that leaves overdue phase changes for the cluster to run, so that no auction trades before the halt."""
 
     def _build(self, replica: Replica) -> NativeNode:
         native = super()._build(replica)
@@ -36,7 +36,7 @@ def replayed_instruments(journal: Path, key: bytes) -> tuple[State, tuple[Instru
 
 def open_generation(journal: Path, key: bytes, aeron_dir: Path, *, halt: bool) -> State:
     """Run a single node on a backup for a moment, with a media driver of its own that no client knows. With `halt` it
-    halts every instrument. The logic version stays, unless it has no generations. Raises as `Node`.
+    halts every instrument. The logic version is raised only if it predates generations. Raises as `Node`.
     """
     state, instruments = replayed_instruments(journal, key)
     with Meta(journal) as meta:

@@ -3,11 +3,11 @@
 use engine::Engine;
 use engine::command::Side;
 
-/// A price level at one of the times.
+/// A price level at one sample time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(C)]
 pub struct DepthRow {
-    /// Index of the time.
+    /// Index of the sample time.
     pub sample: u32,
     /// 1 for a bid, 2 for an ask.
     pub side: u32,

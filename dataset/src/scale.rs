@@ -36,7 +36,7 @@ impl Scale {
     /// Returns the column's integer for this many ticks or lots.
     #[inline]
     pub fn apply(&self, count: i64) -> Result<i128, Unfit> {
-        // Two factors of 63 bits have at most 38 digits.
+        // The product of two 63-bit factors has at most 38 digits.
         if self.factor == 0 { self.apply_any(count) } else { Ok(i128::from(count) * i128::from(self.factor)) }
     }
 

@@ -27,7 +27,7 @@ impl Output {
 
 /// A row with prices or quantities.
 pub trait Priced {
-    /// Returns the instrument whose ticks and lots they count.
+    /// Returns the instrument whose tick size and lot size apply to the row.
     fn instrument(&self) -> Option<u32>;
 
     /// Returns true if the engine may have refused the values, so that they can be of any size.

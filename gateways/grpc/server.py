@@ -71,7 +71,7 @@ def serve(
 ) -> None:
     """Serve until `ended()` is true, and pass the address to `on_start`. Raises ConfigError if it cannot listen.
 
-    `on_reloadable` receives a function that applies new settings or raises ConfigError. Call that from `ended`.
+    `on_reloadable` receives a function that applies new settings or raises ConfigError. Call it inside `ended`.
     """
     asyncio.run(_serve(config, ended, on_start, on_reloadable))
 

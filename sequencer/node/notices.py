@@ -8,7 +8,7 @@ log = Log("seriatim.node")
 
 
 def log_notices(notices: Iterable[tuple[bool, bytes, bytes, int]]) -> None:
-    """Log notices of denied logons, or else of sessions running out. The agent limits them to a few per minute."""
+    """Log notices of denied logons and of sessions running out. The agent limits them to a few per minute."""
     for is_denial, claimed_user, address, count in notices:
         if is_denial:
             user, source = (text.rstrip(b"\0").decode("ascii", "replace") for text in (claimed_user, address))

@@ -35,7 +35,7 @@ def connect(stack: ExitStack, udp_offload: bool) -> Aeron:
 
 
 def transfer(sender_offloads: bool, receiver_offloads: bool) -> dict[str, int]:
-    """Send messages of all sizes between two drivers. Return their fragments, and this namespace's packets."""
+    """Send messages of all sizes between two drivers. Count their fragments and this namespace's packets."""
     rng, fragments = random.Random(1), 0
     with ExitStack() as stack:
         subscription = connect(stack, receiver_offloads).add_subscription(Channel.udp("127.0.0.1:0"), 1)

@@ -30,7 +30,7 @@ POISON = {"SERIATIM_PLANT_PANIC": str(POISON_ID)}
 
 
 class Operator(Reader):
-    """Types commands in the current directory. A server's command restarts that server with the printed options."""
+    """Runs the manual's commands in the current directory. A server command restarts that server with its options."""
 
     venue: DrillVenue
     drill: YearsDrill
@@ -62,7 +62,7 @@ class Operator(Reader):
 
     @contextmanager
     def at_noon(self) -> Iterator[None]:
-        """Interrupt a day on which all clients trade, and check them and the stores after it."""
+        """Run the block in the middle of a day on which all clients trade, then check the clients and the stores."""
         try:
             with self.drill.day("procedure", is_complete=True):
                 yield

@@ -7,7 +7,7 @@ from seriatim.tools.synthetic import random_orders
 
 NOISE_BYTES = 16_000
 LIVE_QUOTES = 40
-"""Orders that the sessions of one flow of `quotes` keep together, unless that is less than one each."""
+"""Total live orders across the sessions of a `quotes` flow. Each session keeps at least one."""
 
 
 def orders(rng: np.random.Generator, count: int, first_id: int) -> np.ndarray:
@@ -20,7 +20,7 @@ def orders(rng: np.random.Generator, count: int, first_id: int) -> np.ndarray:
 
 
 def quotes(rng: np.random.Generator, count: int, first: int, sessions: int) -> np.ndarray:
-    """`count` commands from position `first` on, of a flow whose commands go to `sessions` sessions in turn.
+    """`count` commands of a flow that is spread round-robin over `sessions` sessions, from position `first` on.
 
     Each session alternates between a new order and a cancel of its oldest, so the book does not grow.
     """

@@ -47,7 +47,7 @@ BATCHES = 200
 BATCH_MAX = 400
 SEGMENT_MIB = 2
 SINGLES = 2 * (SEGMENT_MIB << 20) // WALS_PER_SEGMENT // PAGE_BYTES + 10
-"""Number of single orders, each of which takes a page, that wrap the write-ahead log around twice."""
+"""Number of single orders needed to wrap the write-ahead log around twice. Each takes a page."""
 NOISE_EVERY, NOISE_COMMANDS = 10, 7
 """Seven noise commands (long, random, and rejected) precede every tenth batch, so that `BATCHES` fill more than one
 segment.

@@ -140,7 +140,7 @@ class SupervisedProcess:
 
     def last_log_line(self) -> str:
         """The last line of standard error, or all lines of a final error message. Waits up to a second for the process
-        to close it.
+        to close the stream.
         """
         self._log_reader.join(1.0)
         lines = list(self.log) or ["no log output"]
@@ -154,7 +154,9 @@ class SupervisedProcess:
         return "\n".join(f"  {_plain_text(line)}" for line in lines) or "  no log output"
 
     def timed_log(self) -> list[tuple[datetime, str]]:
-        """The kept log lines as plain text, with their times. Other output has that of the event before it, or now."""
+        """The kept log lines as plain text, with their times. A line that is not a log event gets the time of the
+        previous event, or the current time if there is none.
+        """
         entries, time = [], datetime.now(UTC)
         for line in list(self.log):
             timestamp, _, text = (plain := _plain_text(line)).partition(" ")

@@ -27,7 +27,7 @@ STOP_TIMEOUT_S = 30.0
 
 
 class Network(Closeable):
-    """The test's side of the child. Its methods raise NodeFailed if the child has failed."""
+    """Controls the child process from the test. Its methods raise NodeFailed if the child has failed."""
 
     def __init__(self) -> None:
         # Its own session shields it from Ctrl-C, so that it outlasts the members.
@@ -89,7 +89,7 @@ class Relay:
         await asyncio.start_server(self._forward_connection, sock=self._listener)
 
     def set_cut(self, is_cut: bool) -> None:
-        """While it is cut, it drops datagrams, and connections hang."""
+        """Cut or restore the relay. A cut relay drops datagrams and stalls connections."""
         if is_cut:
             self._is_open.clear()
         else:

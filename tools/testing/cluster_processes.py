@@ -33,11 +33,11 @@ from seriatim.tools.testing._network import LOOPBACK, Network
 from seriatim.tools.venue.settings_files import CONFIG_FILE, FIX_FILE, api_key
 
 TIMEOUT_S = 60.0
-"""Timeout of every wait, also of the clients'. It is long, because a test machine may be busy."""
+"""Timeout of every wait, including those of clients. It is long, because a test machine may be busy."""
 SEGMENT_MIB = 4
 SMALL_SEGMENTS = ("--segment-mib", str(SEGMENT_MIB))
 PAUSE_S_MAX = CLIENT_LIVENESS_NS / 1e9 - 1
-"""A longer pause may cost a member its media driver, so that it exits."""
+"""After a longer pause, the media driver may time the member out, which makes the member exit."""
 MEMBER_LOG_LINES = 25
 """Log lines per member in the timeline. Other processes get `LOG_TAIL_LINES`."""
 
@@ -216,7 +216,7 @@ class ClusterProcesses(FailoverVenue):
         return self._start_gateway("http", CONFIG_FILE)
 
     def _start_gateway(self, protocol: str, settings_file: str) -> dict[str, Any]:
-        """Return the fields of its ready event."""
+        """Start a gateway and return the fields of its ready event."""
         self.leader()
         self._start_publishers()
         arguments = ["gateway", protocol, "--config", str(self.folder / settings_file), "--aeron-dir", self.aeron_dir]
@@ -272,7 +272,7 @@ class ClusterProcesses(FailoverVenue):
         start_together(stopped)
 
     def _await_converged(self) -> int:
-        """Wait until all members are healthy, follow one leader and have executed what it had. Return that seq."""
+        """Wait until all members are healthy, follow one leader and have reached its executed seq. Return that seq."""
         seq = 0
 
         def has_converged() -> bool:
@@ -308,7 +308,7 @@ class ClusterProcesses(FailoverVenue):
 
 
 class _LoggedOnClient(Client):
-    """Like a simulated client, it can be entered although it is connected."""
+    """A client that can be used in a `with` block while already connected, like a simulated client."""
 
     def connect(self) -> None:
         if self._session.is_closed:

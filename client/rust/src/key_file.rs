@@ -28,7 +28,7 @@ pub fn read_key(path: &Path) -> Result<Vec<u8>, String> {
 pub fn read_authorities(path: &Path) -> Result<Authorities, String> {
     let name = path.display();
     let content = std::fs::read(path).map_err(|error| format!("tls_ca_file {name} cannot be read: {error}"))?;
-    // PEM is ASCII, so this decodes UTF-16 too.
+    // PEM is ASCII, so dropping NUL and non-ASCII bytes decodes UTF-16 too.
     let text: String = content.into_iter().filter(|byte| (1..128).contains(byte)).map(char::from).collect();
     let text = text.replace("----------BEGIN", "-----\n-----BEGIN");
     let lines: Vec<_> = text.split(['\r', '\n']).map(str::trim).collect();

@@ -22,7 +22,7 @@ const DRAIN_POLLS_MAX: usize = 4_096;
 pub type Reader = (Slot, usize);
 
 impl<T: Transport> Link<T> {
-    /// Polls the active connection once. The events of `reader` are decoded at once if they are next.
+    /// Polls the active connection once. Events for `reader` bypass its inbox if no earlier ones are waiting.
     #[inline]
     pub(super) fn read(&mut self, reader: Option<Reader>, now_ns: i64) -> usize {
         let mut count = 0;
@@ -36,7 +36,7 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    /// Reads what the active connection still has, before it is given up.
+    /// Reads the remaining messages of the active connection before it is abandoned.
     pub(super) fn drain(&mut self, now_ns: i64) {
         (0..DRAIN_POLLS_MAX).find(|_| self.read_up_to(None, usize::MAX, now_ns) == 0);
     }
@@ -110,7 +110,7 @@ impl<T: Transport> Link<T> {
         count
     }
 
-    /// Reads the connection that a session is leaving. Returns false if that has ended.
+    /// Reads the connection that a session is leaving. Returns false if the connection has ended.
     pub(super) fn read_previous(&mut self, slot: Slot, now_ns: i64) -> bool {
         let Self { previous: Some(peer), sessions, .. } = self else { return false };
         let mut deliver = |message: &[u8]| {
@@ -124,7 +124,8 @@ impl<T: Transport> Link<T> {
 }
 
 impl<C: Connection> Sessions<C> {
-    /// Routes the frames that precede a logon's response to its session. They continue those of its last connection.
+    /// Sets up a session's route for resent frames, which arrive before its logon response and continue from where its
+    /// last connection stopped.
     #[cold]
     fn on_resend(&mut self, frame: &[u8]) {
         let Some((correlation_id, has_copies)) = read_resend(frame) else { return };

@@ -1,4 +1,4 @@
-//! What the importer remembers about the file's orders besides the engine's book.
+//! The importer's order state outside the engine's book: id aliases and unreported fills.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -6,7 +6,8 @@ use std::ops::RangeInclusive;
 /// An instrument id and an order id.
 pub type OrderKey = (u32, u64);
 
-/// A feed reports a fill within this many fills of other orders. A file of plain orders never does.
+/// Capacity of each generation of [`UnreportedFills`]. A feed reports a fill within this many fills of other orders;
+/// a file of plain orders never reports fills.
 const UNREPORTED_ORDERS_MAX: usize = 1 << 16;
 
 /// Client order ids for the orders that cannot have their own id, because it is 0 or live in another instrument.
@@ -15,7 +16,7 @@ pub struct Aliases {
     by_order: BTreeMap<OrderKey, u64>,
     by_alias: BTreeMap<u64, u64>,
     issued: u64,
-    /// The number that the last [`Aliases::prune`] kept.
+    /// The number of aliases that the last [`Aliases::prune`] kept.
     kept: usize,
 }
 
@@ -57,7 +58,7 @@ impl Aliases {
     }
 }
 
-/// The fills of an order that the engine has made, and that the file has yet to take off the order.
+/// An order's fills that the engine has executed but the file has not yet reported.
 #[derive(Clone, Copy)]
 pub struct Unreported {
     /// Their quantity.
@@ -96,7 +97,7 @@ impl UnreportedFills {
         self.set(key, Unreported { lots: before.lots + lots, lowest_price, highest_price });
     }
 
-    /// Stores the fills of an order that has been removed.
+    /// Stores an order's fills. The caller must have removed its previous entry.
     pub fn set(&mut self, key: OrderKey, fills: Unreported) {
         if self.newer.len() == UNREPORTED_ORDERS_MAX {
             self.older = std::mem::take(&mut self.newer);
@@ -104,7 +105,7 @@ impl UnreportedFills {
         self.newer.insert(key, fills);
     }
 
-    /// Notes that the file has taken up to `quantity` filled lots off an order, and returns how many.
+    /// Marks up to `quantity` filled lots of an order as reported by the file, and returns how many.
     pub fn confirm(&mut self, key: OrderKey, quantity: i64) -> i64 {
         let Some(mut fills) = self.remove(key) else { return 0 };
         let confirmed = quantity.clamp(0, fills.lots);

@@ -40,9 +40,9 @@ pub struct ExtendedReplace {
     pub order: OrderRef,
     /// The order's client order id from now on; 0 keeps it.
     pub cl_ord_id: u64,
-    /// The new price in ticks. For a `Stop` order, which has none, it is the new stop price.
+    /// The new price in ticks. For a `Stop` order, which has no limit price, it is the new stop price.
     pub price: Optional,
-    /// Stop price in ticks: the new one of a `Stop` order, instead of `price`; otherwise the expected one.
+    /// Stop price in ticks. For a `Stop` order, the new value (instead of `price`); otherwise the expected value.
     pub stop_price: Optional,
     /// The new total in lots, including fills.
     pub quantity: Optional,
@@ -70,7 +70,7 @@ pub struct ExpectedTerms {
     pub account: Optional,
     /// The self-trade group.
     pub self_trade_group: Optional,
-    /// A `StopLimit` order that was triggered is a `Limit` order.
+    /// The order type. A triggered `StopLimit` order counts as `Limit`.
     pub ord_type: Option<OrdType>,
     /// The time in force.
     pub time_in_force: Option<TimeInForce>,

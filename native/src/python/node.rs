@@ -73,7 +73,7 @@ impl NodeHandle {
                 Next::Ended => (true, None),
             })
         })?;
-        // SAFETY: the agent keeps both unchanged until the block is persisted, and the caller uses them no longer.
+        // SAFETY: the agent keeps both buffers unchanged until the block is persisted; the caller uses neither after.
         let view = |(address, length): (usize, usize)| unsafe {
             Bound::from_owned_ptr_or_err(py, ffi::PyMemoryView_FromMemory(address as _, length as _, ffi::PyBUF_READ))
         };

@@ -38,13 +38,13 @@ pub struct NodeConfig {
     /// Name, key and roles of each user that may log on. The operator's name is empty.
     users: Vec<(UserName, Vec<u8>, u8)>,
     assigned: Vec<AssignedRange>,
-    /// Secret and random.
+    /// The secret random seed of logon challenges.
     nonce_seed: [u8; 32],
     tick_interval_ns: i64,
-    /// 0 for never.
+    /// Time after which an unused session expires; 0 for never.
     session_expiry_ns: i64,
     park_max_ns: u64,
-    /// Per client.
+    /// The egress backlog limit per client.
     backlog_bytes: usize,
     /// Orders to preallocate memory for.
     room_orders: u32,
@@ -65,7 +65,7 @@ pub struct NodeConfig {
     pub listed_users_only: bool,
 }
 
-/// User, `AssignedKind`, first and last of the accounts or self-trade groups that belong to one user alone.
+/// A range of accounts or self-trade groups reserved for one user: user, `AssignedKind`, first and last number.
 type AssignedRange = (UserName, u8, u32, u32);
 
 /// The checked settings and the Aeron resources of a node.

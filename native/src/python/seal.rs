@@ -9,7 +9,7 @@ use std::sync::Mutex;
 
 type Hash = [u8; 32];
 
-/// The leaves so far, as the roots of complete subtrees with their heights, which descend.
+/// The leaves so far, as the roots of complete subtrees with their heights, tallest first.
 #[derive(Default)]
 struct Subtrees(Vec<(Hash, u32)>);
 

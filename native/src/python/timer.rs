@@ -14,7 +14,7 @@ pub mod timer {
     const IDLE_MIN_NS: u32 = 50_000;
     const IDLE_MAX_NS: u32 = 1_000_000;
 
-    /// A timerfd that paces the polls of a source whose writer wakes nobody.
+    /// A timerfd that paces the polls of a source that has no readiness notification.
     #[pyclass(module = "seriatim._core.timer")]
     struct PollTimer {
         fd: OwnedFd,

@@ -4,13 +4,13 @@ use crate::limits::{COPY_SOURCES_MAX, COPY_SUBSCRIBERS_MAX};
 use engine::hash;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A subscriber's position in its drop copies, which have no numbers: it has all of the frames before `seq`, and the
-/// first `count` of that frame.
+/// A subscriber's position in its drop copies, which have no numbers. It has received all copies of the frames before
+/// `seq`, and the first `count` copies of frame `seq`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CopyPosition {
     /// The seq of a frame.
     pub seq: u64,
-    /// The number of that frame's copies.
+    /// The number of that frame's copies received.
     pub count: u32,
 }
 

@@ -4,7 +4,7 @@ A configuration class is a frozen dataclass whose `__post_init__` calls `check_t
 new field is validated, and `from_table` accepts it in a file, without further code.
 
 The annotations are compiled to pydantic-core schemas directly. `pydantic.TypeAdapter` would add 0.1 s to the start of
-every process, five times as much.
+every process, five times the cost of this approach.
 """
 
 import os
@@ -162,7 +162,7 @@ def check_keys(table: Any, known: Collection[str], what: str) -> None:
 
 
 def path_in(folder: Path, name: str, value: Any) -> Path:
-    """Resolve a path from a settings file in `folder`. Raises ConfigError, which calls the setting `name`."""
+    """Resolve a path from a settings file in `folder`. Raises ConfigError; `name` labels the setting in it."""
     try:
         return folder / os.path.expanduser(_validator(Path).validate_python(value))
     except ValidationError:

@@ -20,7 +20,7 @@ RANGE = re.compile(r"(\d+)\s*-\s*(\d+)", re.ASCII)
 
 
 def spans(numbers: Sequence[int | range], what: str) -> list[Span]:
-    """Merge numbers and ranges into ascending, disjoint spans. Raises ConfigError, which calls the list `what`."""
+    """Merge numbers and ranges into ascending, disjoint spans. Raises ConfigError; `what` names the list in it."""
     if not isinstance(numbers, Sequence) or isinstance(numbers, str | bytes | range):
         raise ConfigError(f"{what} is {numbers!r}; it must be a list, such as [7, range(100, 200)]")
     merged: list[Span] = []

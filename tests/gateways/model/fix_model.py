@@ -38,7 +38,7 @@ class Request:
     order_id: int = 0
     poss_resend: bool = False
     copy_of: Order | None = None
-    """The order that this same message created earlier. Other PossResend orders only share an id with one."""
+    """The order that this same message created earlier. None if a PossResend order merely reuses an id."""
     time: datetime = field(default_factory=lambda: datetime.now(UTC))
     """TransactTime (60)."""
     echo: dict[int, str] = field(default_factory=dict)
@@ -107,7 +107,7 @@ class FixModel:
         self._orders_by_id: dict[str, list[Order | None]] = {}
         """The orders that each ClOrdID has referred to since the last reset, oldest first."""
         self._received: set[str] = set()
-        """The ClOrdIDs of the new orders that have reached the venue since then."""
+        """The ClOrdIDs of the new orders that have reached the venue since the last reset."""
         self._before_reset: set[Order] = set()
         self._sent: set[tuple[object, ...]] = set()
         """The `fingerprint` of every request so far."""
