@@ -49,8 +49,8 @@ def test_the_benchmark_measures_and_plots_each_rate(transport: str, nodes: int, 
 def test_the_chart_shows_the_percentiles_of_the_best_runs():
     fast = np.arange(1, 1002) * 1e6
     runs = (
-        [RateResult(10, 10, fast), RateResult(20, 20, 3 * fast)],
-        [RateResult(10, 9, 5 * fast), RateResult(20, 5, 2 * fast)],
+        [RateResult(10, 10, fast), RateResult(20, 4, fast)],
+        [RateResult(10, 9, fast / 2), RateResult(20, 5, 2 * fast)],
     )
     by_percentile, by_load = draw({"peer": best_at_each_rate(runs)}, "").axes
     assert {line.get_label(): line.get_ydata().round().tolist() for line in by_load.lines} == {

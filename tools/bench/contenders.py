@@ -15,6 +15,7 @@ from seriatim.client import Client, administer
 from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.clients import venue_config
 from seriatim.engine import NewOrder, Side
+from seriatim.errors import NoAnswer
 from seriatim.tools.bench.cluster_path import TIMEOUT_S, ClusterPathSettings
 from seriatim.tools.bench.load import INSTRUMENT, LOAD_ORDERS, fill_book, load, terms, trading, turnover, wait_prepared
 from seriatim.tools.bench.peers.cluster import AERON
@@ -61,8 +62,10 @@ class OwnVenue:
         return self._cluster
 
     def load(self, window: int, seconds: float, rate: int | None = None) -> tuple[float, np.ndarray]:
-        is_hot = self._is_hot and (window == 1 or rate is not None)
+        is_hot = None if rate is None else self._is_hot
         result = load(self._client, window, seconds, self._flow, rate=rate, is_hot=is_hot)
+        if self._client.answered < self._client.next_number - 1:
+            raise NoAnswer("the venue has stopped responding to the benchmark; repeat it on a quiet machine")
         return result.per_second, result.latencies_ns
 
     def fail_over(self) -> int:

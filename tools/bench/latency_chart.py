@@ -52,7 +52,9 @@ def _draw_by_percentile(axes: Axes, name: str, results: Sequence[RateResult], co
     for index, result in enumerate(results):
         one_in = np.geomspace(1, min(len(result.latencies_ns), ticks[-1]), POINTS)
         latencies_ms = np.quantile(result.latencies_ns, 1 - 1 / one_in) / 1e6
-        axes.plot(one_in, latencies_ms, STYLES[index % len(STYLES)], color=colour, label=f"{name}, {result.rate:,}/s")
+        repeat, style = divmod(index, len(STYLES))
+        label = f"{name}, {result.rate:,}/s"
+        axes.plot(one_in, latencies_ms, STYLES[style], color=colour, linewidth=1.5 * (1 + repeat), label=label)
 
 
 def _draw_by_load(axes: Axes, name: str, results: Sequence[RateResult], colour: str) -> None:

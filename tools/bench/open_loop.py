@@ -40,9 +40,12 @@ def measure_rates(contender: Contender, rates: Iterable[int], window: int, secon
 
 
 def best_at_each_rate(runs: Iterable[Sequence[RateResult]]) -> list[RateResult]:
-    """For each rate, the result with the lowest p99."""
-    by_rate = zip(*runs, strict=True)
-    return [min(results, key=lambda each: percentiles_us(each.latencies_ns)["p99"]) for results in by_rate]
+    """For each rate, the sustained result with the lowest p99, or else the one that came nearest to the rate."""
+
+    def rank(result: RateResult) -> tuple[int, float]:
+        return (0, percentiles_us(result.latencies_ns)["p99"]) if result.is_sustained else (1, -result.per_second)
+
+    return [min(results, key=rank) for results in zip(*runs, strict=True)]
 
 
 def rate_fields(results: Sequence[RateResult]) -> dict[str, Any]:

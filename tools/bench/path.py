@@ -233,11 +233,12 @@ def command(
     use of an idle node.
 
     With --nodes the members share this machine, and the client uses IPC to the leader, as it does to the single node.
-    With --peer too, both clusters' clients use UDP, and their failover times are compared as well. That
-    takes some minutes.
+    With --peer too, and no --transport, both clusters' clients use UDP, and their failover times are compared as well.
+    That takes some minutes.
 
     Over UDP, throughput is the best of three periods. With --peer both sides get socket buffers of up to 2 MiB, and the
-    peer, which never encrypts, gets the best of three idle strategies for each figure.
+    peer, which never encrypts, gets the best of three idle strategies: by throughput, by median round trip, and by p99
+    at each rate. Latencies above 4.29 s count as 4.29 s.
 
     \b
     Examples:

@@ -58,7 +58,8 @@ def _measure(settings: UdpPathSettings, folder: Path) -> tuple[dict[str, Any], d
         result |= rate_fields(rates)
         if settings.with_peer:
             try:
-                result["cluster"], systems["Aeron Cluster"] = _measure_peer(settings, folder)
+                name = "Aeron Cluster, plain" if is_encrypted else "Aeron Cluster"
+                result["cluster"], systems[name] = _measure_peer(settings, folder)
                 result |= ratios_to_peer((per_second, rtt_us), result["cluster"])
             except PeerUnavailableError as error:
                 result["cluster"] = {"not_measured": str(error)}
